@@ -1,10 +1,10 @@
-import { Effect, Result } from "effect"
+import { Effect } from "effect"
 import type { SourceRefused } from "../../../core/plugin/error.ts"
+import { logsOfHeaders } from "./block-logs.ts"
 import { blockByNumber, headerAt, headerOfTag, headersInRange, latestHeader } from "./block-reads.ts"
 import { type Block, blocksOfHeaders } from "./blocks.ts"
-import { blocksInDoubt, joinLogs } from "./doubt.ts"
 import type { Header } from "./header.ts"
-import { callsForBlock, logsOfBlocks, logsOfRange, type RangeOfLogs, readBlockLogs } from "./log-reads.ts"
+import { callsForBlock, logsOfRange, type RangeOfLogs, readBlockLogs } from "./log-reads.ts"
 import type { LogRouting } from "./log-routing.ts"
 import type { Log } from "./logs.ts"
 import { type Range, type RangeContents, readRange } from "./range-reads.ts"
@@ -79,9 +79,6 @@ export interface Chain {
   readonly receiptsOf: (blocks: ReadonlyArray<TransactionsOfBlock>) => Reading<Receipts>
 }
 
-/** A block whose bloom contradicts its logs is asked for again so often. */
-const DOUBT_RETRIES = 2
-
 /** Whether the tags are better asked of another provider than this one, which lacks some. */
 const mayKnowTags = (other: Provider, lacking: Provider) =>
   other !== lacking && other.knowsTags && !other.health.benched
@@ -143,30 +140,7 @@ export const makeChain = (providers: Providers): Chain => {
   const headers: Chain["headers"] = (from, to) =>
     providers.use((provider) => headersInRange(provider, from, to), { from })
 
-  const logsOf: Chain["logsOf"] = Effect.fnUntraced(function* (blocks, routing, known) {
-    const { filters } = routing
-    if (filters.length === 0) return { logs: [], by: null }
-    /** Those that were asked, in this order. */
-    const asked = new Set(known === null ? [] : [known.by])
-    const ask = (wanted: ReadonlyArray<Header>) =>
-      providers.use(
-        Effect.fnUntraced(function* (provider) {
-          const logs = yield* logsOfBlocks(provider, wanted, filters)
-          asked.add(provider)
-          return logs
-        }),
-        { from: wanted[0]!.number, avoid: asked },
-      )
-    let logs = known?.logs ?? (yield* ask(blocks))
-    const [first = null] = asked
-    for (let i = 0; i < DOUBT_RETRIES; i++) {
-      const doubtful = blocksInDoubt(blocks, logs, routing)
-      if (doubtful.length === 0) break
-      const again = yield* Effect.result(ask(doubtful))
-      if (Result.isSuccess(again)) logs = joinLogs(logs, again.success)
-    }
-    return { logs, by: first }
-  })
+  const logsOf: Chain["logsOf"] = (headers, routing, known) => logsOfHeaders(providers, headers, routing, known)
 
   const range: Chain["range"] = ({ from, to }, routing, avoid) =>
     providers.use((provider) => readRange(provider, { from, to }, routing), {
