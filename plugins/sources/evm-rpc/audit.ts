@@ -40,7 +40,7 @@ const unaudited = Metric.counter("blockwatcher_rpc_unaudited_blocks_total", {
 /** What the receipts of blocks hold beyond what was handed over. */
 interface Comparison {
   readonly missed: ReadonlyArray<Log>
-  readonly timestamps: ReadonlyMap<number, number>
+  readonly timestamps: ReadonlyMap<number, number | null>
 }
 
 /**
@@ -170,7 +170,7 @@ export class Audit {
     const hashes = new Map(missed.map(({ block, blockHash }) => [block, blockHash]))
     for (const { anchor } of made) hashes.set(anchor.primary, anchor.hash)
     yield* this.#run.late({
-      events: toEvents(missed, routing.logs, (block) => timestamps.get(block)!, piece.after),
+      events: toEvents(missed, routing.logs, (block) => timestamps.get(block) ?? null, piece.after),
       resume: [...hashes].map(([primary, hash]) => ({ primary, hash })),
       interests: routing.version,
       records: made.map(({ record }) => record),
@@ -234,14 +234,14 @@ const concernsSomeone = (log: Log, { logs }: Routing): boolean =>
 const timestampsOf = Effect.fnUntraced(function* (
   provider: Provider,
   logs: ReadonlyArray<Log>,
-): Effect.fn.Return<ReadonlyMap<number, number>, RpcFailure> {
+): Effect.fn.Return<ReadonlyMap<number, number | null>, RpcFailure> {
   const untimed = [...new Map(logs.flatMap((log) => (log.timestamp === null ? [[log.block, log]] : []))).values()]
   const answers = yield* provider.client.batch(untimed.map(({ block }) => blockByNumber(block)))
-  const timestamps = new Map<number, number>()
+  const timestamps = new Map<number, number | null>()
   for (const [i, { block, blockHash }] of untimed.entries()) {
     const header = yield* headerAt(provider, answers[i]!, block)
     if (header === null) return yield* lacks(provider, block)
-    if (header.hash !== blockHash || header.timestamp === null)
+    if (header.hash !== blockHash)
       return yield* changed(provider, `the receipts of block ${block} belong to another block of that number`)
     timestamps.set(block, header.timestamp)
   }

@@ -10,7 +10,6 @@ import { followCalls } from "./factory-calls.ts"
 import { followBlocks, followRange } from "./factory-reads.ts"
 import type { Header } from "./header.ts"
 import type { Log } from "./logs.ts"
-import { timestampsOf } from "./range-reads.ts"
 import { inReadSpan } from "./read-span.ts"
 import type { Routing } from "./routing.ts"
 import { unbounded } from "./rpc/allowance.ts"
@@ -41,7 +40,7 @@ export const deepBatch = Effect.fnUntraced(function* (
   const batch: SourceBatch = {
     events: inOrder(
       blockEvents(blocks, routing.blocks, after),
-      toEvents(logs, routing.logs, (block) => timestamps.get(block)!, after),
+      toEvents(logs, routing.logs, (block) => timestamps.get(block) ?? null, after),
     ),
     upTo: endOf(end.number),
     resume: hashesFrom(keptFrom, blocks, logs, end),
@@ -100,7 +99,7 @@ const readNear = Effect.fnUntraced(function* (
   after: Cursor,
   known: KnownLogs | null,
 ) {
-  const timestamps = yield* timestampsOf(headers)
+  const timestamps = new Map(headers.map(({ number, timestamp }) => [number, timestamp]))
   const [first, read] = yield* Effect.all(
     [chain.logsOf(headers, routing.logs, known), chain.blocksOf(headers, routing)],
     { concurrency: 2 },
@@ -110,7 +109,7 @@ const readNear = Effect.fnUntraced(function* (
   const batch: SourceBatch = {
     events: inOrder(
       blockEvents(blocks, routing.blocks, after),
-      toEvents(logs, routing.logs, (block) => timestamps.get(block)!, after),
+      toEvents(logs, routing.logs, (block) => timestamps.get(block) ?? null, after),
     ),
     upTo: endOf(headers.at(-1)!.number),
     resume: headers.map(({ number, hash }) => ({ primary: number, hash })),

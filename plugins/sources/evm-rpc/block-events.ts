@@ -3,6 +3,7 @@ import { isAfter } from "../../../core/model/cursor.ts"
 import type { Fields } from "../../../core/model/fields.ts"
 import type { SourceEvent } from "../../../core/plugin/source.ts"
 import type { Block, WantedTransaction } from "./blocks.ts"
+import { timeOf } from "./events.ts"
 import type { Header } from "./header.ts"
 import type { Route } from "./log-bucket.ts"
 import type { CallShape } from "./transaction-routing.ts"
@@ -57,7 +58,7 @@ const eventsOfTransaction = (header: Header, wanted: WantedTransaction): Readonl
     cursor,
     index: 0,
     interests,
-    time: header.timestamp! * 1000,
+    time: timeOf(header),
     fields,
   })
   const { interests, calls } = wanted.routes
@@ -67,7 +68,7 @@ const eventsOfTransaction = (header: Header, wanted: WantedTransaction): Readonl
   ]
 }
 
-/** The events of blocks and their transactions in order, behind `after`; every header has a timestamp. */
+/** The events of blocks and their transactions in order, after `after`. */
 export const blockEvents = (
   blocks: ReadonlyArray<Block>,
   interests: ReadonlyArray<string>,
@@ -81,7 +82,7 @@ export const blockEvents = (
         cursor: { primary: header.number, secondary: 0 },
         index: 0,
         interests,
-        time: header.timestamp! * 1000,
+        time: timeOf(header),
         fields: () => blockFields(header),
       }
       return [ofBlock, ...ofTransactions]

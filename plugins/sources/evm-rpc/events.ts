@@ -7,7 +7,10 @@ import type { LogShape } from "./log-bucket.ts"
 import type { LogRouting } from "./log-routing.ts"
 
 /** The block of an event; one object serves all events of a block. */
-type BlockFields = { readonly number: number; readonly hash: string; readonly timestamp: number }
+type BlockFields = { readonly number: number; readonly hash: string; readonly timestamp: number | null }
+
+/** The event time of a block in ms since 1970; null if it has no timestamp. */
+export const timeOf = ({ timestamp }: BlockFields): number | null => (timestamp === null ? null : timestamp * 1000)
 
 /**
  * An event and its fields in one object, each field read when someone asks for it: most events are looked at in one
@@ -32,8 +35,8 @@ class LogEvent implements SourceEvent {
     return { primary: this.#log.block, secondary: FIRST_LOG + this.#log.index }
   }
 
-  get time(): number {
-    return this.block.timestamp * 1000
+  get time(): number | null {
+    return timeOf(this.block)
   }
 
   fields(): Fields {
@@ -78,7 +81,7 @@ class LogEvent implements SourceEvent {
 export const toEvents = (
   logs: ReadonlyArray<Log>,
   routing: LogRouting,
-  timestampOf: (block: number) => number,
+  timestampOf: (block: number) => number | null,
   after: Cursor,
 ): ReadonlyArray<SourceEvent> => {
   const events: Array<SourceEvent> = []

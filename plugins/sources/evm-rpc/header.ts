@@ -1,12 +1,13 @@
 import { readBloom } from "./bloom.ts"
-import { MalformedAnswer, readAddress, readHash, readInteger, readObject, readQuantity } from "./wire.ts"
+import { optionalAddress, optionalInteger, optionalTimestamp } from "./optional.ts"
+import { MalformedAnswer, readHash, readObject, readQuantity } from "./wire.ts"
 
 /** What is used of a block's header. */
 export interface Header {
   readonly number: number
   readonly hash: string
   readonly parentHash: string
-  /** Seconds since 1970; null if the node leaves it out. */
+  /** Seconds since 1970; null if the node sends none that can be read. */
   readonly timestamp: number | null
   /** Null if the node says nothing by it. */
   readonly bloom: string | null
@@ -19,17 +20,6 @@ export interface Header {
   readonly baseFeePerGas: bigint | null
 }
 
-/** What the answer holds under a key, or null if it is not there or not to be understood: no header fails over it. */
-const leniently = <A>(value: unknown, read: (value: unknown, what: string) => A): A | null => {
-  if (value === undefined || value === null) return null
-  try {
-    return read(value, "a field of a block")
-  } catch (error) {
-    if (error instanceof MalformedAnswer) return null
-    throw error
-  }
-}
-
 /** Reads a block; null if the node does not know it. Throws `MalformedAnswer`. */
 export const readHeader = (answer: unknown): Header | null => {
   if (answer === null) return null
@@ -38,16 +28,13 @@ export const readHeader = (answer: unknown): Header | null => {
     number: readQuantity(block["number"], "the number of a block"),
     hash: readHash(block["hash"], "the hash of a block"),
     parentHash: readHash(block["parentHash"], "the parentHash of a block"),
-    timestamp:
-      block["timestamp"] === undefined || block["timestamp"] === null
-        ? null
-        : readQuantity(block["timestamp"], "the timestamp of a block"),
+    timestamp: optionalTimestamp(block["timestamp"]),
     bloom: readBloom(block["logsBloom"]),
-    miner: leniently(block["miner"], readAddress),
+    miner: optionalAddress(block["miner"]),
     transactions: Array.isArray(block["transactions"]) ? block["transactions"].length : null,
-    gasUsed: leniently(block["gasUsed"], readInteger),
-    gasLimit: leniently(block["gasLimit"], readInteger),
-    baseFeePerGas: leniently(block["baseFeePerGas"], readInteger),
+    gasUsed: optionalInteger(block["gasUsed"]),
+    gasLimit: optionalInteger(block["gasLimit"]),
+    baseFeePerGas: optionalInteger(block["baseFeePerGas"]),
   }
 }
 

@@ -195,8 +195,8 @@ const logsInPieces = Effect.fnUntraced(function* (
 /** The logs of a closed range of blocks, with what the events of them need. */
 export interface RangeOfLogs {
   readonly logs: ReadonlyArray<Log>
-  /** Timestamps of blocks whose logs do not tell it. */
-  readonly timestamps: ReadonlyMap<number, number>
+  /** Timestamps of blocks whose logs do not tell it; null if the header has none either. */
+  readonly timestamps: ReadonlyMap<number, number | null>
   /** The last block of the range. */
   readonly end: Header
   /** Of the first block: what the range goes on from. */
@@ -255,7 +255,7 @@ const timestampsOf = Effect.fnUntraced(function* (
 ) {
   const untimed = new Map<number, Log>()
   for (const log of logs) if (log.timestamp === null) untimed.set(log.block, log)
-  const timestamps = new Map<number, number>()
+  const timestamps = new Map<number, number | null>()
   const headers = new Map(known.map((header) => [header.number, header]))
   const numbers = [...untimed.keys()].filter((number) => !headers.has(number))
   const answers = yield* provider.client.batch(numbers.map(blockByNumber))
@@ -267,7 +267,6 @@ const timestampsOf = Effect.fnUntraced(function* (
   for (const [number, log] of untimed) {
     const block = headers.get(number)!
     yield* checkHash(provider, log, block)
-    if (block.timestamp === null) return yield* provider.client.failure("malformed", `block ${number} has no timestamp`)
     timestamps.set(number, block.timestamp)
   }
   return timestamps

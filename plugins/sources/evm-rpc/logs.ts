@@ -1,4 +1,5 @@
-import { HASH_LENGTH, MalformedAnswer, readAddress, readHash, readObject, readQuantity } from "./wire.ts"
+import { optionalQuantity, optionalTimestamp } from "./optional.ts"
+import { HASH_LENGTH, isWordHex, MalformedAnswer, readAddress, readHash, readObject, readQuantity } from "./wire.ts"
 
 /**
  * A log that was checked. Hex of `topics` and `data` is as it came: its digits are checked where they are decoded, for
@@ -136,8 +137,7 @@ class LogReader {
 
 /** Not every node tells it, and some tell 0; then it is read from the block. */
 const readTimestamp = (raw: unknown): number | null => {
-  if (raw === undefined || raw === null) return null
-  const timestamp = readQuantity(raw, "the blockTimestamp of a log")
+  const timestamp = optionalTimestamp(raw)
   return timestamp === 0 ? null : timestamp
 }
 
@@ -154,13 +154,9 @@ export const transactionOf = ({
   transactionHash,
   transactionIndex,
 }: Log): { readonly hash: string; readonly index: number } | null => {
-  if (typeof transactionHash !== "string" || typeof transactionIndex !== "string") return null
-  try {
-    const hash = readHash(transactionHash, "the transactionHash of a log")
-    return hash === ZERO_HASH ? null : { hash, index: readQuantity(transactionIndex, "the transactionIndex of a log") }
-  } catch {
-    return null
-  }
+  const index = optionalQuantity(transactionIndex)
+  if (index === null || !isWordHex(transactionHash) || transactionHash === ZERO_HASH) return null
+  return { hash: transactionHash.toLowerCase(), index }
 }
 
 const compare = (a: Log, b: Log): number => a.block - b.block || a.index - b.index

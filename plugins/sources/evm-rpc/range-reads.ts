@@ -96,14 +96,13 @@ export const readRangeAhead = Effect.fnUntraced(function* (
   return Effect.flatMap(logs, (read) => contentsOf(provider, blocks, read))
 })
 
-/** Blocks and logs may come from different machines of a provider: they must be of one chain, and blocks have timestamps. */
+/** Blocks and logs may come from different machines of a provider: they must be of one chain. */
 export const agree = Effect.fnUntraced(function* (
   blocks: ReadonlyArray<Block>,
   logs: ReadonlyArray<Log>,
   end: Header,
 ): Effect.fn.Return<void, RpcFailure> {
   if (blocks.length === 0) return
-  yield* timestampsOf(blocks.map(({ header }) => header))
   const hashes = new Map(blocks.map(({ header }) => [header.number, header.hash]))
   const other = [{ block: end.number, blockHash: end.hash }, ...logs].find(
     ({ block, blockHash }) => hashes.get(block) !== blockHash,
@@ -125,16 +124,3 @@ export const goesOn = (last: Anchor | undefined, parentHash: string): Effect.Eff
           reason: `the chain replaced block ${last.primary} by another one while it was read; read the range again`,
         }),
       )
-
-/** The timestamps of blocks. Fails if one lacks it. */
-export const timestampsOf = Effect.fnUntraced(function* (
-  headers: ReadonlyArray<Header>,
-): Effect.fn.Return<ReadonlyMap<number, number>, RpcFailure> {
-  const timestamps = new Map<number, number>()
-  for (const { number, timestamp } of headers) {
-    if (timestamp === null)
-      return yield* new RpcFailure({ kind: "malformed", reason: `block ${number} was answered without a timestamp` })
-    timestamps.set(number, timestamp)
-  }
-  return timestamps
-})

@@ -1,11 +1,12 @@
 import { Effect } from "effect"
 import { changed } from "./block-reads.ts"
 import type { Header } from "./header.ts"
+import { optionalAddress, optionalQuantity } from "./optional.ts"
 import type { Answer, Call } from "./rpc/client.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
 import type { Provider } from "./rpc/providers.ts"
-import { readParty, type Transaction } from "./transactions.ts"
-import { readHash, readObject, readQuantity, toQuantity } from "./wire.ts"
+import type { Transaction } from "./transactions.ts"
+import { readHash, readObject, toQuantity } from "./wire.ts"
 
 /** What came of a transaction. */
 export interface Receipt {
@@ -30,12 +31,13 @@ interface Raw {
 const ZERO_ADDRESS = `0x${"0".repeat(40)}`
 
 const readStatus = (value: unknown): Receipt["status"] => {
-  if (value === undefined || value === null) return null
-  return readQuantity(value, "the status of a receipt") === 0 ? "reverted" : "success"
+  const status = typeof value === "boolean" ? Number(value) : optionalQuantity(value)
+  if (status === null) return null
+  return status === 0 ? "reverted" : "success"
 }
 
 const readCreated = (value: unknown): string | null => {
-  const address = readParty(value, "the contractAddress of a receipt")
+  const address = optionalAddress(value)
   return address === ZERO_ADDRESS ? null : address
 }
 

@@ -9,5 +9,5 @@ export const transactionFields: RecordType = {
 /** The block of an event. */
 export const blockFields: RecordType = {
   kind: "record",
-  fields: { number: { kind: "number" }, hash: { kind: "bytes" }, timestamp: { kind: "number" } },
+  fields: { number: { kind: "number" }, hash: { kind: "bytes" }, timestamp: { kind: "number", optional: true } },
 }
