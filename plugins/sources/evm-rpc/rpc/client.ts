@@ -20,6 +20,8 @@ export type Unread = Effect.Effect<ReadonlyArray<Answer>, RpcFailure>
 /** One node. Every call is tried once. */
 export interface RpcClient {
   readonly label: string
+  /** How many calls go into one HTTP request at present. */
+  readonly batchSize: number
   readonly call: (call: Call) => Effect.Effect<unknown, RpcFailure>
   /** Sends the calls together; each stands for itself, in the order of `calls`. Fails if no answer came at all. */
   readonly batch: (calls: ReadonlyArray<Call>) => Unread
@@ -245,5 +247,15 @@ export const makeClient = (
       }
     })
 
-  return { label, call, batch, ask, failure, read }
+  return {
+    label,
+    get batchSize() {
+      return batches ? MAX_BATCH : 1
+    },
+    call,
+    batch,
+    ask,
+    failure,
+    read,
+  }
 }
