@@ -1,49 +1,13 @@
-import { Effect, Metric, Result } from "effect"
+import { Effect } from "effect"
 import { blockByNumber, changed, headerAt, lacks } from "./block-reads.ts"
 import type { Header } from "./header.ts"
+import { getLogs, readAnswers } from "./log-calls.ts"
 import type { LogFilter } from "./log-filter.ts"
-import { joinAnswers, type Log, readLogs } from "./logs.ts"
-import type { Answer, Call, Unread } from "./rpc/client.ts"
+import { type Asked, askForPiece, logsInPieces } from "./log-pieces.ts"
+import type { Log } from "./logs.ts"
+import type { Answer, Call } from "./rpc/client.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
 import type { Provider } from "./rpc/providers.ts"
-import { adaptRange, shrinkRange } from "./rpc/range.ts"
-import { toQuantity } from "./wire.ts"
-
-const getLogs = (filter: LogFilter, where: Readonly<Record<string, string>>): Call => ({
-  method: "eth_getLogs",
-  params: [
-    {
-      ...where,
-      ...(filter.address === null ? {} : { address: filter.address }),
-      ...(filter.topics.length === 0 ? {} : { topics: filter.topics }),
-    },
-  ],
-})
-
-const duplicates = Metric.counter("blockwatcher_rpc_duplicate_logs_total", {
-  description: "Logs that a node answered twice; the repeats were dropped",
-  incremental: true,
-})
-
-/** Reads the answer of `eth_getLogs`, and counts the repeats in it. */
-const readAnswer = Effect.fnUntraced(function* (provider: Provider, raw: unknown, from: number, to: number) {
-  const read = yield* provider.client.read(() => readLogs(raw, from, to))
-  if (read.duplicates > 0)
-    yield* Metric.update(Metric.withAttributes(duplicates, { node: provider.client.label }), read.duplicates)
-  return read.logs
-})
-
-/** Reads the answers of one piece of the chain, one for each filter. */
-const readAnswers = Effect.fnUntraced(function* (
-  provider: Provider,
-  answers: ReadonlyArray<Answer>,
-  from: number,
-  to: number,
-) {
-  const lists: Array<ReadonlyArray<Log>> = []
-  for (const answer of answers) lists.push(yield* readAnswer(provider, yield* Effect.fromResult(answer), from, to))
-  return lists.length === 1 ? lists[0]! : yield* provider.client.read(() => joinAnswers(lists))
-})
 
 const checkHash = (
   provider: Provider,
@@ -128,68 +92,6 @@ const logsByRange = Effect.fnUntraced(function* (
     kept.push(log)
   }
   return kept
-})
-
-/** A piece of a range that was asked for. */
-export interface Asked {
-  readonly provider: Provider
-  /** The last block of the piece. */
-  readonly end: number
-  readonly unread: Unread
-}
-
-/** Asks for as much of a range as the provider wants; the calls `last` go along with the last piece. */
-const askForPiece = (
-  provider: Provider,
-  from: number,
-  to: number,
-  filters: ReadonlyArray<LogFilter>,
-  last: ReadonlyArray<Call>,
-): Effect.Effect<Asked> => {
-  const end = Math.min(to, from + provider.range.blocks - 1)
-  const where = { fromBlock: toQuantity(from), toBlock: toQuantity(end) }
-  const logs = filters.map((filter) => getLogs(filter, where))
-  const unread = provider.client.ask(end === to ? [...logs, ...last] : logs)
-  return Effect.map(unread, (unread) => ({ provider, end, unread }))
-}
-
-/**
- * The logs of a range, asked for in as many pieces as the provider wants. The calls `last` go along with the last
- * piece; their answers come back as `more`.
- *
- * @param asked the first piece, if it was asked for already
- */
-const logsInPieces = Effect.fnUntraced(function* (
-  provider: Provider,
-  from: number,
-  to: number,
-  filters: ReadonlyArray<LogFilter>,
-  last: ReadonlyArray<Call>,
-  asked: Asked | null,
-): Effect.fn.Return<{ readonly logs: ReadonlyArray<Log>; readonly more: ReadonlyArray<Answer> }, RpcFailure> {
-  const pieces: Array<ReadonlyArray<Log>> = []
-  let more: ReadonlyArray<Answer> = []
-  let ahead = asked
-  for (let at = from; at <= to;) {
-    const { end, unread } = ahead ?? (yield* askForPiece(provider, at, to, filters, last))
-    ahead = null
-    const blocks = end - at + 1
-    const answers = yield* unread
-    const failed = answers.slice(0, filters.length).find(Result.isFailure)
-    if (failed !== undefined) {
-      const { failure } = failed
-      const tooMuch = failure.kind === "range" || failure.kind === "too-many"
-      if (!tooMuch || blocks === 1) return yield* failure
-      provider.range = shrinkRange(provider.range, at, blocks, failure)
-      continue
-    }
-    const logs = yield* readAnswers(provider, answers.slice(0, filters.length), at, end)
-    provider.range = adaptRange(provider.range, blocks, logs.length)
-    pieces.push(logs)
-    more = answers.slice(filters.length)
-    at = end + 1
-  }
-  return { logs: pieces.length === 1 ? pieces[0]! : pieces.flat(), more }
 })
 
 /** The logs of a closed range of blocks, with what the events of them need. */
