@@ -38,9 +38,12 @@ export { isBrokenReference, isSecretReference, SecretReference, Secrets, SecretU
 export { type Delivery, type Plugin, type Sink, SinkPlugin } from "./sink.ts"
 export {
   type Anchor,
+  type ConfiguredStart,
   type Interest,
   type InterestSet,
   type LateBatch,
+  type RecheckedPiece,
+  type RecheckRequest,
   type RecordId,
   type Resume,
   type SelectorDescription,

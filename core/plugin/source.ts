@@ -114,6 +114,13 @@ export interface SourceRun<Selector> {
   readonly head: (cursor: Cursor) => Effect.Effect<void>
   /** Tells why the source does not advance at present (shown as the network's `error`), or null when it does again. */
   readonly trouble: (reason: string | null) => Effect.Effect<void>
+  /** Reports a normal wait, such as for confirmations (shown as the network's `waitingFor`), or null when there is none. */
+  readonly waiting?: (reason: string | null) => Effect.Effect<void>
+  /**
+   * Reports that the feed may have lost everything after `to`, without proof. Returns the command that rewinds the network
+   * there, for use in a message. Until the next batch, that rewind is accepted even before the network's start.
+   */
+  readonly offerRewind?: (to: Cursor) => Effect.Effect<string>
 }
 
 /** How a run ended without an error: the feed is over, or everything behind `from` lies on a dead fork. */
@@ -121,12 +128,38 @@ export type SourceOutcome =
   | { readonly _tag: "Completed" }
   | { readonly _tag: "Invalidated"; readonly from: Cursor; readonly cause: string }
 
+/** Where the config says that a network starts. */
+export interface ConfiguredStart {
+  /** The setting as text, up to 1,000 characters. Another text means that the operator changed it. */
+  readonly setting: string
+  /** The cursor that it names; null if that depends on when it is resolved. */
+  readonly cursor: Cursor | null
+}
+
+/** The primaries `from` to `to`, both included, which were emitted before, and what is recorded about the feed. */
+export interface RecheckRequest<Selector> extends Pick<Resume, "anchors" | "records"> {
+  readonly from: number
+  readonly to: number
+  readonly interests: InterestSet<Selector>
+}
+
+/** One piece of a recheck: the primaries after the previous piece, up to and including `to`. */
+export interface RecheckedPiece {
+  readonly to: number
+  /** All of its events, and the records that are new. Null if it could not be read. */
+  readonly batch: LateBatch | null
+  /** Why events may still be missing from it, and what to do; null if it is complete. */
+  readonly problem: string | null
+}
+
 export interface Source<Selector> {
   /**
    * Checks that the feed is the configured one and resolves where a network without a checkpoint begins: the cursor
    * right before the first thing that it shall see.
    */
   readonly start: Effect.Effect<Cursor, SourceError>
+  /** With it, a changed start is resolved again while nothing was read, and shown as the network's `warning` afterwards. */
+  readonly configuredStart?: ConfiguredStart
   /** Runs until it is interrupted, the feed ends or a fork cuts into what was emitted. Verifies `resume` first. */
   readonly run: (run: SourceRun<Selector>) => Effect.Effect<SourceOutcome, SourceError, Scope.Scope>
   /**
@@ -139,6 +172,8 @@ export interface Source<Selector> {
     readonly interests: InterestSet<Selector>
     readonly start?: Cursor
   }) => Stream.Stream<SourceBatch, SourceError>
+  /** Reads emitted primaries again, as thoroughly as it can, while `run` continues. Without it, `recheckNetwork` is refused. */
+  readonly recheck?: (request: RecheckRequest<Selector>) => Stream.Stream<RecheckedPiece, SourceError>
 }
 
 /** What a selector yields: its fields, and which of them identify an event. */

@@ -22,6 +22,7 @@ import { waitAfter } from "./rpc/backoff.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
 import type { Provider, Providers } from "./rpc/providers.ts"
 import type { Selector } from "./selector.ts"
+import { Standstill } from "./standstill.ts"
 import { makeDepth } from "./target.ts"
 import { HashWindow } from "./window.ts"
 
@@ -40,7 +41,7 @@ const ROUND_RANGES = 64
 /** A chain that changes while it is read fails a few times; from then on that is told as trouble. */
 const SILENT_FAILURES = 3
 
-/** Polls at which the node is further behind than the block before the next one, until that is told as trouble. */
+/** Polls without the `safe` or `finalized` block until that is an error. */
 const PATIENT_POLLS = 10
 
 /** What one step came to: the run's end, or whether there may be more to read at once. */
@@ -78,6 +79,7 @@ class Follower {
   readonly #depth: ReturnType<typeof makeDepth>
   readonly #watch: HeadWatch
   readonly #forks: ForkWatch
+  readonly #standstill: Standstill
   readonly #ahead: RangesAhead
   /** Null without one. */
   readonly audit: Audit | null
@@ -87,7 +89,6 @@ class Follower {
   #isDeep = false
   #lastSeen: Header | undefined = undefined
   #highest = -1
-  #pollsBehind = 0
 
   constructor({ chain, providers, config, hints, watch, ahead, run }: FollowerParts) {
     this.#chain = chain
@@ -102,6 +103,7 @@ class Follower {
     // Near the head each block has a hash: what can be taken back lies within as many as that.
     this.#known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
     this.#forks = new ForkWatch(chain, providers, this.#known, config.poll_interval_ms, run.resume)
+    this.#standstill = new Standstill(config, run, this.#known)
     this.#depth = makeDepth(config.confirmations)
     this.#watch = watch
     this.#ahead = ahead
@@ -151,13 +153,15 @@ class Follower {
     const deepEnd = Math.min(target, latest.number - nearBlocks(this.#config))
     const read =
       this.#next > target
-        ? this.#waiting(latest, by)
+        ? this.#waiting(by)
         : this.#next <= deepEnd
           ? this.#readDeep(deepEnd)
           : this.#readNear(latest, target, known, prove)
-    const step = yield* read.pipe(
+    const taken = yield* read.pipe(
       Effect.tapError((failure) => (failure._tag === "RpcFailure" && failure.kind === "missing" ? prove : Effect.void)),
     )
+    const standstill = yield* this.#standstill.check(by, latest, this.#next, target)
+    const step = taken._tag === "Idle" ? { ...taken, trouble: standstill ?? taken.trouble } : taken
     return this.#past.isKnown || step._tag === "Invalidated" ? step : yield* this.#readPast(latest, step)
   })
 
@@ -187,16 +191,13 @@ class Follower {
     return hasRead && step._tag === "Idle" ? { ...step, _tag: "Advanced" as const } : step
   })
 
-  readonly #waiting = Effect.fnUntraced(function* (this: Follower, latest: Header, by: Provider) {
-    const step: Step = { _tag: "Idle", trouble: this.#behind(latest, by) ?? (yield* this.#watch.trouble) }
+  readonly #waiting = Effect.fnUntraced(function* (this: Follower, by: Provider) {
+    const step: Step = { _tag: "Idle", trouble: this.#behind(by) ?? (yield* this.#watch.trouble) }
     return step
   })
 
   /** Why the node's blocks cannot be read on although it answers, once that has lasted for a while. */
-  #behind(latest: Header, by: Provider): string | null {
-    this.#pollsBehind = latest.number < this.#next - 1 ? this.#pollsBehind + 1 : 0
-    if (this.#pollsBehind >= PATIENT_POLLS)
-      return `${by.client.label} is at block ${latest.number}; waiting until it has block ${this.#next}, the next one to read`
+  #behind(by: Provider): string | null {
     if (this.#depth.lacking() >= PATIENT_POLLS)
       return `${by.client.label} does not tell the ${this.#config.confirmations} block any more; waiting until a node does`
     return null
