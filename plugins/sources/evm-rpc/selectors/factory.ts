@@ -3,7 +3,7 @@ import { keccak256, stringToHex } from "viem"
 import { type Problem, under } from "../../../../core/model/problem.ts"
 import { Addresses, readAddresses } from "./addresses.ts"
 import { ArgumentFilter } from "./arguments.ts"
-import { readItems } from "./items.ts"
+import { readItems, Signature } from "./items.ts"
 import { readEvent, type WatchedEvent } from "./log-event.ts"
 
 const expectedStart = { message: "expected the number of a block" }
@@ -14,7 +14,7 @@ const expectedStart = { message: "expected the number of a block" }
  */
 export const Factory = Schema.Struct({
   address: Addresses,
-  event: Schema.String,
+  event: Signature,
   param: Schema.String,
   args: Schema.optionalKey(ArgumentFilter),
   start: Schema.optionalKey(

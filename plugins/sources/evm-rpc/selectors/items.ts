@@ -1,14 +1,27 @@
-import { Schema } from "effect"
+import { Predicate, Schema } from "effect"
 import type { Problem } from "../../../../core/model/problem.ts"
 import { nameParameters, type NamedParameter, parameterProblems } from "../abi.ts"
-import { type JsonItem, readJsonItem } from "./json-abi.ts"
-import { type AbiItem, expectedSignature, type ItemKind, parseSignature, structProblem } from "./signatures.ts"
+import { entriesOf, looksLikeJson } from "./abi-entries.ts"
+import { readJsonItem } from "./json-abi.ts"
+import type { DeclaredTypes } from "./parameters.ts"
+import {
+  type AbiItem,
+  expectedSignature,
+  type ItemKind,
+  MAX_SIGNATURE,
+  parseSignature,
+  typeProblem,
+} from "./signatures.ts"
+import { Tokens } from "./solidity.ts"
+
+/** An event or function: its signature, or its item of an ABI in JSON. */
+export const Signature = Schema.Union([Schema.String, Schema.Record(Schema.String, Schema.Unknown)])
 
 /** One signature or several. */
-export const Signatures = Schema.Union([Schema.String, Schema.Array(Schema.String)])
+export const Signatures = Schema.Union([...Signature.members, Schema.Array(Signature)])
 
-/** A whole ABI: signatures, or the JSON that compilers write. */
-export const Abi = Schema.Array(Schema.Union([Schema.String, Schema.Record(Schema.String, Schema.Unknown)]))
+/** A whole ABI: a list of signatures or JSON items, an artifact that holds one, or either as text. */
+export const Abi = Signatures
 
 /** An event or function that a selector names. */
 export interface Item<Kind extends ItemKind> {
@@ -49,41 +62,70 @@ export const readItems = <Kind extends ItemKind>(
     for (const message of wrong) problems.push({ path, message })
     if (wrong.length === 0) items.push({ path, abi: read, parameters })
   }
-  if (typeof signatures === "string") add(kind, parseSignature(kind, signatures))
-  else if (signatures !== undefined) {
+  if (signatures === undefined) {
+    const entries = entriesOf(abi)
+    if (typeof entries === "string") problems.push({ path: "abi", message: entries })
+    else readAbi(kind, entries, add, problems)
+  } else if (Array.isArray(signatures)) {
     if (signatures.length === 0) problems.push({ path: kind, message: `the list is empty; ${expectedSignature(kind)}` })
-    for (const [i, text] of signatures.entries()) add(`${kind}.${i}`, parseSignature(kind, text))
-  } else readAbi(kind, abi!, add, problems)
+    for (const [i, one] of signatures.entries()) add(`${kind}.${i}`, readSignature(kind, one))
+  } else add(kind, readSignature(kind, signatures))
   return items
 }
 
+const readSignature = <Kind extends ItemKind>(kind: Kind, written: unknown): AbiItem<Kind> | string => {
+  if (typeof written === "string" && !looksLikeJson(written)) return parseSignature(kind, written, new Map())
+  const entries = entriesOf(written)
+  if (typeof entries === "string" && typeof written === "string") return entries
+  const [item] = entries
+  return entries.length === 1 && Predicate.isObject(item) && item["type"] === kind
+    ? readJsonItem(kind, item)
+    : `${expectedSignature(kind)}, or one ABI item of type ${kind}`
+}
+
+const TYPES = new Set(["struct", "enum", "type", "contract", "interface"])
+
+/** What an ABI may hold beside types and what is looked for. */
+const OTHERS = new Set(["event", "function", "error", "constructor", "fallback", "receive", "pragma", "import"])
+
+const declaredTypes = (abi: ReadonlyArray<unknown>): DeclaredTypes =>
+  new Map(
+    abi.flatMap((item) => {
+      if (typeof item !== "string" || item.length > MAX_SIGNATURE) return []
+      const tokens = new Tokens(item)
+      return TYPES.has(tokens.take()) ? [[tokens.take(), item]] : []
+    }),
+  )
+
 const readAbi = <Kind extends ItemKind>(
   kind: Kind,
-  abi: typeof Abi.Type,
+  abi: ReadonlyArray<unknown>,
   add: (path: string, read: AbiItem<Kind> | string) => void,
   problems: Array<Problem>,
 ): void => {
-  const structs = abi.filter((item) => typeof item === "string").filter((text) => /^\s*struct\s/.test(text))
+  const types = declaredTypes(abi)
   const before = problems.length
   let found = 0
   for (const [i, item] of abi.entries()) {
     const path = `abi.${i}`
-    if (typeof item !== "string") {
-      if (item["type"] !== kind) continue
+    if (Predicate.isObject(item)) {
+      // Early compilers left out the type of functions.
+      if ((item["type"] ?? ("name" in item ? "function" : null)) !== kind) continue
       found++
-      add(path, readJsonItem(kind, item as JsonItem))
-    } else if (structs.includes(item)) {
-      const message = structProblem(item, structs)
+      add(path, readJsonItem(kind, item))
+      continue
+    }
+    const text = typeof item === "string" ? item : JSON.stringify(item)
+    const keyword = new Tokens(text).peek()
+    if (keyword === kind) {
+      found++
+      add(path, parseSignature(kind, text, types))
+    } else if (TYPES.has(keyword)) {
+      const message = typeProblem(text, types)
       if (message !== null) problems.push({ path, message })
-    } else if (item.trimStart().startsWith(`${kind} `)) {
-      found++
-      add(path, parseSignature(kind, item, structs))
-    } else if (!DECLARATION.test(item)) {
-      problems.push({ path, message: `'${item.slice(0, 100)}' is no declaration; ${expectedSignature(kind)}` })
+    } else if (!OTHERS.has(keyword)) {
+      problems.push({ path, message: `'${text.slice(0, 100)}' is no declaration; ${expectedSignature(kind)}` })
     }
   }
   if (found === 0 && problems.length === before) problems.push({ path: "abi", message: `it has no ${kind}` })
 }
-
-/** What an ABI may hold beside what is looked for. */
-const DECLARATION = /^\s*(event|function|error|constructor|fallback|receive)\b/

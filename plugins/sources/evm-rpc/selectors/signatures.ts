@@ -1,4 +1,6 @@
-import { type AbiEvent, type AbiFunction, parseAbiItem } from "viem"
+import type { AbiEvent, AbiFunction, AbiParameter } from "viem"
+import { type DeclaredTypes, ParameterReader } from "./parameters.ts"
+import { SignatureError, Tokens } from "./solidity.ts"
 
 /** What a selector can name by a signature. */
 export type ItemKind = "event" | "function"
@@ -15,46 +17,67 @@ const EXAMPLES = {
 export const expectedSignature = (kind: ItemKind): string => `expected a signature such as ${EXAMPLES[kind]}`
 
 /** Far above any real signature, and short enough for the parser to go through whatever it holds. */
-const MAX_SIGNATURE = 4096
+export const MAX_SIGNATURE = 4096
 
-/** One line without what Solidity's source has around a declaration. */
-const tidy = (text: string): string => text.replaceAll(/\s+/g, " ").trim().replace(/ ?;$/, "")
+/** An event or function. What a function returns does not show in its calls. */
+export const makeItem = <Kind extends ItemKind>(
+  kind: Kind,
+  name: string,
+  inputs: ReadonlyArray<AbiParameter>,
+  anonymous: boolean,
+): AbiItem<Kind> => {
+  const item: AbiEvent | AbiFunction =
+    kind === "event"
+      ? { type: "event", name, inputs, anonymous }
+      : { type: "function", name, inputs, outputs: [], stateMutability: "nonpayable" }
+  return item as AbiItem<Kind>
+}
 
-const ANONYMOUS = /\) ?anonymous$/
-
-/**
- * Parses a signature as Solidity writes it, or says what is wrong with it.
- *
- * @param structs declarations of the structs that it may name
- */
+/** Parses a signature as Solidity, ethers or viem writes it, or says what is wrong with it. */
 export const parseSignature = <Kind extends ItemKind>(
   kind: Kind,
   text: string,
-  structs: ReadonlyArray<string> = [],
+  types: DeclaredTypes,
 ): AbiItem<Kind> | string => {
   if (text.length > MAX_SIGNATURE)
     return `the signature has ${text.length} characters; at most ${MAX_SIGNATURE} are read`
-  const line = tidy(text)
-  if (!line.startsWith(`${kind} `)) return `'${text}' does not begin with '${kind}'; ${expectedSignature(kind)}`
-  const anonymous = kind === "event" && ANONYMOUS.test(line)
-  const parsed = parse([...structs.map(tidy), anonymous ? line.replace(ANONYMOUS, ")") : line])
-  if (typeof parsed === "string") return `${parsed} (${expectedSignature(kind)})`
-  return (anonymous ? { ...parsed, anonymous } : parsed) as AbiItem<Kind>
+  const tokens = new Tokens(text)
+  if (!tokens.accept(kind)) return `'${text}' does not begin with '${kind}'; ${expectedSignature(kind)}`
+  const parsed = orMessage(() => {
+    const name = tokens.name("a name")
+    const inputs = new ParameterReader(types).list(tokens, kind === "event")
+    const anonymous = kind === "event" && tokens.accept("anonymous")
+    if (kind === "function") skipModifiersAndBody(tokens)
+    tokens.accept(";")
+    tokens.expect("")
+    return makeItem(kind, name, inputs, anonymous)
+  })
+  return typeof parsed === "string" ? `${parsed} (${expectedSignature(kind)})` : parsed
 }
 
-/** What is wrong with the declaration of a struct, by itself or over what it names; null if nothing is. */
-export const structProblem = (text: string, structs: ReadonlyArray<string>): string | null => {
-  if (text.length > MAX_SIGNATURE) return `the struct has ${text.length} characters; at most ${MAX_SIGNATURE} are read`
-  const name = /^struct ([\w$]+)/.exec(tidy(text))?.[1] ?? "?"
-  const parsed = parse([...structs.map(tidy), `function f(${name} x)`])
+/** A word or the `@` of ethers' gas limit, but not the start of a second function, which would go unwatched. */
+const MODIFIER = /^(?!function$)[\w$@]+$/
+
+const skipModifiersAndBody = (tokens: Tokens): void => {
+  while (MODIFIER.test(tokens.peek())) {
+    tokens.take()
+    tokens.skipGroup("(", ")")
+  }
+  tokens.skipGroup("{", "}")
+}
+
+/** What is wrong with the declaration of a type, or with the types that it names; null if nothing is. */
+export const typeProblem = (text: string, types: DeclaredTypes): string | null => {
+  if (text.length > MAX_SIGNATURE) return `the type has ${text.length} characters; at most ${MAX_SIGNATURE} are read`
+  const parsed = orMessage(() => new ParameterReader(types).declared(text))
   return typeof parsed === "string" ? parsed : null
 }
 
-const parse = (lines: ReadonlyArray<string>): AbiEvent | AbiFunction | string => {
+const orMessage = <A>(parse: () => A): A | string => {
   try {
-    return parseAbiItem(lines as unknown as "event E()") as unknown as AbiEvent
+    return parse()
   } catch (error) {
-    if (!(error instanceof Error)) throw error
-    return error.message.split("\n\nVersion")[0]!.replaceAll(/\s*\n+\s*/g, " ")
+    if (error instanceof SignatureError) return error.message
+    throw error
   }
 }

@@ -150,7 +150,7 @@ describe("selectors that make no sense", () => {
         kind: "event",
         abi: [
           { type: "event", name: "1E", inputs: [] },
-          { type: "event", name: "A" },
+          { type: "event", name: "A", inputs: "none" },
           { type: "event", name: "B", inputs: [{ name: "x", type: "uint7" }] },
           { type: "event", name: "C", inputs: [{ name: "0", type: "uint8" }, null] },
           { type: "event", name: "D", inputs: [{ name: "t", type: "tuple[]" }] },
