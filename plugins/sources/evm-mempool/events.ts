@@ -1,7 +1,7 @@
 import type { Fields } from "../../../core/model/fields.ts"
 import type { SourceEvent } from "../../../core/plugin/source.ts"
 import type { CallShape, TransactionRouting } from "../evm-rpc/transaction-routing.ts"
-import { argumentsOf, inputOf } from "../evm-rpc/transactions.ts"
+import { argumentsOf, inputOf, type Transaction } from "../evm-rpc/transactions.ts"
 import type { PendingTransaction } from "./pending.ts"
 
 const transactionOf = (pending: PendingTransaction): Fields => ({
@@ -13,23 +13,27 @@ const transactionOf = (pending: PendingTransaction): Fields => ({
   max_priority_fee_per_gas: pending.maxPriorityFeePerGas,
 })
 
-const transactionFields = (pending: PendingTransaction): Fields => ({
+const transactionFields = (pending: PendingTransaction, call: Transaction): Fields => ({
   kind: "transaction",
-  from: pending.from,
-  to: pending.to,
-  value: pending.value,
-  input: inputOf(pending),
+  from: call.from,
+  to: call.to,
+  value: call.value,
+  input: inputOf(call),
   transaction: transactionOf(pending),
 })
 
-const callFields = (pending: PendingTransaction, { name, signature, decode }: CallShape): Fields => ({
+const callFields = (
+  pending: PendingTransaction,
+  call: Transaction,
+  { name, signature, decode }: CallShape,
+): Fields => ({
   kind: "call",
   name,
   signature,
-  from: pending.from,
-  to: pending.to,
-  value: pending.value,
-  args: decode([], argumentsOf(pending)),
+  from: call.from,
+  to: call.to,
+  value: call.value,
+  args: decode([], argumentsOf(call)),
   transaction: transactionOf(pending),
 })
 
@@ -38,18 +42,19 @@ export const eventsOf = (
   pending: PendingTransaction,
   arrival: number,
   routing: TransactionRouting,
-): ReadonlyArray<SourceEvent> => {
-  const routes = routing.routes(pending)
-  if (routes === null) return []
-  const event = (interests: ReadonlyArray<string>, fields: () => Fields): SourceEvent => ({
-    cursor: { primary: arrival, secondary: 0 },
-    index: 0,
-    interests,
-    time: null,
-    fields,
+): ReadonlyArray<SourceEvent> =>
+  pending.calls.flatMap((call) => {
+    const routes = routing.routes(call)
+    if (routes === null) return []
+    const event = (interests: ReadonlyArray<string>, fields: () => Fields): SourceEvent => ({
+      cursor: { primary: arrival, secondary: 0 },
+      index: call.call,
+      interests,
+      time: null,
+      fields,
+    })
+    const ofCalls = routes.calls.map(({ shape, interests }) => event(interests, () => callFields(pending, call, shape)))
+    return routes.interests.length === 0
+      ? ofCalls
+      : [event(routes.interests, () => transactionFields(pending, call)), ...ofCalls]
   })
-  const ofCalls = routes.calls.map(({ shape, interests }) => event(interests, () => callFields(pending, shape)))
-  return routes.interests.length === 0
-    ? ofCalls
-    : [event(routes.interests, () => transactionFields(pending)), ...ofCalls]
-}

@@ -34,7 +34,7 @@ const transactionFields = (header: Header, { transaction, receipt }: WantedTrans
   value: transaction.value,
   input: inputOf(transaction),
   status: receipt.status,
-  creates: receipt.creates,
+  creates: transaction.to === null ? receipt.creates : null,
   transaction: { hash: transaction.hash, index: transaction.index },
   block: blockOf(header),
 })
@@ -53,10 +53,10 @@ const callFields = (header: Header, { transaction, receipt }: WantedTransaction,
 })
 
 const eventsOfTransaction = (header: Header, wanted: WantedTransaction): ReadonlyArray<SourceEvent> => {
-  const cursor = { primary: header.number, secondary: FIRST_TRANSACTION + wanted.transaction.index }
+  const cursor = { primary: header.number, secondary: FIRST_TRANSACTION + wanted.transaction.position }
   const event = (interests: ReadonlyArray<string>, fields: () => Fields): SourceEvent => ({
     cursor,
-    index: 0,
+    index: wanted.transaction.call,
     interests,
     time: timeOf(header),
     fields,

@@ -1,7 +1,8 @@
 import { Effect } from "effect"
 import { changed, fullBlockByHash, fullBlockByNumber, headerAt, lacks } from "./block-reads.ts"
 import type { Header } from "./header.ts"
-import { type Receipt, receiptsOf } from "./receipts.ts"
+import type { Receipt } from "./receipt.ts"
+import { receiptsOf } from "./receipts.ts"
 import type { Answer, Call } from "./rpc/client.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
 import type { Provider } from "./rpc/providers.ts"
@@ -80,7 +81,10 @@ const withReceipts = (
     (receipts) =>
       blocks.map(({ header, found, candidates }) => ({
         header,
-        transactions: found.map((one) => ({ ...one, receipt: receipts.get(one.transaction)! })),
+        transactions: found.flatMap((one) => {
+          const receipt = receipts.get(one.transaction)
+          return receipt === undefined ? [] : [{ ...one, receipt }]
+        }),
         candidates,
       })),
   )

@@ -16,6 +16,7 @@ export interface Child extends LogPosition {
 /** A child with the factory that made it. */
 export interface Birth extends Child {
   readonly by: Children
+  transaction: number | null
 }
 
 /** Whether a transaction is that of a birth, or comes behind it. Where that of the birth is not known it counts as the first. */
@@ -105,6 +106,8 @@ export class Factories {
   add(children: Children, child: Child): boolean {
     const known = this.#births.get(child.address)?.find(({ by }) => by === children)
     if (known !== undefined) {
+      // Records do not keep the transaction; it is known again when the log is read again.
+      if (child.block === known.block && child.index === known.index) known.transaction ??= child.transaction
       if (!isBefore(child, known)) return false
       this.#remove(children, child.address)
     }

@@ -23,17 +23,19 @@ export const followCalls = Effect.fnUntraced(function* (
   const found = new Map(late.map(({ header, transactions }) => [header.number, transactions]))
   return blocks.map(({ header, transactions }) => {
     const known = transactions.map(({ transaction, receipt }) => ({ transaction, receipt }))
-    const more = (found.get(header.number) ?? []).map((transaction) => ({
-      transaction,
-      receipt: receipts!.get(transaction)!,
-    }))
+    const more = (found.get(header.number) ?? []).flatMap((transaction) => {
+      const receipt = receipts!.get(transaction)
+      return receipt === undefined ? [] : [{ transaction, receipt }]
+    })
     const wanted = [...known, ...more].flatMap((one) => {
       const routes = routing.routes(one.transaction, header.number)
       return routes === null ? [] : [{ ...one, routes }]
     })
     return {
       header,
-      transactions: wanted.toSorted((a, b) => a.transaction.index - b.transaction.index),
+      transactions: wanted.toSorted(
+        ({ transaction: a }, { transaction: b }) => a.position - b.position || a.call - b.call,
+      ),
       candidates: [],
     }
   })

@@ -2,7 +2,7 @@ import type { DecodeArguments } from "./decode.ts"
 import type { Birth, Births, Children } from "./factories.ts"
 import type { Fits } from "./fit.ts"
 import { isBefore } from "./log-position.ts"
-import type { Log } from "./logs.ts"
+import { type Log, transactionOf } from "./logs.ts"
 import type { WatchedEvent } from "./selectors/log-event.ts"
 
 /** What every log of one event with the same argument names is read as. */
@@ -34,6 +34,10 @@ type Routes = ReadonlyArray<Route<LogShape>>
 export const NO_ROUTES: Routes = []
 
 const NO_BIRTHS: Births = new Map()
+
+/** A contract counts from the transaction that creates it: its constructor logs before its factory does. */
+const isSince = (log: Log, birth: Birth): boolean =>
+  !isBefore(log, birth) || (log.block === birth.block && transactionOf(log)?.index === birth.transaction)
 
 /** Routes of several lists, those of one shape as one. */
 const joinRoutes = (lists: ReadonlyArray<Routes>): Routes => {
@@ -110,12 +114,11 @@ export class Bucket {
     return this.#byTopic.length === 0 ? free : this.#withTopics(free, log)
   }
 
-  /** What a contract logs before the log that tells of it is not its factory's. */
   #withChildren(here: Routes, births: ReadonlyArray<Birth>, log: Log): Routes {
     const lists = [here]
     for (const birth of births) {
       const routes = this.#ofFactory.get(birth.by)
-      if (routes !== undefined && !isBefore(log, birth)) lists.push(routes)
+      if (routes !== undefined && isSince(log, birth)) lists.push(routes)
     }
     if (lists.length === 1) return here
     return lists.length === 2 && here.length === 0 ? lists[1]! : joinRoutes(lists)

@@ -224,6 +224,8 @@ describe("routing of logs", () => {
 describe("routing of transactions", () => {
   const transactionOf = (over: Partial<Transaction>): Transaction => ({
     index: 0,
+    position: 0,
+    call: 0,
     hash: topicOf(1),
     from: addressOf(1),
     to: addressOf(2),
