@@ -39,7 +39,7 @@ class LongestFirst extends BaseSequencer {
 }
 
 /** Tests in one process that leave nothing behind in it: they load the sources once, and not for each file. */
-const TOGETHER = ["test/{core,examples,plugins,server,support,system}/**/*.test.ts"]
+const TOGETHER = ["test/{core,examples,plugins,released,server,support,system}/**/*.test.ts"]
 
 export default defineConfig({
   // The file that Node takes: Vite prefers the ES build beside it, and graphql refuses to be loaded twice.

@@ -1,0 +1,72 @@
+import { Effect } from "effect"
+import { respond } from "../support/receiver.ts"
+import { type Database, startProgram } from "./program.ts"
+import { resources, TRANSFER_SINKS } from "./resources.ts"
+
+/** The chain when the release stops. Blocks 5 and 6 were replaced once. */
+export const CHAIN_AT_UPGRADE = [0, 1, 2, 3, 4, 105, 106, 107, 108]
+
+/** Fills an empty database, and returns what receivers and clients hold afterwards. Only the release runs this. */
+export const beforeUpgrade = Effect.fnUntraced(function* (storage: Database) {
+  const program = yield* startProgram({
+    storage,
+    resources,
+    chain: [0, 1, 2, 3, 4, 5],
+    date: "2026-01-01",
+    actionsFail: true,
+  })
+  const { ask, node } = program
+  const statuses = new Map<string, number>()
+  program.receiver.always(({ path }) => respond(statuses.get(path.slice(1)) ?? 200))
+  yield* program.untilCheckpoint("main", 5)
+  yield* program.untilCheckpoint("side", 5)
+  yield* program.untilSent(TRANSFER_SINKS, 5)
+  yield* ask(`mutation {
+    pauseNetwork(id: "side") { id }
+    pauseSink(id: "paused") { id }
+    putSink(input: { id: "seeded", module: "log", config: { level: "warn" } }) { id }
+  }`)
+  yield* program.until(`{ network(id: "side") { state } }`, ({ network }) => network.state === "PAUSED")
+
+  statuses.set("refusing", 400)
+  node.setChain([0, 1, 2, 3, 4, 5, 6])
+  yield* program.untilCheckpoint("main", 6)
+  yield* program.untilSent(["down"], 6)
+  yield* program.untilActionsDone(1)
+  const subscribers = yield* Effect.forEach(
+    [
+      { filter: "", networks: ["main", "side"] },
+      { filter: `network: "side"`, networks: ["side"] },
+      { filter: `monitor: "transfers"`, networks: ["main"] },
+    ],
+    Effect.fnUntraced(function* ({ filter, networks }) {
+      const items = yield* program.readFeed(`${filter} after: "0"`, networks, 5)
+      return { filter, networks, position: items.at(-1)!.position }
+    }),
+  )
+
+  statuses.set("flaky", 503)
+  node.setChain(CHAIN_AT_UPGRADE.slice(0, -1))
+  yield* program.untilCheckpoint("main", 7)
+  yield* program.untilSent(["down"], 107)
+
+  statuses.set("down", 503).set("stalled", 503)
+  node.setChain(CHAIN_AT_UPGRADE)
+  yield* program.untilSent(["healthy", "swaps", "down", "stalled"], 108)
+  yield* program.until(`{ network(id: "main") { deadLetterCount } }`, ({ network }) => network.deadLetterCount === 13)
+  yield* program.untilActionsDone(1)
+  const pages = yield* ask(`{
+    matches(network: "main", first: 2) { pageInfo { endCursor } }
+    deadLetters(network: "main", first: 2) { pageInfo { endCursor } }
+    actionDeliveries(action: "credit", first: 2) { pageInfo { endCursor } }
+  }`)
+  const cursor = (list: string): string => pages[list].pageInfo.endCursor
+  return {
+    subscribers,
+    cursors: { matches: cursor("matches"), deadLetters: cursor("deadLetters"), actions: cursor("actionDeliveries") },
+    providerCalls: program.providerCalls,
+    deliveries: program.takeDeliveries(),
+  }
+}, Effect.scoped)
+
+export type BeforeUpgrade = Effect.Success<ReturnType<typeof beforeUpgrade>>

@@ -1,0 +1,46 @@
+import { join } from "node:path"
+import { assert, describe, it } from "@effect/vitest"
+import { layerSqlite } from "blockwatcher"
+import { Effect, Layer } from "effect"
+import { launchNode, temporaryFolder, waitFor } from "../support/process.ts"
+import { startNode, TOKEN } from "./chain.ts"
+import { Bank } from "./recorded/examples/exchange/bank/client.ts"
+import { exchange } from "./recorded/examples/exchange/exchange.ts"
+import { runBank } from "./recorded/examples/exchange/run-bank.ts"
+import { statement } from "./recorded/examples/exchange/statement.ts"
+
+// actions.ts runs in database.test.ts, and the plugins in surface.test.ts.
+describe("the released example", () => {
+  it.live("embed.ts logs a transfer", () =>
+    Effect.gen(function* () {
+      const node = yield* startNode([0, 424_242])
+      const file = join(import.meta.dirname, "recorded/examples/embed.ts")
+      const { output, waitUntil } = yield* launchNode(["--conditions=blockwatcher-source", file, node.url], {
+        cwd: yield* temporaryFolder,
+        env: {},
+      })
+      yield* waitUntil("a match is logged", () => output.stdout.includes("Transfer("))
+      assert.match(output.stdout, /monitor\W+transfers/)
+    }),
+  )
+
+  it.live("exchange credits deposits and reverses one after a reorganisation", () =>
+    Effect.gen(function* () {
+      const node = yield* startNode([0, 1, 20])
+      const bank = yield* runBank(join(yield* temporaryFolder, "bank.db"))
+      const watched = { nodes: [node.url], token: TOKEN, start: 1, confirmations: 0 }
+      const services = yield* Layer.build(
+        Layer.provide(exchange(layerSqlite({ path: ":memory:" }), watched), Bank.layer(bank)),
+      )
+      const settledAt = (balance: string) =>
+        waitFor(
+          balance,
+          Effect.provide(statement, services),
+          (line) => line.startsWith(balance) && line.includes("| 0 to do"),
+        )
+      yield* settledAt("alice 0.000021")
+      node.setChain([0, 1, 300, 4000])
+      assert.match(yield* settledAt("alice 0.004301"), /\| 1 taken back .*\| 0 to look at/)
+    }),
+  )
+})

@@ -1,0 +1,163 @@
+import { Action, Blockwatcher, EventStore, Match, Provider, type RuntimeOptions } from "blockwatcher"
+import evmRpc from "blockwatcher/plugins/evm-rpc"
+import log from "blockwatcher/plugins/log"
+import webhook from "blockwatcher/plugins/webhook"
+import { GraphqlServer } from "blockwatcher/server"
+import { Clock, ConfigProvider, Context, Effect, Layer, Metric, References, Schema } from "effect"
+import { graphqlData, subscribe } from "../support/graphql.ts"
+import { waitFor, waitUntil } from "../support/process.ts"
+import { startReceiver } from "../support/receiver.ts"
+import { blockHash, startNode } from "./chain.ts"
+import * as example from "./recorded/examples/actions.ts"
+import { resources } from "./resources.ts"
+
+export type Database = RuntimeOptions<unknown>["storage"]
+
+/** What each sink's receiver accepted, in order, as the delivery id, a space and the body. */
+export type Deliveries = Readonly<Record<string, ReadonlyArray<string>>>
+
+const PATIENCE_MS = 30_000
+
+/** Runs at normal speed from a fixed date, so that recorded rows never outlive their retention. */
+const clockFrom = (real: Clock.Clock, date: string): Clock.Clock => {
+  const offset = Date.parse(date) - real.currentTimeMillisUnsafe()
+  const millis = () => real.currentTimeMillisUnsafe() + offset
+  const nanos = () => BigInt(millis()) * 1_000_000n
+  return {
+    currentTimeMillisUnsafe: millis,
+    currentTimeMillis: Effect.sync(millis),
+    currentTimeNanosUnsafe: nanos,
+    currentTimeNanos: Effect.sync(nanos),
+    monotonicTimeNanosUnsafe: () => real.monotonicTimeNanosUnsafe(),
+    monotonicTimeNanos: real.monotonicTimeNanos,
+    sleep: (duration) => real.sleep(duration),
+  }
+}
+
+/** While `failing`, these leave one delivery each: parked, failed after a recorded call, and waiting for a retry. */
+const makeActions = (failing: boolean, providerCalls: Array<string>) => {
+  const on = Match.of("deposits", Schema.Struct({ args: Schema.Struct({ value: Schema.BigInt }) }))
+  const outcome = failing ? Effect.fail(new Error("the provider is down")) : Effect.void
+  const action = (name: string, repeat: "never" | "keyed", maxAttempts: number) => {
+    const send = Provider.operation({
+      name: `${name}.send`,
+      repeat,
+      input: Schema.String,
+      output: Schema.String,
+      call: (input, { key }) =>
+        Effect.suspend(() => {
+          providerCalls.push(`${name} ${key}`)
+          return Effect.as(name === "failed" ? Effect.void : outcome, input)
+        }),
+    })
+    return Action.make({
+      name,
+      on,
+      calls: { send },
+      retry: { maxAttempts, initialBackoffMs: 36_000_000, maxBackoffMs: 36_000_000 },
+      run: ({ event, calls }) =>
+        event.payload.args.value === 3n ? Effect.andThen(calls.send(event.matchId), outcome) : Effect.void,
+    })
+  }
+  return [action("parked", "never", 2), action("failed", "keyed", 1), action("waiting", "keyed", 2)]
+}
+
+interface Options extends Pick<RuntimeOptions<unknown>, "storage" | "resources" | "startAfter"> {
+  readonly chain: ReadonlyArray<number>
+  readonly date: string
+  readonly actionsFail: boolean
+}
+
+/** A program that embeds the package, with its node and its receivers. */
+export const startProgram = Effect.fnUntraced(function* ({ chain, date, actionsFail, ...options }: Options) {
+  const node = yield* startNode(chain)
+  const receiver = yield* startReceiver()
+  const secrets = Object.fromEntries(resources.sinks.map(({ id }) => [id, `${receiver.origin}/${id}`]))
+  const providerCalls: Array<string> = []
+  const runtime = Blockwatcher.layer({
+    ...options,
+    plugins: [evmRpc, webhook, log],
+    seeds: [{ kind: "sink", path: "sinks/seeded.json", text: `{ "id": "seeded", "module": "log", "config": {} }` }],
+    actions: [...example.actions, ...makeActions(actionsFail, providerCalls)],
+    eventStore: example.eventStore,
+    settings: { drainTimeoutMs: 2_000 },
+  })
+  const services = yield* GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 100 }).pipe(
+    Layer.provideMerge(runtime),
+    Layer.provide(ConfigProvider.layer(ConfigProvider.fromUnknown({ ...secrets, NODE: node.url }))),
+    Layer.build,
+    Effect.provideService(Clock.Clock, clockFrom(yield* Clock.Clock, date)),
+    Effect.provideService(Metric.MetricRegistry, new Map()),
+    Effect.provideService(References.MinimumLogLevel, "None"),
+  )
+  const { url } = Context.get(services, GraphqlServer)
+  const ask = (query: string) => Effect.promise(() => graphqlData(url, query))
+  const until = (query: string, holds: (data: any) => boolean) => waitFor(query, ask(query), holds, PATIENCE_MS)
+  let taken = 0
+  return {
+    url,
+    node,
+    receiver,
+    providerCalls,
+    ask,
+    until,
+    deposits: Effect.promise(() => Context.get(services, EventStore).orm.em.fork().findAll(example.Deposit)).pipe(
+      Effect.map((rows) => rows.map(({ amount }) => Number(amount)).toSorted((a, b) => a - b)),
+    ),
+    untilCheckpoint: (id: string, block: number) =>
+      until(
+        `{ network(id: "${id}") { state error checkpoint { cursor { primary } } } }`,
+        ({ network }) => Number(network.checkpoint?.cursor.primary) === block,
+      ),
+    untilActionsDone: (waiting: number) =>
+      until("{ actionDeliveries(first: 200) { edges { node { state } } } }", (data) => {
+        const open = JSON.stringify(data).match(/WAITING|RUNNING/g) ?? []
+        return open.length === waiting && open.every((state) => state === "WAITING")
+      }),
+    /** Waits until each sink was sent a match of the block with this label. */
+    untilSent: (sinks: ReadonlyArray<string>, label: number) => {
+      const hash = blockHash(label)
+      const wasSent = (sink: string) =>
+        receiver.requests.some(({ path, body }) => path === `/${sink}` && body.includes(hash))
+      return waitUntil(`block ${label} is sent to ${sinks.join(", ")}`, () => sinks.every(wasSent), PATIENCE_MS)
+    },
+    /** What was accepted since the last call. */
+    takeDeliveries: (): Deliveries => {
+      const deliveries: Record<string, Array<string>> = {}
+      for (const { path, headers, body, answer } of receiver.requests.slice(taken)) {
+        if (answer.kind !== "respond" || answer.status !== 200) continue
+        const list = (deliveries[path.slice(1)] ??= [])
+        list.push(`${headers["webhook-id"]} ${body}`)
+      }
+      taken = receiver.requests.length
+      return deliveries
+    },
+    /** Reads the feed until each network has shown a match of the block with this label; leaves out that block. */
+    readFeed: (args: string, networks: ReadonlyArray<string>, label: number) =>
+      Effect.acquireUseRelease(
+        Effect.sync(() =>
+          subscribe(
+            url,
+            `subscription { feed(${args}) { position network
+            ... on MatchEmitted { life late emission match { id event } } ... on MatchRetracted { life matchId } } }`,
+          ),
+        ),
+        (subscription) =>
+          Effect.promise(async () => {
+            const items: Array<{ network: string; position: string; text: string }> = []
+            const open = new Set(networks)
+            while (open.size > 0) {
+              const { network, position, match, matchId, life, late, emission } = (await subscription.next()).feed
+              if (match?.event.block.hash === blockHash(label)) open.delete(network)
+              if (life === undefined || !open.has(network)) continue
+              const text = match ? `match ${match.id} ${life} ${late} ${emission}` : `retracted ${matchId} ${life}`
+              items.push({ network, position, text })
+            }
+            return items
+          }).pipe(Effect.timeout(PATIENCE_MS)),
+        (subscription) => Effect.promise(subscription.close),
+      ),
+  }
+})
+
+export type Program = Effect.Success<ReturnType<typeof startProgram>>

@@ -1,0 +1,24 @@
+export const distinct = (items: ReadonlyArray<string>): Array<string> => [...new Set(items)].toSorted()
+
+/** The path of every key in a JSON value. */
+export const keysOf = (value: unknown, path: string): Array<string> => {
+  if (Array.isArray(value)) return distinct(value.flatMap((item) => keysOf(item, `${path}[]`)))
+  if (typeof value !== "object" || value === null) return []
+  return Object.entries(value).flatMap(([key, item]) => [`${path}.${key}`].concat(keysOf(item, `${path}.${key}`)))
+}
+
+/** Whether these have a sample at a given moment depends on timing. */
+const PASSING = /^blockwatcher_(owed_|buffer_|action_oldest_seconds|rpc_nodes_left_aside)/
+
+/** The type and each label of the metrics in a Prometheus text. */
+export const metricsOf = (text: string): Array<string> => {
+  const types = [...text.matchAll(/^# TYPE (blockwatcher_\w+) (\w+)/gm)].map(([, name, type]) => `${name} ${type}`)
+  const labels = [...text.matchAll(/^(blockwatcher_\w+)\{(.*)\}/gm)].flatMap(([, name, all]) =>
+    [...all!.matchAll(/(\w+)="/g)].map(([, label]) => `${name}{${label}}`),
+  )
+  return distinct([...types, ...labels]).filter((line) => !PASSING.test(line))
+}
+
+/** What the release had and today's code lacks. */
+export const missing = (released: ReadonlyArray<string>, today: ReadonlyArray<string>): Array<string> =>
+  released.filter((item) => !today.includes(item))
