@@ -100,14 +100,16 @@ export const checkTogether = (world: World, receiver: Receiver): void => {
   }
 }
 
-/** What the feed shows is what is due to whoever listens to everything. */
+/** What the feed shows is what is due to whoever listens to everything. Returns the ids of its matches. */
 export const checkFeed = (world: World, life: Life) =>
   Effect.gen(function* () {
     const shown = new Set<string>()
+    const ids = new Set<string>()
     for (let after: string | null = null; ;) {
       const page: { readonly items: ReadonlyArray<any>; readonly hasNextPage: boolean; readonly endCursor: string } =
         yield* life.parts!.feed.matches({ network: NETWORK, first: 1000, after })
       for (const { match } of page.items) {
+        ids.add(match.id)
         if (match.monitor === CHANGING.id) continue
         const key = `${match.monitor} ${match.event.block.hash} ${match.event.log.index}`
         if (shown.has(key)) world.violation(`the feed shows ${key} twice`)
@@ -119,7 +121,15 @@ export const checkFeed = (world: World, life: Life) =>
     for (const { key, block } of [...emissionsNow(world).values()].flat(2))
       if (!shown.delete(key)) world.violation(`the feed does not show ${key} of ${block}`)
     for (const key of shown) world.violation(`the feed shows ${key}, which is not canonical`)
-  }).pipe(Effect.catch((error) => Effect.sync(() => world.violation(`the feed cannot be read: ${error.message}`))))
+    return ids
+  }).pipe(
+    Effect.catch((error) =>
+      Effect.sync(() => {
+        world.violation(`the feed cannot be read: ${error.message}`)
+        return new Set<string>()
+      }),
+    ),
+  )
 
 /** What is known of the monitor that changed: nothing phantom, and nothing lost behind where it took effect. */
 export const checkChanging = (

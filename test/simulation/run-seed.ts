@@ -14,13 +14,17 @@ import type { Life } from "./life.ts"
 import { calm } from "./moods.ts"
 import type { Mutant } from "./mutants.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
-import { BLOCKS, scheduleAbout, scheduleOf } from "./schedule.ts"
+import { BLOCKS, type Event, scheduleAbout, scheduleOf } from "./schedule.ts"
 import { CHANGING, CHANGING_SINK, NETWORK, SINKS } from "./setup.ts"
 import { isQuiet, unrest, waitFor } from "./waits.ts"
 import { makeWorld, type World } from "./world.ts"
 
 export interface Options {
   readonly mutant?: Mutant
+  /** Plays rounds of these kinds only. */
+  readonly only?: ReadonlySet<Event["_tag"]>
+  /** Replaces the seed's rounds; it has to start the driver. */
+  readonly script?: (world: World, driver: Driver) => Effect.Effect<void, unknown>
   readonly trace?: (text: string) => void
 }
 
@@ -91,9 +95,10 @@ const checkLedger = Effect.fnUntraced(function* (world: World, { parts }: Life) 
 
 const checkAll = Effect.fnUntraced(function* (world: World, driver: Driver) {
   const kept = yield* listLetters(world, driver.life)
+  const canonical = yield* checkFeed(world, driver.life)
   for (const { whyNot, kind, sink, matchId } of kept) {
-    // A retraction is not offered while its match stands again.
-    const isDue = kind === "match" ? whyNot === null : world.receivers.get(sink)?.held.has(matchId) !== true
+    // A retraction is not sent while its match is canonical again, whether or not the receiver got that match.
+    const isDue = kind === "match" ? whyNot === null : !canonical.has(matchId)
     if (isDue) world.violation(`${sink}: the letter of the ${kind} ${matchId} is left`)
   }
   for (const { id } of SINKS) {
@@ -103,7 +108,6 @@ const checkAll = Effect.fnUntraced(function* (world: World, driver: Driver) {
     })
   }
   yield* checkLedger(world, driver.life)
-  yield* checkFeed(world, driver.life)
   const monitor = (yield* driver.life.parts!.resources.monitors).find(({ id }) => id === CHANGING.id)
   checkChanging(world, world.receivers.get(CHANGING_SINK.id)!, driver.versions, {
     above: driver.versions.at(-1)!,
@@ -111,18 +115,21 @@ const checkAll = Effect.fnUntraced(function* (world: World, driver: Driver) {
   })
 })
 
-const play = Effect.fnUntraced(function* (world: World) {
-  const random = new Random(world.seed, "play")
-  const driver = new Driver(world, random)
-  mine(world, random, world.providers === null ? random.between(1, 20) : random.between(...PAST))
+const playRounds = Effect.fnUntraced(function* (world: World, driver: Driver, random: Random, about: Options["only"]) {
   yield* driver.start
-  const about = world.mutant?.about
   const schedule = about === undefined ? scheduleOf(world.seed) : scheduleAbout(world.seed, about)
   for (const round of schedule) {
     if (world.providers === null || !ABOUT_SINKS.has(round.event._tag)) yield* driver.round(round)
   }
   world.moods = calm
   mine(world, random, Math.max(1, BLOCKS - world.chain.head.number))
+})
+
+const play = Effect.fnUntraced(function* (world: World, { only, script }: Options) {
+  const random = new Random(world.seed, "play")
+  const driver = new Driver(world, random)
+  mine(world, random, world.providers === null ? random.between(1, 20) : random.between(...PAST))
+  yield* script?.(world, driver) ?? playRounds(world, driver, random, only ?? world.mutant?.about)
   world.providers?.heal()
   // The newest blocks are compared with their receipts when there are newer ones.
   if (world.hasLateFinds) world.chain.mine(AUDIT_LAG)
@@ -145,7 +152,7 @@ const buryAll = ({ lives }: World) =>
   })
 
 /** Plays a seed, and answers everything that was wrong; with a mutant, only until that has shown itself. */
-export const runSeed = (seed: number, { mutant, trace }: Options = {}): Promise<ReadonlyArray<string>> =>
+export const runSeed = (seed: number, { mutant, trace, ...options }: Options = {}): Promise<ReadonlyArray<string>> =>
   Effect.gen(function* () {
     const folder = yield* temporaryFolder
     const world = yield* makeWorld({
@@ -154,7 +161,7 @@ export const runSeed = (seed: number, { mutant, trace }: Options = {}): Promise<
       mutant: mutant ?? null,
       trace: trace ?? null,
     })
-    yield* play(world).pipe(Effect.raceFirst(world.shown), Effect.ensuring(buryAll(world)))
+    yield* play(world, options).pipe(Effect.raceFirst(world.shown), Effect.ensuring(buryAll(world)))
     return world.violations
   }).pipe(
     Effect.scoped,

@@ -184,5 +184,14 @@ export const scheduleAbout = (seed: number, kinds: ReadonlySet<Event["_tag"]>): 
   return rounds.map((round) => ({ ...round, settles: false }))
 }
 
+/** Refuses a name that no schedule has, because `scheduleAbout` would look for it forever. */
+export const parseKind = (name: string): Event["_tag"] => {
+  const rounds = Array.from({ length: 50 }, (_, i) => scheduleOf(i + 1)).flat()
+  const kinds = [...new Set(rounds.map(({ event }) => event._tag))].toSorted()
+  const kind = kinds.find((one) => one === name)
+  if (kind === undefined) throw new Error(`"${name}" is not a kind of round; choose from ${kinds.join(", ")}`)
+  return kind
+}
+
 /** The blocks that a seed mines at least. */
 export const BLOCKS = 310

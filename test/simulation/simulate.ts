@@ -3,12 +3,14 @@ import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
 import { MUTANTS } from "./mutants.ts"
 import { runSeed } from "./run-seed.ts"
+import { parseKind } from "./schedule.ts"
 
 /*
  * node test/simulation/simulate.ts --seeds N [--from K]   plays N seeds on all cores, and tells which failed
  * node test/simulation/simulate.ts --seed K               plays one, with a trace
  *
- * --mutant I breaks the rule of that mutant; --workers W takes so many processes.
+ * --mutant I breaks the rule of that mutant; --workers W takes so many processes; --only A,B plays rounds of these
+ * kinds only; --repeat R plays each of the --seeds R times.
  */
 
 const { values } = parseArgs({
@@ -17,11 +19,16 @@ const { values } = parseArgs({
     seeds: { type: "string", default: "100" },
     from: { type: "string", default: "1" },
     mutant: { type: "string" },
+    only: { type: "string" },
+    repeat: { type: "string", default: "1" },
     workers: { type: "string" },
   },
 })
 
-const options = values.mutant === undefined ? {} : { mutant: MUTANTS[Number(values.mutant)]! }
+const options = {
+  ...(values.mutant === undefined ? {} : { mutant: MUTANTS[Number(values.mutant)]! }),
+  ...(values.only === undefined ? {} : { only: new Set(values.only.split(",").map(parseKind)) }),
+}
 
 interface Played {
   readonly seed: number
@@ -49,8 +56,9 @@ const tell = ({ seed, ms, violations }: Played): void => {
 
 const playAll = async (): Promise<void> => {
   const startedAt = performance.now()
-  const [from, count] = [Number(values.from), Number(values.seeds)]
-  let next = from
+  const [from, seeds] = [Number(values.from), Number(values.seeds)]
+  const count = seeds * Number(values.repeat)
+  let next = 0
   const failed: Array<number> = []
   let played = 0
   const workers = Number(values.workers ?? availableParallelism() + 1)
@@ -62,7 +70,7 @@ const playAll = async (): Promise<void> => {
         env: { ...process.env, SIMULATION_WORKER: "1" },
       })
       const ended = Promise.withResolvers<void>()
-      const takeNext = () => (next < from + count ? child.send(next++) : child.disconnect())
+      const takeNext = () => (next < count ? child.send(from + (next++ % seeds)) : child.disconnect())
       child.on("message", (message) => {
         const one = message as Played
         played++

@@ -82,6 +82,17 @@ export const simulatedStorage = (real: Service, life: Life, world: World): Servi
     for (const receiver of world.receivers.values()) receiver.beginOrder()
   }
 
+  // Noted before the life can be frozen: when it is thawed, another may be the owner.
+  const claim: Service["claim"] = write("claim", (network, lease) =>
+    Effect.tap(real.claim(network, lease), () =>
+      Effect.sync(() => {
+        world.log(`life ${life.number} owns the network`)
+        world.owner = life
+        beginOrder()
+      }),
+    ),
+  )
+
   return {
     ...wrapped,
     claim: (network, lease) =>
@@ -90,13 +101,7 @@ export const simulatedStorage = (real: Service, life: Life, world: World): Servi
         // Who is to take over need not wait for a lease; what the other does from now on it does without one.
         if (world.preferred === life) world.owner = life
         const isGone = (holder: string) => world.preferred === life || world.holders.get(holder)?.isOver !== false
-        return Effect.tap(wrapped.claim(network, { ...lease, isGone }), () =>
-          Effect.sync(() => {
-            world.log(`life ${life.number} owns the network`)
-            world.owner = life
-            beginOrder()
-          }),
-        )
+        return claim(network, { ...lease, isGone })
       }),
     mint: (owner, input) =>
       Effect.tap(wrapped.mint(owner, input), () =>
