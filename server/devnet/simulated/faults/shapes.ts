@@ -63,3 +63,33 @@ export const upperCase = (): NodeFault => ({
     ),
   ),
 })
+
+const onFields = (keys: ReadonlyArray<string>, change: (value: unknown) => unknown) =>
+  onObjects((object) =>
+    Object.fromEntries(Object.entries(object).map(([key, value]) => [key, keys.includes(key) ? change(value) : value])),
+  )
+
+const TIMESTAMPS = ["timestamp", "blockTimestamp"]
+
+/** @param digits 0 for seconds, 3 for milliseconds, 6 for microseconds, 9 for nanoseconds */
+export const otherTimestamps = (form: "hex" | "decimal" | "number", digits: number): NodeFault => ({
+  name: "other-timestamps",
+  says: "writes timestamps in another form or unit",
+  answer: onFields(TIMESTAMPS, (seconds) => {
+    const time = BigInt(Number(seconds)) * 10n ** BigInt(digits)
+    return { hex: `0x${time.toString(16)}`, decimal: `${time}`, number: Number(time) }[form]
+  }),
+})
+
+/** @param instead what stands in their place; nothing by default */
+export const noTimestamps = (instead?: unknown): NodeFault => ({
+  name: "no-timestamps",
+  says: "sends no readable timestamp in logs or headers",
+  answer: onFields(TIMESTAMPS, () => instead),
+})
+
+export const otherStatus = (form: "number" | "boolean"): NodeFault => ({
+  name: "other-status",
+  says: `writes the status of a receipt as a ${form}`,
+  answer: onFields(["status"], (status) => (form === "number" ? Number(status) : Number(status) === 1)),
+})

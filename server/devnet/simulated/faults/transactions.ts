@@ -1,0 +1,61 @@
+import { keccak256, toHex } from "viem"
+import { bloomOf } from "../bloom.ts"
+import type { NodeFault } from "../fault.ts"
+import { hex } from "../methods.ts"
+import { onBlocks, onLogs } from "./answers.ts"
+
+/** Ends every fourth block with a copy of its last transaction, under a hash that has no receipt. */
+export const neverRan = (): NodeFault => ({
+  name: "never-ran",
+  says: "lists transactions that never ran",
+  answer: onBlocks((block) => {
+    const listed = block["transactions"]
+    if (!Array.isArray(listed) || listed.length === 0 || Number(block["number"]) % 4 !== 0) return block
+    const hash = keccak256(toHex(`never ran in ${String(block["hash"])}`))
+    const last: string | object = listed.at(-1)
+    const copy = typeof last === "string" ? hash : { ...last, hash, transactionIndex: hex(listed.length) }
+    return { ...block, transactions: [...listed, copy] }
+  }),
+})
+
+/** The receipts of whole blocks stay right. */
+export const repeatedHashes = (): NodeFault => ({
+  name: "repeated-hashes",
+  says: "answers a transaction's hash with a receipt in the next block, as if that block repeated the hash",
+  answer: ({ method }, { chain }, answer) => {
+    const given = answer()
+    if (method !== "eth_getTransactionReceipt" || !("result" in given) || given.result === null) return given
+    const receipt = given.result as Readonly<Record<string, unknown>>
+    const next = chain.at(Number(receipt["blockNumber"]) + 1)
+    if (next === undefined) return given
+    return { result: { ...receipt, blockNumber: hex(next.number), blockHash: next.hash, status: "0x0" } }
+  },
+})
+
+/** As Bor without `--bor.logs`. The last log of every fourth block stands for a state sync. */
+export const hiddenStateSyncs = (): NodeFault => ({
+  name: "hidden-state-syncs",
+  says: "has the logs of state syncs in receipts only, not in eth_getLogs or blooms",
+  answer: (call, view, answer) => {
+    const shown = (hash: unknown) => {
+      const block = view.chain.byHash(String(hash))
+      return block?.logs.slice(0, block.number % 4 === 0 ? -1 : undefined) ?? []
+    }
+    const inLogs = onLogs((logs) => logs.filter((log) => Number(log["logIndex"]) < shown(log["blockHash"]).length))
+    const inBlooms = onBlocks((block) => ({
+      ...block,
+      logsBloom: bloomOf(shown(block["hash"]).flatMap(({ address, topics }) => [address, ...topics])),
+    }))
+    return inBlooms(call, view, () => inLogs(call, view, answer))
+  },
+})
+
+/** As the nodes of chains whose sequencer keeps the mempool to itself. */
+export const privateMempool = (): NodeFault => ({
+  name: "private-mempool",
+  says: "accepts filters for pending transactions and never reports one",
+  answer: ({ method }, _, answer) => {
+    if (method === "eth_getFilterChanges") return { result: [] }
+    return method === "txpool_content" ? { result: { pending: {}, queued: {} } } : answer()
+  },
+})
