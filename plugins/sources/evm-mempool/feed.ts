@@ -7,6 +7,7 @@ import type { Provider, Providers } from "../evm-rpc/rpc/providers.ts"
 import type { Announced } from "./announced.ts"
 import { type PendingTransaction, readPending } from "./pending.ts"
 import { Polls } from "./polls.ts"
+import { SilenceWatch } from "./silence.ts"
 import { hashOf, type Told } from "./told.ts"
 
 /** Hashes of transactions that were handed over, so that each is handed over once. */
@@ -31,6 +32,7 @@ interface Awaited {
 
 /** Finds pending transactions that were not seen before: those that a subscription tells and those that polls find. */
 export class PendingFeed {
+  readonly silence: SilenceWatch
   readonly #providers: Providers
   readonly #announced: Announced | null
   readonly #pollMs: number
@@ -49,6 +51,7 @@ export class PendingFeed {
     this.#providers = providers
     this.#announced = announced
     this.#pollMs = pollMs
+    this.silence = new SilenceWatch(providers, pollMs)
   }
 
   /** What came since the last time. What goes wrong meanwhile is told by `trouble`, and tried again by the next ones. */
@@ -66,13 +69,16 @@ export class PendingFeed {
       const found = [...this.#fresh.values()]
       this.#fresh.clear()
       for (const { hash } of found) this.#seen.add(hash)
+      if (found.length > 0) this.silence.sawPending()
       return found
     },
   )
 
   /** What is wrong, or null. */
   get trouble(): string | null {
-    const reasons = [this.#failure, this.#announced?.trouble ?? null].filter((reason) => reason !== null)
+    const reasons = [this.#failure ?? this.silence.trouble, this.#announced?.trouble ?? null].filter(
+      (reason) => reason !== null,
+    )
     return reasons.length === 0 ? null : reasons.join("; ")
   }
 

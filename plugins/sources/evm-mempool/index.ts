@@ -36,12 +36,13 @@ export default SourcePlugin.make({
     return {
       start: Effect.as(providers.verify, endOf(0)),
       run: (run) => {
-        if (socket === null) return runMempool(new PendingFeed(providers, null, config.poll_interval_ms), run)
+        const follow = (announced: Announced | null) => {
+          const feed = new PendingFeed(providers, announced, config.poll_interval_ms)
+          return Effect.raceFirst(runMempool(feed, run), feed.silence.run)
+        }
+        if (socket === null) return follow(null)
         const announced = new Announced()
-        return Effect.raceFirst(
-          runMempool(new PendingFeed(providers, announced, config.poll_interval_ms), run),
-          followSubscription(egress, socket, config.chain_id, announced),
-        )
+        return Effect.raceFirst(follow(announced), followSubscription(egress, socket, config.chain_id, announced))
       },
       scan: () =>
         Stream.fail(

@@ -1,0 +1,63 @@
+import { Effect } from "effect"
+import { blockByNumber, headersInRange, latestHeader } from "../evm-rpc/block-reads.ts"
+import type { Providers } from "../evm-rpc/rpc/providers.ts"
+
+/** Poll intervals between two checks. */
+const INTERVALS = 5
+
+/**
+ * Blocks with transactions that must pass. Nodes that have shown a pending transaction get more: a quiet chain may have
+ * only system or private transactions for a while.
+ */
+const BLOCKS = { neverSeen: 3, seenBefore: 20 } as const
+
+/** Headers that one check reads at most. */
+const MAX_HEADERS = 8
+
+/** Notices nodes that accept requests for pending transactions and never report one. Reads blocks only while none is seen. */
+export class SilenceWatch {
+  readonly #providers: Providers
+  readonly #pollMs: number
+  #limit: number = BLOCKS.neverSeen
+  #hasNews = false
+  /** The newest block that was checked in this silence. */
+  #checked: number | null = null
+  #blocks = 0
+
+  constructor(providers: Providers, pollMs: number) {
+    this.#providers = providers
+    this.#pollMs = pollMs
+  }
+
+  sawPending(): void {
+    this.#limit = BLOCKS.seenBefore
+    this.#hasNews = true
+    this.#checked = null
+    this.#blocks = 0
+  }
+
+  get trouble(): string | null {
+    return this.#blocks < this.#limit
+      ? null
+      : "blocks with transactions were mined, but no transaction was seen pending: the node does not show its mempool, or the chain has no public one (OP Mainnet, Base); use a node that shows pending transactions, or watch mined ones with evm-rpc"
+  }
+
+  readonly run: Effect.Effect<never> = Effect.gen({ self: this }, function* () {
+    const isSilent = !this.#hasNews
+    this.#hasNews = false
+    // The feed reports nodes that fail; one that only serves no blocks is still good for it.
+    if (isSilent && this.trouble === null) yield* Effect.ignore(this.#countBlocks)
+    yield* Effect.sleep(INTERVALS * this.#pollMs)
+  }).pipe(Effect.forever)
+
+  readonly #countBlocks = Effect.gen({ self: this }, function* () {
+    const provider = yield* this.#providers.preferred
+    if (provider.health.benched) return
+    const latest = yield* latestHeader(provider, yield* Effect.result(provider.client.call(blockByNumber("latest"))))
+    const from = Math.max(this.#checked ?? latest.number, latest.number - MAX_HEADERS) + 1
+    const mined = from > latest.number ? [] : [...(yield* headersInRange(provider, from, latest.number - 1)), latest]
+    if (this.#hasNews) return
+    this.#checked = Math.max(this.#checked ?? 0, latest.number)
+    this.#blocks += mined.filter(({ transactions }) => (transactions ?? 0) > 0).length
+  })
+}
