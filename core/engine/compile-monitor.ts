@@ -4,6 +4,7 @@ import type { EventShape } from "../model/fields.ts"
 import { matchIdDeriver } from "../model/match-id.ts"
 import { type Problem, under } from "../model/problem.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
+import { DecodingStatus } from "../pipeline/decoding-status.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { SourcePlugin } from "../plugin/source.ts"
@@ -110,6 +111,7 @@ export const compileMonitor = (plugin: SourcePlugin, definition: MonitorDefiniti
       gate: gate === null ? null : { gate, keyOf: key === null ? () => "" : key.keyOf },
       render: eventRenderer(shape),
       matchId: matchIdDeriver(shape, { network, monitor: id }),
+      decoding: new DecodingStatus(),
     },
   }))
 }

@@ -2,6 +2,7 @@ import { Effect, Stream } from "effect"
 import type { Cursor } from "../model/cursor.ts"
 import type { JsonObject } from "../model/fields.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
+import { DecodingStatus } from "../pipeline/decoding-status.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import { matchEvents } from "../pipeline/matcher.ts"
 import type { Egress } from "../plugin/egress.ts"
@@ -39,6 +40,12 @@ export const testMonitor = Effect.fnUntraced(function* (
       const [failure] = report.failures
       if (failure !== undefined) {
         const problems = [{ path: failure.path, message: failure.reason }]
+        return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems })
+      }
+      const decoding = new DecodingStatus()
+      for (const one of batches.flatMap((batch) => batch.decoding ?? [])) decoding.note(one)
+      if (report.matches.length === 0 && decoding.error !== null) {
+        const problems = [{ path: "selector", message: decoding.error }]
         return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems })
       }
       return report.matches.map(({ payload, cursor, time }): MatchView => {

@@ -7,6 +7,7 @@ import type { SourceEvent } from "../plugin/source.ts"
 import type { CompiledKey } from "../predicate/key.ts"
 import { type CompiledPredicate, PredicateFailure } from "../predicate/predicate.ts"
 import type { NewMatch } from "../storage/storage.ts"
+import type { DecodingStatus } from "./decoding-status.ts"
 
 /** A monitor as the pipeline runs it: compiled once for each of its revisions. */
 export interface CompiledMonitor {
@@ -16,6 +17,7 @@ export interface CompiledMonitor {
   readonly gate: CompiledGate | null
   readonly render: (fields: Fields) => JsonObject
   readonly matchId: (cursor: Cursor, index: number, fields: Fields) => string
+  readonly decoding: DecodingStatus
 }
 
 /** A gate with the key of its hits, each of which has a count or window of its own. */

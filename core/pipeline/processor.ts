@@ -6,6 +6,7 @@ import type { NotOwner, StorageError } from "../storage/error.ts"
 import { ACTIONS, type EventTerms } from "../storage/events.ts"
 import type { DeliveryRow, NewMatch, Owner, Storage } from "../storage/storage.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
+import { noteDecoding } from "./decoding-status.ts"
 import { groupByCursor } from "./group-matches.ts"
 import type { InterestVersions } from "./interest-versions.ts"
 import { type CompiledMonitor, failureText, matchEvents, type MatchReport, type SinksOf } from "./matcher.ts"
@@ -243,6 +244,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       metrics.age("seen", batch.events.at(-1)!.time, yield* Clock.currentTimeMillis)
     }
     const monitors = interests.take(batch.interests)
+    noteDecoding(monitors, batch)
     const matched = matchEvents(network, monitors, options.sinksOf, batch.events, before)
     yield* report(matched)
     pending = extend(batch, monitors.values(), before ?? batch.upTo, yield* Clock.currentTimeMillis)

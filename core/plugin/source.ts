@@ -62,6 +62,17 @@ export interface SourceBatch {
    * take effect with the first batch that does not name them.
    */
   readonly pending?: ReadonlyMap<string, string>
+  /** What is known about whether selectors fit the feed. Pass the same array again until it or the interests change. */
+  readonly decoding?: ReadonlyArray<Decoding>
+}
+
+/** Whether a part of a selector decodes the events that are meant for it. */
+export interface Decoding {
+  readonly interest: string
+  /** The part of the selector, such as the signature of an event. */
+  readonly subject: string
+  /** Why an event did not decode, shown as the monitor's `error`; null if one did, which clears the error for good. */
+  readonly problem: string | null
 }
 
 /**

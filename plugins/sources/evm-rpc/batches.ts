@@ -47,6 +47,7 @@ export const deepBatch = Effect.fnUntraced(function* (
     interests: routing.version,
     records,
     pending: routing.pending,
+    decoding: routing.signatures.check(logs),
   }
   const read: ReadBatch = { batch, by, routing, span }
   return read
@@ -116,6 +117,7 @@ const readNear = Effect.fnUntraced(function* (
     interests: routing.version,
     records,
     pending: routing.pending,
+    decoding: routing.signatures.check(logs),
   }
   return { batch, by, routing }
 })

@@ -4,6 +4,7 @@ import { Factories } from "./factories.ts"
 import { compileLogs, type LogRouting } from "./log-routing.ts"
 import { readSelector, type Selector, type Watched } from "./selector.ts"
 import type { WatchedFactory } from "./selectors/factory.ts"
+import { SignatureCheck } from "./signature-check.ts"
 import { TransactionRouting } from "./transaction-routing.ts"
 
 /** How much of each block the interests need beside its logs. */
@@ -19,6 +20,7 @@ interface WatchedInterest {
 export class Routing {
   readonly version: number
   readonly logs: LogRouting
+  readonly signatures: SignatureCheck
   readonly transactions: TransactionRouting
   /** The interests in blocks. */
   readonly blocks: ReadonlyArray<string>
@@ -43,6 +45,7 @@ export class Routing {
     const isReady = ({ id }: WatchedInterest) => !this.pending.has(id)
     const followed = made.filter(({ id }) => !this.pending.has(id)).map(({ factory }) => factory)
     this.logs = compileLogs(events.filter(isReady), followed, factories)
+    this.signatures = new SignatureCheck([...events, ...calls].filter(isReady), factories)
     this.transactions = new TransactionRouting(
       calls.filter(isReady).map(({ id, watched }) => ({
         id,
