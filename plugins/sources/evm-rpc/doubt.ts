@@ -1,22 +1,41 @@
+import { Bloom, type BloomBits, bloomBits } from "./bloom.ts"
 import type { Header } from "./header.ts"
-import type { Log } from "./logs.ts"
+import { type LogFilter, passes } from "./log-filter.ts"
 import type { LogRouting } from "./log-routing.ts"
+import type { LogTraits } from "./log-traits.ts"
+import type { Log } from "./logs.ts"
 
-/** The blocks whose blooms announce logs that some interest wants and that did not come. */
-export const blocksInDoubt = (
-  blocks: ReadonlyArray<Header>,
-  logs: ReadonlyArray<Log>,
-  routing: LogRouting,
-): ReadonlyArray<Header> => {
-  const byBlock = Map.groupBy(logs, ({ block }) => block)
-  return blocks.filter(({ number, bloom }) => bloom !== null && routing.misses(bloom, byBlock.get(number) ?? []))
+/** A bloom is strong evidence if it announces a wanted log by chance in at most this share of blocks. */
+const BY_CHANCE = 0.1
+
+/** Whether the bloom announces wanted logs that did not come, and is too sparse to do so by chance. */
+export const probablyLacksLogs = ({ bloom }: Header, logs: ReadonlyArray<Log>, routing: LogRouting): boolean =>
+  bloom !== null && routing.expectedValues * new Bloom(bloom).byChance <= BY_CHANCE && routing.misses(bloom, logs)
+
+const filterBits = new WeakMap<LogFilter, ReadonlyArray<BloomBits>>()
+
+/** Whether a block with this bloom may have a log that passes the filter. */
+export const admits = (bloom: Bloom, filter: LogFilter): boolean => {
+  let lists = filterBits.get(filter)
+  if (lists === undefined) {
+    lists = [filter.address, ...filter.topics].filter((list) => list !== null).map(bloomBits)
+    filterBits.set(filter, lists)
+  }
+  return lists.every((bits) => bloom.find(bits) !== -1)
 }
 
-const position = ({ block, index }: Log): string => `${block}:${index}`
-
-/** Joins two answers about the same blocks, in order. */
-export const joinLogs = (logs: ReadonlyArray<Log>, others: ReadonlyArray<Log>): ReadonlyArray<Log> => {
-  const known = new Set(logs.map(position))
-  const more = others.filter((log) => !known.has(position(log)))
-  return more.length === 0 ? logs : [...logs, ...more].toSorted((a, b) => a.block - b.block || a.index - b.index)
+/** Whether the header cannot rule out that logs are missing. Each filter counts alone: another node may have answered its call. */
+export const possiblyLacksLogs = (
+  block: Header,
+  logs: ReadonlyArray<Log>,
+  routing: LogRouting,
+  traits: LogTraits,
+): boolean => {
+  const { filters } = routing
+  // Only an unfiltered answer holds a log that passes no filter.
+  if (logs.some((log) => !filters.some((filter) => passes(filter, log)))) return false
+  const empty = filters.filter((filter) => !logs.some((log) => passes(filter, log)))
+  if (block.bloom === null) return empty.length > 0 && !traits.hasBlooms && block.transactions !== 0
+  const bloom = new Bloom(block.bloom)
+  return empty.some((filter) => admits(bloom, filter)) || routing.misses(block.bloom, logs)
 }

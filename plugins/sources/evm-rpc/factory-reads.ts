@@ -4,6 +4,7 @@ import type { SourceRecord } from "../../../core/plugin/source.ts"
 import type { BlockLogs, Chain } from "./chain.ts"
 import { undecodableCreations } from "./creations.ts"
 import type { Header } from "./header.ts"
+import { joinLogs } from "./log-identity.ts"
 import type { LogRouting } from "./log-routing.ts"
 import { joinAnswers, type Log } from "./logs.ts"
 import { agree, type RangeContents } from "./range-reads.ts"
@@ -34,7 +35,8 @@ const changed = (what: string) =>
 const join = (logs: ReadonlyArray<Log>, more: ReadonlyArray<Log>) =>
   Effect.suspend(() => {
     try {
-      return Effect.succeed(joinAnswers([logs, more]))
+      // `joinAnswers` checks that both name the same blocks.
+      return Effect.succeed(joinAnswers([joinLogs(logs, more)]))
     } catch (error) {
       if (!(error instanceof MalformedAnswer)) throw error
       return Effect.fail(changed(error.message))

@@ -68,6 +68,8 @@ const otherLists = ({ event, addresses }: ListedEvent): ReadonlyArray<ReadonlyAr
 /** Tells from a block's bloom that logs are missing. Only a hint: a bloom can announce what is not there. */
 export class LogExpectations {
   readonly #expectations: ReadonlyArray<Expectation>
+  /** How many values a bloom is searched for. */
+  readonly values: number
 
   constructor(listed: ReadonlyArray<ListedEvent>) {
     const byOthers = new Map<string, Expectation>()
@@ -79,6 +81,7 @@ export class LogExpectations {
       for (const [key, value] of toldBy(one)) expectation.told.set(key, value)
     }
     this.#expectations = [...byOthers.values()]
+    this.values = this.#expectations.reduce((sum, { told }) => sum + told.size, 0)
   }
 
   /** Whether the bloom of a block announces logs that some interest wants and of which none is among these. */

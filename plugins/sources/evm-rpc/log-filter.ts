@@ -1,4 +1,5 @@
 import type { ListedEvent } from "./log-bucket.ts"
+import type { Log } from "./logs.ts"
 
 /** What is asked of a node: addresses, and what each topic may be; null for any. */
 export interface LogFilter {
@@ -66,3 +67,16 @@ export const filtersOf = (listed: ReadonlyArray<ListedEvent>): ReadonlyArray<Log
     (filter, i) => !filters.some((other, j) => i !== j && covers(other, filter) && (j < i || !covers(filter, other))),
   )
 }
+
+const sets = new WeakMap<ReadonlyArray<string>, ReadonlySet<string>>()
+
+const allows = (entries: Entries, value: string | undefined): boolean => {
+  if (entries === null) return true
+  let set = sets.get(entries)
+  if (set === undefined) sets.set(entries, (set = new Set(entries.map((entry) => entry.toLowerCase()))))
+  return value !== undefined && set.has(value.toLowerCase())
+}
+
+/** Whether a node answers this log to the filter. */
+export const passes = ({ address, topics }: LogFilter, log: Log): boolean =>
+  allows(address, log.address) && topics.every((entries, i) => allows(entries, log.topics[i]))

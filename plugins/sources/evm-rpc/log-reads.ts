@@ -1,10 +1,12 @@
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import { blockByNumber, changed, headerAt, lacks } from "./block-reads.ts"
 import type { Header } from "./header.ts"
 import { getLogs, readAnswers } from "./log-calls.ts"
 import type { LogFilter } from "./log-filter.ts"
+import { renumber } from "./log-numbering.ts"
 import { type Asked, askForPiece, logsInPieces } from "./log-pieces.ts"
 import type { Log } from "./logs.ts"
+import { checkNotPruned, witnessCheck } from "./pruned-logs.ts"
 import type { Answer, Call } from "./rpc/client.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
 import type { Provider } from "./rpc/providers.ts"
@@ -52,12 +54,25 @@ export const logsOfBlocks = Effect.fnUntraced(function* (
   )
 })
 
+const isEmpty = (answer: Answer): boolean =>
+  Result.isSuccess(answer) && Array.isArray(answer.success) && answer.success.length === 0
+
 const logsByHash = Effect.fnUntraced(function* (
   provider: Provider,
   blocks: ReadonlyArray<Header>,
   filters: ReadonlyArray<LogFilter>,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
-  const answers = yield* provider.client.batch(blocks.flatMap(({ hash }) => callsForBlock(hash, filters)))
+  const last = blocks.at(-1)!
+  const [header, ...answers] = yield* provider.client.batch([
+    blockByNumber(last.number),
+    ...blocks.flatMap(({ hash }) => callsForBlock(hash, filters)),
+  ])
+  // Some nodes answer `[]` for a hash that they do not know.
+  if (answers.some(isEmpty)) {
+    const own = yield* headerAt(provider, header!, last.number)
+    if (own === null) return yield* lacks(provider, last.number)
+    if (own.hash !== last.hash) return yield* changed(provider, `the node has another block ${last.number}`)
+  }
   const logs: Array<Log> = []
   for (const [i, block] of blocks.entries()) {
     const own = answers.slice(i * filters.length, (i + 1) * filters.length)
@@ -118,7 +133,7 @@ export const askForRange = (
   const last = endsOf(from, to)
   return filters.length === 0
     ? Effect.map(provider.client.ask(last), (unread) => ({ provider, end: to, unread }))
-    : askForPiece(provider, from, to, filters, last)
+    : askForPiece(provider, from, to, filters, [...last, ...witnessCheck(provider, from)])
 }
 
 /**
@@ -134,10 +149,11 @@ export const logsOfRange = Effect.fnUntraced(function* (
   asked: Asked | null,
 ): Effect.fn.Return<RangeOfLogs, RpcFailure> {
   const ahead = asked ?? (yield* askForRange(provider, from, to, filters))
+  const ends = endsOf(from, to)
   const { logs, more } =
     filters.length === 0
       ? { logs: [], more: yield* ahead.unread }
-      : yield* logsInPieces(provider, from, to, filters, endsOf(from, to), ahead)
+      : yield* logsInPieces(provider, from, to, filters, [...ends, ...witnessCheck(provider, from)], ahead)
   const end = yield* headerAt(provider, more[0]!, to)
   // a node that lacks the last block answers the range as far as it has it
   if (end === null) return yield* lacks(provider, to)
@@ -146,8 +162,10 @@ export const logsOfRange = Effect.fnUntraced(function* (
   const [first, last] = [logs[0], logs.at(-1)]
   if (first?.block === from) yield* checkHash(provider, first, begin)
   if (last?.block === to) yield* checkHash(provider, last, end)
+  if (filters.length > 0)
+    yield* checkNotPruned(provider, { from, to, filters, first, headers: [begin, end], check: more[ends.length] })
   const timestamps = yield* timestampsOf(provider, logs, [begin, end])
-  return { logs, timestamps, end, parentHash: begin.parentHash }
+  return { logs: yield* renumber(provider, logs), timestamps, end, parentHash: begin.parentHash }
 })
 
 const timestampsOf = Effect.fnUntraced(function* (

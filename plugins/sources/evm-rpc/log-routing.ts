@@ -95,6 +95,12 @@ export class LogRouting {
     return this.#expectations.misses(bloom, logs)
   }
 
+  /** How many values `misses` looks for: the more, the likelier a bloom holds one by chance. */
+  get expectedValues(): number {
+    this.#expectations ??= new LogExpectations(this.#asked)
+    return this.#expectations.values
+  }
+
   /** What tells of new children; null where there is no factory. */
   get creations(): Creations | null {
     return this.#compiled.creations

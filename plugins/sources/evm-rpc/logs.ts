@@ -159,7 +159,22 @@ export const transactionOf = ({
   return { hash: transactionHash.toLowerCase(), index }
 }
 
-const compare = (a: Log, b: Log): number => a.block - b.block || a.index - b.index
+export const transactionIndexOf = (log: Log): number | null => optionalQuantity(log.transactionIndex)
+
+const byTransaction = (a: Log, b: Log): number => (transactionIndexOf(a) ?? 0) - (transactionIndexOf(b) ?? 0)
+
+/** Logs of different transactions share an index if their node numbers per transaction; see `renumber`. */
+export const compareLogs = (a: Log, b: Log): number => a.block - b.block || a.index - b.index || byTransaction(a, b)
+
+/** Numbers all logs of one block through the block. Returns the same list if no index repeats. */
+export const numberedByBlock = (logs: ReadonlyArray<Log>): ReadonlyArray<Log> => {
+  if (!logs.some(({ index }, i) => index === logs[i - 1]?.index)) return logs
+  let last = -1
+  return logs.toSorted(byTransaction).map((log) => {
+    last = Math.max(last + 1, log.index)
+    return { ...log, index: last }
+  })
+}
 
 const isSame = (a: Log, b: Log): boolean =>
   a.blockHash === b.blockHash &&
@@ -172,13 +187,13 @@ const isSame = (a: Log, b: Log): boolean =>
 /** Sorts, drops repeats, and checks that the logs of a block agree about its hash. */
 const inOrder = (logs: Array<Log>): Logs => {
   let sorted = true
-  for (let i = 1; i < logs.length && sorted; i++) sorted = compare(logs[i - 1]!, logs[i]!) < 0
-  if (!sorted) logs.sort(compare)
+  for (let i = 1; i < logs.length && sorted; i++) sorted = compareLogs(logs[i - 1]!, logs[i]!) < 0
+  if (!sorted) logs.sort(compareLogs)
   const once: Array<Log> = sorted ? logs : []
   if (!sorted)
     for (const log of logs) {
       const last = once.at(-1)
-      if (last === undefined || compare(last, log) !== 0) once.push(log)
+      if (last === undefined || compareLogs(last, log) !== 0) once.push(log)
       else if (!isSame(last, log))
         throw new MalformedAnswer(`two different logs have the index ${log.index} in block ${log.block}`)
     }

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { blockByNumber, changed, headerAt, lacks } from "./block-reads.ts"
-import { type Log, readLogs } from "./logs.ts"
+import { type Log, numberedByBlock, readLogs } from "./logs.ts"
 import { blockReceipts } from "./receipts.ts"
 import type { Answer } from "./rpc/client.ts"
 import { RpcFailure } from "./rpc/errors.ts"
@@ -71,7 +71,7 @@ const blockLogs = Effect.fnUntraced(function* (
 })
 
 /** The logs of a block's receipts, and the hash that all of these name; null if there are none. */
-const readReceiptLogs = (receipts: unknown, number: number) => {
+export const readReceiptLogs = (receipts: unknown, number: number) => {
   if (!Array.isArray(receipts))
     throw new MalformedAnswer("the receipts of a block should be a list, but are something else")
   let blockHash: string | null = null
@@ -88,5 +88,5 @@ const readReceiptLogs = (receipts: unknown, number: number) => {
   const { logs } = readLogs(raw, number, number)
   if (logs.some((log) => log.blockHash !== blockHash))
     throw new MalformedAnswer(`logs in the receipts of block ${number} name another block`)
-  return { logs, blockHash }
+  return { logs: numberedByBlock(logs), blockHash }
 }

@@ -1,5 +1,6 @@
 import { Clock, Effect, Metric, Option, Result, type Scope } from "effect"
 import { SourceRefused, SourceUnavailable, type SourceError } from "../../../../core/plugin/error.ts"
+import { LogTraits } from "../log-traits.ts"
 import { readQuantity } from "../wire.ts"
 import type { RpcClient } from "./client.ts"
 import { RpcFailure } from "./errors.ts"
@@ -17,6 +18,7 @@ export interface Provider {
   chainId: number | null
   /** Whether it answers `eth_getLogs` by block hash. */
   logsByHash: boolean
+  readonly logs: LogTraits
   /** Whether it answers `eth_getBlockReceipts`: once it did, a refusal is of that one request. */
   blockReceipts: "unknown" | "answers" | "lacks"
   /** Whether it answers for the tags that `confirmations` needs. */
@@ -53,7 +55,7 @@ export interface Providers {
   readonly bench: (provider: Provider, reason: string, behind?: boolean) => Effect.Effect<void>
   /** The one that would be asked now. */
   readonly preferred: Effect.Effect<Provider>
-  /** Those that are well and known to serve the chain, in the order in which `use` would ask them. */
+  /** Those that are well and known to serve the chain from that block on, in the order in which `use` would ask them. */
   readonly ready: (choice: Choice) => ReadonlyArray<Provider>
   /** Asks anew for the chain that is served; succeeds with the first provider of the right one. */
   readonly verify: Effect.Effect<void, SourceError>
@@ -101,6 +103,7 @@ export const makeProviders = Effect.fnUntraced(function* (
     lowest: 0,
     chainId: null,
     logsByHash: true,
+    logs: new LogTraits(),
     blockReceipts: "unknown",
     knowsTags: true,
     head: -1,
@@ -251,7 +254,10 @@ export const makeProviders = Effect.fnUntraced(function* (
   const preferred = Effect.sync(() => order({})[0] ?? list[0]!)
 
   const ready: Providers["ready"] = (choice) =>
-    order(choice).filter(({ chainId: served, health }) => served === chainId && !health.benched)
+    order(choice).filter(
+      ({ chainId: served, health, lowest }) =>
+        served === chainId && !health.benched && lowest <= (choice.from ?? lowest),
+    )
 
   return { list, use, on, bench, preferred, ready, verify }
 })

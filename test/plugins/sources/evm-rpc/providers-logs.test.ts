@@ -71,7 +71,7 @@ describe("logs that are missing near the head", () => {
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source)
       yield* until("the head is reached", () => driven.upTo === 20)
-      assert.strictEqual(node.count("eth_getLogs"), 3 * 21)
+      assert.isAtMost(node.count("eth_getLogs"), 21 + 4)
       assert.deepStrictEqual(driven.troubles, [])
     }),
   )
