@@ -42,12 +42,13 @@ export class InFlight {
     return Effect.suspend(() => (this.isEmpty ? Effect.void : Effect.andThen(this.#next(), this.untilNone())))
   }
 
-  /** Waits for the next one to end. */
+  /**
+   * Waits for the next one to end. The latch closes in the same step as the caller's check: the scheduler can pause a fiber
+   * between two steps, and an end during that pause would be missed for good.
+   */
   #next(): Effect.Effect<void> {
-    return Effect.suspend(() => {
-      this.#ended.closeUnsafe()
-      return this.#ended.await
-    })
+    this.#ended.closeUnsafe()
+    return this.#ended.await
   }
 }
 
