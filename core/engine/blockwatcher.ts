@@ -22,6 +22,7 @@ import { type Conflict, Refused } from "./error.ts"
 import { Feed } from "./feed.ts"
 import { FeedHub } from "./feed/hub.ts"
 import { type HostSink, hostDefinition, hostPlugin, isHostSink } from "./host-sink.ts"
+import type { Orphans } from "./orphans.ts"
 import { Resources } from "./resources.ts"
 import { type SeedFile, Seeds } from "./seeds.ts"
 import { sinkActivity } from "./views-of.ts"
@@ -34,6 +35,8 @@ export interface Health {
     readonly error: string | null
     /** Sinks that are owed deliveries, as of a few seconds ago, and how long the oldest waits. */
     readonly owes: ReadonlyArray<{ readonly sink: string; readonly deliveries: number; readonly oldestSeconds: number }>
+    /** Sinks whose receivers may hold orphaned matches, as of a few seconds ago; absent if there are none. */
+    readonly orphans?: ReadonlyArray<Orphans>
   }>
   readonly sinks: ReadonlyArray<{ readonly id: string; readonly state: SinkState; readonly error: string | null }>
   /** Why the database does not answer at present, or null. */
@@ -206,7 +209,8 @@ const start = Effect.fnUntraced(function* (
             deliveries,
             oldestSeconds: Math.max(0, now - since) / 1000,
           }))
-          return { id, state: activity?.state ?? ("STARTING" as const), error, owes }
+          const orphans = activity === undefined || activity.orphans.length === 0 ? {} : { orphans: activity.orphans }
+          return { id, state: activity?.state ?? ("STARTING" as const), error, owes, ...orphans }
         }),
         storage: Result.isFailure(answer) ? answer.failure.message : null,
       }

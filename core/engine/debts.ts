@@ -1,5 +1,6 @@
 import { Clock, Effect } from "effect"
 import type { Storage } from "../storage/storage.ts"
+import { countOrphans, type Orphans } from "./orphans.ts"
 
 /** What a network owes a sink, as of the last count. */
 export interface Debt {
@@ -34,7 +35,7 @@ const countOf = Effect.fnUntraced(function* (storage: Storage["Service"], networ
 export const watchDebts = (
   storage: Storage["Service"],
   network: string,
-  onCounted: (debts: ReadonlyArray<Debt>) => void,
+  onCounted: (counts: { readonly debts: ReadonlyArray<Debt>; readonly orphans: ReadonlyArray<Orphans> }) => void,
 ): Effect.Effect<void> => {
   let took = 0
   const countAll = Effect.gen(function* () {
@@ -44,7 +45,7 @@ export const watchDebts = (
       const since = yield* storage.oldestOwed(network, sink)
       if (since !== null) debts.push({ sink, deliveries: yield* countOf(storage, network, sink), since })
     }
-    onCounted(debts)
+    onCounted({ debts, orphans: yield* countOrphans(storage, network, debts) })
     took = (yield* Clock.currentTimeMillis) - startedAt
   })
   return Effect.suspend(() => Effect.sleep(Math.max(EVERY.ms, EVERY.times * took))).pipe(
@@ -53,6 +54,6 @@ export const watchDebts = (
     Effect.catchTag("StorageError", () => Effect.void),
     Effect.catchDefect((defect) => Effect.logError("the count of what is owed broke; it is tried again", defect)),
     Effect.forever,
-    Effect.ensuring(Effect.sync(() => onCounted([]))),
+    Effect.ensuring(Effect.sync(() => onCounted({ debts: [], orphans: [] }))),
   )
 }

@@ -100,7 +100,7 @@ export class Engine extends Context.Service<
 /** How often a change is tried again because another process was faster. */
 const STALE_TRIES = 5
 
-/** How often the database is asked whether another process changed a resource. */
+/** How often the database is asked whether another process changed a resource, and secret files are checked. */
 const SYNC_EVERY = "1 second"
 
 /** How long what still runs after the drain is waited for, in ms. */
@@ -261,6 +261,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, action
   const reload = Effect.gen(function* () {
     const present = yield* storage.resources
     if (present.version === version) return
+    const failed = failedSinks()
     const putSink = (sink: Stored<SinkDefinition>) =>
       Effect.flatMap(sinks.build(sink), (swapIn) =>
         Effect.flatMap(reopenedBy(sink), (networks) => between(networks, swapIn)),
@@ -279,6 +280,8 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, action
       yield* sinks.remove(id)
     }
     version = reached
+    // The change may have been a resumeSink, which leaves no trace on a sink that was not paused.
+    for (const id of failed) yield* retry("sink", id)
     yield* Effect.logInfo("took up what another process changed in networks, monitors or sinks")
   })
 
@@ -319,8 +322,33 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, action
     const sink = kind === "sink" ? sinks.get(id) : undefined
     if (sink === undefined || sinks.handle(id).error === null) return
     yield* sinks.put(sink)
+    if (sinks.handle(id).error === null) yield* Effect.logInfo(`sink ${id} was FAILED and has started`)
     yield* refresh(catalog.networksOfSink(id))
   })
+
+  const retrySinks = (ids: Iterable<string>) =>
+    Effect.forEach(ids, (id) => writer.withPermits(1)(Effect.uninterruptible(retry("sink", id))), { discard: true })
+
+  const failedSinks = () => sinks.all().flatMap(({ definition: { id } }) => (sinks.handle(id).error === null ? [] : id))
+
+  const pauseNetwork = Effect.fnUntraced(function* (id: string, paused: boolean) {
+    yield* (yield* supervisors.running(id)).pause(paused)
+    // Not only those of its monitors: it may have undelivered rows for any sink.
+    if (!paused) yield* retrySinks(failedSinks())
+  })
+
+  const pauseSink = Effect.fnUntraced(function* (id: string, paused: string | null) {
+    yield* pauses.set(id, paused)
+    if (paused === null) yield* retry("sink", id)
+    yield* refresh(catalog.networksOfSink(id))
+  })
+
+  const watchSecrets = Effect.sleep(SYNC_EVERY).pipe(
+    Effect.andThen(sinks.failedWithNewSecrets),
+    Effect.flatMap(retrySinks),
+    persistently("check the secret files of FAILED sinks"),
+  )
+  yield* Effect.forkIn(watchSecrets, scope)
 
   const follow = Effect.sleep(SYNC_EVERY).pipe(
     Effect.andThen(storage.resourcesVersion),
@@ -343,8 +371,8 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, action
     put,
     retry,
     ...deletions,
-    pauseSink: (id, paused) => Effect.andThen(pauses.set(id, paused), refresh(catalog.networksOfSink(id))),
-    pauseNetwork: (id, paused) => Effect.flatMap(supervisors.running(id), (supervisor) => supervisor.pause(paused)),
+    pauseSink,
+    pauseNetwork,
     takeBack: (id, what) => Effect.flatMap(supervisors.running(id), (supervisor) => supervisor.takeBack(what)),
     supervisor: supervisors.running,
     endReplays: supervisors.endReplays,

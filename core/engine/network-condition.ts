@@ -2,6 +2,7 @@ import type { Cursor } from "../model/cursor.ts"
 import type { Pipeline } from "../pipeline/pipeline.ts"
 import { PipelineStatus } from "../pipeline/status.ts"
 import type { Debt } from "./debts.ts"
+import type { Orphans } from "./orphans.ts"
 import type { Readiness } from "./readiness.ts"
 import type { CheckpointView, NetworkState } from "./views.ts"
 
@@ -15,6 +16,7 @@ export interface NetworkActivity {
   /** It only waits for a monitor: nothing is wrong. */
   readonly idle: boolean
   readonly debts: ReadonlyArray<Debt>
+  readonly orphans: ReadonlyArray<Orphans>
 }
 
 /** How a supervisor is to end: leave what is owed to the next start, or finish first what is being taken back. */
@@ -41,6 +43,8 @@ export class NetworkCondition {
   takingBack: string | null = null
   /** What is owed to each sink, as of the last count; nothing while another process runs the network. */
   debts: ReadonlyArray<Debt> = []
+  /** Counted with the debts. */
+  orphans: ReadonlyArray<Orphans> = []
 
   /** @param now in ms */
   activity(readiness: Readiness, now: number): NetworkActivity {
@@ -57,6 +61,7 @@ export class NetworkCondition {
       inFlightEvents: pipeline?.inFlight() ?? 0,
       idle: waits && trouble === null && readiness.idle,
       debts: this.debts,
+      orphans: this.orphans,
     }
   }
 

@@ -6,6 +6,7 @@ import { beforeAll } from "../pipeline/draining.ts"
 import type { NetworkMetrics } from "../pipeline/metrics.ts"
 import { untilStored } from "../pipeline/persist.ts"
 import { makePipeline, type Pipeline, type PipelineFault } from "../pipeline/pipeline.ts"
+import type { Resenders } from "../pipeline/resenders.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
@@ -38,6 +39,7 @@ export interface PipelineRunOptions {
   readonly ownership: Ownership
   readonly condition: NetworkCondition
   readonly metrics: NetworkMetrics
+  readonly resenders: Resenders
   readonly commands: Queue.Queue<Command>
   readonly interests: InterestVersions
   readonly publishInterests: () => void
@@ -86,6 +88,7 @@ const openPipeline = ({
   condition,
   metrics,
   interests,
+  resenders,
   onGone,
 }: PipelineRunOptions) => {
   /** The entry that holds this very compilation: none for a monitor that is gone or was edited since. */
@@ -100,6 +103,7 @@ const openPipeline = ({
     ...(events === undefined ? {} : { events }),
     status: condition.status,
     interests,
+    resenders,
     sinksOf: (monitor) => catalog.sinksOf(network, monitor),
     sinkHandle: sinks.handle,
     onGone,

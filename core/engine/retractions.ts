@@ -28,8 +28,8 @@ export type RetractionsOf = "rewind" | "rest" | "deletion"
 /** What becomes of the dead ones when nobody was waited for without end. */
 const BEHIND = {
   rewind:
-    "they are kept as dead letters: the receiver still holds what they take back; offerRetractions sends them once it " +
-    "answers again",
+    "they are kept as dead letters, and the receiver may still hold their matches; those that failed with a transient " +
+    "error are sent again automatically, offerRetractions sends the others",
   deletion: "they go with the network: the receiver still holds what they take back",
 }
 
@@ -49,7 +49,7 @@ export interface Retractions {
 }
 
 export const makeRetractions = (options: Sending, of: RetractionsOf): Retractions => {
-  const { network, ownership, storage, status, metrics } = options
+  const { network, ownership, storage, status, metrics, resenders } = options
   const { owner, lease } = ownership
   const draining = new Draining()
   /** Of the rewind that the retractions are a part of. */
@@ -72,6 +72,7 @@ export const makeRetractions = (options: Sending, of: RetractionsOf): Retraction
       metrics,
       status,
       settler,
+      resender: resenders.of(sink),
       draining,
       policy,
       clock: yield* Clock.Clock,
@@ -124,7 +125,7 @@ export const makeRetractions = (options: Sending, of: RetractionsOf): Retraction
   return {
     send: Effect.gen(function* () {
       if (of === "rewind") span = yield* presentSpan
-      const settler = yield* makeSettler({ storage, owner, status, metrics, onWritten: () => {} })
+      const settler = yield* makeSettler({ storage, owner, status, metrics, resenders, onWritten: () => {} })
       const settling = yield* Effect.forkScoped(settler.run)
       const sinks = yield* storage.owedSinks(network).pipe(untilStored(status))
       const sending = Effect.forEach(sinks, (sink) => sendTo(sink, settler), {

@@ -1,5 +1,6 @@
 import type { Effect } from "effect"
 import type { NetworkMetrics } from "../pipeline/metrics.ts"
+import type { Resenders } from "../pipeline/resenders.ts"
 import type { SinkHandle } from "../pipeline/sink-handle.ts"
 import type { PipelineStatus } from "../pipeline/status.ts"
 import type { EventTerms } from "../storage/events.ts"
@@ -13,6 +14,7 @@ export interface Sending {
   readonly storage: Storage["Service"]
   readonly status: PipelineStatus
   readonly metrics: NetworkMetrics
+  readonly resenders: Resenders
   /** What makes events for the program's actions; undefined if it has none. */
   readonly events?: EventTerms
   readonly sinkHandle: (sink: string) => SinkHandle

@@ -5,13 +5,15 @@ import { decodeConfig } from "../plugin/decode-config.ts"
 import type { Egress } from "../plugin/egress.ts"
 import { makeInTime } from "../plugin/make-in-time.ts"
 import type { Plugins } from "../plugin/registry.ts"
-import type { Secrets } from "../plugin/secrets.ts"
+import { Secrets } from "../plugin/secrets.ts"
 import type { Stored } from "../storage/stored.ts"
+import { type SecretFiles, trackSecretFiles } from "./secret-files.ts"
 
 interface SinkEntry {
   stored: Stored<SinkDefinition>
   readonly handle: SinkHandle
   scope: Scope.Closeable
+  files: SecretFiles
 }
 
 /** The sinks of this process: their definitions and what the workers of all networks deliver through. */
@@ -26,6 +28,8 @@ export interface SinkRegistry {
   readonly build: (stored: Stored<SinkDefinition>) => Effect.Effect<Effect.Effect<void>>
   /** Builds the sink and swaps it in. */
   readonly put: (stored: Stored<SinkDefinition>) => Effect.Effect<void>
+  /** The FAILED sinks of which a secret file has changed since they were built. */
+  readonly failedWithNewSecrets: Effect.Effect<ReadonlyArray<string>>
   readonly remove: (id: string) => Effect.Effect<void>
 }
 
@@ -54,6 +58,7 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (
   plugins: Plugins["Service"],
 ): Effect.fn.Return<SinkRegistry, never, Scope.Scope | Egress | Secrets> {
   const context = yield* Effect.context<Egress | Secrets>()
+  const secrets = yield* Secrets
   const parent = yield* Effect.scope
   const entries = new Map<string, SinkEntry>()
   /** Handles of sinks that rows name but no resource does (yet). */
@@ -62,12 +67,14 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (
   const build = Effect.fnUntraced(function* (stored: Stored<SinkDefinition>) {
     const { definition } = stored
     const scope = yield* Scope.fork(parent)
+    const files = trackSecretFiles(secrets)
     const { runtime, error } = yield* buildRuntime(plugins, definition).pipe(
       Scope.provide(scope),
+      Effect.provideService(Secrets, files.secrets),
       Effect.provideContext(context),
     )
     if (error !== null) yield* Effect.logError(`sink ${definition.id} is FAILED: ${error}`)
-    return swapIn(stored, scope, runtime, error)
+    return swapIn(stored, scope, files, runtime, error)
   })
 
   const put = (stored: Stored<SinkDefinition>) => Effect.flatten(build(stored))
@@ -75,6 +82,7 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (
   const swapIn = Effect.fnUntraced(function* (
     stored: Stored<SinkDefinition>,
     scope: Scope.Closeable,
+    files: SecretFiles,
     runtime: SinkRuntime | null,
     error: string | null,
   ) {
@@ -83,13 +91,14 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (
     if (entry === undefined) {
       const handle = orphans.get(definition.id) ?? new SinkHandle(null, null)
       orphans.delete(definition.id)
-      entries.set(definition.id, { stored, handle, scope })
+      entries.set(definition.id, { stored, handle, scope, files })
       handle.replace(runtime, error, definition.buffer === "DURABLE")
       return
     }
     const old = entry.scope
     entry.stored = stored
     entry.scope = scope
+    entry.files = files
     entry.handle.replace(runtime, error, definition.buffer === "DURABLE")
     yield* Scope.close(old, Exit.void)
   })
@@ -108,6 +117,10 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (
       Math.max(0, ...[...entries.values()].map(({ handle }) => handle.runtime?.sink.timeoutMs ?? 0)),
     build,
     put,
+    failedWithNewSecrets: Effect.gen(function* () {
+      const failed = [...entries].filter(([, { handle }]) => handle.error !== null)
+      return (yield* Effect.filter(failed, ([, { files }]) => files.haveChanged)).map(([id]) => id)
+    }),
     remove: Effect.fnUntraced(function* (id: string) {
       const entry = entries.get(id)
       if (entry === undefined) return

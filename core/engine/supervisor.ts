@@ -3,6 +3,7 @@ import { InterestVersions } from "../pipeline/interest-versions.ts"
 import { exposeGauges, NetworkMetrics } from "../pipeline/metrics.ts"
 import { untilStored } from "../pipeline/persist.ts"
 import type { PipelineFault } from "../pipeline/pipeline.ts"
+import { makeResenders } from "../pipeline/resenders.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
@@ -222,14 +223,15 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
     metrics,
     ...(options.events === undefined ? {} : { events: options.events }),
     sinkHandle: sinks.handle,
+    resenders: makeResenders(sinks.handle, { ...options, ...owned, status: condition.status, metrics }),
     onGone: options.onGone,
   })
 
-  const takeBack = Effect.fnUntraced(function* (owned: Ownership, invalidation: Invalidation) {
+  const takeBack = Effect.fnUntraced(function* (sending: Sending, invalidation: Invalidation) {
     condition.takingBack = takingBackTo(invalidation.from)
     yield* Effect.logInfo(`${condition.takingBack}: ${invalidation.cause}`)
     const taking = makeTakingBack({
-      ...sendingOf(owned),
+      ...sending,
       journalDepth: options.journalDepth(),
       invalidation,
       onShown: (position) => hub.shown(network, position),
@@ -239,14 +241,14 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
   })
 
   /** Sends retractions while no pipeline runs, until all are sent or something else is to be done. */
-  const sendRetractions = (owned: Ownership, of: RetractionsOf, isOver: () => boolean) => {
-    const { send, leave } = makeRetractions(sendingOf(owned), of)
+  const sendRetractions = (sending: Sending, of: RetractionsOf, isOver: () => boolean) => {
+    const { send, leave } = makeRetractions(sending, of)
     return Effect.map(makingWay(send, leave, isOver), (done) => done === true)
   }
 
   /** Looks at the rows and does what follows from them; answers whether there is more to do. */
   const step = Effect.fnUntraced(function* (
-    owned: Ownership,
+    sending: Sending,
     replays: Replays,
   ): Effect.fn.Return<boolean, PipelineFault, Scope.Scope | Egress | Secrets> {
     condition.takingBack = null
@@ -257,28 +259,28 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
     if (invalidation !== null) {
       // A replay that is under way could be heard behind the retraction of its match.
       yield* replays.rest(options.drainTimeoutMs)
-      yield* takeBack(owned, invalidation)
+      yield* takeBack(sending, invalidation)
       return true
     }
     if (condition.ending !== null) {
       // Its rows go with it: who heard of what was taken back must hear of that first.
       yield* replays.rest(options.drainTimeoutMs)
-      finished = yield* sendRetractions(owned, "deletion", () => false)
+      finished = yield* sendRetractions(sending, "deletion", () => false)
       return !finished
     }
     replays.resume()
     if (condition.paused) {
       condition.status.head = null
       offered = false
-      yield* sendRetractions(owned, "rest", () => condition.ending !== null || !condition.paused || offered)
+      const isOver = () => condition.ending !== null || !condition.paused || offered
+      yield* sending.resenders.during(sendRetractions(sending, "rest", isOver))
       return true
     }
     condition.status.begin()
     yield* runPipeline({
       ...options,
-      ownership: owned,
+      ...sending,
       condition,
-      metrics,
       commands,
       interests,
       replays,
@@ -290,12 +292,12 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
       keepChange: (waiting) => {
         change = waiting
       },
-    })
+    }).pipe(sending.resenders.during)
     return true
   })
 
-  const live = Effect.fnUntraced(function* (owned: Ownership, replays: Replays) {
-    while (yield* Effect.scoped(step(owned, replays))) yield* runChange
+  const live = Effect.fnUntraced(function* (sending: Sending, replays: Replays) {
+    while (yield* Effect.scoped(step(sending, replays))) yield* runChange
     yield* replays.rest(options.drainTimeoutMs)
   })
 
@@ -318,18 +320,15 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
   const tenure = Effect.gen(function* () {
     const owned = yield* own
     if (owned === null) return
-    const replays = yield* makeReplays(sendingOf(owned))
+    const sending = sendingOf(owned)
+    const replays = yield* makeReplays(sending)
     if (replaysEnded) replays.end()
     present = { owner: owned.owner, replays, offer }
     yield* options.onClaimed.pipe(untilStored(condition.status))
     if (options.events !== undefined) yield* emitOwed(storage, owned.owner, options.events, condition.status)
     yield* Effect.forkScoped(options.maintain(owned.owner))
-    yield* Effect.forkScoped(
-      watchDebts(storage, network, (debts) => {
-        condition.debts = debts
-      }),
-    )
-    yield* Effect.raceFirst(live(owned, replays), owned.lease.keep(storage, owned.owner, condition.status))
+    yield* Effect.forkScoped(watchDebts(storage, network, (counts) => Object.assign(condition, counts)))
+    yield* Effect.raceFirst(live(sending, replays), owned.lease.keep(storage, owned.owner, condition.status))
     yield* releaseNetwork(storage, owned.owner)
   }).pipe(
     Effect.ensuring(

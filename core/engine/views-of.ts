@@ -20,6 +20,7 @@ const atRest: NetworkActivity = {
   inFlightEvents: 0,
   idle: false,
   debts: [],
+  orphans: [],
 }
 
 export const networkView = (
@@ -28,7 +29,7 @@ export const networkView = (
   activity: NetworkActivity = atRest,
   deadLetterCount: number,
 ): NetworkView => {
-  const { idle: _, debts: __, ...shownActivity } = activity
+  const { idle: _, debts: __, orphans: ___, ...shownActivity } = activity
   const { head, checkpoint } = activity
   return {
     ...definition,

@@ -22,7 +22,8 @@ export type DeliveryResult =
   /** The pipeline drains: no outcome, the row stays owed. */
   | { readonly _tag: "GivenUp"; readonly attempts: number }
 
-const classOf = (error: DeliveryError): string => {
+/** The reason of a failure, with its class as prefix. */
+export const classOf = (error: DeliveryError): string => {
   switch (error._tag) {
     case "Transient":
       return `transient: ${error.reason}`
@@ -34,6 +35,10 @@ const classOf = (error: DeliveryError): string => {
       return `permanent: too large: ${error.reason}`
   }
 }
+
+/** The wait that a receiver asked for, in ms. */
+export const retryAfterOf = (error: DeliveryError): number | null =>
+  error._tag === "RateLimited" ? error.retryAfterMs : null
 
 /** What a failed attempt is taken for: a defect of the plugin is a failed attempt, never a crash of the worker. */
 const failureOf = (cause: Cause.Cause<DeliveryError>): DeliveryError => {
@@ -78,11 +83,11 @@ export interface DeliveryTrace {
 }
 
 /** An attempt in a span of its own, if anybody reads it. */
-const attemptInSpan = (
-  attempt: Effect.Effect<DeliveryError | null>,
-  { network, sink, parents }: DeliveryTrace,
-  type: SinkEvent["type"],
+export const attemptOnceInSpan = (
+  target: Sink,
+  event: SinkEvent,
   delivery: Delivery,
+  { network, sink, parents }: DeliveryTrace,
 ): Effect.Effect<DeliveryError | null> =>
   inSpan(
     "deliver",
@@ -93,14 +98,14 @@ const attemptInSpan = (
         "blockwatcher.network": network,
         "blockwatcher.sink": sink,
         "blockwatcher.delivery.id": delivery.id,
-        "blockwatcher.delivery.type": type,
+        "blockwatcher.delivery.type": event.type,
         "blockwatcher.delivery.attempt": delivery.attempt,
       },
     }),
-    (span): Effect.Effect<null, DeliveryError> | typeof attempt =>
+    (span): Effect.Effect<DeliveryError | null, DeliveryError> =>
       span === null
-        ? attempt
-        : Effect.flatMap(attempt, (failure) => {
+        ? attemptOnce(target, event, delivery)
+        : Effect.flatMap(attemptOnce(target, event, delivery), (failure) => {
             if (failure === null) return Effect.succeed(null)
             span.attribute("error.type", failure._tag)
             return Effect.fail(failure)
@@ -108,44 +113,53 @@ const attemptInSpan = (
   ).pipe(Effect.catch(Effect.succeed))
 
 /** What the attempts of a delivery depend on. */
-export interface Attempts {
+export interface Attempts<E> {
   readonly trace: DeliveryTrace
   readonly retry: Retry
   /** Attempts that earlier runs made: they count, but one more is made in any case. */
   readonly earlier: number
   readonly lease: HeldLease
   readonly draining: Draining
+  /**
+   * What must be done before an attempt; null if nothing. If it returns an error, nothing is sent: that uses up a retry, but
+   * is not counted among the attempts of the result.
+   */
+  readonly before: (isLast: boolean) => Effect.Effect<DeliveryError | null, E> | null
   /** Told of every failed attempt that another one may follow. */
   readonly onRetry: (reason: string, attempt: number) => Effect.Effect<void>
 }
 
 /**
- * Delivers one event with its sink's retry policy. Fails never; ends without an outcome only when the pipeline drains
+ * Delivers one event with its sink's retry policy. Fails only if `before` does; ends without an outcome only when the pipeline drains
  * after a failed attempt, or while the lease is too short for one, because a shut-down is no attempt. What it answers
  * counts its own attempts alone.
  */
-export const deliverWithRetry = Effect.fnUntraced(function* (
+export const deliverWithRetry = Effect.fnUntraced(function* <E>(
   sink: Sink,
   event: SinkEvent,
   delivery: Omit<Delivery, "attempt">,
-  { trace, retry, earlier, lease, draining, onRetry }: Attempts,
-): Effect.fn.Return<DeliveryResult> {
-  for (let made = 1; ; made++) {
-    const attempt = earlier + made
-    // Another owner may send by the time that an attempt outside the lease ends.
-    if (!lease.covers(sink.timeoutMs)) {
-      yield* Effect.raceFirst(lease.untilCovers(sink.timeoutMs), draining.begun)
-      if (!lease.covers(sink.timeoutMs)) return { _tag: "GivenUp", attempts: made - 1 }
+  { trace, retry, earlier, lease, draining, before, onRetry }: Attempts<E>,
+): Effect.fn.Return<DeliveryResult, E> {
+  let made = 0
+  for (let attempt = earlier + 1; ; attempt++) {
+    const first = before(attempt >= retry.maxAttempts)
+    let failure = first === null ? null : yield* Effect.raceFirst(Effect.as(draining.begun, null), first)
+    if (first !== null && draining.isBegun) return { _tag: "GivenUp", attempts: made }
+    if (failure === null) {
+      // Another owner may send by the time that an attempt outside the lease ends.
+      if (!lease.covers(sink.timeoutMs)) {
+        yield* Effect.raceFirst(lease.untilCovers(sink.timeoutMs), draining.begun)
+        if (!lease.covers(sink.timeoutMs)) return { _tag: "GivenUp", attempts: made }
+      }
+      made++
+      failure = yield* attemptOnceInSpan(sink, event, { ...delivery, attempt: earlier + made }, trace)
     }
-    const next = { ...delivery, attempt }
-    const failure = yield* attemptInSpan(attemptOnce(sink, event, next), trace, event.type, next)
     if (failure === null) return { _tag: "Delivered", attempts: made }
     const reason = classOf(failure)
     const judged = failure._tag === "Permanent" || failure._tag === "TooLarge"
     if (judged || attempt >= retry.maxAttempts) return { _tag: "Dead", attempts: made, reason, judged, failure }
     yield* onRetry(reason, attempt)
-    const retryAfter = failure._tag === "RateLimited" ? failure.retryAfterMs : null
-    const wait = Effect.sleep(backoffMs(retry, attempt, yield* Random.next, retryAfter))
+    const wait = Effect.sleep(backoffMs(retry, attempt, yield* Random.next, retryAfterOf(failure)))
     yield* Effect.raceFirst(wait, draining.begun)
     if (draining.isBegun) return { _tag: "GivenUp", attempts: made }
   }

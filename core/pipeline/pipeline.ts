@@ -13,6 +13,7 @@ import type { HeldLease } from "./lease.ts"
 import type { CompiledMonitor, SinksOf } from "./matcher.ts"
 import { exposeBuffer, type NetworkMetrics } from "./metrics.ts"
 import { makeProcessor } from "./processor.ts"
+import type { Resenders } from "./resenders.ts"
 import { makeSettler } from "./settler.ts"
 import type { SinkHandle } from "./sink-handle.ts"
 import { makeSinkWorker, type SinkWorker } from "./sink-worker.ts"
@@ -59,6 +60,7 @@ export const makePipeline = Effect.fnUntraced(function* (options: {
   /** What makes events for the program's actions; undefined if it has none. */
   readonly events?: EventTerms
   readonly status: PipelineStatus
+  readonly resenders: Resenders
   readonly interests: InterestVersions
   readonly sinksOf: SinksOf
   /** Whether a sink has a durable buffer does not change while a pipeline is open. */
@@ -108,6 +110,7 @@ export const makePipeline = Effect.fnUntraced(function* (options: {
     owner,
     status,
     metrics,
+    resenders: options.resenders,
     onWritten: (slots) => {
       for (const slot of slots) tracker.complete(slot)
       checkpoints.wake()
@@ -148,6 +151,7 @@ export const makePipeline = Effect.fnUntraced(function* (options: {
       metrics,
       status,
       settler,
+      resender: options.resenders.of(sink),
       draining,
       policy: byDefinition,
       clock,

@@ -1,8 +1,9 @@
 import { type Cause, Clock, Effect, Latch, Queue } from "effect"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import type { Outcome, Owner, Storage } from "../storage/storage.ts"
+import type { Outcome, Owner, Storage, Tried } from "../storage/storage.ts"
 import type { NetworkMetrics } from "./metrics.ts"
 import { untilStored } from "./persist.ts"
+import type { Resenders } from "./resenders.ts"
 import type { PipelineStatus } from "./status.ts"
 import type { Slot } from "./tracker.ts"
 import type { WorkItem } from "./work-item.ts"
@@ -20,8 +21,12 @@ export interface Settler {
    * of a digest. False while too many are not written yet, or when nothing is written any more.
    */
   readonly trySettle: (unit: ReadonlyArray<Settlement>) => boolean
+  /** Hands over the attempts at rows that a drain leaves undelivered; they are written at the end. */
+  readonly keepAttempts: (rows: ReadonlyArray<Tried>) => void
   /** Completes when there may be room for more. */
   readonly room: Effect.Effect<void>
+  /** Completes when everything handed over so far is written. */
+  readonly written: Effect.Effect<void>
   /** Writes until interrupted, or until everything is written after `end`. */
   readonly run: Effect.Effect<void, StorageError | NotOwner>
   /** No outcome follows: `run` ends when what was handed over is written. */
@@ -36,15 +41,35 @@ export const makeSettler = Effect.fnUntraced(function* (options: {
   readonly owner: Owner
   readonly status: PipelineStatus
   readonly metrics: NetworkMetrics
+  readonly resenders: Resenders
   /** Told of each group that is written, with the slots that waited for it. */
   readonly onWritten: (slots: ReadonlyArray<Slot>) => void
 }): Effect.fn.Return<Settler> {
-  const { storage, owner, status, metrics, onWritten } = options
+  const { storage, owner, status, metrics, resenders, onWritten } = options
   const queue = yield* Queue.bounded<ReadonlyArray<Settlement>, Cause.Done>(2 * GROUP)
   const taken = Latch.makeUnsafe(true)
+  const tried: Array<Tried> = []
+  const writeTried = Effect.suspend(() =>
+    tried.length === 0
+      ? Effect.void
+      : storage.settle(owner, { outcomes: [], offered: [], tried }).pipe(untilStored(status)),
+  )
+  const progress = Latch.makeUnsafe(false)
+  const rows = { handed: 0, written: 0 }
+  const untilWritten = (count: number): Effect.Effect<void> =>
+    Effect.suspend(() => {
+      if (rows.written >= count) return Effect.void
+      progress.closeUnsafe()
+      return Effect.andThen(progress.await, untilWritten(count))
+    })
   const writeGroup = Effect.fnUntraced(function* (group: ReadonlyArray<Settlement>) {
     const outcomes = group.map((settlement) => settlement.outcome)
     yield* storage.settle(owner, { outcomes, offered: [] }).pipe(untilStored(status))
+    for (const { item, outcome } of group) {
+      if (outcome.state === "dead" && item.row.kind === "retracted") resenders.of(item.row.sink).refresh()
+    }
+    rows.written += group.length
+    progress.openUnsafe()
     metrics.settled(group, yield* Clock.currentTimeMillis)
     onWritten(group.flatMap(({ item: { slot } }) => (slot === null ? [] : [slot])))
   })
@@ -63,15 +88,20 @@ export const makeSettler = Effect.fnUntraced(function* (options: {
   })
   return {
     trySettle: (unit) => {
-      if (Queue.offerUnsafe(queue, unit)) return true
+      if (Queue.offerUnsafe(queue, unit)) {
+        rows.handed += unit.length
+        return true
+      }
       taken.closeUnsafe()
       return false
     },
+    keepAttempts: (left) => tried.push(...left),
     room: taken.await,
+    written: Effect.suspend(() => untilWritten(rows.handed)),
     run: gather.pipe(
       Effect.flatMap(writeGroup),
       Effect.forever,
-      Effect.catchTag("Done", () => Effect.void),
+      Effect.catchTag("Done", () => writeTried),
     ),
     end: Effect.asVoid(Queue.end(queue)),
   }

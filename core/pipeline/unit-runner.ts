@@ -9,6 +9,7 @@ import type { Draining } from "./draining.ts"
 import type { HeldLease } from "./lease.ts"
 import type { NetworkMetrics } from "./metrics.ts"
 import { untilStored } from "./persist.ts"
+import type { Resender } from "./resender.ts"
 import type { Settlement, Settler } from "./settler.ts"
 import type { SinkHandle, SinkRuntime } from "./sink-handle.ts"
 import { type PipelineStatus, secondsOf } from "./status.ts"
@@ -26,6 +27,7 @@ export interface UnitRunnerOptions {
   readonly metrics: NetworkMetrics
   readonly status: PipelineStatus
   readonly settler: Settler
+  readonly resender: Resender
   readonly draining: Draining
   readonly policy: AttemptPolicy
   readonly clock: Clock.Clock
@@ -82,13 +84,16 @@ const SINK_DOWN: Dead = { _tag: "Dead", attempts: 0, reason: "transient: sink do
 const earlierOf = ({ items }: Unit): number => Math.max(...items.map(({ row }) => row.attempts))
 
 export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
-  const { sink, handle, isDurable, storage, owner, lease, metrics, status, settler, draining, policy } = options
+  const { sink, handle, isDurable, storage, owner, lease, metrics, status, settler, resender, draining, policy } =
+    options
   const window = new ThrottleWindow()
   /** Deliveries under way: when their attempt began, in ms; null between two attempts, and while none may begin. */
   const underWay = new Set<{ since: number | null; readonly timeoutMs: number }>()
   let lastOutcomeAt = 0
   /** Why units are refused at present, which is told once. */
   let refusing: string | null = null
+  /** A retraction has failed, and the resender does not know of it until that is written. */
+  let hasUnwrittenFailure = false
 
   const annotate = ({ items }: Unit) => {
     const { monitor, matchId } = items[0]!.row
@@ -109,7 +114,18 @@ export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
     for (const unit of units) unit.write = "nothing"
   })
 
-  const attempts = (unit: Unit, runtime: SinkRuntime): Effect.Effect<DeliveryResult> =>
+  /** Resends failed retractions before an attempt to deliver matches; null if there are none. */
+  const resendBefore = (unit: Unit, runtime: SinkRuntime, isLast: boolean) => {
+    if (isRetraction(unit) || (resender.isClear() && !hasUnwrittenFailure)) return null
+    return Effect.gen(function* () {
+      if (hasUnwrittenFailure) yield* settler.written
+      hasUnwrittenFailure = false
+      const matches = unit.items.map(({ row }) => row)
+      return yield* resender.before(matches, runtime, isLast)
+    })
+  }
+
+  const attempts = (unit: Unit, runtime: SinkRuntime): Effect.Effect<DeliveryResult, StorageError | NotOwner> =>
     Effect.suspend(() => {
       const allowed = policy.next(runtime)
       if (allowed === null) return Effect.succeed(SINK_DOWN)
@@ -119,10 +135,12 @@ export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
       const earlier = earlierOf(unit)
       const own: { since: number | null; readonly timeoutMs: number } = { since: null, timeoutMs }
       underWay.add(own)
+      let made = 0
       const watched: Sink = {
         timeoutMs,
         deliver: (event, delivery) => {
           own.since = options.clock.currentTimeMillisUnsafe()
+          made++
           return runtime.sink.deliver(event, delivery)
         },
       }
@@ -134,8 +152,15 @@ export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
         return Effect.logWarning(`${nameOf(unit)} failed (${count}): ${reason}`).pipe(annotate(unit))
       }
       const trace = { network: owner.network, sink, parents: () => spansOf(unit) }
-      return deliverWithRetry(watched, event, delivery, { trace, retry, earlier, lease, draining, onRetry }).pipe(
-        Effect.ensuring(Effect.sync(() => underWay.delete(own))),
+      const before = (isLast: boolean) => resendBefore(unit, runtime, isLast)
+      const terms = { trace, retry, earlier, lease, draining, before, onRetry }
+      return Effect.onExit(deliverWithRetry(watched, event, delivery, terms), (exit) =>
+        Effect.sync(() => {
+          underWay.delete(own)
+          // No result counts the attempts of an interrupted delivery. One that a drain or a pause cuts off is left out.
+          const isCutOff = own.since !== null && (draining.isBegun || handle.paused !== null)
+          if (exit._tag === "Failure") unit.attempts += isCutOff ? made - 1 : made
+        }),
       )
     })
 
@@ -240,16 +265,19 @@ export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
         run.next++
         continue
       }
+      run.units[run.next] = unit
       const result = yield* attempts(unit, runtime)
       policy.ended(result)
       if (result._tag === "GivenUp") {
-        yield* keepCount(unit, result.attempts)
+        unit.attempts += result.attempts
         return "given up"
       }
-      if (throttle !== null && result._tag === "Delivered" && !isRetraction(unit)) {
-        window.spend(throttle, reservation, yield* Clock.currentTimeMillis)
+      if (result._tag === "Delivered" && !isRetraction(unit)) {
+        resender.matchDelivered()
+        if (throttle !== null) window.spend(throttle, reservation, yield* Clock.currentTimeMillis)
       }
       const dead = result._tag === "Dead" ? result : null
+      if (dead !== null && !dead.judged && isRetraction(unit)) hasUnwrittenFailure = true
       const gone = dead?.failure?._tag === "Permanent" && dead.failure.gone === true ? dead.failure : null
       if (gone !== null && isDurable) {
         // It rests with those behind it, until the sink is resumed.
@@ -284,11 +312,12 @@ export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
     return "goes on"
   })
 
-  /** Writes how often a unit was tried that stays owed: a sink that is down gets no more attempts by being drained often. */
-  const keepCount = ({ items, attempts }: Unit, failed: number) => {
-    if (attempts + failed === 0) return Effect.void
-    const tried = items.map(({ row }) => ({ seq: row.seq, attempts: row.attempts + attempts + failed }))
-    return storage.settle(owner, { outcomes: [], offered: [], tried }).pipe(untilStored(status))
+  /** Keeps the attempts at units that stay undelivered: a sink that is down gets no more by being drained often. */
+  const keepCounts = ({ units, next }: Run) => {
+    for (const { items, attempts } of units.slice(next)) {
+      if (attempts === 0) continue
+      settler.keepAttempts(items.map(({ row }) => ({ seq: row.seq, attempts: row.attempts + attempts })))
+    }
   }
 
   const tell = (unit: Unit, attempted: number, reason: string) =>
@@ -303,11 +332,7 @@ export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
     run.next = 0
   }
 
-  const run = Effect.fnUntraced(function* (
-    units: ReadonlyArray<Unit>,
-    more: () => boolean,
-  ): Effect.fn.Return<boolean, StorageError | NotOwner> {
-    const run: Run = { units: [...units], next: 0, ended: null, more }
+  const runToEnd = Effect.fnUntraced(function* (run: Run): Effect.fn.Return<boolean, StorageError | NotOwner> {
     while (true) {
       yield* handOver(run)
       leave(run)
@@ -348,6 +373,12 @@ export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
       if (end === "given up") return false
     }
   })
+
+  const run: UnitRunner["run"] = (units, more) =>
+    Effect.suspend(() => {
+      const run: Run = { units: [...units], next: 0, ended: null, more }
+      return Effect.onExit(runToEnd(run), () => Effect.sync(() => keepCounts(run)))
+    })
 
   return { offer, run, refusal, heldUpBy, lastOutcomeAt: () => lastOutcomeAt }
 }

@@ -5,6 +5,7 @@ import type { JsonObject } from "../model/fields.ts"
 import type { Gate } from "../model/policy.ts"
 import type { Anchor, RecordId, SourceRecord } from "../plugin/source.ts"
 import type { DeadLetterCount, DeadLetterRow, LetterFilter } from "./dead-letter.ts"
+import type { DeadRetraction } from "./dead-retraction.ts"
 import type { FeedPage, FeedState, StoredFeedItem } from "./feed-item.ts"
 import type { Held, NotOwner, StaleResources, StorageError } from "./error.ts"
 import type { OrmOptions } from "./orm-options.ts"
@@ -341,6 +342,12 @@ export class Storage extends Context.Service<
     /** How many there are of each sink and monitor that has any; as cheap with a million letters as with one. */
     readonly deadLetterCounts: (network: string) => Read<ReadonlyArray<DeadLetterCount>>
     readonly deadLetter: (network: string, seq: number) => Read<DeadLetterRow | null>
+    /** The retractions among the dead letters of a sink, oldest first, after a place in that order. */
+    readonly deadRetractions: (
+      network: string,
+      sink: string,
+      page: { readonly after: number; readonly limit: number },
+    ) => Read<ReadonlyArray<DeadRetraction>>
     /** Whether the retraction of another life of a letter's match is still owed to its sink. */
     readonly isRetractionOwed: (letter: Pick<DeadLetterRow, "network" | "sink" | "matchId" | "cursor">) => Read<boolean>
     /**

@@ -48,7 +48,8 @@ export const isReady = ({ networks, storage }: Health): boolean =>
 
 /** The body of `/healthz` and `/readyz`. */
 export const healthBody = (health: Health, actions: ActionsHealth) => ({
-  status: isReady(health) ? "ok" : "degraded",
+  // Orphaned matches leave the process ready: taking it out of service would not help the receiver.
+  status: isReady(health) && health.networks.every(({ orphans }) => orphans === undefined) ? "ok" : "degraded",
   ...health,
   ...actions,
 })

@@ -37,6 +37,12 @@ const owedOldest = (network: string, sink: string) =>
     attributes: { network, sink },
   })
 
+const orphaned = (network: string, sink: string) =>
+  Metric.gauge("blockwatcher_orphaned_matches", {
+    description: "Matches that a receiver may hold although they were retracted; no series while there are none.",
+    attributes: { network, sink },
+  })
+
 const actionDeliveries = (attributes: { readonly store: string; readonly action: string; readonly state: string }) =>
   Metric.gauge("blockwatcher_action_deliveries", {
     description:
@@ -69,7 +75,8 @@ const ofNetworks = Effect.gen(function* () {
   const { health } = yield* Blockwatcher
   const { sinks, networks: owing } = yield* health
   for (const sink of sinks) yield* Metric.update(sinkState(sink.id, sink.state), 1)
-  for (const { id, owes } of owing) {
+  for (const { id, owes, orphans = [] } of owing) {
+    for (const { sink, matches } of orphans) yield* Metric.update(orphaned(id, sink), matches)
     for (const { sink, deliveries, oldestSeconds } of owes) {
       yield* Metric.update(owed(id, sink), deliveries)
       yield* Metric.update(owedOldest(id, sink), oldestSeconds)

@@ -45,6 +45,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   deadLetterCount: [],
   deadLettersBetween: [],
   deadLetter: [],
+  deadRetractions: [],
   isRetractionOwed: [],
   deadLetterCounts: [],
   replayed: ["replayed"],

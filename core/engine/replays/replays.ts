@@ -5,6 +5,7 @@ import { deliverWithRetry, type DeliveryResult } from "../../pipeline/delivery.t
 import { Draining } from "../../pipeline/draining.ts"
 import { untilStored } from "../../pipeline/persist.ts"
 import type { SinkHandle } from "../../pipeline/sink-handle.ts"
+import type { Sink } from "../../plugin/sink.ts"
 import type { NotOwner, StorageError } from "../../storage/error.ts"
 import type { DeadLetterRow, NoReplay } from "../../storage/dead-letter.ts"
 import { ACTIONS, type EventTerms } from "../../storage/events.ts"
@@ -118,12 +119,17 @@ export const makeReplays = Effect.fnUntraced(function* (
     handle: SinkHandle,
     policy: AttemptPolicy,
     { draining }: Period,
-  ): Effect.fn.Return<DeliveryResult> {
+  ): Effect.fn.Return<DeliveryResult, Fault> {
     // The same on each attempt of this replay, so that the receiver can tell these from another replay.
     const nonce = crypto.randomUUID()
     const delivery = { id: deliveryId(letter.matchId, letter.life, letter.kind), body: matchBody(payload), nonce }
     const event = eventOf(payload)
     const trace = { network, sink: letter.sink }
+    const resender = options.resenders.of(letter.sink)
+    // The retraction of an earlier life may have failed a moment ago, or under another owner.
+    if (letter.life > 1) resender.refresh()
+    /** Attempts with every config that the sink has had. */
+    let made = 0
     while (!draining.isBegun) {
       const { runtime, changed } = handle
       const retry = runtime === null || handle.paused !== null ? null : policy.next(runtime)
@@ -132,8 +138,16 @@ export const makeReplays = Effect.fnUntraced(function* (
         metrics.count("failedAttempts", 1, { sink: letter.sink })
         return Effect.logWarning(`replay failed (attempt ${attempt} of ${retry.maxAttempts}): ${reason}`)
       }
+      const counted: Sink = {
+        timeoutMs: runtime.sink.timeoutMs,
+        deliver: (...args) => {
+          made++
+          return runtime.sink.deliver(...args)
+        },
+      }
+      const before = (isLast: boolean) => (resender.isClear() ? null : resender.before([letter], runtime, isLast))
       const end = yield* Effect.raceFirst(
-        deliverWithRetry(runtime.sink, event, delivery, { trace, retry, earlier: 0, lease, draining, onRetry }),
+        deliverWithRetry(counted, event, delivery, { trace, retry, earlier: 0, lease, draining, before, onRetry }),
         Effect.as(changed, "changed" as const),
       )
       if (end === "changed") continue
@@ -142,7 +156,8 @@ export const makeReplays = Effect.fnUntraced(function* (
       if (failure?._tag === "Permanent" && failure.gone === true && handle.runtime === runtime) {
         yield* options.onGone(letter.sink, failure.reason)
       }
-      return end
+      if (end._tag === "Delivered") resender.matchDelivered()
+      return { ...end, attempts: made }
     }
     return GIVEN_UP
   })

@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import type { DeadLetterCount, DeadLetterRow, LetterFilter } from "../dead-letter.ts"
+import { type DeadRetraction, type DeadRetractionTuple, toDeadRetraction } from "../dead-retraction.ts"
 import type { EventTerms } from "../events.ts"
 import type { DeliveryRow, Outcome } from "../storage.ts"
 import { type DeadLetterTuple, filterParts, filterValues, toDeadLetterRow } from "../tuples/dead-letter.ts"
@@ -55,6 +56,16 @@ export const readDeadLetter = (
 ): Effect.Effect<DeadLetterRow | null, QueryFailed> =>
   Effect.map(session.all<DeadLetterTuple>(sql.deadLetter, [seq, network]), ([tuple]) =>
     tuple === undefined ? null : toDeadLetterRow(tuple),
+  )
+
+export const readDeadRetractions = (
+  session: Session,
+  network: string,
+  sink: string,
+  page: { readonly after: number; readonly limit: number },
+): Effect.Effect<ReadonlyArray<DeadRetraction>, QueryFailed> =>
+  Effect.map(session.all<DeadRetractionTuple>(sql.deadRetractions, [network, sink, page.after, page.limit]), (found) =>
+    found.map(toDeadRetraction),
   )
 
 export const isRetractionOwed = (

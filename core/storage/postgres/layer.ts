@@ -12,6 +12,7 @@ import {
   readDeadLetter,
   readDeadLetterCounts,
   readDeadLetters,
+  readDeadRetractions,
   replayed,
 } from "./dead-letters.ts"
 import { emitOwed } from "./events.ts"
@@ -144,6 +145,8 @@ const make = Effect.fnUntraced(function* (
     deadLettersBetween: (filter, page) =>
       read("deadLettersBetween", (session) => countLettersBetween(session, filter, page)),
     deadLetter: (network, seq) => read("deadLetter", (session) => readDeadLetter(session, network, seq)),
+    deadRetractions: (network, sink, page) =>
+      read("deadRetractions", (session) => readDeadRetractions(session, network, sink, page)),
     isRetractionOwed: (letter) => read("isRetractionOwed", (session) => isRetractionOwed(session, letter)),
     deadLetterCounts: (network) => read("deadLetterCounts", (session) => readDeadLetterCounts(session, network)),
     replayed: (owner, outcome, terms) =>

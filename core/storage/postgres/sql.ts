@@ -211,6 +211,18 @@ export const sql = {
     WHERE seq = $3 AND coalesce(network) = $4 AND coalesce(died, 0) > 0`,
   discard: `UPDATE deliveries SET state = 'discarded', settled_at = $1, died = NULL, dead_monitor = NULL, dead_kind = NULL
     WHERE seq = ANY($2::bigint[]) AND coalesce(network) = $3 AND coalesce(died, 0) > 0`,
+  // A match row is kept while the feed shows it, and a later life comes after the retraction in the feed.
+  deadRetractions: `SELECT d.seq, d.died, m.id, m.life, d.reason,
+      (SELECT CASE WHEN EXISTS (SELECT 1 FROM deliveries l
+          WHERE l.network = later.network AND l.primary_pos = coalesce(later.kept_primary, later.primary_pos)
+          AND l.match_pk = later.pk AND l.sink = d.sink AND l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead') OFFSET 0)
+        THEN 'unsent' ELSE 'sent' END
+        FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
+        AND later.secondary_pos = m.secondary_pos AND later.id = m.id AND later.life > m.life AND later.ended = 0 LIMIT 1),
+      EXISTS (SELECT 1 FROM feed_trims t WHERE t.network = m.network AND t.monitor = m.monitor AND t.kind = 'match'
+        AND t.position > coalesce(m.ended_position, 0))::integer
+    FROM deliveries d ${matchOf}
+    WHERE d.network = $1 AND d.sink = $2 AND d.died > $3 AND d.kind = 'retracted' ORDER BY d.died LIMIT $4`,
   unheardRetractions: `SELECT d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, 'pending', 0, d.slot, d.digest, m.event_time, ''
     FROM deliveries d ${matchOf}
     WHERE d.network = $1 AND d.sink = $2 AND d.died > 0 AND d.kind = 'retracted'

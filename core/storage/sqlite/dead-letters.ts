@@ -1,4 +1,5 @@
 import type { DeadLetterCount, DeadLetterRow, LetterFilter } from "../dead-letter.ts"
+import { type DeadRetraction, type DeadRetractionTuple, toDeadRetraction } from "../dead-retraction.ts"
 import type { EventTerms } from "../events.ts"
 import type { DeliveryRow, Outcome } from "../storage.ts"
 import type { NetworkRow } from "../network-row.ts"
@@ -13,6 +14,7 @@ import { deadLetterCountSql, deadLettersSql, lettersBetweenSql, sql } from "./sq
 export const makeDeadLetterReads = (native: Native) => {
   const one = rows<DeadLetterTuple>(native, sql.deadLetter)
   const retractionOwed = rows<readonly [number]>(native, sql.retractionOwed)
+  const retractions = rows<DeadRetractionTuple>(native, sql.deadRetractions)
   const counts = rows<readonly [sink: string, monitor: string, letters: number]>(native, sql.letterCounts)
   return {
     list: (
@@ -49,6 +51,12 @@ export const makeDeadLetterReads = (native: Native) => {
 
     counts: (network: string): ReadonlyArray<DeadLetterCount> =>
       counts.all(network).map(([sink, monitor, letters]) => ({ sink, monitor, letters })),
+
+    retractions: (
+      network: string,
+      sink: string,
+      page: { readonly after: number; readonly limit: number },
+    ): ReadonlyArray<DeadRetraction> => retractions.all(network, sink, page.after, page.limit).map(toDeadRetraction),
 
     isRetractionOwed: ({
       network,

@@ -111,6 +111,8 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     deadLetterCount: (filter) => run("deadLetterCount", () => deadLetters.count(filter)),
     deadLettersBetween: (filter, page) => run("deadLettersBetween", () => deadLetters.between(filter, page)),
     deadLetter: (network, seq) => run("deadLetter", () => deadLetters.one(network, seq)),
+    deadRetractions: (network, sink, page) =>
+      run("deadRetractions", () => deadLetters.retractions(network, sink, page)),
     isRetractionOwed: (letter) => run("isRetractionOwed", () => deadLetters.isRetractionOwed(letter)),
     deadLetterCounts: (network) => run("deadLetterCounts", () => deadLetters.counts(network)),
     replayed: (owner, outcome, terms) =>

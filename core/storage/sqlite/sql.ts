@@ -122,6 +122,18 @@ export const sql = {
     dead_monitor = NULL, dead_kind = NULL WHERE seq = ? AND network = ? AND died IS NOT NULL`,
   replayFailed: `UPDATE deliveries SET attempts = ?, reason = ? WHERE seq = ? AND network = ? AND died IS NOT NULL`,
   discard: `UPDATE deliveries SET ${discarded} WHERE seq = ? AND network = ? AND died IS NOT NULL`,
+  // A match row is kept while the feed shows it, and a later life comes after the retraction in the feed.
+  deadRetractions: `SELECT d.seq, d.died, m.id, m.life, d.reason,
+      (SELECT CASE WHEN EXISTS (SELECT 1 FROM deliveries l INDEXED BY deliveries_journal
+          WHERE l.network = later.network AND l.primary_pos = coalesce(later.kept_primary, later.primary_pos)
+          AND l.match_pk = later.pk AND l.sink = d.sink AND l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead'))
+        THEN 'unsent' ELSE 'sent' END
+        FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
+        AND later.secondary_pos = m.secondary_pos AND later.id = m.id AND later.life > m.life AND later.ended = 0 LIMIT 1),
+      EXISTS (SELECT 1 FROM feed_trims t WHERE t.network = m.network AND t.monitor = m.monitor AND t.kind = 'match'
+        AND t.position > coalesce(m.ended_position, 0))
+    FROM deliveries d INDEXED BY deliveries_dead_retracted_sink ${matchOf}
+    WHERE d.network = ? AND d.sink = ? AND d.died > ? AND d.kind = 'retracted' ORDER BY d.died LIMIT ?`,
   unheardRetractions: `SELECT d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, 'pending', 0, d.slot, d.digest, m.event_time, ''
     FROM deliveries d INDEXED BY deliveries_dead_retracted_sink ${matchOf}
     WHERE d.network = ? AND d.sink = ? AND d.died > 0 AND d.kind = 'retracted'

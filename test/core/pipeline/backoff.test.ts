@@ -18,17 +18,17 @@ describe("the wait before the next attempt", () => {
     )
   })
 
-  it("is any part of that, so that sinks which failed together do not come back together", () => {
+  it("is between half and all of that, so that sinks which failed together do not come back together", () => {
     assert.deepStrictEqual(
       [0, 0.25, 0.5, 0.999].map((random) => backoffMs(defaultRetry, 3, random, null)),
-      [0, 200, 400, 799],
+      [400, 500, 600, 799],
     )
   })
 
   it("is no shorter than the receiver asked for, up to five minutes", () => {
     assert.deepStrictEqual(
       [0, 700, 60_000, 300_000, 86_400_000, -5].map((retryAfter) => backoffMs(defaultRetry, 3, 0.5, retryAfter)),
-      [400, 700, 60_000, 300_000, 300_000, 400],
+      [600, 700, 60_000, 300_000, 300_000, 600],
     )
   })
 })

@@ -88,12 +88,13 @@ describe("a sink that does not take its retractions", () => {
       yield* waitForEnd(runtime, 2)
       feed.fork(1, "x", [transfer(2_000)], [])
       yield* waitForEnd(runtime, 3)
-      assert.strictEqual(attempts, 5)
+      // The first retraction is sent again before each of the two attempts that the next match has.
+      assert.strictEqual(attempts, 5 + 2)
       const letters = yield* lettersOf(runtime)
       const late = "transient: no outcome within 30 ms"
       assert.deepStrictEqual(
         letters.map(({ attempts, reason }) => `${attempts} ${reason}`),
-        [`2 ${late}`, ...Array(3).fill(`1 ${late}`), ...Array(total - 4).fill("0 transient: sink down")],
+        [`4 ${late}`, ...Array(3).fill(`1 ${late}`), ...Array(total - 4).fill("0 transient: sink down")],
       )
       assert.isTrue(letters.every(({ whyNot }) => whyNot === "NO_REPLAY_RETRACTED"))
       assert.strictEqual(a.words().at(-1), "+2000")

@@ -1,11 +1,41 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Gate } from "../../../../core/model/policy.ts"
-import { at, batch, hit, monitor, network } from "../builders.ts"
+import { at, batch, hit, match, monitor, network } from "../builders.ts"
 import { all, settleAll, started, takeBack, type Test } from "./support.ts"
 
 /** The part of the contract about retractions that died. */
-export const deadRetractions = (test: Test): void =>
+export const deadRetractions = (test: Test): void => {
+  test("a dead retraction tells whether its receiver may have a later life of the match", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      const mint = (...primaries: Array<number>) =>
+        storage.mint(owner, batch(primaries.map((primary) => match(at(primary)))))
+      const read = (after = 0, limit = 10) => storage.deadRetractions("net", "log", { after, limit })
+      const laterLives = Effect.map(read(), (found) => found.map(({ laterLife }) => laterLife))
+      yield* settleAll(owner, (yield* mint(2, 3, 4, 5, 6)).rows)
+      yield* takeBack(owner, at(1, 9))
+      yield* settleAll(owner, yield* storage.owed("net", "log", all), "transient: sink down")
+      const [delivered, failed, heldBack] = (yield* mint(2, 3, 4, 5)).rows
+      const outcomes = [
+        { seq: delivered!.seq, state: "delivered", attempts: 1, reason: null },
+        { seq: failed!.seq, state: "dead", attempts: 1, reason: "transient: down" },
+        { seq: heldBack!.seq, state: "dead", attempts: 0, reason: "transient: down" },
+      ] as const
+      yield* storage.settle(owner, { outcomes, offered: [] })
+      assert.deepStrictEqual(yield* laterLives, ["sent", "sent", "unsent", "unsent", "none"])
+      const [first, second] = yield* read()
+      assert.deepInclude(first, { matchId: "m-2-0", life: 1, reason: "transient: sink down" })
+      assert.deepStrictEqual(yield* read(first!.died, 1), [second!])
+
+      // Pruning removes the later life that was delivered.
+      yield* mint(100)
+      yield* storage.checkpoint(owner, at(100))
+      const prune = storage.prune(owner, { journalDepth: 1, actionRetention: 0, feedRetention: 1, limit: 100 })
+      yield* Effect.repeat(prune, { while: (hasMore) => hasMore })
+      assert.deepStrictEqual(yield* laterLives, ["unknown", "sent", "unknown", "unknown", "unknown"])
+    }))
+
   test("a dead retraction of a survivor is not owed again while its match stands in a later life", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
@@ -39,3 +69,4 @@ export const deadRetractions = (test: Test): void =>
         [["m-20-0", 1]],
       )
     }))
+}

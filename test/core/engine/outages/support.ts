@@ -1,0 +1,20 @@
+import { setImmediate } from "node:timers/promises"
+import { Effect } from "effect"
+import { TestClock } from "effect/testing"
+
+const turns = Effect.promise(async () => {
+  for (let turn = 0; turn < 10; turn++) await setImmediate()
+})
+
+/** Advances the test clock by a second, and lets the runtime act on it. */
+export const tick = Effect.andThen(TestClock.adjust("1 second"), turns)
+
+/** Advances the test clock until a condition holds. */
+export const tickUntil = Effect.fnUntraced(function* (what: string, holds: Effect.Effect<boolean> | (() => boolean)) {
+  const check = typeof holds === "function" ? Effect.sync(holds) : holds
+  const deadline = performance.now() + 30_000
+  while (!(yield* check)) {
+    if (performance.now() > deadline) return yield* Effect.die(new Error(`never came true: ${what}`))
+    yield* tick
+  }
+})
