@@ -39,6 +39,7 @@ export { type Delivery, type Plugin, type Sink, SinkPlugin } from "./sink.ts"
 export {
   type Anchor,
   type ConfiguredStart,
+  type Decoding,
   type Interest,
   type InterestSet,
   type LateBatch,

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { blockByNumber, changed, headerAt, lacks } from "./block-reads.ts"
 import { type Log, numberedByBlock, readLogs } from "./logs.ts"
-import { blockReceipts } from "./receipts.ts"
+import { blockReceipts } from "./receipt.ts"
 import type { Answer } from "./rpc/client.ts"
 import { RpcFailure } from "./rpc/errors.ts"
 import type { Provider } from "./rpc/providers.ts"

@@ -8,8 +8,6 @@ import type { Provider } from "./rpc/providers.ts"
 import type { Transaction } from "./transactions.ts"
 import { readObject } from "./wire.ts"
 
-export { blockReceipts }
-
 /** Transactions of a block that are asked about. */
 export interface TransactionsOfBlock {
   readonly header: Header

@@ -5,6 +5,7 @@ import * as limits from "./faults/limits.ts"
 import * as logs from "./faults/logs.ts"
 import * as shapes from "./faults/shapes.ts"
 import * as sockets from "./faults/sockets.ts"
+import * as transactions from "./faults/transactions.ts"
 import * as transport from "./faults/transport.ts"
 import type { Random } from "./random.ts"
 
@@ -79,6 +80,15 @@ export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
   found(shapes.missingFields),
   found(shapes.unknownTypes),
   found(shapes.upperCase),
+  found((random) => shapes.otherTimestamps(random.pick(["hex", "decimal", "number"]), random.pick([0, 3, 6, 9]))),
+  found(shapes.unreadableLogTimestamps),
+  // Every log arrives, but gates cannot judge it.
+  hidden((random) => shapes.noTimestamps(random.pick([undefined, "soon"]))),
+  found((random) => shapes.otherStatus(random.pick(["number", "boolean"]))),
+  found(transactions.neverRan),
+  found(transactions.repeatedHashes),
+  hidden(transactions.hiddenStateSyncs),
+  hidden(transactions.privateMempool),
   found(sockets.refusesSockets),
   found(sockets.hangingSockets),
   found(sockets.silentSockets),

@@ -81,6 +81,12 @@ export const otherTimestamps = (form: "hex" | "decimal" | "number", digits: numb
   }),
 })
 
+export const unreadableLogTimestamps = (): NodeFault => ({
+  name: "unreadable-log-timestamps",
+  says: "sends logs with a timestamp that cannot be read",
+  answer: onFields(["blockTimestamp"], () => "soon"),
+})
+
 /** @param instead what stands in their place; nothing by default */
 export const noTimestamps = (instead?: unknown): NodeFault => ({
   name: "no-timestamps",
