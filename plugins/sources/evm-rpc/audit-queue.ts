@@ -1,7 +1,8 @@
-import { type Cursor, startOf } from "../../../core/model/cursor.ts"
+import { type Cursor, isAfter, startOf } from "../../../core/model/cursor.ts"
 import type { Anchor } from "../../../core/plugin/source.ts"
 import type { ReadBatch } from "./batches.ts"
-import { FIRST_LOG } from "./log-position.ts"
+import { identityOf, type LogIdentity, newLogs } from "./log-identity.ts"
+import { cursorOfLog, FIRST_LOG } from "./log-position.ts"
 import type { Log } from "./logs.ts"
 import type { Range } from "./range-reads.ts"
 import type { Routing } from "./routing.ts"
@@ -15,8 +16,8 @@ export interface HandedOver extends Range {
   readonly hashes: ReadonlyMap<number, string>
   /** Logs at or before it belong to an earlier batch. */
   readonly after: Cursor
-  /** The logs that concerned someone; null if nobody knows any more. */
-  readonly seen: ReadonlySet<number> | null
+  /** The logs that concerned someone, by block; null if nobody knows any more. */
+  readonly seen: ReadonlyMap<number, ReadonlyArray<LogIdentity>> | null
   /** Who answered them. */
   readonly by: Provider | null
 }
@@ -37,15 +38,22 @@ const RECHECKED = { near: 64, deep: CAPACITY } as const
 
 const positionOf = (block: number, index: number): number => block * 2 ** 22 + index
 
-/** Whether a log was handed over with its block. */
-export const wasSeen = ({ seen }: HandedOver, { block, index }: Log): boolean =>
-  seen?.has(positionOf(block, index)) ?? false
+/** The logs that were not emitted with their blocks, however their node numbers them. */
+export const unseen = ({ seen }: HandedOver, logs: ReadonlyArray<Log>): ReadonlyArray<Log> =>
+  [...Map.groupBy(logs, ({ block }) => block)].flatMap(([block, own]) => newLogs(seen?.get(block) ?? [], own))
 
 /** What was handed over in a batch that began at `from`. */
-export const handedOver = ({ batch, by, routing }: ReadBatch, from: number, after: Cursor): HandedOver => {
-  const seen = new Set<number>()
+export const handedOver = ({ batch, logs, by, routing }: ReadBatch, from: number, after: Cursor): HandedOver => {
+  const positions = new Set<number>()
   for (const { cursor } of batch.events)
-    if (cursor.secondary >= FIRST_LOG) seen.add(positionOf(cursor.primary, cursor.secondary - FIRST_LOG))
+    if (cursor.secondary >= FIRST_LOG) positions.add(positionOf(cursor.primary, cursor.secondary - FIRST_LOG))
+  // A run that resumes inside a block does not emit the first logs of that block again.
+  const emitted = logs.filter(
+    (log) => positions.has(positionOf(log.block, log.index)) || !isAfter(cursorOfLog(log), after),
+  )
+  const seen = new Map(
+    [...Map.groupBy(emitted, ({ block }) => block)].map(([block, own]) => [block, own.map(identityOf)]),
+  )
   return {
     from,
     to: batch.upTo.primary,

@@ -2,7 +2,7 @@ import { Effect, Latch, Metric, Result } from "effect"
 import type { Cursor } from "../../../core/model/cursor.ts"
 import type { SourceRefused } from "../../../core/plugin/error.ts"
 import type { Anchor, SourceRecord, SourceRun } from "../../../core/plugin/source.ts"
-import { AuditQueue, type Due, type HandedOver, handedOver, handedOverBefore, wasSeen } from "./audit-queue.ts"
+import { AuditQueue, type Due, type HandedOver, handedOver, handedOverBefore, unseen } from "./audit-queue.ts"
 import type { ReadBatch } from "./batches.ts"
 import { blockByNumber, changed, headerAt, lacks } from "./block-reads.ts"
 import type { Config } from "./config.ts"
@@ -206,7 +206,10 @@ export class Audit {
       Effect.fnUntraced(function* (provider) {
         const logs = yield* logsOfReceipts(provider, blocks)
         note(logs)
-        const missed = logs.filter((log) => !wasSeen(piece, log) && concernsSomeone(log, routing))
+        const missed = unseen(
+          piece,
+          logs.filter((log) => concernsSomeone(log, routing)),
+        )
         return { missed, timestamps: yield* timestampsOf(provider, missed) }
       }),
       { from, ...(by === null || !others ? {} : { avoid: new Set([by]) }) },

@@ -18,6 +18,7 @@ import type { Provider } from "./rpc/providers.ts"
 /** A batch, and whom its logs came from; null if that was nobody, or several. */
 export interface ReadBatch {
   readonly batch: SourceBatch
+  readonly logs: ReadonlyArray<Log>
   readonly by: Provider | null
   readonly routing: Routing
   /** In which it was read, if anybody reads spans. */
@@ -49,7 +50,7 @@ export const deepBatch = Effect.fnUntraced(function* (
     pending: routing.pending,
     decoding: routing.signatures.check(logs),
   }
-  const read: ReadBatch = { batch, by, routing, span }
+  const read: ReadBatch = { batch, logs, by, routing, span }
   return read
 })
 
@@ -119,5 +120,5 @@ const readNear = Effect.fnUntraced(function* (
     pending: routing.pending,
     decoding: routing.signatures.check(logs),
   }
-  return { batch, by, routing }
+  return { batch, logs, by, routing }
 })
