@@ -1,0 +1,80 @@
+import type { NodeFault, RpcCall } from "../fault.ts"
+import { answer, headOf, type MethodAnswer, type View } from "../methods.ts"
+import { Random } from "../random.ts"
+import { onBlocks, onLogs } from "./answers.ts"
+
+/** Hides the logs and receipts of some blocks, and keeps their headers. */
+const withoutLogs = (
+  call: RpcCall,
+  view: View,
+  given: () => MethodAnswer,
+  lacks: (block: number) => boolean,
+): MethodAnswer =>
+  call.method === "eth_getBlockReceipts" && lacks(Number(call.params[0]))
+    ? { result: null }
+    : onLogs((logs) => logs.filter(({ blockNumber }) => !lacks(Number(blockNumber))))(call, view, given)
+
+/** Keeps all headers, but the logs of only so many of the newest blocks: the boundary moves up with the head. */
+export const prunedLogs = (kept: number): NodeFault => ({
+  name: "pruned-logs",
+  says: `answers [] for the logs of all but the newest ${kept} blocks`,
+  answer: (call, view, given) => withoutLogs(call, view, given, (block) => block <= headOf(view) - kept),
+})
+
+/** The same for queries with a filter only, as erigon does. */
+export const prunedLogIndex = (kept: number): NodeFault => ({
+  name: "pruned-log-index",
+  says: `answers [] to filtered queries for all but the newest ${kept} blocks`,
+  answer: (call, view, given) =>
+    call.params[0]?.address === undefined && call.params[0]?.topics === undefined
+      ? given()
+      : withoutLogs(call, view, given, (block) => block <= headOf(view) - kept),
+})
+
+/** Lacks the logs of each new head for the first calls that ask for logs or receipts. */
+export const lateLogs = (calls: number): NodeFault => {
+  let head = ""
+  let left = 0
+  return {
+    name: "late-logs",
+    says: "has the header of a block before its logs",
+    answer: (call, view, given) => {
+      if (call.method !== "eth_getLogs" && call.method !== "eth_getBlockReceipts") return given()
+      if (head !== view.chain.head.hash) [head, left] = [view.chain.head.hash, calls]
+      return left-- > 0 ? withoutLogs(call, view, given, (block) => block === headOf(view)) : given()
+    },
+  }
+}
+
+/** A load balancer that sends some requests, or some calls, to a node that lacks the newest block. */
+export const lateBackend = (seed: number, routes: "request" | "call"): NodeFault => {
+  const random = new Random(seed, "late backend")
+  let isLate = false
+  const route = (): undefined => {
+    isLate = random.chance(0.4)
+  }
+  return {
+    name: "late-backend",
+    says: `sends some ${routes}s to a late node, which answers [] for a hash that it does not know`,
+    respond: route,
+    answer: ({ method, params }, view, given) => {
+      if (routes === "call") route()
+      const { chain, lag, blockTimestamps, tags } = view
+      const answered = isLate ? answer({ chain, lag: lag + 1, blockTimestamps, tags }, method, params) : given()
+      return "error" in answered && answered.error.message === "unknown block" ? { result: [] } : answered
+    },
+  }
+}
+
+/** Sets 70 % of the bits in every bloom that is not empty, as busy blocks of mainnet have. */
+export const crowdedBlooms = (): NodeFault => ({
+  name: "crowded-blooms",
+  says: "answers blooms with 70 % of the bits set",
+  answer: onBlocks((block) => {
+    const bloom = Buffer.from(String(block["logsBloom"]).slice(2), "hex")
+    if (bloom.every((byte) => byte === 0)) return block
+    const random = new Random(0, String(block["hash"]))
+    for (let bit = 0; bit < 8 * bloom.length; bit++) if (random.chance(0.7)) bloom[bit >> 3]! |= 1 << (bit & 7)
+    return { ...block, logsBloom: `0x${bloom.toString("hex")}` }
+  }),
+})

@@ -1,0 +1,21 @@
+import type { NodeFault } from "../fault.ts"
+import { hex } from "../methods.ts"
+import { onObjects } from "./answers.ts"
+
+const renumbered = (indexOf: (index: number) => number) =>
+  onObjects((object) =>
+    "logIndex" in object ? { ...object, logIndex: hex(indexOf(Number(object["logIndex"]))) } : object,
+  )
+
+/** Each simulated transaction has one log, so every index is 0. */
+export const indexPerTransaction = (): NodeFault => ({
+  name: "index-per-transaction",
+  says: "starts logIndex at 0 in each transaction",
+  answer: renumbered(() => 0),
+})
+
+export const countsSystemLogs = (count: number): NodeFault => ({
+  name: "counts-system-logs",
+  says: `counts ${count} logs of system transactions in logIndex`,
+  answer: renumbered((index) => index + count),
+})

@@ -1,0 +1,227 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer, type Scope } from "effect"
+import type { Egress } from "../../../../core/plugin/egress.ts"
+import { Secrets } from "../../../../core/plugin/secrets.ts"
+import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
+import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
+import { fullBlooms, omitsLogs, zeroBlooms } from "../../../../server/devnet/simulated/faults/logs.ts"
+import {
+  crowdedBlooms,
+  lateBackend,
+  lateLogs,
+  prunedLogs,
+} from "../../../../server/devnet/simulated/faults/missing-logs.ts"
+import { countsSystemLogs, indexPerTransaction } from "../../../../server/devnet/simulated/faults/numbering.ts"
+import { lacksMethod } from "../../../../server/devnet/simulated/faults/transport.ts"
+import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
+import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
+import { drive, makeSource, outside, positions, quick, secretsFrom, until, watching } from "./driver.ts"
+
+const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
+
+const live = (name: string, test: Effect.Effect<void, unknown, Scope.Scope | Egress | Secrets>) =>
+  it.live(name, () => Effect.provide(test, services))
+
+const noReceipts = lacksMethod("eth_getBlockReceipts")
+
+const needsAddress: NodeFault = {
+  name: "needs-address",
+  says: "refuses eth_getLogs without an address",
+  answer: ({ method, params }, _, given) =>
+    method === "eth_getLogs" && params[0].address === undefined
+      ? { error: { code: -32701, message: "Please specify an address in your request" } }
+      : given(),
+}
+
+/** The ways in which a node lets all logs of a block be read. */
+const ACCESS = [
+  ["with receipts", []],
+  ["without receipts", [noReceipts]],
+  ["without unfiltered queries", [needsAddress]],
+] as const
+
+const other = transfer(99, 2, 3, 4)
+const both = (block: number) => [other, transfer(1, 2, 3, block)]
+
+/** Ranges of 50 blocks begin and end with empty blocks. */
+const sparse = (block: number) => (block % 10 === 5 ? both(block) : [])
+
+/** Follows the chain for so many tokens, at one node for each list of faults. */
+const follow = Effect.fnUntraced(function* (
+  chain: SimulatedChain,
+  faults: ReadonlyArray<ReadonlyArray<NodeFault>>,
+  tokens = 1,
+) {
+  const nodes = yield* Effect.replicateEffect(simulatedNode(chain), faults.length)
+  for (const [i, node] of nodes.entries()) node.misbehave(...faults[i]!)
+  const address = Array.from({ length: tokens }, (_, i) => addressOf(i + 1))
+  const source = yield* makeSource({ ...quick, urls: nodes.map(({ url }) => url), max_block_range: 50 })
+  const { driven } = yield* drive(source, { interests: watching({ kind: "event", event: TRANSFER, address }) })
+  const assertComplete = () =>
+    assert.deepStrictEqual(
+      positions(driven.events),
+      chain
+        .canonicalLogs(0, driven.upTo)
+        .filter(({ log }) => address.includes(log.address))
+        .map(({ block, index }) => `${block}:${index}`),
+    )
+  const atHead = until("the head is reached", () => driven.upTo === chain.head.number)
+  return {
+    node: nodes[0]!,
+    driven,
+    atHead,
+    complete: Effect.map(atHead, assertComplete),
+    stopped: Effect.map(
+      until("there is an error", () => driven.trouble !== null),
+      assertComplete,
+    ),
+  }
+})
+
+describe("pruned logs", () => {
+  for (const [access, faults] of ACCESS)
+    live(
+      `are noticed inside a range with empty ends, ${access}`,
+      Effect.gen(function* () {
+        const { driven, stopped } = yield* follow(new SimulatedChain().mine(300, sparse), [
+          [prunedLogs(270), ...faults],
+        ])
+        yield* stopped
+        assert.match(driven.trouble!, /pruned the logs of block 5: it has none before block 26/)
+      }),
+    )
+
+  live(
+    "are noticed near the head",
+    Effect.gen(function* () {
+      const { driven, stopped } = yield* follow(new SimulatedChain().mine(50, both), [
+        [prunedLogs(20), noReceipts, crowdedBlooms()],
+      ])
+      yield* stopped
+      assert.match(driven.trouble!, /it has none before block 31/)
+    }),
+  )
+
+  live(
+    "are noticed when the boundary overtakes the source",
+    Effect.gen(function* () {
+      const chain = new SimulatedChain().mine(150, sparse)
+      const { driven, complete, stopped } = yield* follow(chain, [[prunedLogs(200)]])
+      yield* complete
+      chain.mine(220, sparse)
+      yield* stopped
+      assert.match(driven.trouble!, /pruned the logs of block 155/)
+    }),
+  )
+
+  live(
+    "are not asked for again",
+    Effect.gen(function* () {
+      let asked = 0
+      const counting: NodeFault = {
+        name: "counting",
+        says: "counts the pruned ranges that it is asked for",
+        answer: ({ params: [filter] }, _, given) => {
+          if (Number(filter?.fromBlock) < 1900 && filter.fromBlock !== filter.toBlock) asked++
+          return given()
+        },
+      }
+      const { complete } = yield* follow(new SimulatedChain().mine(2000, sparse), [[prunedLogs(100), counting], []])
+      yield* complete
+      assert.isAtMost(asked, 6)
+    }),
+  )
+
+  live(
+    "cost a healthy backfill only a few requests",
+    Effect.gen(function* () {
+      const { node, complete } = yield* follow(new SimulatedChain().mine(2063, sparse), [[]])
+      yield* complete
+      // 40 ranges, and about 10 requests for the chain id and the blocks near the head
+      assert.isAtMost(node.requests, 40 + 10 + 8)
+    }),
+  )
+
+  for (const blooms of [fullBlooms(), zeroBlooms()])
+    for (const [access, faults] of ACCESS)
+      live(
+        `are not suspected because of ${blooms.name}, ${access}`,
+        Effect.gen(function* () {
+          const { driven, complete } = yield* follow(new SimulatedChain().mine(60).mine(100, sparse), [
+            [blooms, ...faults],
+          ])
+          yield* complete
+          assert.deepStrictEqual(driven.troubles, [])
+        }),
+      )
+})
+
+describe("late logs", () => {
+  const cases: ReadonlyArray<ReadonlyArray<NodeFault>> = [
+    [lateBackend(2, "request"), zeroBlooms()],
+    [lateBackend(3, "call"), crowdedBlooms(), noReceipts],
+    [lateLogs(4), crowdedBlooms(), noReceipts],
+    [lateLogs(2), zeroBlooms()],
+    [lateLogs(2), needsAddress],
+  ]
+  for (const faults of cases)
+    live(
+      `are waited for: ${faults.map(({ name }) => name).join(", ")}`,
+      Effect.gen(function* () {
+        const chain = new SimulatedChain()
+        const { complete } = yield* follow(chain, [faults], 20)
+        for (let i = 0; i < 6; i++) {
+          chain.mine(1, both)
+          yield* complete
+        }
+      }),
+    )
+})
+
+describe("crowded blooms", () => {
+  const lenient: NodeFault = {
+    name: "lenient",
+    says: "answers [] for an unknown hash",
+    answer: ({ method }, _, given) => (method === "eth_getLogs" && "error" in given() ? { result: [] } : given()),
+  }
+  for (const [unknown, faults] of [
+    ["an error", []],
+    ["[]", [lenient]],
+  ] as const)
+    live(
+      `cost about one eth_getLogs per block where an unknown hash gives ${unknown}`,
+      Effect.gen(function* () {
+        const chain = new SimulatedChain()
+        const { node, complete } = yield* follow(chain, [[crowdedBlooms(), ...faults]], 20)
+        for (let i = 0; i < 40; i++) {
+          chain.mine(1, [other])
+          yield* complete
+        }
+        assert.isAtMost(node.count("eth_getLogs"), 52)
+      }),
+    )
+})
+
+describe("logs that are numbered differently", () => {
+  for (const [access, faults] of ACCESS)
+    live(
+      `get their index in the block even if no two in an answer collide, ${access}`,
+      Effect.gen(function* () {
+        const { complete } = yield* follow(new SimulatedChain().mine(120, sparse), [[indexPerTransaction(), ...faults]])
+        yield* complete
+      }),
+    )
+
+  live(
+    "are emitted once when the answers of two nodes are joined",
+    Effect.gen(function* () {
+      const chain = new SimulatedChain().mine(20, (block) => [transfer(1, 2, 3, block), transfer(2, 2, 3, block)])
+      const { driven, atHead } = yield* follow(chain, [[omitsLogs(7)], [countsSystemLogs(1)]], 2)
+      yield* atHead
+      assert.deepStrictEqual(
+        driven.events.map((event) => event.fields()["address"]),
+        chain.canonicalLogs().map(({ log }) => log.address),
+      )
+    }),
+  )
+})
