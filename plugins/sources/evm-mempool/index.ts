@@ -5,7 +5,7 @@ import { SourceRefused } from "../../../core/plugin/error.ts"
 import { SourcePlugin } from "../../../core/plugin/source.ts"
 import { evmAddress } from "../evm-rpc/address.ts"
 import { resolveEndpoints } from "../evm-rpc/config.ts"
-import { makeClient, makePace } from "../evm-rpc/rpc/client.ts"
+import { makeClients } from "../evm-rpc/rpc/client.ts"
 import { makeProviders } from "../evm-rpc/rpc/providers.ts"
 import { followSubscription } from "../evm-rpc/rpc/subscription.ts"
 import { Announced } from "./announced.ts"
@@ -31,7 +31,7 @@ export default SourcePlugin.make({
   make: Effect.fn("evm-mempool.make")(function* (config) {
     const egress = yield* Egress
     const { nodes, socket } = yield* resolveEndpoints(config)
-    const clients = nodes.map((endpoint) => makeClient(egress, endpoint, makePace(config.requests_per_second)))
+    const clients = makeClients(egress, nodes, config.requests_per_second)
     const providers = yield* makeProviders(clients, config.chain_id, NO_RANGE)
     return {
       start: Effect.as(providers.verify, endOf(0)),

@@ -6,7 +6,7 @@ import { makeChain } from "./chain.ts"
 import { Config, resolveEndpoints } from "./config.ts"
 import { HeadHints } from "./head-hints.ts"
 import { headListener } from "./head-subscription.ts"
-import { makeClient, makePace } from "./rpc/client.ts"
+import { makeClients } from "./rpc/client.ts"
 import { makeProviders } from "./rpc/providers.ts"
 import { followSubscription } from "./rpc/subscription.ts"
 import { runChain } from "./run.ts"
@@ -26,7 +26,7 @@ export default SourcePlugin.make({
   make: Effect.fn("evm-rpc.make")(function* (config) {
     const egress = yield* Egress
     const { nodes, socket } = yield* resolveEndpoints(config)
-    const clients = nodes.map((endpoint) => makeClient(egress, endpoint, makePace(config.requests_per_second)))
+    const clients = makeClients(egress, nodes, config.requests_per_second)
     const providers = yield* makeProviders(clients, config.chain_id, config.max_block_range)
     const chain = makeChain(providers)
     return {

@@ -3,9 +3,9 @@ import { getLogs, readAnswers } from "./log-calls.ts"
 import type { LogFilter } from "./log-filter.ts"
 import type { Log } from "./logs.ts"
 import type { Answer, Call, Unread } from "./rpc/client.ts"
-import type { RpcFailure } from "./rpc/errors.ts"
+import { type RpcFailure, withRemedy } from "./rpc/errors.ts"
 import type { Provider } from "./rpc/providers.ts"
-import { adaptRange, shrinkRange } from "./rpc/range.ts"
+import type { Retry } from "./rpc/range.ts"
 import { toQuantity } from "./wire.ts"
 
 /** A piece of a range that was asked for. */
@@ -23,13 +23,19 @@ export const askForPiece = (
   to: number,
   filters: ReadonlyArray<LogFilter>,
   last: ReadonlyArray<Call>,
-): Effect.Effect<Asked> => {
-  const end = Math.min(to, from + provider.range.blocks - 1)
-  const where = { fromBlock: toQuantity(from), toBlock: toQuantity(end) }
-  const logs = filters.map((filter) => getLogs(filter, where))
-  const unread = provider.client.ask(end === to ? [...logs, ...last] : logs)
-  return Effect.map(unread, (unread) => ({ provider, end, unread }))
-}
+  maxBlocks = Number.POSITIVE_INFINITY,
+): Effect.Effect<Asked> =>
+  Effect.suspend(() => {
+    const end = from + provider.range.take(Math.min(to - from + 1, maxBlocks)) - 1
+    const where = { fromBlock: toQuantity(from), toBlock: toQuantity(end) }
+    const logs = filters.map((filter) => getLogs(filter, where))
+    const unread = provider.client.ask(end === to ? [...logs, ...last] : logs)
+    return Effect.map(unread, (unread) => ({ provider, end, unread }))
+  })
+
+/** The answers to a piece. Fails if one of the first `count`, which are for logs, is a failure. */
+const answersOf = ({ unread }: Asked, count: number): Unread =>
+  Effect.tap(unread, (answers) => Effect.fromResult(Result.all(answers.slice(0, count))))
 
 /**
  * The logs of a range, asked for in as many pieces as the provider wants. The calls `last` go along with the last
@@ -48,21 +54,23 @@ export const logsInPieces = Effect.fnUntraced(function* (
   const pieces: Array<ReadonlyArray<Log>> = []
   let more: ReadonlyArray<Answer> = []
   let ahead = asked
+  let retry: Retry | null = null
   for (let at = from; at <= to;) {
-    const { end, unread } = ahead ?? (yield* askForPiece(provider, at, to, filters, last))
+    const piece: Asked = ahead ?? (yield* askForPiece(provider, at, to, filters, last, retry?.blocks))
+    const { end } = piece
     ahead = null
     const blocks = end - at + 1
-    const answers = yield* unread
-    const failed = answers.slice(0, filters.length).find(Result.isFailure)
-    if (failed !== undefined) {
-      const { failure } = failed
-      const tooMuch = failure.kind === "range" || failure.kind === "too-many"
-      if (!tooMuch || blocks === 1) return yield* failure
-      provider.range = shrinkRange(provider.range, at, blocks, failure)
-      continue
+    const result = yield* Effect.result(answersOf(piece, filters.length))
+    if (Result.isFailure(result)) {
+      const { failure } = result
+      retry = provider.range.failed(at, blocks, failure, retry)
+      if (retry !== null) continue
+      return yield* blocks === 1 ? withRemedy(failure, `the logs of block ${at}`) : failure
     }
+    const answers = result.success
     const logs = yield* readAnswers(provider, answers.slice(0, filters.length), at, end)
-    provider.range = adaptRange(provider.range, blocks, logs.length)
+    provider.range.answered(at, blocks, logs.length, retry)
+    retry = null
     pieces.push(logs)
     more = answers.slice(filters.length)
     at = end + 1

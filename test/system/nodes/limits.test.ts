@@ -1,16 +1,32 @@
-import * as limits from "../../../server/devnet/simulated/faults/limits.ts"
+import * as capacity from "../../../server/devnet/simulated/faults/capacity.ts"
+import { resultLimit } from "../../../server/devnet/simulated/faults/limits.ts"
 import { scenario } from "./scenario.ts"
 import { PAYMENTS } from "./traffic.ts"
 
-scenario("a node that names a range limit", { fault: () => limits.rangeLimit(10) })
+scenario("a node that accepts three calls per batch", {
+  fault: () => capacity.batchLimit(3, { form: "an error for each call", status: 500 }),
+})
 
-scenario("a node that refuses large responses", {
-  fault: () => limits.tooLarge(10_000),
+scenario("a node that counts each call against a rate limit", {
+  fault: () => capacity.callRateLimit(50, { form: "one error object", status: 429 }),
+  config: { poll_interval_ms: 50 },
+  blocks: 32,
+})
+
+scenario("a node that fails long ranges in unknown words", {
+  fault: () => capacity.failsLongRanges(10, { form: "one error object", message: "canceled due to enabled timeout" }),
+})
+
+scenario("a node that names a range limit", { fault: () => capacity.namedRangeLimit(10) })
+
+scenario("a node that fails large batches of blocks and receipts", {
+  fault: () => capacity.failsLargeResponses(6000, { form: "plain text", status: 502 }),
   traffic: PAYMENTS,
   lineups: ["alone"],
 })
 
 scenario("a node that refuses the logs of one block", {
-  fault: () => limits.resultLimit(1),
-  aloneStops: { before: 4, error: /more than 1 results/ },
+  fault: () => resultLimit(1),
+  aloneStops: { before: 4, error: /more than 1 results.*logs of block 4.*add a node/ },
+  lineups: ["alone", "before a good node"],
 })

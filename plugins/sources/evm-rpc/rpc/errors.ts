@@ -55,6 +55,10 @@ export class RpcFailure extends Schema.TaggedError<RpcFailure>()("RpcFailure", {
   /** The lowest block that the provider says it has. */
   lowest: Schema.optionalKey(Schema.Number),
   retryAfterMs: Schema.optionalKey(Schema.Number),
+  /** The number of calls per batch that the message names. */
+  batchLimit: Schema.optionalKey(Schema.Number),
+  /** No response came in time. */
+  timedOut: Schema.optionalKey(Schema.Boolean),
 }) {
   override get message() {
     return this.reason
@@ -73,6 +77,7 @@ export interface Classified {
   readonly kind: FailureKind
   readonly hint?: RangeHint
   readonly lowest?: number
+  readonly batchLimit?: number
 }
 
 const NUMBER = String.raw`(\d[\d,_]*)`
@@ -100,7 +105,7 @@ const HINTS: ReadonlyArray<RegExp> = [
 ]
 
 const TOO_MANY =
-  /query returned more than|logs matched by query exceeds|exceeds? max(?:imum)? results|response size|response is too (?:big|large)|query timeout exceeded|reduce (?:your|the) block range|too many (?:results|logs)|result set (?:is )?too large/i
+  /query returned more than|logs matched by query exceeds|exceeds? max(?:imum)? results|response size|response (?:is )?too (?:big|large)|response exceeds|query timeout exceeded|reduce (?:your|the) block range|too many (?:results|logs)|result set (?:is )?too large/i
 
 const MISSING =
   /unknown block|header not found|block not found|missing trie node|height is not available|(?:history|state|block|data) (?:has been |is )?pruned|pruned (?:history|data|block)|(?:beyond|ahead of|after|greater than) (?:the )?(?:current )?(?:head|last(?: accepted)? block|latest block)|block is out of range/i
@@ -119,7 +124,22 @@ const UNSUPPORTED =
 /** Words that tell a limit on logs from a quota where the code is the same for both. */
 const ABOUT_LOGS = /\b(?:logs?|results?|blocks?|range|size)\b/i
 
+/** "Up to 2,000 blocks, or any range with up to 10,000 logs" names no limit on blocks. */
+const ALTERNATIVE = /\bor\b.*\d[\d,]*k? (?:logs|results)/is
+
+/** A number of blocks in a message that is not known otherwise. */
+const SOME_BLOCKS = new RegExp(String.raw`\b${NUMBER}[- ]blocks?\b`, "gi")
+
+/** A number that can be the size of a batch. */
+const SOME_CALLS = /(?<![\w.,-])([1-9]\d?)(?!\w|[.,]\d| ?[kmg]i?b)/gi
+
 const toNumber = (text: string): number => Number(text.replaceAll(/[,_]/g, ""))
+
+/** Messages may name both what was asked for and the limit. */
+const smallest = (message: string, pattern: RegExp): number | null => {
+  const numbers = Array.from(message.matchAll(pattern), (found) => toNumber(found[1]!))
+  return numbers.length === 0 ? null : Math.min(...numbers)
+}
 
 const structural = (message: string): Classified | null => {
   for (const pattern of STRUCTURAL) {
@@ -156,13 +176,47 @@ const byCode = ({ status, code, message }: ProviderError): FailureKind => {
 export const classify = (error: ProviderError): Classified => {
   const { message } = error
   const hint = suggested(message)
-  if (hint !== null) return { kind: "too-many", hint }
   const limit = structural(message)
-  if (limit !== null) return limit
+  const isFixed = !ALTERNATIVE.test(message)
+  if (hint !== null && !(isFixed && limit?.hint !== undefined)) return { kind: "too-many", hint }
+  if (limit !== null) return isFixed ? limit : { ...limit, kind: "too-many" }
   if (TOO_MANY.test(message)) return { kind: "too-many" }
   if (MISSING.test(message)) {
     const base = BASE_HEIGHT.exec(message)?.[1]
     return base === undefined ? { kind: "missing" } : { kind: "missing", lowest: toNumber(base) }
   }
-  return { kind: byCode(error) }
+  const kind = byCode(error)
+  const blocks = smallest(message, SOME_BLOCKS)
+  if (blocks !== null) return { kind, hint: { blocks } }
+  const batchLimit = /batch/i.test(message) ? smallest(message, SOME_CALLS) : null
+  return batchLimit === null ? { kind } : { kind, batchLimit }
 }
+
+/** Whether the node said that it was asked for too much at once. */
+export const isTooLarge = ({ kind }: RpcFailure): boolean => kind === "range" || kind === "too-many"
+
+/** Whether a node that is down fails like this. Some nodes fail the same way when a request is too large. */
+export const mayBeOutage = ({ kind }: RpcFailure): boolean =>
+  kind === "unreachable" || kind === "overload" || kind === "malformed"
+
+/** Whether more than the code -32005 points to a quota. A bare "limit exceeded" can also be about the range. */
+export const isStatedQuota = ({ kind, reason }: RpcFailure): boolean =>
+  kind === "quota" && (reason.includes("HTTP 429") || QUOTA.test(reason))
+
+const SHORT_WAIT_MS = 2000
+
+/** Whether a quota lasts too long to wait for it without reporting it. */
+export const isLongQuota = ({ reason, retryAfterMs = 0 }: RpcFailure): boolean =>
+  retryAfterMs > SHORT_WAIT_MS || /daily|monthly|per (?:day|month)/i.test(reason)
+
+/** The message without methods, numbers and hashes, to recognise the same error for another call. */
+export const wordsOf = ({ reason }: RpcFailure): string => reason.replaceAll(/eth_\w+|\w*\d\w*/g, "")
+
+/** Adds what to do about a failure of the smallest possible request. */
+export const withRemedy = (failure: RpcFailure, what: string): RpcFailure =>
+  isTooLarge(failure) || mayBeOutage(failure) || failure.kind === "refused"
+    ? new RpcFailure({
+        ...failure,
+        reason: `${failure.reason}; the node does not serve ${what}; if this lasts, add a node with higher limits to urls`,
+      })
+    : failure

@@ -5,13 +5,13 @@ import { readQuantity } from "../wire.ts"
 import type { RpcClient } from "./client.ts"
 import { RpcFailure } from "./errors.ts"
 import { afterFailure, afterSuccess, type Health, healthy, inOrderOfHealth, isTrouble } from "./health.ts"
-import { initialRange, type RangeSize } from "./range.ts"
+import { RangeLimit } from "./range.ts"
 
 /** A node with what was learned about it. */
 export interface Provider {
   readonly client: RpcClient
   health: Health
-  range: RangeSize
+  readonly range: RangeLimit
   /** It does not have blocks below. */
   lowest: number
   /** The chain that it serves; null until it was asked. */
@@ -99,7 +99,7 @@ export const makeProviders = Effect.fnUntraced(function* (
   const list = clients.map((client): Provider => ({
     client,
     health: healthy,
-    range: initialRange(maxRange),
+    range: new RangeLimit(maxRange),
     lowest: 0,
     chainId: null,
     logsByHash: true,

@@ -1,4 +1,6 @@
-import type { RpcFailure } from "./errors.ts"
+import { isStatedQuota, isTooLarge, type RpcFailure } from "./errors.ts"
+import { half, LearnedLimit } from "./learned-limit.ts"
+import { RepeatedFailures } from "./repeated-failures.ts"
 
 /** How many blocks one provider is asked for at once. */
 export interface RangeSize {
@@ -24,14 +26,8 @@ export const shrinkRange = (
   failure: Pick<RpcFailure, "kind" | "hint">,
 ): RangeSize => {
   const { hint } = failure
-  const half = Math.max(1, Math.floor(asked / 2))
-  const told =
-    failure.kind === "range"
-      ? hint?.blocks
-      : hint?.from === from && hint.to !== undefined
-        ? hint.to - from + 1
-        : undefined
-  const blocks = told !== undefined && told >= 1 && told < asked ? told : half
+  const told = hint?.from === from && hint.to !== undefined ? hint.to - from + 1 : hint?.blocks
+  const blocks = told !== undefined && told >= 1 && told < asked ? told : half(asked)
   return {
     blocks: Math.min(range.blocks, blocks),
     cap: failure.kind === "range" ? Math.min(range.cap, blocks) : range.cap,
@@ -45,4 +41,58 @@ export const adaptRange = (range: RangeSize, asked: number, logs: number): Range
   const grown = range.blocks + Math.max(1, range.blocks >> 1)
   // The rest at the end of a round says nothing about the size that is asked for.
   return asked < range.blocks ? range : { ...range, blocks: Math.min(range.cap, grown, fitting) }
+}
+
+/** A range that failed, and the smaller size to try next. */
+export interface Retry {
+  readonly blocks: number
+  readonly failure: RpcFailure
+}
+
+/** Learns how many blocks one node serves in one `eth_getLogs`. */
+export class RangeLimit {
+  #size: RangeSize
+  readonly #limit = new LearnedLimit()
+  readonly #repeated = new RepeatedFailures<number>()
+
+  constructor(max: number) {
+    this.#size = initialRange(max)
+  }
+
+  /** The largest size of the next request. */
+  get blocks(): number {
+    return Math.min(this.#size.blocks, this.#limit.next)
+  }
+
+  /** The size of a request that is sent now. */
+  take(wanted: number): number {
+    return this.#limit.take(Math.min(wanted, this.#size.blocks))
+  }
+
+  /** @param retry what led to this request. Its size is kept only now that it helped, so an outage shrinks nothing. */
+  answered(from: number, blocks: number, logs: number, retry: Retry | null): void {
+    this.#size = adaptRange(this.#size, blocks, logs)
+    this.#limit.accepted(blocks)
+    this.#repeated.succeeded(from, blocks)
+    if (retry === null) return
+    const { failure } = retry
+    this.#limit.lower(retry.blocks, !isTooLarge(failure) && failure.hint?.blocks === retry.blocks)
+    this.#repeated.cured(failure)
+  }
+
+  /** What to try after a failure; null if the failure is to be reported. */
+  failed(from: number, asked: number, failure: RpcFailure, retry: Retry | null): Retry | null {
+    if (asked === 1 || failure.kind === "allowance" || failure.kind === "missing" || isStatedQuota(failure)) return null
+    const { known } = this.#limit
+    const { blocks: smaller, cap } = shrinkRange({ ...this.#size, blocks: asked }, from, asked, failure)
+    this.#size = { blocks: Math.min(this.#size.blocks, cap), cap }
+    const blocks = asked > known && failure.hint === undefined ? known : smaller
+    if (failure.timedOut === true) {
+      // Each attempt takes long, so another node gets its turn first.
+      this.#limit.lower(blocks)
+      return null
+    }
+    const isLikely = isTooLarge(failure) || failure.hint !== undefined || retry !== null || asked > known
+    return isLikely || this.#repeated.failed(from, asked, failure) ? { blocks, failure } : null
+  }
 }

@@ -1,0 +1,116 @@
+import { Clock, Effect, Semaphore } from "effect"
+import { LONGEST_RETRY_AFTER_MS } from "./backoff.ts"
+
+/** A second, plus a margin because requests do not all take equally long to arrive. */
+const WINDOW_MS = 1050
+
+/** After the last refusal, a learned rate is kept for a while, then rises, and is finally forgotten. */
+const KEEP_MS = 4000
+const DOUBLE_MS = 5000
+const FORGET_MS = 30_000
+
+/** Counts the calls of the last window. */
+class RecentCalls {
+  readonly #requests: Array<{ readonly expires: number; readonly calls: number }> = []
+  #count = 0
+
+  add(calls: number, now: number): void {
+    this.#count = this.count(now) + calls
+    this.#requests.push({ expires: now + WINDOW_MS, calls })
+  }
+
+  count(now: number): number {
+    while (this.nextExpiry <= now) this.#count -= this.#requests.shift()!.calls
+    return this.#count
+  }
+
+  get nextExpiry(): number {
+    return this.#requests[0]?.expires ?? Number.POSITIVE_INFINITY
+  }
+}
+
+/** Keeps the calls to one node within `requests_per_second`, and within the rate that its refusals show. */
+export class RateLimit {
+  readonly #configured: number
+  readonly #turn = Semaphore.makeUnsafe(1)
+  readonly #sent = new RecentCalls()
+  readonly #answered = new RecentCalls()
+  #learned = Number.POSITIVE_INFINITY
+  #refusedAt = Number.NEGATIVE_INFINITY
+  #hasAnswered = true
+  #isExhausted = false
+  #notBefore = 0
+
+  constructor(perSecond = Number.POSITIVE_INFINITY) {
+    this.#configured = perSecond
+  }
+
+  /** The largest batch that `requests_per_second` allows. */
+  get maxBatch(): number {
+    return Math.max(1, Math.floor(this.#configured))
+  }
+
+  /** Whether the node refused again after a pause, without any answer in between. */
+  get isExhausted(): boolean {
+    return this.#isExhausted
+  }
+
+  /** Whether a learned rate applies. */
+  isLearned(now: number): boolean {
+    return Number.isFinite(this.#learnedAt(now))
+  }
+
+  #learnedAt(now: number): number {
+    const since = now - this.#refusedAt
+    if (since >= FORGET_MS) return Number.POSITIVE_INFINITY
+    return Math.floor(this.#learned * 2 ** (Math.max(0, since - KEEP_MS) / DOUBLE_MS))
+  }
+
+  /** Waits until a request may be sent, and returns how many of the `wanted` calls it may contain. */
+  take(wanted: number): Effect.Effect<number> {
+    return this.#turn.withPermit(this.#take(wanted))
+  }
+
+  readonly #take = Effect.fnUntraced(function* (this: RateLimit, wanted: number) {
+    for (;;) {
+      const now = yield* Clock.currentTimeMillis
+      const limit = Math.min(this.maxBatch, this.#learnedAt(now))
+      const room = limit - this.#sent.count(now)
+      // Calls that fit into one request wait until they can go together.
+      const calls = wanted <= limit ? wanted : Math.max(1, room)
+      if (now < this.#notBefore) yield* Effect.sleep(this.#notBefore - now)
+      else if (calls > room) yield* Effect.sleep(this.#sent.nextExpiry - now)
+      else {
+        this.#sent.add(calls, now)
+        // Without a configured rate nothing may depend on the clock, which can be set back.
+        this.#notBefore = Number.isFinite(this.#configured) ? now + (1000 * calls) / this.#configured : 0
+        return calls
+      }
+    }
+  })
+
+  answered(calls: number, now: number): void {
+    if (calls === 0) return
+    this.#answered.add(calls, now)
+    this.#hasAnswered = true
+    this.#isExhausted = false
+  }
+
+  /** Pauses all requests. One refusal or a used-up quota says nothing about the rate; refusals between answers do. */
+  refused(now: number, retryAfterMs = 0): void {
+    const since = now - this.#refusedAt
+    if (since >= WINDOW_MS) {
+      if (since >= FORGET_MS) this.#learned = Number.POSITIVE_INFINITY
+      // Some nodes count refused calls too, so the answered ones alone may be far below the limit.
+      else if (this.#hasAnswered) this.#learned = Math.max(1, this.#answered.count(now), this.#sent.count(now) >> 1)
+      this.#isExhausted = !this.#hasAnswered
+      this.#hasAnswered = false
+      this.#refusedAt = now
+    }
+    this.pause(now, Math.max(retryAfterMs, this.#refusedAt + WINDOW_MS - now))
+  }
+
+  pause(now: number, ms: number): void {
+    this.#notBefore = Math.max(this.#notBefore, now + Math.min(ms, LONGEST_RETRY_AFTER_MS))
+  }
+}

@@ -1,0 +1,180 @@
+import { Clock, Effect, Redacted, Result } from "effect"
+import type { Egress, HttpResponse } from "../../../../core/plugin/egress.ts"
+import type { Endpoint } from "../config.ts"
+import { Allowance } from "./allowance.ts"
+import { classify, RpcFailure } from "./errors.ts"
+import { separateCredentials } from "./credentials.ts"
+import { parseBody, releaseBody } from "./body.ts"
+
+export interface Call {
+  readonly method: string
+  readonly params: ReadonlyArray<unknown>
+}
+
+export type Answer = Result.Result<unknown, RpcFailure>
+
+/** Answers that came and are parsed when this is run; fails if no answer came at all. */
+export type Unread = Effect.Effect<ReadonlyArray<Answer>, RpcFailure>
+
+/** JSON-RPC over HTTP to one node. */
+export interface Transport {
+  /** Sends the calls in one request, once. */
+  readonly send: (calls: ReadonlyArray<Call>) => Effect.Effect<Unread>
+  readonly failure: (kind: RpcFailure["kind"], reason: string) => RpcFailure
+}
+
+const TIMEOUT_MS = 30_000
+const MAX_BYTES = 256 * 2 ** 20
+const MAX_REASON = 400
+
+const retryAfter = (response: HttpResponse, now: number): number | undefined => {
+  const text = response.headers["retry-after"]
+  if (text === undefined) return undefined
+  const ms = /^\d+(\.\d+)?$/.test(text.trim()) ? Number(text) * 1000 : Date.parse(text) - now
+  return Number.isFinite(ms) && ms > 0 ? ms : undefined
+}
+
+const parse = (body: Uint8Array): unknown => parseBody(Buffer.from(body.buffer, body.byteOffset, body.byteLength))
+
+const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === "object" && value !== null && !Array.isArray(value)
+
+/** Whether a call asks for the logs of several blocks, so that its caller can ask for fewer. */
+export const spansBlocks = ({ params: [filter] }: Call): boolean =>
+  isObject(filter) && filter["fromBlock"] !== filter["toBlock"]
+
+export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Transport => {
+  const { label } = endpoint
+  const { url, headers } = separateCredentials(Redacted.value(endpoint.url))
+  let nextId = 1
+
+  const clean = (text: string): string => {
+    let out = text
+    for (const secret of endpoint.secrets) out = out.replaceAll(secret, "***")
+    return out.length > MAX_REASON ? `${out.slice(0, MAX_REASON)}…` : out
+  }
+
+  const failure = (kind: RpcFailure["kind"], reason: string) =>
+    new RpcFailure({ kind, reason: `${label}: ${clean(reason)}` })
+
+  const post = Effect.fnUntraced(function* (body: unknown) {
+    const allowance = yield* Allowance
+    if (allowance !== null) allowance.requests++
+    const left = allowance === null ? MAX_BYTES : Math.max(1, allowance.bytes - allowance.received)
+    const response = yield* egress
+      .request({
+        method: "POST",
+        url,
+        headers: { ...headers, "content-type": "application/json", accept: "application/json" },
+        body: JSON.stringify(body),
+        timeoutMs: TIMEOUT_MS,
+        maxBytes: Math.min(MAX_BYTES, left),
+        overflow: "fail",
+      })
+      .pipe(
+        Effect.mapError(({ kind, reason }) => {
+          if (kind === "timeout")
+            return new RpcFailure({ kind: "unreachable", reason: `${label}: ${clean(reason)}`, timedOut: true })
+          if (kind !== "too-large") return failure("unreachable", reason)
+          return failure(left < MAX_BYTES ? "allowance" : "too-many", reason)
+        }),
+      )
+    if (allowance !== null) allowance.received += response.body.length
+    return response
+  })
+
+  const answerError = (response: HttpResponse, error: unknown, method: string, now: number): RpcFailure => {
+    const { code, message, data } = isObject(error) ? error : { code: null, message: error, data: undefined }
+    const words = [message, data].filter((part) => typeof part === "string" && part !== "").join(": ")
+    const text = words === "" ? (JSON.stringify(error) ?? "an error without a message") : words
+    const found = classify({
+      status: response.status,
+      code: typeof code === "number" ? code : null,
+      message: text,
+    })
+    const wait = retryAfter(response, now)
+    return new RpcFailure({
+      ...found,
+      reason: `${label}: ${method}: ${response.status === 429 ? "HTTP 429: " : ""}${clean(text)}${typeof code === "number" ? ` (code ${code})` : ""}`,
+      ...(wait === undefined ? {} : { retryAfterMs: wait }),
+    })
+  }
+
+  /** What HTTP alone says when the body is no JSON-RPC answer. */
+  const transportError = (response: HttpResponse, method: string, now: number): RpcFailure => {
+    const { status } = response
+    const start = new TextDecoder().decode(response.body.subarray(0, 200)).trim()
+    if (status >= 200 && status < 300)
+      return failure(
+        "malformed",
+        `${method}: the answer is no JSON-RPC answer: ${start === "" ? "it is empty" : start}`,
+      )
+    const found = classify({ status, code: null, message: start })
+    const kind = found.kind === "refused" ? "unreachable" : found.kind
+    const wait = retryAfter(response, now)
+    return new RpcFailure({
+      ...found,
+      kind,
+      reason: `${label}: ${method}: HTTP ${status}${start === "" ? "" : `: ${clean(start)}`}`,
+      ...(wait === undefined ? {} : { retryAfterMs: wait }),
+    })
+  }
+
+  const readAnswer = (response: HttpResponse, item: unknown, id: number, method: string, now: number): Answer => {
+    if (!isObject(item)) return Result.fail(transportError(response, method, now))
+    const hasError = item["error"] !== undefined && item["error"] !== null
+    const hasResult = item["result"] !== undefined
+    if (hasError && (item["id"] === id || item["id"] === null || item["id"] === undefined))
+      return Result.fail(answerError(response, item["error"], method, now))
+    if (item["id"] !== id)
+      return Result.fail(
+        failure("malformed", `${method}: the answer has the id ${JSON.stringify(item["id"])}, not ${id}`),
+      )
+    if (!hasResult) return Result.fail(failure("malformed", `${method}: the answer has neither a result nor an error`))
+    if (response.status < 200 || response.status >= 300) return Result.fail(transportError(response, method, now))
+    return Result.succeed(item["result"])
+  }
+
+  const readBatch = (
+    calls: ReadonlyArray<Call>,
+    first: number,
+    response: HttpResponse,
+    now: number,
+  ): Result.Result<ReadonlyArray<Answer>, RpcFailure> => {
+    const body = parse(response.body)
+    const { method } = calls[0]!
+    if (calls.length === 1) {
+      const item: unknown = Array.isArray(body) && body.length === 1 ? body[0] : body
+      return Result.succeed([readAnswer(response, item, first, method, now)])
+    }
+    if (!Array.isArray(body))
+      return Result.fail(
+        isObject(body) && body["error"] !== undefined
+          ? answerError(response, body["error"], method, now)
+          : transportError(response, method, now),
+      )
+    const byId = new Map<unknown, unknown>()
+    for (const item of body) if (isObject(item)) byId.set(item["id"] ?? null, item)
+    const answers = calls.map(({ method }, i): Answer => {
+      // An error without an id explains the calls that have no answer.
+      const item = byId.get(first + i) ?? byId.get(null)
+      return item === undefined
+        ? Result.fail(failure("malformed", `${method}: the answer to a batch lacks an item`))
+        : readAnswer(response, item, first + i, method, now)
+    })
+    releaseBody(response.body)
+    return Result.succeed(answers)
+  }
+
+  const send = Effect.fnUntraced(function* (calls: ReadonlyArray<Call>): Effect.fn.Return<Unread> {
+    const first = nextId
+    nextId += calls.length
+    const items = calls.map(({ method, params }, i) => ({ jsonrpc: "2.0", id: first + i, method, params }))
+    const sent = yield* Effect.result(post(items.length === 1 ? items[0] : items))
+    return Effect.flatMap(Clock.currentTimeMillis, (now) =>
+      Effect.fromResult(Result.flatMap(sent, (response) => readBatch(calls, first, response, now))),
+    )
+  })
+
+  return { send, failure }
+}
