@@ -34,6 +34,25 @@ export const reactionOf = (
   return { delayMs, accepts: true, error: null }
 }
 
+/** The share of retractions at which an outage begins, and its most requests: enough for retractions and matches to fail. */
+const OUTAGE = { share: 0.05, requests: 12 }
+
+const DOWN: Reaction = { delayMs: 0, accepts: false, error: new Transient({ reason: "simulated outage" }) }
+
+/** The outages of a sink, which begin during reorganisations. Returns the reaction to a request, or null while it is up. */
+export const makeOutages = () => {
+  let left = 0
+  return ({ sink }: Moods, salt: string, isRetraction: boolean): Reaction | null => {
+    if (sink.transient === 0) return null
+    if (left === 0 && isRetraction && shareOf(`${salt} outage`) < OUTAGE.share) {
+      left = Math.ceil(shareOf(`${salt} length`) * OUTAGE.requests)
+    }
+    if (left === 0) return null
+    left--
+    return DOWN
+  }
+}
+
 /** What becomes of a write before it is made. */
 export const storageFault = (
   { storage }: Moods,

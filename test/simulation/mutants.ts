@@ -214,6 +214,14 @@ const replayedAfterRetraction: Mutant = {
   }),
 }
 
+const neverResent: Mutant = {
+  name: "a retraction that failed is not sent again",
+  about: new Set(["Chain"]),
+  shows: /^hasty: not canonical/,
+  isSlow: true,
+  storage: () => ({ deadRetractions: () => Effect.succeed([]) }),
+}
+
 const lateDropped: Mutant = {
   name: "a late find is dropped",
   shows: /lost: .*, which a node left out/,
@@ -277,4 +285,5 @@ export const MUTANTS: ReadonlyArray<Mutant> = [
   childrenStay,
   leftOutBelieved,
   oneNode,
+  neverResent,
 ]

@@ -3,6 +3,7 @@ import { existsSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Clock, Effect, References } from "effect"
+import { isResendable } from "../../core/pipeline/dead-retractions.ts"
 import { checkChanging, checkFeed, checkHeld, checkTogether } from "./checks.ts"
 import { mine } from "./chain-events.ts"
 import { fastClock } from "./clock.ts"
@@ -60,13 +61,23 @@ const becomeComplete = Effect.fnUntraced(function* (world: World, driver: Driver
   return yield* becomeQuiet(world, driver)
 })
 
+/** Whether no retraction is left that the runtime means to resend. */
+const hasResent = ({ storage }: Life) =>
+  Effect.forEach(SINKS, ({ id }) => storage!.deadRetractions(NETWORK, id, { after: 0, limit: 10_000 })).pipe(
+    Effect.map((letters) => !letters.flat().some(isResendable)),
+    Effect.orDie,
+  )
+
 /** What is held once everything is done but what died. */
 const checkWithLetters = Effect.fnUntraced(function* (world: World, driver: Driver) {
+  if (!(yield* waitFor(hasResent(driver.life), QUIET_MS))) world.violation("failed retractions are not sent again")
   yield* learn(world, driver.life)
   const letters = yield* listLetters(world, driver.life)
   const of = (kind: string) => letters.filter((letter) => letter.kind === kind)
   const unheard = new Set(of("match").map((letter) => `${letter.sink} ${keyOfLetter(letter)}`))
-  const kept = new Set(of("retracted").map(({ sink, matchId }) => `${sink} ${matchId}`))
+  // Only a retraction that was refused may leave an orphaned match until an operator acts.
+  const refused = of("retracted").filter(({ reason }) => reason.startsWith("permanent:"))
+  const kept = new Set(refused.map(({ sink, matchId }) => `${sink} ${matchId}`))
   for (const { id } of SINKS) {
     checkHeld(world, world.receivers.get(id)!, {
       missing: ({ key }) => unheard.has(`${id} ${key}`) || world.discarded.has(`${id} ${key}`),

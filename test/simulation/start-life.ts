@@ -16,7 +16,7 @@ import {
 } from "../../core/index.ts"
 import { Egress } from "../../core/plugin/egress.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
-import { type Reaction, reactionOf } from "./faults.ts"
+import { type Reaction, makeOutages, reactionOf } from "./faults.ts"
 import { keepLedger, ledgerStore } from "./ledger.ts"
 import { Life } from "./life.ts"
 import type { Providers } from "./providers.ts"
@@ -81,6 +81,7 @@ const wordsOf = ({ id, attempt, nonce }: Delivery, content: Content): string => 
 /** Attempts of one delivery in one life, for what the seed decides about each. */
 const attempt = (life: Life, world: World, sink: string) => {
   const receiver = world.receivers.get(sink)!
+  const outage = sink === "hasty" ? makeOutages() : null
   /** Goes on only in the runtime that owns the network: another has no lease to send anything under. */
   const entitled = Effect.andThen(
     life.proceeds,
@@ -98,10 +99,11 @@ const attempt = (life: Life, world: World, sink: string) => {
     const salt = `${world.seed} ${sink} ${id} ${life.number} ${delivery.attempt}`
     const { delayMs, accepts, error } = world.gone.has(sink)
       ? GONE
-      : reactionOf(world.moods, receiver.setup, {
+      : (outage?.(world.moods, salt, isRetraction) ??
+        reactionOf(world.moods, receiver.setup, {
           salt,
           isDigest: content.kind === "digest" && content.members.length > 1,
-        })
+        }))
     if (delayMs > 0) yield* Effect.sleep(delayMs)
     yield* entitled
     if (world.isTraced) {
