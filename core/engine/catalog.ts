@@ -26,6 +26,8 @@ export class Catalog {
   readonly monitors = new Map<string, MonitorEntry>()
   /** Networks that drain before they are removed. */
   readonly deleting = new Set<string>()
+  /** Networks that are being rechecked. They are not pruned meanwhile: their rows tell what was delivered. */
+  readonly rechecking = new Set<string>()
 
   monitorsOf(network: string): ReadonlyArray<MonitorEntry> {
     return [...this.monitors.values()].filter(({ stored }) => stored.definition.network === network)

@@ -5,7 +5,7 @@ import { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import { type NotOwner, StaleResources, type StorageError } from "../storage/error.ts"
 import type { EventTerms } from "../storage/events.ts"
-import { type Invalidation, type Owner, Storage } from "../storage/storage.ts"
+import { type NewInvalidation, type Owner, Storage } from "../storage/storage.ts"
 import type { ResourceChanges, ResourceKind, SeedRecord, Stored } from "../storage/stored.ts"
 import { Catalog } from "./catalog.ts"
 import type { CheckedSet } from "./check-definitions.ts"
@@ -55,6 +55,7 @@ export class Engine extends Context.Service<
     readonly catalog: Catalog
     readonly sinks: SinkRegistry
     readonly activity: (network: string) => NetworkActivity | undefined
+    readonly journalDepth: (network: string) => number
     /**
      * Runs a check and the change that rests on it without another change in between. When another process was faster,
      * its change is taken up and both run again.
@@ -77,10 +78,7 @@ export class Engine extends Context.Service<
     /** Stores whether a network rests. */
     readonly pauseNetwork: (id: string, paused: boolean) => Effect.Effect<void, Conflict | NotOwner | StorageError>
     /** Records what a network takes back. */
-    readonly takeBack: (
-      id: string,
-      what: Pick<Invalidation, "from" | "cause">,
-    ) => Effect.Effect<void, Conflict | NotOwner | StorageError>
+    readonly takeBack: (id: string, what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
     /** What runs a network here, or waits to. */
     readonly supervisor: (network: string) => Effect.Effect<Supervisor, Conflict>
     /** No dead letter is replayed any more: the process is about to stop. */
@@ -184,11 +182,15 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, action
       onClaimed: readEffectiveFrom((id) => id === network),
       onGone: (sink, reason) => pauses.gone(sink, reason),
       maintain: (owner: Owner) =>
-        maintain(storage, owner, () => ({
-          journalDepth: journalDepthOf(network),
-          feedRetention: settings.feedRetention,
-          actionRetention: settings.actionRetentionMs,
-        })),
+        maintain(storage, owner, () =>
+          catalog.rechecking.has(network)
+            ? null
+            : {
+                journalDepth: journalDepthOf(network),
+                feedRetention: settings.feedRetention,
+                actionRetention: settings.actionRetentionMs,
+              },
+        ),
     }).pipe(Scope.provide(own), Effect.provideContext(context)),
   )
   const { refresh, between, isHeldByOther } = supervisors
@@ -367,6 +369,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, action
     catalog,
     sinks,
     activity: (network) => supervisors.get(network)?.activity(),
+    journalDepth: journalDepthOf,
     exclusively,
     put,
     retry,

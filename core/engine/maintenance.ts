@@ -9,12 +9,13 @@ const PRUNE_ROWS = 500
 export const maintain = (
   storage: Storage["Service"],
   owner: Owner,
-  /** As it is at the time. */
-  kept: () => Omit<PruneInput, "limit">,
+  /** As it is at the time; null while nothing may be removed. */
+  kept: () => Omit<PruneInput, "limit"> | null,
 ): Effect.Effect<void> => {
-  const pruneAll: Effect.Effect<void, StorageError | NotOwner> = Effect.suspend(() =>
-    storage.prune(owner, { ...kept(), limit: PRUNE_ROWS }),
-  ).pipe(Effect.flatMap((more) => (more ? Effect.andThen(Effect.yieldNow, pruneAll) : Effect.void)))
+  const pruneAll: Effect.Effect<void, StorageError | NotOwner> = Effect.suspend(() => {
+    const bounds = kept()
+    return bounds === null ? Effect.succeed(false) : storage.prune(owner, { ...bounds, limit: PRUNE_ROWS })
+  }).pipe(Effect.flatMap((more) => (more ? Effect.andThen(Effect.yieldNow, pruneAll) : Effect.void)))
   return Effect.sleep("10 seconds").pipe(
     Effect.andThen(Effect.suspend(() => pruneAll)),
     Effect.catchTag("StorageError", (error) => Effect.logWarning(`pruning waits: ${error.message}`)),

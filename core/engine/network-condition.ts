@@ -4,12 +4,15 @@ import { PipelineStatus } from "../pipeline/status.ts"
 import type { Debt } from "./debts.ts"
 import type { Orphans } from "./orphans.ts"
 import type { Readiness } from "./readiness.ts"
+import type { RunningSource } from "./running-source.ts"
 import type { CheckpointView, NetworkState } from "./views.ts"
 
 /** What a network does at present. */
 export interface NetworkActivity {
   readonly state: NetworkState
   readonly error: string | null
+  readonly waitingFor: string | null
+  readonly warning: string | null
   readonly checkpoint: CheckpointView | null
   readonly head: Cursor | null
   readonly inFlightEvents: number
@@ -26,6 +29,9 @@ export type Ending = "leave" | "finish"
 export class NetworkCondition {
   status = new PipelineStatus()
   pipeline: Pipeline | null = null
+  source: RunningSource | null = null
+  /** Why a setting has no effect. */
+  warning: string | null = null
   checkpoint: CheckpointView | null = null
   phase: "working" | "draining" | "completed" = "working"
   ending: Ending | null = null
@@ -56,6 +62,8 @@ export class NetworkCondition {
     return {
       state: this.#state(working),
       error: trouble ?? waiting,
+      waitingFor: this.source?.waitingFor ?? null,
+      warning: this.warning,
       checkpoint: this.checkpoint,
       head: status.head,
       inFlightEvents: pipeline?.inFlight() ?? 0,

@@ -148,8 +148,10 @@ const work = Effect.fnUntraced(function* (
           plugins: options.plugins,
           definition: catalog.networks.get(network)!.definition,
           storage,
+          owner: options.ownership.owner,
           pipeline: running,
-          status,
+          condition,
+          restart: (change) => Effect.asVoid(Queue.offer(commands, { _tag: "Between", change, drains: true })),
           interests,
           journalDepth: options.journalDepth(),
         }),
@@ -280,7 +282,7 @@ const work = Effect.fnUntraced(function* (
         return
       }
       case "Between": {
-        yield* close(0, null)
+        yield* close(command.drains === true ? options.drainTimeoutMs : 0, null)
         return
       }
       case "TakeBack": {

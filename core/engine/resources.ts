@@ -1,5 +1,5 @@
 import { Context, Effect, Layer, Result } from "effect"
-import { type Cursor, formatCursor, isAfter } from "../model/cursor.ts"
+import type { Cursor } from "../model/cursor.ts"
 import type { NetworkDefinition, SinkDefinition } from "../model/resource.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { SourceError } from "../plugin/error.ts"
@@ -15,6 +15,10 @@ import { Engine } from "./engine.ts"
 import { Conflict, NotFound, Refused } from "./error.ts"
 import { ACTIONS } from "../storage/events.ts"
 import { hasActions, undeletable, unpausable } from "./actions-sink.ts"
+import type { RecheckRange } from "./recheck/range.ts"
+import { makeRecheck } from "./recheck/recheck.ts"
+import type { RecheckReport } from "./recheck/report.ts"
+import { makeRewind, type RewindOptions } from "./rewind.ts"
 import { testMonitor } from "./test-monitor.ts"
 import type { MatchView, MonitorView, NetworkView, SinkView } from "./views.ts"
 import { monitorView, networkView, sinkView } from "./views-of.ts"
@@ -62,9 +66,14 @@ export class Resources extends Context.Service<
     readonly resumeNetwork: (id: string) => Change<NetworkView>
     /**
      * Takes back everything behind a cursor, as if the chain had: retracts what the journal holds, then goes on from there
-     * (or stays paused). Not above the checkpoint, not below the start.
+     * (or stays paused). Not above the checkpoint, and before the start only with `moveStart` or when its node lost its chain.
      */
-    readonly rewindNetwork: (id: string, to: Cursor) => Change<NetworkView>
+    readonly rewindNetwork: (id: string, to: Cursor, options?: RewindOptions) => Change<NetworkView>
+    /** Reads a range again and delivers late what was missed. Repeats and retracts nothing. Returns when it is done. */
+    readonly recheckNetwork: (
+      id: string,
+      range: RecheckRange,
+    ) => Effect.Effect<RecheckReport, Refused | Conflict | NotFound | NotOwner | StorageError>
     /** What a monitor would match in one primary (block), before its gate; nothing is stored or sent. */
     readonly testMonitor: (
       input: unknown,
@@ -86,6 +95,8 @@ const makeResources = Effect.fnUntraced(function* () {
   const storage = yield* Storage
   const plugins = yield* Plugins
   const context = yield* Effect.context<Egress | Secrets>()
+  const rewind = yield* makeRewind()
+  const recheck = yield* makeRecheck()
   const { catalog, sinks } = engine
   const check = (set: DefinitionSet) =>
     Effect.provideContext(checkDefinitions({ catalog, sinks, plugins }, set), context)
@@ -242,22 +253,14 @@ const makeResources = Effect.fnUntraced(function* () {
     resumeSink: Effect.fn("Resources.resumeSink")((id: string) => setSinkPaused(id, null)),
     pauseNetwork: Effect.fn("Resources.pauseNetwork")((id: string) => setPaused(id, true)),
     resumeNetwork: Effect.fn("Resources.resumeNetwork")((id: string) => setPaused(id, false)),
-    rewindNetwork: Effect.fn("Resources.rewindNetwork")(function* (id, to) {
+    rewindNetwork: Effect.fn("Resources.rewindNetwork")(function* (id, to, options = {}) {
       const stored = yield* known(id)
-      const pipeline = yield* storage.pipeline(id)
-      const refuse = (why: string) =>
-        new Conflict({ reason: `network "${id}" cannot be rewound to ${formatCursor(to)}: ${why}` })
-      const { module } = stored.definition
-      if (plugins.source(module)?.resumable === false) {
-        return yield* refuse(`${module} cannot go back, its cursors are no positions that could be read again`)
-      }
-      if (pipeline === null || pipeline.checkpoint === null) return yield* refuse("it has not begun yet")
-      const { checkpoint, start } = pipeline
-      if (isAfter(to, checkpoint)) return yield* refuse(`its checkpoint is ${formatCursor(checkpoint)}`)
-      // Databases of the first version did not record it.
-      if (start !== null && isAfter(start, to)) return yield* refuse(`it started behind ${formatCursor(start)}`)
-      yield* engine.takeBack(id, { from: to, cause: "rewound by an operator" })
+      yield* rewind(stored.definition, to, options)
       return yield* networkOf(stored)
+    }),
+    recheckNetwork: Effect.fn("Resources.recheckNetwork")(function* (id, range) {
+      yield* known(id)
+      return yield* recheck(id, range)
     }),
     testMonitor: Effect.fn("Resources.testMonitor")(function* (input, primary) {
       const checked = yield* check(setOf("monitor", input))

@@ -8,7 +8,12 @@ export type Command =
   | { readonly _tag: "Refresh" }
   | { readonly _tag: "Stop" }
   /** A change of rows that no pipeline may run beside. */
-  | { readonly _tag: "Between"; readonly change: Effect.Effect<void> }
+  | {
+      readonly _tag: "Between"
+      readonly change: Effect.Effect<void>
+      /** Lets deliveries finish first, so that none is repeated. */
+      readonly drains?: boolean
+    }
   /** An invalidation was recorded. */
   | { readonly _tag: "TakeBack"; readonly from: Cursor }
   | { readonly _tag: "SourceEnded"; readonly exit: SourceExit; readonly run: number }

@@ -9,7 +9,7 @@ import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import type { EventTerms } from "../storage/events.ts"
 import { NotOwner, type StorageError } from "../storage/error.ts"
-import type { DeliveryRow, Invalidation, Owner, Storage } from "../storage/storage.ts"
+import type { DeliveryRow, Invalidation, NewInvalidation, Owner, Storage } from "../storage/storage.ts"
 import type { Catalog } from "./catalog.ts"
 import { watchDebts } from "./debts.ts"
 import { emitOwed } from "./emit-owed.ts"
@@ -23,6 +23,7 @@ import { messageOf } from "./message-of.ts"
 import { runPipeline } from "./pipeline-run.ts"
 import { readinessOf } from "./readiness.ts"
 import { makeReplays, type Replays } from "./replays/replays.ts"
+import type { RunningSource } from "./running-source.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 import type { Command } from "./supervisor-command.ts"
 import { makeRetractions, type RetractionsOf } from "./retractions.ts"
@@ -42,6 +43,7 @@ export interface Tenure {
 /** Runs one network for as long as this process owns it: its pipeline while it can, and what is to be taken back. */
 export interface Supervisor {
   readonly activity: () => NetworkActivity
+  readonly source: () => RunningSource | null
   /** Who runs the network instead of this process, in words. */
   readonly heldBy: () => string | null
   /** Looks again at definitions, monitors and sinks, and brings what runs in line with them. */
@@ -53,9 +55,7 @@ export interface Supervisor {
   /** Stores whether the network rests, and queues it. */
   readonly pause: (paused: boolean) => Effect.Effect<void, Conflict | NotOwner | StorageError>
   /** Records an invalidation, and queues it. */
-  readonly takeBack: (
-    what: Pick<Invalidation, "from" | "cause">,
-  ) => Effect.Effect<void, Conflict | NotOwner | StorageError>
+  readonly takeBack: (what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
   /** No replay is begun here any more: the process is about to stop. */
   readonly endReplays: Effect.Effect<void>
   /** Fails while this process does not own the network, or not yet. */
@@ -376,6 +376,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
 
   return {
     activity: () => condition.activity(readinessOf(catalog, sinks, network), clock.currentTimeMillisUnsafe()),
+    source: () => condition.source,
     heldBy: () => condition.heldBy,
     refresh,
     between: <A, E>(change: Effect.Effect<A, E>) =>

@@ -15,6 +15,8 @@ const shown = (config: Readonly<Record<string, unknown>>, sensitive: ReadonlyArr
 const atRest: NetworkActivity = {
   state: "STARTING",
   error: null,
+  waitingFor: null,
+  warning: null,
   checkpoint: null,
   head: null,
   inFlightEvents: 0,

@@ -12,6 +12,10 @@ export interface NetworkView extends NetworkDefinition {
   readonly revision: string
   readonly state: NetworkState
   readonly error: string | null
+  /** A normal wait, such as for confirmations. */
+  readonly waitingFor: string | null
+  /** Why a setting has no effect, and what to do. */
+  readonly warning: string | null
   readonly checkpoint: CheckpointView | null
   readonly head: Cursor | null
   /** In primaries (blocks), or null while the head is unknown. */

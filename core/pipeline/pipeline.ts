@@ -1,6 +1,6 @@
 import { Cause, Clock, Deferred, Effect, Exit, Fiber, FiberSet, Option, Scope } from "effect"
 import type { Cursor } from "../model/cursor.ts"
-import type { LateBatch, SourceBatch } from "../plugin/source.ts"
+import type { SourceBatch } from "../plugin/source.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import type { EventTerms } from "../storage/events.ts"
 import type { DeliveryRow, Owner, Storage } from "../storage/storage.ts"
@@ -12,7 +12,7 @@ import type { InterestVersions } from "./interest-versions.ts"
 import type { HeldLease } from "./lease.ts"
 import type { CompiledMonitor, SinksOf } from "./matcher.ts"
 import { exposeBuffer, type NetworkMetrics } from "./metrics.ts"
-import { makeProcessor } from "./processor.ts"
+import { makeProcessor, type Processor } from "./processor.ts"
 import type { Resenders } from "./resenders.ts"
 import { makeSettler } from "./settler.ts"
 import type { SinkHandle } from "./sink-handle.ts"
@@ -26,7 +26,7 @@ export type PipelineFault = StorageError | NotOwner
 /** A network's pipeline: everything between its source and its sinks, in one scope. */
 export interface Pipeline {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
-  readonly late: (batch: LateBatch) => Effect.Effect<void>
+  readonly late: Processor["late"]
   /** The end of what is minted; null before a start was resolved. */
   readonly minted: () => Cursor | null
   /** Stores the resolved start. */

@@ -20,7 +20,8 @@ import type { WorkItem } from "./work-item.ts"
 /** Matches what the source emits, mints it, and hands the rows to the sinks' workers. */
 export interface Processor {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
-  readonly late: (batch: LateBatch) => Effect.Effect<void>
+  /** `onFound` is called with the number of matches that were not stored before. */
+  readonly late: (batch: LateBatch, onFound?: OnFound) => Effect.Effect<void>
   readonly run: Effect.Effect<void, StorageError | NotOwner>
   /** Nothing follows: `run` ends when what was emitted is minted and handed over. */
   readonly end: Effect.Effect<void>
@@ -28,9 +29,16 @@ export interface Processor {
   readonly settled: Effect.Effect<void>
 }
 
+type OnFound = ((matches: number) => void) | undefined
+
 type Message =
   | { readonly _tag: "Batch"; readonly batch: SourceBatch; readonly span: Tracer.AnySpan | null }
-  | { readonly _tag: "Late"; readonly batch: LateBatch; readonly span: Tracer.AnySpan | null }
+  | {
+      readonly _tag: "Late"
+      readonly batch: LateBatch
+      readonly onFound: OnFound
+      readonly span: Tracer.AnySpan | null
+    }
   | { readonly _tag: "Settle"; readonly done: Deferred.Deferred<void> }
 
 /** Batches that wait to be matched; beyond it `emit` waits. */
@@ -265,7 +273,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     }
   })
 
-  const processLate = Effect.fnUntraced(function* (batch: LateBatch) {
+  const processLate = Effect.fnUntraced(function* (batch: LateBatch, onFound: OnFound) {
     yield* flush
     const minted = options.minted()
     // What lies ahead is found in its turn, and what lies before a monitor's first batch is none of its events.
@@ -307,6 +315,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
               traceparent: traceparentOf(span),
             })
             .pipe(untilStored(status))
+          onFound?.(late.shown)
           if (late.shown > 0) yield* options.onShown(late.feedPosition)
           return late.rows.map((row): WorkItem => ({ row, slot: null, span }))
         }),
@@ -344,7 +353,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   const handle = (message: Message): Effect.Effect<void, StorageError | NotOwner> => {
     if (message._tag === "Settle")
       return Effect.andThen(flush, Effect.asVoid(Deferred.succeed(message.done, undefined)))
-    const process = () => (message._tag === "Batch" ? processBatch(message.batch) : processLate(message.batch))
+    const process = () =>
+      message._tag === "Batch" ? processBatch(message.batch) : processLate(message.batch, message.onFound)
     return inSpan("match", () => matching(message), process)
   }
   const step = Effect.flatMap(next, Option.match({ onNone: () => flush, onSome: handle }))
@@ -352,7 +362,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
 
   return {
     emit: (batch) => Effect.flatMap(presentSpan, (span) => accept({ _tag: "Batch", batch, span })),
-    late: (batch) => Effect.flatMap(presentSpan, (span) => accept({ _tag: "Late", batch, span })),
+    late: (batch, onFound) => Effect.flatMap(presentSpan, (span) => accept({ _tag: "Late", batch, onFound, span })),
     run: step.pipe(
       Effect.forever({ disableYield: true }),
       Effect.catchTag("Done", () => flush),

@@ -129,7 +129,7 @@ export interface SourceRun<Selector> {
   readonly waiting?: (reason: string | null) => Effect.Effect<void>
   /**
    * Reports that the feed may have lost everything after `to`, without proof. Returns the command that rewinds the network
-   * there, for use in a message. Until the next batch, that rewind is accepted even before the network's start.
+   * there, for use in a message. Until the next head or batch, that rewind is accepted even before the network's start.
    */
   readonly offerRewind?: (to: Cursor) => Effect.Effect<string>
 }
@@ -157,7 +157,7 @@ export interface RecheckRequest<Selector> extends Pick<Resume, "anchors" | "reco
 /** One piece of a recheck: the primaries after the previous piece, up to and including `to`. */
 export interface RecheckedPiece {
   readonly to: number
-  /** All of its events, and the records that are new. Null if it could not be read. */
+  /** All of its events, and the records that are new. Null if nothing was read. */
   readonly batch: LateBatch | null
   /** Why events may still be missing from it, and what to do; null if it is complete. */
   readonly problem: string | null

@@ -1,7 +1,7 @@
 import { Result } from "effect"
 import { type Cursor, isAfter } from "../model/cursor.ts"
 import { Held } from "./error.ts"
-import type { Lease, Owner, Pipeline, Rewound } from "./storage.ts"
+import type { History, Lease, Owner, Pipeline, Rewound } from "./storage.ts"
 
 /** A network's pipeline row, as the rules of a claim, of progress and of taking back change it; read and written by its storage. */
 export class NetworkRow {
@@ -144,6 +144,36 @@ export class NetworkRow {
     this.advanceCheckpoint(start, now)
   }
 
+  /** Replaces the start of a network that never advanced from it; answers whether it did. */
+  replaceStart(start: Cursor, now: number): boolean {
+    if (!this.#isUnread) return false
+    this.minted = null
+    this.checkpoint = null
+    this.highPrimary = null
+    this.begin(start, now)
+    return true
+  }
+
+  /** Moves the start back, so that a rewind can reach `to`. */
+  lowerStart(to: Cursor): void {
+    if (this.start === null || !isAfter(this.start, to)) return
+    this.start = to
+    this.dirty = true
+  }
+
+  history(journalDepth: number): History {
+    return { isUnread: this.#isUnread, journalFrom: this.#journalFrom(journalDepth) }
+  }
+
+  get #isUnread(): boolean {
+    return this.start !== null && this.minted !== null && !isAfter(this.minted, this.start) && this.invalidations === 0
+  }
+
+  /** Rows may have been pruned by another depth than that of today. */
+  #journalFrom(journalDepth: number): number {
+    return Math.max((this.highPrimary ?? -Infinity) - journalDepth, this.sweptPrimary ?? -Infinity)
+  }
+
   /** Lets the network rest, or go on. */
   pause(paused: boolean): void {
     this.paused = paused
@@ -184,8 +214,7 @@ export class NetworkRow {
 
   /** The last step of an invalidation: back to `from`, but not behind the start. */
   rewind(from: Cursor, journalDepth: number, now: number): Rewound & { readonly target: Cursor } {
-    // Rows may have been pruned by another depth than that of today.
-    const floor = Math.max((this.highPrimary ?? -Infinity) - journalDepth, this.sweptPrimary ?? -Infinity)
+    const floor = this.#journalFrom(journalDepth)
     const gap = from.primary < floor ? this.highPrimary : null
     if (gap !== null) this.prunedPrimary = Math.max(this.prunedPrimary ?? floor, floor)
     const target = this.start !== null && isAfter(this.start, from) ? this.start : from

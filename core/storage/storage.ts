@@ -52,6 +52,26 @@ export interface Invalidation {
   readonly retracted: boolean
 }
 
+/** An invalidation to record. With `moveStart`, a start after `from` moves back to it. */
+export interface NewInvalidation extends Pick<Invalidation, "from" | "cause"> {
+  readonly moveStart?: boolean
+}
+
+/** How much of a network's past is stored. */
+export interface History {
+  /** Whether it has never advanced from its start. */
+  readonly isUnread: boolean
+  /** No match, delivery or gate hit was pruned from this primary on. */
+  readonly journalFrom: number
+}
+
+/** A new start, if any, and the records that say where it comes from. */
+export interface StartChange {
+  readonly moveTo: Cursor | null
+  readonly records: ReadonlyArray<SourceRecord>
+  readonly forget: ReadonlyArray<RecordId>
+}
+
 /** What one step of taking back wrote. */
 export interface Retracted {
   /** Matches that ended in this step. */
@@ -227,6 +247,10 @@ export class Storage extends Context.Service<
     readonly pipeline: (network: string) => Read<Pipeline | null>
     /** Stores the resolved start as the first `minted` and checkpoint, unless there is one. */
     readonly begin: (owner: Owner, start: Cursor) => Write<void>
+    /** Moves start, `minted` and checkpoint. Changes nothing if a network that has advanced would have to move. */
+    readonly changeStart: (owner: Owner, change: StartChange) => Write<void>
+    /** Takes its turn among the writes, so that it sees a pruning that was under way. */
+    readonly history: (owner: Owner, journalDepth: number) => Write<History>
     /**
      * Mints a batch in one transaction. A match whose newest life has not ended is left out; one whose newest life has
      * ended opens the next; one that has no row where a journal gap may have left none opens life 1 + the number of
@@ -265,7 +289,7 @@ export class Storage extends Context.Service<
      * The first step of taking back: records what is to be done, so that every later process finishes it. Where one is
      * recorded already, the lower `from` (with its cause) wins, and its retracting starts anew.
      */
-    readonly invalidate: (owner: Owner, what: { readonly from: Cursor; readonly cause: string }) => Write<void>
+    readonly invalidate: (owner: Owner, what: NewInvalidation) => Write<void>
     /** What is being taken back, or null. */
     readonly invalidation: (network: string) => Read<Invalidation | null>
     /**

@@ -9,6 +9,8 @@ import { deadLetters } from "./dead-letters.ts"
 import { devnet } from "./devnet.ts"
 import { loggingLayer } from "./logging.ts"
 import { packageRoot } from "./package-root.ts"
+import { recheck } from "./recheck.ts"
+import { rewind } from "./rewind.ts"
 import { runMain } from "./run-main.ts"
 import { serve } from "./serve.ts"
 import { usageLayer } from "./usage.ts"
@@ -17,7 +19,7 @@ const { version } = JSON.parse(readFileSync(join(packageRoot, "package.json"), "
 
 Command.make("blockwatcher").pipe(
   Command.withDescription("Watches chains and delivers what matches, at least once."),
-  Command.withSubcommands([serve, devnet, check, deadLetters, actions]),
+  Command.withSubcommands([serve, devnet, check, deadLetters, actions, recheck, rewind]),
   Command.run({ version }),
   Effect.provide(
     Layer.mergeAll(

@@ -28,6 +28,8 @@ export const network = (fields: Partial<NetworkView> = {}): NetworkView => ({
   checkpoint: { network: "devnet", cursor: { primary: 12, secondary: 0 }, updatedAt: 1_700_000_000_000 },
   head: { primary: 15, secondary: 0 },
   lag: 3,
+  waitingFor: null,
+  warning: null,
   inFlightEvents: 2,
   deadLetterCount: 1,
   ...fields,
@@ -271,6 +273,7 @@ export class FakeEngine {
         pauseNetwork: (id) => this.#operate("pauseNetwork", id, undefined, { state: "PAUSED" }),
         resumeNetwork: (id) => this.#operate("resumeNetwork", id, undefined, { state: "RUNNING" }),
         rewindNetwork: (id, to) => this.#operate("rewindNetwork", id, to, { state: "INVALIDATING" }),
+        recheckNetwork: () => Effect.die("a recheck needs a real engine"),
         testMonitor: (input, primary) =>
           Effect.sync(() => {
             this.calls.push({ name: "testMonitor", input, options: primary })

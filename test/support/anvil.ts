@@ -45,7 +45,8 @@ export class Anvil {
   }
 
   static async start(args: ReadonlyArray<string> = []): Promise<Anvil> {
-    const child = spawn(require.resolve(BINARY), ["--host", "127.0.0.1", "--port", "0", ...args], {
+    const port = args.includes("--port") ? [] : ["--port", "0"]
+    const child = spawn(require.resolve(BINARY), ["--host", "127.0.0.1", ...port, ...args], {
       stdio: ["ignore", "pipe", "inherit"],
     })
     const lines = createInterface({ input: child.stdout })

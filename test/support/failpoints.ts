@@ -19,6 +19,8 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   release: ["release"],
   pipeline: [],
   begin: ["begin"],
+  changeStart: [],
+  history: [],
   mint: ["mint"],
   mintLate: ["mintLate"],
   settle: ["offer", "settle"],

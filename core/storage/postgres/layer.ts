@@ -19,7 +19,7 @@ import { emitOwed } from "./events.ts"
 import { readFeedPage, readFeedStates } from "./feed.ts"
 import { makeGrowth } from "./growth.ts"
 import { claim, renew } from "./leases.ts"
-import { mint, mintLate } from "./mint.ts"
+import { changeStart, mint, mintLate } from "./mint.ts"
 import { makeNumbers } from "./numbers.ts"
 import type { OpenError } from "../open-error.ts"
 import { open } from "./open.ts"
@@ -100,6 +100,10 @@ const make = Effect.fnUntraced(function* (
     release: (owner) => writeAs("release", owner, ({ network }) => Effect.sync(() => network.release())),
     begin: (owner, start) =>
       at((now) => writeAs("begin", owner, ({ network }) => Effect.sync(() => network.begin(start, now)))),
+    changeStart: (owner, change) =>
+      at((now) => writeAs("changeStart", owner, (group) => changeStart(group, change, now))),
+    history: (owner, journalDepth) =>
+      writeAs("history", owner, ({ network }) => Effect.sync(() => network.history(journalDepth))),
     mint: (owner, input) => at((now) => writeAs("mint", owner, (group) => mint(group, input, now), once)),
     mintLate: (owner, input) => at((now) => writeAs("mintLate", owner, (group) => mintLate(group, input, now), once)),
     settle: (owner, input) => at((now) => writeAs("settle", owner, (group) => settle(group, input, now))),

@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { Cursor } from "../../model/cursor.ts"
 import { distinct, type Emission, emissionOf } from "../emission.ts"
 import { countRows, rowsOf, type RowTerms } from "../minted-rows.ts"
-import type { LateMintInput, Minted, MintInput, NewMatch } from "../storage.ts"
+import type { LateMintInput, Minted, MintInput, NewMatch, StartChange } from "../storage.ts"
 import { deliveryValues } from "./delivery-columns.ts"
 import type { QueryFailed } from "./error.ts"
 import { addEvents } from "./events.ts"
@@ -178,6 +178,12 @@ export const mint = Effect.fnUntraced(function* (
   if (input.checkpoint !== null) network.advanceCheckpoint(input.checkpoint, now)
   return minted
 })
+
+/** Writes the records of a start, unless it comes too late to move the network. */
+export const changeStart = (group: Group, change: StartChange, now: number): Effect.Effect<void, QueryFailed> =>
+  Effect.suspend(() =>
+    change.moveTo === null || group.network.replaceStart(change.moveTo, now) ? keepRecords(group, change) : Effect.void,
+  )
 
 /** Mints late finds that are proven by the recorded hashes. */
 export const mintLate = Effect.fnUntraced(function* (

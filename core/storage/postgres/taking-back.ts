@@ -11,7 +11,7 @@ import {
 } from "../retracting.ts"
 import { ACTIONS, type EventTerms } from "../events.ts"
 import type { NewDelivery } from "../minted-rows.ts"
-import type { Invalidation, Retracted } from "../storage.ts"
+import type { Invalidation, NewInvalidation, Retracted } from "../storage.ts"
 import type { Session } from "./connection.ts"
 import { cutGates } from "./cut-gates.ts"
 import { deliveryValues } from "./delivery-columns.ts"
@@ -30,9 +30,11 @@ export const readInvalidation = (session: Session, network: string): Effect.Effe
 /** Records what is to be taken back. */
 export const invalidate = (
   { session, network }: Group,
-  { from, cause }: { readonly from: Cursor; readonly cause: string },
+  { from, cause, moveStart }: NewInvalidation,
 ): Effect.Effect<void, QueryFailed> =>
-  Effect.asVoid(session.run(sql.putInvalidation, [network.id, from.primary, from.secondary, storable(cause)]))
+  Effect.map(session.run(sql.putInvalidation, [network.id, from.primary, from.secondary, storable(cause)]), () => {
+    if (moveStart === true) network.lowerStart(from)
+  })
 
 /** Ends matches: lets go of what they owe, and owes their retractions to whoever may have heard of them. */
 const end = Effect.fnUntraced(function* (

@@ -38,7 +38,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     },
   )
   const version = rows<readonly [number]>(native, sql.counter)
-  const { mint, mintLate } = makeMint(native)
+  const { mint, mintLate, changeStart } = makeMint(native)
   const settle = makeSettle(native)
   const prune = makePrune(native)
   const invalidation = makeInvalidationRead(native)
@@ -67,6 +67,9 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     renew: (owner, ms) => at((now) => writeAs("renew", owner, (_, network) => network.renew(ms, now))),
     release: (owner) => writeAs("release", owner, (_, network) => network.release()),
     begin: (owner, start) => at((now) => writeAs("begin", owner, (_, network) => network.begin(start, now))),
+    changeStart: (owner, change) =>
+      at((now) => writeAs("changeStart", owner, (_, network) => changeStart(network, change, now))),
+    history: (owner, journalDepth) => writeAs("history", owner, (_, network) => network.history(journalDepth)),
     mint: (owner, input) => at((now) => writeAs("mint", owner, (group, network) => mint(group, network, input, now))),
     mintLate: (owner, input) =>
       at((now) => writeAs("mintLate", owner, (group, network) => mintLate(group, network, input, now))),

@@ -3,7 +3,7 @@ import type { SourceRecord } from "../../plugin/source.ts"
 import { distinct, type Emission, emissionOf } from "../emission.ts"
 import { countRows, rowsOf, type RowTerms } from "../minted-rows.ts"
 import type { NetworkRow } from "../network-row.ts"
-import type { LateMintInput, Minted, MintInput, NewMatch } from "../storage.ts"
+import type { LateMintInput, Minted, MintInput, NewMatch, StartChange } from "../storage.ts"
 import { bulkInsert } from "./bulk-insert.ts"
 import { makeEvents } from "./events.ts"
 import { makeGates } from "./gates.ts"
@@ -157,6 +157,12 @@ export const makeMint = (native: Native) => {
       network.advanceMinted(input.upTo)
       if (input.checkpoint !== null) network.advanceCheckpoint(input.checkpoint, now)
       return minted
+    },
+
+    changeStart: (network: NetworkRow, { moveTo, records, forget }: StartChange, now: number): void => {
+      if (moveTo !== null && !network.replaceStart(moveTo, now)) return
+      for (const { key, value } of forget) forgetRecord.run(network.id, key, value)
+      keepRecords(network, records)
     },
 
     mintLate: (group: Group, network: NetworkRow, input: LateMintInput, now: number): Minted => {

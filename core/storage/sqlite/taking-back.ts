@@ -1,6 +1,6 @@
 import type { Cursor } from "../../model/cursor.ts"
 import { ACTIONS, type EventTerms } from "../events.ts"
-import type { Invalidation, Retracted } from "../storage.ts"
+import type { Invalidation, NewInvalidation, Retracted } from "../storage.ts"
 import { bulkInsert } from "./bulk-insert.ts"
 import { makeCutGates } from "./cut-gates.ts"
 import type { NetworkRow } from "../network-row.ts"
@@ -95,8 +95,9 @@ export const makeRetract = (native: Native) => {
   }
 
   return {
-    invalidate: (network: NetworkRow, { from, cause }: { readonly from: Cursor; readonly cause: string }): void => {
+    invalidate: (network: NetworkRow, { from, cause, moveStart }: NewInvalidation): void => {
       put.run(network.id, from.primary, from.secondary, cause)
+      if (moveStart === true) network.lowerStart(from)
     },
 
     retract: (group: Group, network: NetworkRow, limit: number, terms: EventTerms | undefined, now: number): Step => {

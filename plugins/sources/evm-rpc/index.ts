@@ -6,13 +6,15 @@ import { makeChain } from "./chain.ts"
 import { Config, resolveEndpoints } from "./config.ts"
 import { HeadHints } from "./head-hints.ts"
 import { headListener } from "./head-subscription.ts"
+import { recheckChain } from "./recheck.ts"
 import { makeClients } from "./rpc/client.ts"
 import { makeProviders } from "./rpc/providers.ts"
 import { followSubscription } from "./rpc/subscription.ts"
 import { runChain } from "./run.ts"
 import { scanChain } from "./scan.ts"
 import { describeSelector, Selector } from "./selector.ts"
-import { resolveStart } from "./start.ts"
+import { warnOfReplacedChain } from "./standstill.ts"
+import { configuredStart, resolveStart } from "./start.ts"
 
 /** Watches events, calls, transactions and blocks of an EVM chain over the JSON-RPC of its nodes. */
 export default SourcePlugin.make({
@@ -31,14 +33,18 @@ export default SourcePlugin.make({
     const chain = makeChain(providers)
     return {
       start: resolveStart(chain, providers, config),
+      configuredStart: configuredStart(config),
       run: (run) => {
         const hints = new HeadHints()
-        const running = runChain(chain, providers, config, hints, run)
+        const running = runChain(chain, providers, config, hints, run).pipe(
+          Effect.tap((outcome) => warnOfReplacedChain(run, outcome)),
+        )
         return socket === null
           ? running
           : Effect.raceFirst(running, followSubscription(egress, socket, config.chain_id, headListener(hints)))
       },
       scan: (range) => scanChain(chain, providers, config, range),
+      recheck: (request) => recheckChain(chain, providers, request),
     }
   }),
 })

@@ -1,14 +1,26 @@
 import { Effect } from "effect"
 import { type Cursor, startOf } from "../../../core/model/cursor.ts"
 import { type SourceRefused, SourceUnavailable, type SourceError } from "../../../core/plugin/error.ts"
+import type { ConfiguredStart } from "../../../core/plugin/source.ts"
 import type { Chain } from "./chain.ts"
 import { type Config, readStart } from "./config.ts"
+import { findFirstBlock } from "./first-block.ts"
 import { proveHead } from "./proven-head.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
 import type { Providers } from "./rpc/providers.ts"
 
 const isMissing = (error: RpcFailure | SourceRefused): boolean =>
   error._tag === "RpcFailure" && error.kind === "missing"
+
+const unavailable = ({ reason }: RpcFailure) => Effect.fail(new SourceUnavailable({ reason }))
+
+/** `start` in one spelling, so that 0 in place of "earliest" is no change. */
+export const configuredStart = (config: Config): ConfiguredStart => {
+  const start = readStart(config.start)
+  return start._tag === "Block"
+    ? { setting: start.number === 0 ? "earliest" : `${start.number}`, cursor: startOf(start.number) }
+    : { setting: start.blocks === 0 ? "latest" : `latest-${start.blocks}`, cursor: null }
+}
 
 /** Checks the chain id, and resolves `start` to the cursor before the first block that is watched. */
 export const resolveStart = Effect.fnUntraced(function* (
@@ -18,12 +30,13 @@ export const resolveStart = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Cursor, SourceError> {
   yield* providers.verify
   const start = readStart(config.start)
-  if (start._tag === "Block") return startOf(start.number)
+  const earliest = findFirstBlock(providers).pipe(Effect.map(startOf), Effect.catchTag("RpcFailure", unavailable))
+  if (start._tag === "Block") return start.number === 0 ? yield* earliest : startOf(start.number)
   // The start is kept for good: a head from nowhere would leave out everything up to it.
   const { latest } = yield* chain.tagged([]).pipe(
     Effect.tap(({ latest, by }) => proveHead(chain, providers, by, latest)),
     Effect.retry({ times: providers.list.length - 1, while: isMissing }),
-    Effect.catchTag("RpcFailure", ({ reason }) => Effect.fail(new SourceUnavailable({ reason }))),
+    Effect.catchTag("RpcFailure", unavailable),
   )
-  return startOf(Math.max(0, latest.number - start.blocks))
+  return latest.number > start.blocks ? startOf(latest.number - start.blocks) : yield* earliest
 })

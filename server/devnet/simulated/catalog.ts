@@ -1,6 +1,7 @@
 import type { NodeFault } from "./fault.ts"
 import { SimulatedChain } from "./chain.ts"
 import * as chain from "./faults/chain.ts"
+import { noBlockZero } from "./faults/first-block.ts"
 import * as limits from "./faults/limits.ts"
 import * as logs from "./faults/logs.ts"
 import * as shapes from "./faults/shapes.ts"
@@ -53,6 +54,7 @@ export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
   found((random) => chain.unknownTags(random.pick(["null", "an error"]))),
   found(() => chain.tagsGoDown()),
   found(chain.otherReceipts),
+  found((random) => noBlockZero(1, random.pick(["null", "an error"]))),
   found((random) => limits.rangeLimit(random.between(1, 20), random.pick(limits.LIMIT_MESSAGES))),
   found((random) => limits.uselessHint(random.between(1, 20))),
   found((random) => limits.resultLimit(random.between(1, 20), random.pick(limits.LIMIT_MESSAGES))),

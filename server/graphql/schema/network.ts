@@ -41,6 +41,14 @@ NetworkType.implement({
       nullable: true,
       description: "Why it is FAILED, or the last error after which it tries again.",
     }),
+    waitingFor: t.exposeString("waitingFor", {
+      nullable: true,
+      description: "A normal wait: the next block to read, and how many confirmations it has and needs. Not an error.",
+    }),
+    warning: t.exposeString("warning", {
+      nullable: true,
+      description: "Why a setting has no effect, such as a `start` that was changed too late, and what to do.",
+    }),
     checkpoint: t.field({
       type: CheckpointType,
       nullable: true,
@@ -137,7 +145,7 @@ builder.mutationFields((t) => ({
   }),
   resumeNetwork: t.field({
     type: NetworkType,
-    description: "Lets a paused network go on, and tries a FAILED one again.",
+    description: "Lets a paused network go on, and tries a FAILED one and its FAILED sinks again.",
     args: { id: t.arg.id({ description: "The network's id." }) },
     resolve: (_, { id }, context) => {
       context.views.forget()
@@ -150,17 +158,22 @@ builder.mutationFields((t) => ({
   rewindNetwork: t.field({
     type: NetworkType,
     description:
-      "Takes back everything behind a position, as if the chain had: retracts what the journal holds, then goes on from there (or stays paused). CONFLICT above the checkpoint and below the start.",
+      "Takes back everything behind a position, as if the chain had: retracts what the journal holds, then goes on from there (or stays paused). CONFLICT after the checkpoint. CONFLICT before the start too, unless `moveStart` is set or its node lost its chain.",
     args: {
       id: t.arg.id({ description: "The network's id." }),
       to: t.arg({ type: CursorInput, description: "The last position that stays." }),
+      moveStart: t.arg.boolean({
+        required: false,
+        defaultValue: false,
+        description: "Allows a position before the network's start, which then becomes the start.",
+      }),
     },
-    resolve: (_, { id, to }, context) => {
+    resolve: (_, { id, to, moveStart }, context) => {
       context.views.forget()
       const cursor = toCursor("to", to)
       return run(
         context,
-        Resources.use((resources) => resources.rewindNetwork(id, cursor)),
+        Resources.use((resources) => resources.rewindNetwork(id, cursor, { moveStart: moveStart ?? false })),
       )
     },
   }),

@@ -26,6 +26,38 @@ export const progress = (test: Test): void => {
       })
     }))
 
+  test("the start is replaced, together with its record, only while the network never advanced", () =>
+    Effect.gen(function* () {
+      const storage = yield* Storage
+      const owner = yield* claim(storage)
+      const [a, b] = [
+        { key: "start", value: "a", cursor: at(-1) },
+        { key: "start", value: "b", cursor: at(-1) },
+      ]
+      yield* storage.begin(owner, at(500))
+      yield* storage.changeStart(owner, { moveTo: null, records: [a], forget: [] })
+      yield* storage.changeStart(owner, { moveTo: at(7), records: [b], forget: [a] })
+      assert.deepInclude(yield* storage.pipeline("net"), { start: at(7), minted: at(7), checkpoint: at(7) })
+      assert.isTrue((yield* storage.history(owner, 10)).isUnread)
+      yield* storage.mint(owner, batch([], { upTo: at(30), checkpoint: at(30) }))
+      yield* storage.changeStart(owner, { moveTo: at(2), records: [a], forget: [b] })
+      assert.deepInclude(yield* storage.pipeline("net"), { start: at(7), minted: at(30) })
+      assert.deepStrictEqual(yield* storage.records("net", { after: null, limit: 9 }), [b])
+      assert.deepStrictEqual(yield* storage.history(owner, 10), { isUnread: false, journalFrom: 20 })
+    }))
+
+  test("an invalidation reaches before the start if it moves the start", () =>
+    Effect.gen(function* () {
+      const storage = yield* Storage
+      const owner = yield* claim(storage)
+      yield* storage.begin(owner, at(8))
+      yield* storage.invalidate(owner, { from: at(0), cause: "a new chain", moveStart: true })
+      yield* storage.retract(owner, 100)
+      yield* storage.rewind(owner, 100)
+      assert.deepInclude(yield* storage.pipeline("net"), { start: at(0), minted: at(0), checkpoint: at(0) })
+      assert.isFalse((yield* storage.history(owner, 100)).isUnread)
+    }))
+
   test("a network rests, or goes on, also under its next owner", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()

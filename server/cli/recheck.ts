@@ -1,0 +1,47 @@
+import { Effect, Option, Schema } from "effect"
+import { Command, Flag } from "effect/cli"
+import { CommandFailed } from "./client/command-failed.ts"
+import { common, operation, print, send } from "./client/command.ts"
+import { table } from "./client/table.ts"
+
+const range = { from: Schema.String, to: Schema.String }
+
+const RECHECK = operation(
+  `mutation ($id: ID!, $last: Int, $from: BigInt, $to: BigInt) {
+    recheckNetwork(id: $id, last: $last, from: $from, to: $to) {
+      from to checked found unchecked { from to monitor reason }
+    }
+  }`,
+  Schema.Struct({
+    recheckNetwork: Schema.Struct({
+      ...range,
+      checked: Schema.Int,
+      found: Schema.Int,
+      unchecked: Schema.Array(
+        Schema.Struct({ ...range, monitor: Schema.NullOr(Schema.String), reason: Schema.String }),
+      ),
+    }),
+  }),
+)
+
+const optionalInt = (name: string, description: string) =>
+  Flag.Int(name).pipe(Flag.withDescription(description), Flag.optional)
+
+export const recheck = Command.make(
+  "recheck",
+  {
+    ...common,
+    network: Flag.String("network").pipe(Flag.withDescription("The network to check.")),
+    last: optionalInt("last", "How many of the blocks read last. Give this or --from."),
+    from: optionalInt("from", "The first block."),
+    to: optionalInt("to", "With --from: the last block; by default the last one read."),
+  },
+  Effect.fnUntraced(function* ({ url, json, network, ...blocks }) {
+    const { recheckNetwork: report } = yield* send(url, RECHECK, { id: Option.some(network), ...blocks })
+    const summary = `blocks ${report.from} to ${report.to}: ${report.checked} checked, ${report.found} missed matches found${report.found > 0 ? " and queued for delivery" : ""}`
+    if (report.unchecked.length === 0) return yield* print(json, report, summary)
+    const rows = report.unchecked.map(({ from, to, monitor, reason }) => [`${from} to ${to}`, monitor ?? "*", reason])
+    yield* print(json, report, `${summary}\n\n${table(["UNCHECKED", "MONITOR", "REASON"], rows)}`)
+    return yield* new CommandFailed({ reason: "some blocks could not be checked completely" })
+  }),
+).pipe(Command.withDescription("Has a running server read blocks again, with receipts, and deliver what it missed."))

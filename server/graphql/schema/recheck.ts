@@ -1,0 +1,56 @@
+import type { RecheckReport, UncheckedRange } from "../../../core/engine/recheck/report.ts"
+import { Resources } from "../../../core/engine/resources.ts"
+import { builder } from "../builder.ts"
+import { defined } from "../input.ts"
+import { run } from "../run.ts"
+
+const UncheckedRangeType = builder.objectRef<UncheckedRange>("UncheckedRange").implement({
+  description: "Blocks in which matches may still be missing after a recheck.",
+  fields: (t) => ({
+    from: t.expose("from", { type: "BigInt", description: "The first of these blocks." }),
+    to: t.expose("to", { type: "BigInt", description: "The last of these blocks." }),
+    monitor: t.exposeID("monitor", { nullable: true, description: "The monitor concerned; null for all." }),
+    reason: t.exposeString("reason", { description: "Why, and what to do." }),
+  }),
+})
+
+const RecheckReportType = builder.objectRef<RecheckReport>("RecheckReport").implement({
+  description: "What a recheck checked, found and could not check.",
+  fields: (t) => ({
+    from: t.expose("from", { type: "BigInt", description: "The first block, not before the network's start." }),
+    to: t.expose("to", { type: "BigInt", description: "The last block, not after the last one that was read." }),
+    checked: t.exposeInt("checked", { description: "How many blocks were checked completely, for all monitors." }),
+    found: t.exposeInt("found", {
+      description: "Matches that had been missed. They are stored, and delivered like any others.",
+    }),
+    unchecked: t.field({
+      type: [UncheckedRangeType],
+      description: "What could not be checked completely.",
+      resolve: ({ unchecked }) => [...unchecked],
+    }),
+  }),
+})
+
+const toNumber = (block: bigint | null | undefined): number | null => (block == null ? null : Number(block))
+
+builder.mutationFields((t) => ({
+  recheckNetwork: t.field({
+    type: RecheckReportType,
+    description:
+      "Reads blocks again, audits their logs against the receipts, and delivers late the matches that were missed. Repeats and retracts nothing. Answers when it is done. CONFLICT unless the network runs.",
+    args: {
+      id: t.arg.id({ description: "The network's id." }),
+      last: t.arg.int({ required: false, description: "How many of the blocks read last. Give this or `from`." }),
+      from: t.arg({ type: "BigInt", required: false, description: "The first block." }),
+      to: t.arg({ type: "BigInt", required: false, description: "The last block; by default the last one read." }),
+    },
+    resolve: (_, { id, last, from, to }, context) => {
+      context.views.forget()
+      const range = defined({ last, from: toNumber(from), to: toNumber(to) })
+      return run(
+        context,
+        Resources.use((resources) => resources.recheckNetwork(id, range)),
+      )
+    },
+  }),
+}))
