@@ -1,5 +1,6 @@
 import { Effect } from "effect"
-import { blockByNumber, headersInRange, latestHeader } from "../evm-rpc/block-reads.ts"
+import { blockByNumber, latestHeader } from "../evm-rpc/block-reads.ts"
+import { headersInRange } from "../evm-rpc/gaps.ts"
 import type { Providers } from "../evm-rpc/rpc/providers.ts"
 
 /** Poll intervals between two checks. */

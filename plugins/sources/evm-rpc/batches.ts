@@ -3,8 +3,9 @@ import { compareCursors, type Cursor, endOf } from "../../../core/model/cursor.t
 import type { Anchor, SourceBatch, SourceEvent } from "../../../core/plugin/source.ts"
 import type { ReadRange } from "./ahead.ts"
 import { blockEvents } from "./block-events.ts"
+import type { AnsweredLogs } from "./block-logs.ts"
 import type { Block } from "./blocks.ts"
-import type { Chain, KnownLogs } from "./chain.ts"
+import type { Chain } from "./chain.ts"
 import { toEvents } from "./events.ts"
 import { followCalls } from "./factory-calls.ts"
 import { followBlocks, followRange } from "./factory-reads.ts"
@@ -80,13 +81,13 @@ const inOrder = (a: ReadonlyArray<SourceEvent>, b: ReadonlyArray<SourceEvent>): 
   return [...a, ...b].toSorted((x, y) => compareCursors(x.cursor, y.cursor))
 }
 
-/** Reads what is wanted of blocks near the head, each by its hash. `known` are the logs of the only one, if they came. */
+/** Reads what is wanted of blocks near the head, each by its hash. `known` are their logs, if the poll brought them. */
 export const nearBatch = (
   chain: Chain,
   headers: ReadonlyArray<Header>,
   routing: Routing,
   after: Cursor,
-  known: KnownLogs | null = null,
+  known: AnsweredLogs | null = null,
 ) => {
   const range = { from: headers[0]!.number, to: headers.at(-1)!.number }
   return inReadSpan(range, unbounded(), (span) =>
@@ -99,7 +100,7 @@ const readNear = Effect.fnUntraced(function* (
   headers: ReadonlyArray<Header>,
   routing: Routing,
   after: Cursor,
-  known: KnownLogs | null,
+  known: AnsweredLogs | null,
 ) {
   const timestamps = new Map(headers.map(({ number, timestamp }) => [number, timestamp]))
   const [first, read] = yield* Effect.all(

@@ -4,6 +4,7 @@ import type { Fields } from "../../../core/model/fields.ts"
 import type { SourceEvent } from "../../../core/plugin/source.ts"
 import type { Block, WantedTransaction } from "./blocks.ts"
 import { timeOf } from "./events.ts"
+import { isBlock } from "./gaps.ts"
 import type { Header } from "./header.ts"
 import type { Route } from "./log-bucket.ts"
 import type { CallShape } from "./transaction-routing.ts"
@@ -77,7 +78,7 @@ export const blockEvents = (
   blocks
     .flatMap(({ header, transactions }): ReadonlyArray<SourceEvent> => {
       const ofTransactions = transactions.flatMap((wanted) => eventsOfTransaction(header, wanted))
-      if (interests.length === 0) return ofTransactions
+      if (interests.length === 0 || !isBlock(header)) return ofTransactions
       const ofBlock: SourceEvent = {
         cursor: { primary: header.number, secondary: 0 },
         index: 0,

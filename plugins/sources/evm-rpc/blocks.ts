@@ -1,5 +1,6 @@
 import { Effect } from "effect"
-import { changed, fullBlockByHash, fullBlockByNumber, headerAt, lacks } from "./block-reads.ts"
+import { changed, fullBlockByHash, fullBlockByNumber, lacks } from "./block-reads.ts"
+import { heightReader, isBlock } from "./gaps.ts"
 import type { Header } from "./header.ts"
 import type { Receipt } from "./receipt.ts"
 import { receiptsOf } from "./receipts.ts"
@@ -40,8 +41,9 @@ const readBlock = Effect.fnUntraced(function* (
   number: number,
   routing: TransactionRouting,
 ): Effect.fn.Return<Unproven, RpcFailure> {
-  const header = yield* headerAt(provider, answer, number)
+  const header = yield* heightReader(provider)(answer, number)
   if (header === null) return yield* lacks(provider, number)
+  if (!isBlock(header)) return { header, found: [], candidates: [] }
   const raw = yield* Effect.fromResult(answer)
   const transactions = yield* provider.client.read(() => readTransactions(raw))
   const found: Array<Found> = []

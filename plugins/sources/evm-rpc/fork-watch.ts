@@ -1,111 +1,121 @@
 import { Effect } from "effect"
 import { compareCursors, type Cursor, nextOf } from "../../../core/model/cursor.ts"
 import type { SourceRefused } from "../../../core/plugin/error.ts"
-import type { SourceOutcome, SourceRun } from "../../../core/plugin/source.ts"
+import type { Agreement } from "./agreement.ts"
 import { changed, lacks } from "./block-reads.ts"
 import type { Chain } from "./chain.ts"
-import { findFork } from "./history.ts"
+import { compareOn, type Invalidated, invalidation } from "./history.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
-import type { Provider, Providers } from "./rpc/providers.ts"
-import type { Selector } from "./selector.ts"
-import type { HashWindow } from "./window.ts"
+import { isUsable, type Provider, type Providers } from "./rpc/providers.ts"
+import type { Divergence, HashWindow } from "./window.ts"
 
-/** Looks for forks of what one run handed over, and asks another provider where one tells of the same fork again and again. */
+/** Null if the emitted blocks stand, or no reorganisation is confirmed yet. */
+type Check = Effect.Effect<Invalidated | null, RpcFailure | SourceRefused>
+
+interface ForkWatchParts {
+  readonly chain: Chain
+  readonly providers: Providers
+  readonly known: HashWindow
+  readonly agreement: Agreement
+  /** The wait before a node is asked to confirm a reorganisation that no other node has seen. */
+  readonly pause: Effect.Effect<void>
+  /** Where the run began: after the last reorganisation, if there was one. */
+  readonly begin: Cursor
+}
+
+/**
+ * Detects reorganisations of emitted blocks. Only another hash at an emitted height counts, and only when it was read
+ * twice: from two nodes, or from one before and after a pause.
+ */
 export class ForkWatch {
-  readonly #chain: Chain
-  readonly #providers: Providers
-  readonly #known: HashWindow
-  readonly #pauseMs: number
-  /** Where the run began: behind the last fork, if there was one. */
-  readonly #begin: Cursor
-  #wasAskedElsewhere = false
-  /** Who told of a fork and took it back, and how far the run was then. */
-  #unproven: { readonly by: Provider; readonly at: number | undefined } | undefined = undefined
+  readonly #parts: ForkWatchParts
+  #hasAskedAnother = false
+  /** The node that last reported a reorganisation without confirming it, and the newest emitted block at that time. */
+  #unconfirmed: { readonly by: Provider; readonly at: number | undefined } | undefined = undefined
 
-  constructor(
-    chain: Chain,
-    providers: Providers,
-    known: HashWindow,
-    pauseMs: number,
-    resume: SourceRun<Selector>["resume"],
-  ) {
-    this.#chain = chain
-    this.#providers = providers
-    this.#known = known
-    this.#pauseMs = pauseMs
-    this.#begin = resume.cursor
+  constructor(parts: ForkWatchParts) {
+    this.#parts = parts
   }
 
-  /** Compares what was handed over with the chain. Null if it stands, or if nothing is proven yet. */
-  readonly look: Effect.Effect<SourceOutcome | null, RpcFailure | SourceRefused> = Effect.gen(
-    { self: this },
-    function* () {
-      if (this.#known.newest === undefined) return null
-      const found = yield* findFork(this.#chain, this.#providers, this.#known, this.#pauseMs)
-      if (found._tag === "Intact") return null
-      if (found._tag === "Unproven") {
-        const at = this.#known.newest.primary
-        const isRepeated = this.#unproven?.by === found.by && this.#unproven.at === at
-        this.#unproven = { by: found.by, at }
-        if (isRepeated) yield* this.#askElsewhere(found.by, "it told of the same fork twice, and took it back")
-        return null
-      }
-      // Nothing that this run read would stay: the provider may be of two minds, and the run before may have ended so too.
-      const { by, outcome, witness } = found
-      if (!witness && !this.#wasAskedElsewhere && compareCursors(outcome.from, this.#begin) === 0) {
-        this.#wasAskedElsewhere = yield* this.#askElsewhere(by, "all that was read since the last fork is gone again")
-        if (this.#wasAskedElsewhere) return null
-      }
-      return outcome
-    },
-  )
-
-  /**
-   * Looks for a fork when a run begins. If there is none, learns the hash of the last block that was handed over where none
-   * was recorded for it, as after a rewind into a range: what is read next must go on from it. Who tells it must have the
-   * newest block of which the hash is known.
-   */
-  readonly verify: Effect.Effect<SourceOutcome | null, RpcFailure | SourceRefused> = Effect.gen(
-    { self: this },
-    function* () {
-      const found = yield* this.look
-      const { newest } = this.#known
-      const last = nextOf(this.#begin) - 1
-      if (found !== null || newest === undefined || newest.primary >= last) return found
-      const block = yield* this.#providers.use(
-        Effect.fnUntraced({ self: this }, function* (provider) {
-          const { headers } = yield* this.#chain.headersOn(provider, [newest.primary, last])
-          const [same, block] = [headers[0]!, headers[1]!]
-          if (same === null) return yield* lacks(provider, newest.primary)
-          if (same.hash !== newest.hash)
-            return yield* changed(provider, `block ${newest.primary} is not the one that was read`)
-          return block ?? (yield* lacks(provider, last))
-        }),
-        { from: newest.primary },
-      )
-      this.#known.put({ primary: last, hash: block.hash })
-      return null
-    },
-  )
-
-  /**
-   * Looks for a fork because what a provider read does not go on from what was handed over. If none is found the provider is
-   * asked no more for a while, unless it is the only one.
-   */
-  readonly doubt = Effect.fnUntraced(function* (
-    this: ForkWatch,
-    by: Provider,
-    what: string,
-  ): Effect.fn.Return<SourceOutcome | null, RpcFailure | SourceRefused> {
-    const found = yield* this.look
-    if (found === null && !by.health.benched) yield* this.#askElsewhere(by, what)
-    return found
+  /** Compares the emitted blocks with the chain that most nodes have. */
+  readonly check: Check = Effect.gen({ self: this }, function* () {
+    const { chain, providers, known, agreement, pause } = this.#parts
+    if (providers.list.length === 1) {
+      if (known.newest === undefined) return null
+      const first = yield* providers.use((node) => compareOn(chain, node, known))
+      return first.intact ? null : yield* Effect.andThen(pause, this.#confirm(providers.list, [first]))
+    }
+    const { replacing, wavering } = yield* agreement.vote
+    if (replacing.length === 0) return wavering === undefined ? null : yield* this.#notConfirmed(wavering)
+    if (replacing.length === 1) yield* pause
+    return yield* this.#confirm(replacing, [])
   })
 
-  /** Leaves a provider aside if there is another one; answers whether there is. */
-  readonly #askElsewhere = Effect.fnUntraced(function* (this: ForkWatch, by: Provider, reason: string) {
-    const another = this.#providers.list.some((other) => other !== by && !other.health.benched)
-    if (another) yield* this.#providers.bench(by, reason)
-    return another
+  /**
+   * The check at the start of a run. It also learns the hash of the last emitted block if none was recorded, as after a
+   * rewind into a range, because the next block must link to it. The node that answers must have the newest known block.
+   */
+  readonly verify: Check = Effect.gen({ self: this }, function* () {
+    const { chain, providers, known, begin } = this.#parts
+    const found = yield* this.check
+    const { newest } = known
+    const last = nextOf(begin) - 1
+    if (found !== null || newest === undefined || newest.primary >= last) return found
+    const block = yield* providers.use(
+      Effect.fnUntraced(function* (provider) {
+        const { headers } = yield* chain.headersOn(provider, [newest.primary, last])
+        const [same, block] = [headers[0]!, headers[1]!]
+        if (same === null) return yield* lacks(provider, newest.primary)
+        if (same.hash !== newest.hash)
+          return yield* changed(provider, `block ${newest.primary} is not the one that was read`)
+        return block ?? (yield* lacks(provider, last))
+      }),
+      { from: newest.primary },
+    )
+    known.put({ primary: last, hash: block.hash })
+    return null
+  })
+
+  /** The check after a node's blocks did not link to the emitted ones. Without a reorganisation, another node takes over. */
+  checkUnlinked(by: Provider, what: string): Check {
+    return Effect.tap(this.check, (found) =>
+      found === null && isUsable(by) ? this.#preferAnother(by, what) : Effect.void,
+    )
+  }
+
+  /** Finds where the fork of `nodes` begins. */
+  readonly #confirm = Effect.fnUntraced(function* (
+    this: ForkWatch,
+    nodes: ReadonlyArray<Provider>,
+    earlier: ReadonlyArray<Divergence>,
+  ) {
+    const { chain, providers, known, begin } = this.#parts
+    const { by, found } = yield* Effect.firstSuccessOf(
+      nodes.map((by) => providers.on(by, () => Effect.map(compareOn(chain, by, known), (found) => ({ by, found })))),
+    )
+    if (found.intact) return yield* this.#notConfirmed(by)
+    const outcome = invalidation([found, ...earlier], known)
+    // Nothing of this run would stay: the node may alternate between two forks, and may have ended the last run as well.
+    if (nodes.length === 1 && !this.#hasAskedAnother && compareCursors(outcome.from, begin) === 0) {
+      this.#hasAskedAnother = yield* this.#preferAnother(by, "every block since the last reorganisation is gone again")
+      if (this.#hasAskedAnother) return null
+    }
+    return outcome
+  })
+
+  readonly #notConfirmed = Effect.fnUntraced(function* (this: ForkWatch, by: Provider) {
+    const at = this.#parts.known.newest?.primary
+    const isRepeated = this.#unconfirmed?.by === by && this.#unconfirmed.at === at
+    this.#unconfirmed = { by, at }
+    if (isRepeated) yield* this.#preferAnother(by, "it twice reported a reorganisation that it did not confirm")
+    return null
+  })
+
+  /** Benches a node if there is another one. Returns whether there is. */
+  readonly #preferAnother = Effect.fnUntraced(function* (this: ForkWatch, by: Provider, reason: string) {
+    const { providers } = this.#parts
+    const hasAnother = providers.list.some((other) => other !== by && isUsable(other))
+    if (hasAnother) yield* providers.bench(by, reason)
+    return hasAnother
   })
 }

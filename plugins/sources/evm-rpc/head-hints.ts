@@ -7,6 +7,10 @@ export interface ToldHead {
   readonly hash: string
 }
 
+export interface AnnouncedHead extends ToldHead {
+  readonly parentHash: string | null
+}
+
 /** Waits, in ms, before the polls that follow one which did not find an announced block: the node may be a moment late. */
 const CHASE_MS = [20, 40, 80, 160, 320, 640]
 
@@ -19,6 +23,10 @@ const UNANNOUNCED = 3
 /** Announced blocks that are remembered. */
 const REMEMBERED = 64
 
+/** Whether `head` cannot be on the same fork as the block announced before it. */
+const replaces = (head: AnnouncedHead, last: ToldHead): boolean =>
+  head.number <= last.number || (head.number === last.number + 1 && (head.parentHash ?? last.hash) !== last.hash)
+
 /**
  * What a WebSocket announces, weighed against what polls find. Announcements only end a wait early: what is not true of
  * them costs a few polls, then they are ignored until one of them is found by an ordinary poll.
@@ -28,7 +36,14 @@ export class HeadHints {
   readonly #arrived = Latch.makeUnsafe(false)
   readonly #silent = Latch.makeUnsafe(false)
   readonly #proven = Latch.makeUnsafe(false)
+  readonly #reorganised = Latch.makeUnsafe(false)
+  readonly #lost = Latch.makeUnsafe(false)
   #isOpen = false
+  /** Whether a poll began since the connection opened: blocks before that are never announced. */
+  #isCaughtUp = false
+  /** Whether a block was not announced since the last one that was. It outlasts the connection. */
+  #hasMissed = false
+  #lastAnnounced: ToldHead | null = null
   #polled: ToldHead | null = null
   /** Announced, and not found yet. */
   #awaited: ToldHead | null = null
@@ -55,6 +70,16 @@ export class HeadHints {
     return this.#isUnmet
   }
 
+  /** Whether the connection can be relied on to announce the next block. */
+  get isWorking(): boolean {
+    return this.#isCaughtUp && !this.#hasMissed && !this.#isUnmet && this.#trust > 0
+  }
+
+  /** Whether an announcement caused the last poll. */
+  get hasCausedPoll(): boolean {
+    return this.#isEarly
+  }
+
   /** Completes when polls find new blocks and the open connection announces none of them. */
   get silence(): Effect.Effect<void> {
     return this.#silent.await
@@ -71,30 +96,40 @@ export class HeadHints {
 
   /** It is over. */
   closed(): void {
+    if (this.isWorking) this.#lost.openUnsafe()
     this.#isOpen = false
+    this.#isCaughtUp = false
     this.#awaited = null
   }
 
   /** The connection tells of a new block. */
-  announce(head: ToldHead): void {
+  announce(head: AnnouncedHead): void {
+    const last = this.#lastAnnounced ?? this.#polled
+    const isFork = last !== null && !this.#announced.has(head.hash) && replaces(head, last)
+    this.#lastAnnounced = head
     this.#announced.add(head.hash)
     const polled = this.#polled
     if (polled?.hash === head.hash) this.#prove(head.hash)
-    else if (polled === null || head.number >= polled.number) {
+    else if (polled === null || isFork || head.number >= polled.number) {
       this.#awaited = head
       this.#tries = 0
       if (this.#trust > 0) this.#arrived.openUnsafe()
+      if (isFork) this.#reorganised.openUnsafe()
     }
   }
 
   /** A poll begins: it answers all that was announced before. */
   polling(): void {
+    this.#isCaughtUp = this.#isOpen
+    this.#reorganised.closeUnsafe()
+    this.#lost.closeUnsafe()
     this.#arrived.closeUnsafe()
   }
 
   /** A poll found this block to be the newest. */
   polled(head: ToldHead): void {
     const isNew = this.#polled?.hash !== head.hash
+    if (isNew && this.#isOpen && this.#polled !== null && !this.#announced.has(head.hash)) this.#hasMissed = true
     this.#polled = { number: head.number, hash: head.hash }
     if (isNew) this.#isUnmet = false
     if (isNew && this.#announced.has(head.hash)) this.#prove(head.hash)
@@ -108,15 +143,20 @@ export class HeadHints {
     }
   }
 
-  /** Waits for an announcement, or so many ms; less where an announced block was looked for and is not there yet. */
-  wait(ms: number): Effect.Effect<void> {
+  /**
+   * Waits `ms`, or until a block is announced or the connection is lost; less if an announced block was not found yet.
+   *
+   * @param holdMs an announcement ends the wait no sooner than this, unless it shows a reorganisation
+   */
+  wait(ms: number, holdMs: number): Effect.Effect<void> {
     return Effect.suspend(() => {
-      const chase = this.awaited !== null ? CHASE_MS[Math.max(0, this.#tries - 1)]! : ms
-      this.#isEarly = chase < ms
-      const arrived = Effect.map(this.#arrived.await, () => {
+      const chase = this.awaited === null ? Effect.never : Effect.sleep(CHASE_MS[Math.max(0, this.#tries - 1)]!)
+      const hold = holdMs === 0 ? Effect.void : Effect.timeoutOption(this.#reorganised.await, holdMs)
+      this.#isEarly = false
+      const announced = Effect.map(Effect.andThen(hold, Effect.raceFirst(this.#arrived.await, chase)), () => {
         this.#isEarly = true
       })
-      return Effect.raceFirst(Effect.sleep(Math.min(ms, chase)), arrived)
+      return Effect.raceAllFirst([announced, Effect.sleep(ms), this.#lost.await])
     })
   }
 
@@ -126,6 +166,7 @@ export class HeadHints {
     this.#proof = hash
     this.#proven.openUnsafe()
     this.#trust = TRUST
+    this.#hasMissed = false
     this.#unannounced = 0
   }
 

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
-import type { HeadHints, ToldHead } from "./head-hints.ts"
+import type { HeadHints, AnnouncedHead } from "./head-hints.ts"
 import type { SubscriptionListener } from "./rpc/subscription.ts"
-import { readHash, readObject, readQuantity } from "./wire.ts"
+import { isWordHex, readHash, readObject, readQuantity } from "./wire.ts"
 
 /** A header is a few kilobytes; some chains put much into `extraData`. */
 const MAX_BYTES = 256 * 1024
@@ -9,16 +9,17 @@ const MAX_BYTES = 256 * 1024
 /** Blocks that may wait: each ends a wait, so few ever do. */
 const MAX_WAITING = 256
 
-const readHead = (result: unknown): ToldHead => {
+const readHead = (result: unknown): AnnouncedHead => {
   const head = readObject(result, "a block")
   return {
     number: readQuantity(head["number"], "the number of a block"),
     hash: readHash(head["hash"], "the hash of a block"),
+    parentHash: isWordHex(head["parentHash"]) ? head["parentHash"].toLowerCase() : null,
   }
 }
 
 /** Subscribes to new blocks, which are announced to `hints`. */
-export const headListener = (hints: HeadHints): SubscriptionListener<ToldHead> => ({
+export const headListener = (hints: HeadHints): SubscriptionListener<AnnouncedHead> => ({
   what: "new blocks",
   otherwise: "new blocks are found by polling until it is back",
   subscriptions: [["newHeads"]],

@@ -2,20 +2,18 @@ import { Clock, Effect, Metric, Result, type Scope } from "effect"
 import type { Chain } from "./chain.ts"
 import { HeadPace } from "./head-pace.ts"
 import type { Header } from "./header.ts"
-import type { Provider, Providers } from "./rpc/providers.ts"
+import { isUsable, type Provider, type Providers } from "./rpc/providers.ts"
 
 /** Polls after which other providers are asked where they are although the head moves: the one that is polled may be behind. */
 const LOOK_POLLS = 60
 /** The same where a block was announced that the polled one does not have. */
 const LOOK_POLLS_UNMET = 5
 
-/** The longest that others are waited for when a run begins. */
-const FIRST_LOOK = "5 seconds"
-
 /** Notices heads that stand still or stay behind. */
 export interface HeadWatch {
+  readonly pace: HeadPace
   /**
-   * Takes note of what a poll found. When the run begins, and now and then, it asks the others, and leaves the polled one
+   * Takes note of what a poll found. Now and then it asks the others, and leaves the polled one
    * aside if they are further; answers whether it did.
    */
   readonly polled: (by: Provider, latest: Header, isUnmet: boolean) => Effect.Effect<boolean>
@@ -59,7 +57,7 @@ export const makeHeadWatch = Effect.fnUntraced(function* (
         Effect.orElseSucceed(() => null),
       )
 
-  const othersThan = (by: Provider) => providers.list.filter((other) => other !== by && !other.health.benched)
+  const othersThan = (by: Provider) => providers.list.filter((other) => other !== by && isUsable(other))
 
   /** Asks the others for a block that the polled provider should have by now. */
   const look = Effect.fnUntraced(function* (by: Provider, head: number, block: number) {
@@ -68,29 +66,8 @@ export const makeHeadWatch = Effect.fnUntraced(function* (
     return false
   })
 
-  /**
-   * Asks the others for the block behind the head of the polled provider. Where that has another parent, the polled one
-   * stays on a dead fork: what is read of it would be taken back, and the next run, which knows nothing of that, would
-   * read it again.
-   */
-  const lookForDeadFork = Effect.fnUntraced(function* (by: Provider, { number, hash }: Header) {
-    const block = number + 1
-    const found = yield* Effect.forEach(
-      othersThan(by),
-      (other) =>
-        blockOf(other, block).pipe(
-          Effect.timeoutOrElse({ duration: FIRST_LOOK, orElse: () => Effect.succeed(null) }),
-          Effect.map((header) => ({ other, header })),
-        ),
-      { concurrency: "unbounded" },
-    )
-    const further = found.find(({ header }) => header !== null && header.parentHash !== hash)
-    return further === undefined ? false : yield* weigh(by, number, further.other, block)
-  })
-
   const polled: HeadWatch["polled"] = Effect.fnUntraced(function* (by, latest, isUnmet) {
     const now = clock.currentTimeMillisUnsafe()
-    const isFirst = newest === null
     const head = latest.number
     const isHigher = pace.polled(head, now)
     if (isHigher || newest === null) {
@@ -102,7 +79,6 @@ export const makeHeadWatch = Effect.fnUntraced(function* (
       yield* Effect.logInfo(`new blocks come again; the newest at ${by.client.label} is ${head}`)
     }
     if (providers.list.length === 1) return false
-    if (isFirst) return yield* lookForDeadFork(by, latest)
     const still = pace.stillFor(now)
     if (still >= patience) {
       patience = still + Math.min(still, LOOK_POLLS * pollMs)
@@ -125,7 +101,7 @@ export const makeHeadWatch = Effect.fnUntraced(function* (
     return Effect.as(Effect.logWarning(reason), reason)
   })
 
-  return { polled, trouble }
+  return { pace, polled, trouble }
 })
 
 /** Shows for how long no new block was found, read when it is asked for. */

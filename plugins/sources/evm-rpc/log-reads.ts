@@ -1,5 +1,6 @@
 import { Effect, Result } from "effect"
 import { blockByNumber, changed, headerAt, lacks } from "./block-reads.ts"
+import { heightReader } from "./gaps.ts"
 import type { Header } from "./header.ts"
 import { getLogs, readAnswers } from "./log-calls.ts"
 import type { LogFilter } from "./log-filter.ts"
@@ -154,10 +155,11 @@ export const logsOfRange = Effect.fnUntraced(function* (
     filters.length === 0
       ? { logs: [], more: yield* ahead.unread }
       : yield* logsInPieces(provider, from, to, filters, [...ends, ...witnessCheck(provider, from)], ahead)
-  const end = yield* headerAt(provider, more[0]!, to)
+  const heightAt = heightReader(provider)
+  const end = yield* heightAt(more[0]!, to)
   // a node that lacks the last block answers the range as far as it has it
   if (end === null) return yield* lacks(provider, to)
-  const begin = from === to ? end : yield* headerAt(provider, more[1]!, from)
+  const begin = from === to ? end : yield* heightAt(more[1]!, from)
   if (begin === null) return yield* lacks(provider, from)
   const [first, last] = [logs[0], logs.at(-1)]
   if (first?.block === from) yield* checkHash(provider, first, begin)

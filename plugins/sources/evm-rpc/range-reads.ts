@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { Anchor } from "../../../core/plugin/source.ts"
-import { headersInRange } from "./block-reads.ts"
 import { type Block, blocksInRange } from "./blocks.ts"
+import { headersInRange } from "./gaps.ts"
 import type { Header } from "./header.ts"
 import { askForRange, logsOfRange, type RangeOfLogs } from "./log-reads.ts"
 import type { Log } from "./logs.ts"

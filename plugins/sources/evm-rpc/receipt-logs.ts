@@ -1,5 +1,6 @@
 import { Effect } from "effect"
-import { blockByNumber, changed, headerAt, lacks } from "./block-reads.ts"
+import { blockByNumber, changed, lacks } from "./block-reads.ts"
+import { heightReader, isOfSkippedHeight } from "./gaps.ts"
 import { type Log, numberedByBlock, readLogs } from "./logs.ts"
 import { blockReceipts } from "./receipt.ts"
 import type { Answer } from "./rpc/client.ts"
@@ -32,7 +33,7 @@ export const logsOfReceipts = Effect.fnUntraced(function* (
     ...(areKnown ? [] : [blockByNumber(end)]),
   ])
   if (!areKnown) {
-    const header = yield* headerAt(provider, answers.at(-1)!, end)
+    const header = yield* heightReader(provider)(answers.at(-1)!, end)
     if (header === null) return yield* lacks(provider, end)
     if (header.hash !== hashes.get(end)) return yield* changed(provider, `the node has another block ${end}`)
   }
@@ -50,6 +51,7 @@ const blockLogs = Effect.fnUntraced(function* (
   number: number,
   hash: string | undefined,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
+  if (yield* isOfSkippedHeight(provider, answer, number)) return []
   const receipts = yield* Effect.fromResult(answer).pipe(
     Effect.catchIf(
       ({ kind }) => kind === "refused" || kind === "unsupported",

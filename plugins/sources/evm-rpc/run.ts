@@ -1,29 +1,31 @@
 import { Effect, Result, type Scope } from "effect"
-import { compareCursors, type Cursor, endOf, nextOf, startOf } from "../../../core/model/cursor.ts"
+import { compareCursors, type Cursor, endOf, minCursor, nextOf, startOf } from "../../../core/model/cursor.ts"
 import type { SourceRefused } from "../../../core/plugin/error.ts"
-import type { SourceBatch, SourceOutcome, SourceRun } from "../../../core/plugin/source.ts"
+import type { RecordId, SourceBatch, SourceOutcome, SourceRun } from "../../../core/plugin/source.ts"
 import { within } from "../../../core/plugin/tracing.ts"
+import { Agreement } from "./agreement.ts"
 import { RangesAhead, type ReadRange } from "./ahead.ts"
 import { Audit } from "./audit.ts"
 import { changed } from "./block-reads.ts"
 import { deepBatch, nearBatch, type ReadBatch } from "./batches.ts"
-import type { Chain, ExpectedBlock, KnownLogs } from "./chain.ts"
+import type { Chain } from "./chain.ts"
 import type { Config } from "./config.ts"
 import { Factories } from "./factories.ts"
 import { Past } from "./factory-past.ts"
 import { ForkWatch } from "./fork-watch.ts"
 import type { HeadHints } from "./head-hints.ts"
+import { HeadPoller, NEAR_BATCH, type Poll } from "./head-poller.ts"
+import { prefetchedLogs } from "./head-read.ts"
 import { type HeadWatch, makeHeadWatch } from "./head-watch.ts"
 import type { Header } from "./header.ts"
 import { proveHead } from "./proven-head.ts"
-import { RecentHeaders } from "./recent-headers.ts"
 import { type Routing, routingOf } from "./routing.ts"
 import { waitAfter } from "./rpc/backoff.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
 import type { Provider, Providers } from "./rpc/providers.ts"
 import type { Selector } from "./selector.ts"
 import { Standstill } from "./standstill.ts"
-import { makeDepth } from "./target.ts"
+import { Confirmations, KNOWN_TAGS } from "./target.ts"
 import { HashWindow } from "./window.ts"
 
 /** Hashes of handed-over blocks that are kept at least, to find where a fork began. */
@@ -32,17 +34,11 @@ const KEPT_HASHES = 2048
 /** Blocks this close to the head are read one by one, with their parent hashes checked. */
 export const NEAR_BLOCKS = 64
 
-/** Near blocks that are handed over in one batch. */
-const NEAR_BATCH = 32
-
 /** Ranges that are read before the head is asked for again. */
 const ROUND_RANGES = 64
 
 /** A chain that changes while it is read fails a few times; from then on that is told as trouble. */
 const SILENT_FAILURES = 3
-
-/** Polls without the `safe` or `finalized` block until that is an error. */
-const PATIENT_POLLS = 10
 
 /** What one step came to: the run's end, or whether there may be more to read at once. */
 type Step = SourceOutcome | { readonly _tag: "Advanced" | "Idle"; readonly trouble: string | null }
@@ -75,12 +71,13 @@ class Follower {
   readonly #past: Past
   readonly #routing: Effect.Effect<Routing>
   readonly #known: HashWindow
-  readonly #recent = new RecentHeaders()
-  readonly #depth: ReturnType<typeof makeDepth>
+  readonly #confirmations: Confirmations
+  readonly #poller: HeadPoller
   readonly #watch: HeadWatch
   readonly #forks: ForkWatch
   readonly #standstill: Standstill
   readonly #ahead: RangesAhead
+  readonly agreement: Agreement
   /** Null without one. */
   readonly audit: Audit | null
   #cursor: Cursor
@@ -89,6 +86,8 @@ class Follower {
   #isDeep = false
   #lastSeen: Header | undefined = undefined
   #highest = -1
+  /** Whether every confirmed block was read, and the node has them all. */
+  #isSettled = false
 
   constructor({ chain, providers, config, hints, watch, ahead, run }: FollowerParts) {
     this.#chain = chain
@@ -96,15 +95,26 @@ class Follower {
     this.#config = config
     this.#hints = hints
     this.#run = run
-    this.#factories = new Factories(run.resume.records)
+    this.#factories = new Factories(run.resume.records.filter(({ key }) => key !== KNOWN_TAGS))
     const start = run.resume.start ?? startOf(0)
     this.#past = new Past(chain, providers, this.#factories, start, config.requests_per_second)
     this.#routing = routingOf(run.interests, this.#factories)
     // Near the head each block has a hash: what can be taken back lies within as many as that.
     this.#known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
-    this.#forks = new ForkWatch(chain, providers, this.#known, config.poll_interval_ms, run.resume)
+    this.#confirmations = new Confirmations(config.confirmations, providers, run.resume.records, (id) =>
+      this.#record(id),
+    )
+    this.#poller = new HeadPoller(chain, config, hints, this.#confirmations)
+    this.agreement = new Agreement(chain, providers, this.#known, watch.pace, config.poll_interval_ms)
+    this.#forks = new ForkWatch({
+      chain,
+      providers,
+      known: this.#known,
+      agreement: this.agreement,
+      pause: this.#poller.pause,
+      begin: run.resume.cursor,
+    })
     this.#standstill = new Standstill(config, run, this.#known)
-    this.#depth = makeDepth(config.confirmations)
     this.#watch = watch
     this.#ahead = ahead
     this.audit = config.audit === undefined ? null : new Audit(providers, config, run, this.#routing)
@@ -116,50 +126,46 @@ class Follower {
     return nextOf(this.#cursor)
   }
 
-  /** The block that is read next if the announced head is there: its logs can come along with the head. */
-  #expected(routing: Routing): ExpectedBlock | undefined {
-    const { awaited } = this.#hints
-    const { confirmations } = this.#config
-    if (awaited === null || awaited.number - Number(confirmations) !== this.#next) return undefined
-    const block = confirmations === 0 ? awaited : this.#recent.at(this.#next)
-    return block === undefined ? undefined : { number: block.number, hash: block.hash, routing }
+  /** Waits until the next poll or vote is due. */
+  get wait(): Effect.Effect<void> {
+    return Effect.raceFirst(this.#poller.wait(this.#isSettled), this.agreement.due)
   }
 
   /** Looks at the head once and reads the next piece behind it, if there is one. */
   readonly step: Effect.Effect<Step, RpcFailure | SourceRefused> = Effect.gen({ self: this }, function* () {
-    if (!this.#verified) {
-      const invalidated = yield* this.#forks.verify
+    this.#isSettled = false
+    if (!this.#verified || this.agreement.isDue) {
+      const invalidated = yield* this.#verified ? this.#forks.check : this.#forks.verify
       if (invalidated !== null) return invalidated
       this.#verified = true
     }
-    this.#hints.polling()
-    const expected = this.#expected(yield* this.#routing)
-    const { latest, others, by, known } = yield* this.#chain.tagged(this.#depth.tags, expected)
+    const poll = yield* this.#poller.poll(this.#next, yield* this.#routing)
+    const { latest, by, target } = poll
     if (latest.number > this.#highest + NEAR_BLOCKS) yield* proveHead(this.#chain, this.#providers, by, latest)
     const prove = this.#prove(by, latest)
-    this.#recent.put(latest)
-    this.#hints.polled(latest)
+    this.agreement.polled(by, latest)
     yield* this.#tellHead(latest)
     if (yield* this.#watch.polled(by, latest, this.#hints.isUnmet)) return advanced // others are asked at once
     if (this.#isSuspect(latest)) {
-      const invalidated = yield* this.#forks.look
+      const invalidated = yield* this.#forks.check
       if (invalidated !== null) return invalidated
+      if (by.isForked) return idle
     }
     this.#lastSeen = latest
-    const target = Math.min(this.#depth.target(latest, others), latest.number)
     yield* this.#routing
     this.#past.settle(this.#cursor)
     if (!this.#past.isKnown && this.#isAtStart) return yield* this.#readPast(latest, null)
     const deepEnd = Math.min(target, latest.number - nearBlocks(this.#config))
     const read =
       this.#next > target
-        ? this.#waiting(by)
-        : this.#next <= deepEnd
+        ? this.#waiting
+        : this.#next <= deepEnd && poll.prefetched.logs === null
           ? this.#readDeep(deepEnd)
-          : this.#readNear(latest, target, known, prove)
+          : this.#readNear(poll, prove)
     const taken = yield* read.pipe(
       Effect.tapError((failure) => (failure._tag === "RpcFailure" && failure.kind === "missing" ? prove : Effect.void)),
     )
+    this.#isSettled = this.#next > target && this.#next <= latest.number + 1 && this.#past.isKnown
     const standstill = yield* this.#standstill.check(by, latest, this.#next, target)
     const step = taken._tag === "Idle" ? { ...taken, trouble: standstill ?? taken.trouble } : taken
     return this.#past.isKnown || step._tag === "Invalidated" ? step : yield* this.#readPast(latest, step)
@@ -191,17 +197,16 @@ class Follower {
     return hasRead && step._tag === "Idle" ? { ...step, _tag: "Advanced" as const } : step
   })
 
-  readonly #waiting = Effect.fnUntraced(function* (this: Follower, by: Provider) {
-    const step: Step = { _tag: "Idle", trouble: this.#behind(by) ?? (yield* this.#watch.trouble) }
-    return step
-  })
-
-  /** Why the node's blocks cannot be read on although it answers, once that has lasted for a while. */
-  #behind(by: Provider): string | null {
-    if (this.#depth.lacking() >= PATIENT_POLLS)
-      return `${by.client.label} does not tell the ${this.#config.confirmations} block any more; waiting until a node does`
-    return null
+  get #waiting(): Effect.Effect<Step> {
+    return Effect.map(this.#watch.trouble, (stall) => ({ _tag: "Idle", trouble: this.#confirmations.trouble ?? stall }))
   }
+
+  /** Stores a fact about the chain. It lies at the network's start, so that no reorganisation removes it. */
+  readonly #record = Effect.fnUntraced(function* (this: Follower, id: RecordId) {
+    const { version, pending } = yield* this.#routing
+    const records = [{ ...id, cursor: minCursor(this.#run.resume.start ?? startOf(0), this.#cursor) }]
+    yield* this.#emit({ events: [], upTo: this.#cursor, resume: [], interests: version, pending, records }, "all")
+  })
 
   /** A lower head is no reorganisation; another hash at a height that was handed over, or in place of the head, may be. */
   #isSuspect(latest: Header): boolean {
@@ -276,13 +281,13 @@ class Follower {
   /** What a provider read does not go on from what was handed over: one of the two is of a fork. */
   readonly #doubt = Effect.fnUntraced(function* (this: Follower, by: Provider) {
     const what = `its block ${this.#next} does not go on from the block before it that was read`
-    return (yield* this.#forks.doubt(by, what)) ?? (yield* changed(by, what))
+    return (yield* this.#forks.checkUnlinked(by, what)) ?? (yield* changed(by, what))
   })
 
   readonly #readDeep = Effect.fnUntraced(function* (this: Follower, deepEnd: number) {
     if (!this.#isDeep) {
       // The chain went far ahead while nobody could look: a fork of what was handed over shows at once.
-      const invalidated = yield* this.#forks.look
+      const invalidated = yield* this.#forks.check
       if (invalidated !== null) return invalidated
       this.#isDeep = true
     }
@@ -297,28 +302,26 @@ class Follower {
 
   readonly #readNear = Effect.fnUntraced(function* (
     this: Follower,
-    latest: Header,
-    target: number,
-    known: KnownLogs | null,
+    poll: Poll,
     prove: Effect.Effect<void, RpcFailure>,
   ) {
     const from = this.#next
-    const to = Math.min(target, from + NEAR_BATCH - 1)
-    const headers = this.#recent.below(latest, from, to) ?? (yield* this.#chain.headers(from, to))
+    const to = Math.min(poll.last, from + NEAR_BATCH - 1)
+    const headers = yield* this.#poller.headers(poll, from, to)
     const first = headers[0]!
     const isOther = (this.#known.hashOf(first.number) ?? first.hash) !== first.hash
     if (isOther || !this.#goesOn(first.number, first.parentHash)) {
-      const invalidated = yield* this.#forks.look
+      const invalidated = yield* this.#forks.check
       if (invalidated !== null) return invalidated
       yield* prove
       return idle
     }
     this.#factories.forgetBehind(this.#cursor)
     const routing = yield* this.#routing
-    const isKnown = headers.length === 1 && headers[0]!.hash === known?.hash && known.routing === routing
+    const known = prefetchedLogs(poll.prefetched, headers, routing)
     this.#isDeep = false
-    yield* this.#hand(yield* nearBatch(this.#chain, headers, routing, this.#cursor, isKnown ? known : null))
-    return this.#next <= target ? advanced : idle
+    yield* this.#hand(yield* nearBatch(this.#chain, headers, routing, this.#cursor, known))
+    return this.#next <= poll.last ? advanced : idle
   })
 
   /** Whether a block of such a parent goes on where the known ones end. */
@@ -339,8 +342,9 @@ export const runChain = Effect.fnUntraced(function* (
   const ahead = new RangesAhead(chain, providers, yield* Effect.scope, config.requests_per_second)
   const follower = new Follower({ chain, providers, config, hints, watch, ahead, run })
   let told: string | null = null
-  const tell = (trouble: string | null) =>
+  const tell = (own: string | null) =>
     Effect.suspend(() => {
+      const trouble = [own, follower.agreement.trouble].filter((text) => text !== null).join("; ") || null
       if (trouble === told) return Effect.void
       told = trouble
       return run.trouble(trouble)
@@ -361,9 +365,9 @@ export const runChain = Effect.fnUntraced(function* (
       failures = 0
       if (step._tag === "Invalidated" || step._tag === "Completed") return step
       yield* tell(step.trouble)
-      if (step._tag === "Idle") yield* hints.wait(config.poll_interval_ms)
+      if (step._tag === "Idle") yield* follower.wait
     }
   })
-  const { audit } = follower
-  return yield* audit === null ? follow : Effect.raceFirst(follow, Effect.andThen(audit.compare, Effect.never))
+  const auditing = Effect.andThen(follower.audit?.compare ?? Effect.void, Effect.never)
+  return yield* Effect.raceAllFirst([follow, auditing, follower.agreement.watch])
 })

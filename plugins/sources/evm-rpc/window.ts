@@ -4,6 +4,7 @@ import type { Anchor } from "../../../core/plugin/source.ts"
 export class HashWindow {
   readonly #hashes = new Map<number, string>()
   readonly #limit: number
+  #newest: Anchor | undefined = undefined
 
   constructor(limit: number, anchors: ReadonlyArray<Anchor>) {
     this.#limit = Math.max(limit, anchors.length)
@@ -12,6 +13,7 @@ export class HashWindow {
 
   /** Adds the hash of a block that is higher than all before. */
   put({ primary, hash }: Anchor): void {
+    this.#newest = { primary, hash }
     this.#hashes.delete(primary)
     this.#hashes.set(primary, hash)
     if (this.#hashes.size > this.#limit) this.#hashes.delete(this.#hashes.keys().next().value!)
@@ -26,7 +28,11 @@ export class HashWindow {
   }
 
   get newest(): Anchor | undefined {
-    return this.newestFirst[0]
+    return this.#newest
+  }
+
+  atOrBefore(number: number): Anchor | undefined {
+    return this.newestFirst.find(({ primary }) => primary <= number)
   }
 }
 

@@ -28,6 +28,8 @@ export interface ChainOptions {
   readonly timestampOf?: (number: number) => number
   /** Blocks that are kept, so that a chain can grow for ever; all unless told. */
   readonly keep?: number
+  /** Heights that get no block. Mining continues past them, so the head is always a block. */
+  readonly skips?: (number: number) => boolean
 }
 
 /** A chain in memory. The same calls make the same blocks. */
@@ -36,6 +38,7 @@ export class SimulatedChain extends ChainView {
   readonly zeroBlooms: boolean
   readonly #timestampOf: (number: number) => number
   readonly #keep: number
+  readonly #skips: (number: number) => boolean
   #branch = 0
 
   constructor(options: ChainOptions = {}) {
@@ -43,6 +46,7 @@ export class SimulatedChain extends ChainView {
     this.zeroBlooms = options.zeroBlooms ?? false
     this.#timestampOf = options.timestampOf ?? ((number) => GENESIS_TIME + number * BLOCK_TIME)
     this.#keep = options.keep ?? Number.POSITIVE_INFINITY
+    this.#skips = options.skips ?? (() => false)
     this.#append([], [], options.seed ?? "")
   }
 
@@ -51,9 +55,18 @@ export class SimulatedChain extends ChainView {
    * to its address.
    */
   mine(count: number, logs: LogsOf = [], transactions: TransactionsOf = []): this {
-    for (let i = 0; i < count; i++) {
+    for (let i = 0; i < count || this.head.isSkipped; i++) {
       const number = this.blocks.length
-      this.#append(inBlock(logs, number), inBlock(transactions, number), `${this.#branch}`)
+      if (this.#skips(number))
+        this.blocks.push({
+          ...this.head,
+          number,
+          parentHash: this.head.hash,
+          logs: [],
+          transactions: [],
+          isSkipped: true,
+        })
+      else this.#append(inBlock(logs, number), inBlock(transactions, number), `${this.#branch}`)
     }
     this.changed()
     return this

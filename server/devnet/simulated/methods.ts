@@ -149,7 +149,11 @@ const block = (found: SimulatedBlock | undefined, full: unknown): MethodAnswer =
   result(found === undefined ? null : rawBlock(found, full === true))
 
 /** The number of the newest block that the node shows. */
-export const headOf = ({ chain, lag }: Pick<View, "chain" | "lag">): number => Math.max(0, chain.head.number - lag)
+export const headOf = ({ chain, lag }: Pick<View, "chain" | "lag">): number => {
+  let head = Math.max(0, chain.head.number - lag)
+  while (chain.at(head)?.isSkipped) head--
+  return head
+}
 
 const poolContent = (chain: ChainView): MethodAnswer => {
   const pending: Record<string, Record<string, unknown>> = {}
@@ -162,7 +166,7 @@ export const answer = (view: View, method: string, params: ReadonlyArray<any>): 
   const { chain } = view
   const head = headOf(view)
   const visible = (block: SimulatedBlock | undefined) =>
-    block !== undefined && block.number <= head && chain.isCanonical(block) ? block : undefined
+    block !== undefined && !block.isSkipped && block.number <= head && chain.isCanonical(block) ? block : undefined
   const find = (tag: string): SimulatedBlock | undefined => {
     if (tag === "latest") return chain.at(head)
     if (tag === "earliest") return chain.at(0)

@@ -180,7 +180,7 @@ const difference = (chain: ChainView, old: SimulatedBlock, head: SimulatedBlock)
   }
   for (let number = (below?.number ?? -1) + 1; number <= head.number; number++) {
     const block = chain.at(number)
-    if (block !== undefined) added.push(block)
+    if (block !== undefined && !block.isSkipped) added.push(block)
   }
   return { gone, added }
 }

@@ -34,6 +34,8 @@ export interface SimulatedBlock {
   readonly logs: ReadonlyArray<LogSpec>
   readonly transactions: ReadonlyArray<TransactionSpec>
   readonly logsBloom: string
+  /** Set for a height without a block. It is empty, has the hash of the block before it, and no node shows it. */
+  readonly isSkipped?: true
 }
 
 /** A log and where it stands. */
@@ -110,7 +112,7 @@ export class ChainView {
   replacedBy(blocks: ReadonlyArray<SimulatedBlock>): ChainView {
     const first = blocks[0]?.number ?? this.blocks.length
     const all = new Map(this.all)
-    for (const block of blocks) all.set(block.hash, block)
+    for (const block of blocks) if (!block.isSkipped) all.set(block.hash, block)
     return new ChainView(this.chainId, [...this.blocks.slice(0, first), ...blocks], all, this)
   }
 

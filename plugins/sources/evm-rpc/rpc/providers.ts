@@ -27,7 +27,12 @@ export interface Provider {
   head: number
   /** Left aside because it was behind others: it is preferred again when it has caught up with them. */
   behind: boolean
+  /** On another fork than the nodes that are followed: it only takes part in votes. */
+  isForked: boolean
 }
+
+/** Whether a node can take over from another one. */
+export const isUsable = ({ health, isForked }: Provider): boolean => !health.benched && !isForked
 
 export interface Choice {
   /** Asked last: they gave the answer that is in doubt. */
@@ -51,6 +56,11 @@ export interface Providers {
     provider: Provider,
     ask: (provider: Provider) => Effect.Effect<A, RpcFailure>,
   ) => Effect.Effect<A, RpcFailure>
+  /** Like `on`, for a node's opinion: an answer does not end its time on the bench, and one that is down is not waited for. */
+  readonly consult: Providers["on"]
+  /** Gives up waiting for a node, which then counts as unreachable. */
+  readonly timedOut: (provider: Provider) => Effect.Effect<never, RpcFailure>
+  readonly setForked: (provider: Provider, isForked: boolean) => Effect.Effect<void>
   /** Leaves the provider aside for a while, for what it answered; one that is `behind` also until it has caught up. */
   readonly bench: (provider: Provider, reason: string, behind?: boolean) => Effect.Effect<void>
   /** The one that would be asked now. */
@@ -73,6 +83,15 @@ const leftAside = Metric.counter("blockwatcher_rpc_nodes_left_aside_total", {
     "Times that a node was left aside for what it answered: it stood still, was behind, or contradicted others",
   incremental: true,
 })
+
+const forked = Metric.gauge("blockwatcher_rpc_node_forked", {
+  description: "1 while a node is on another fork than the nodes that are followed, else 0",
+})
+
+const setForked: Providers["setForked"] = (provider, isForked) => {
+  provider.isForked = isForked
+  return Metric.update(Metric.withAttributes(forked, { node: provider.client.label }), Number(isForked))
+}
 
 /** Takes note of the newest block that a provider told. */
 export const noteHead = (provider: Provider, head: number): Effect.Effect<void> => {
@@ -108,6 +127,7 @@ export const makeProviders = Effect.fnUntraced(function* (
     knowsTags: true,
     head: -1,
     behind: false,
+    isForked: false,
   }))
   const probing = new Set<Provider>()
   /** Whether any of them was seen to serve the chain. */
@@ -165,7 +185,7 @@ export const makeProviders = Effect.fnUntraced(function* (
     if (!provider.behind) return true
     const answer = yield* provider.client.call({ method: "eth_blockNumber", params: [] })
     yield* noteHead(provider, yield* provider.client.read(() => readQuantity(answer, "the block number")))
-    const others = list.filter((other) => other !== provider && !other.health.benched)
+    const others = list.filter((other) => other !== provider && isUsable(other))
     if (others.some(({ head }) => provider.head < head - CAUGHT_UP_BLOCKS)) return false
     provider.behind = false
     return true
@@ -194,7 +214,9 @@ export const makeProviders = Effect.fnUntraced(function* (
 
   const order = (choice: Choice): ReadonlyArray<Provider> => {
     const { avoid, from, tags } = choice
-    const healthiest = inOrderOfHealth(list.filter((provider) => !isWrong(provider)))
+    const serving = list.filter((provider) => !isWrong(provider))
+    const followed = serving.filter(({ isForked }) => !isForked)
+    const healthiest = inOrderOfHealth(followed.length > 0 ? followed : serving)
     const usable =
       tags === true ? first(healthiest, ({ knowsTags, health }) => knowsTags && !health.benched) : healthiest
     // What lacked old blocks once is asked last: a node may be filled up, and an address may have several behind it.
@@ -235,6 +257,18 @@ export const makeProviders = Effect.fnUntraced(function* (
     })
   })
 
+  const consult: Providers["consult"] = Effect.fnUntraced(function* (provider, ask) {
+    if (!provider.health.benched) return yield* on(provider, ask)
+    if (provider.chainId !== chainId) return yield* provider.client.failure("unreachable", "the node is not back yet")
+    return yield* mustWait(provider, yield* Clock.currentTimeMillis) ?? ask(provider)
+  })
+
+  const timedOut: Providers["timedOut"] = Effect.fnUntraced(function* (provider) {
+    const failure = provider.client.failure("unreachable", "the node answers much later than the others")
+    yield* note(provider, failure)
+    return yield* failure
+  })
+
   const bench: Providers["bench"] = Effect.fnUntraced(function* (provider, reason, behind = false) {
     provider.behind ||= behind
     const now = yield* Clock.currentTimeMillis
@@ -259,5 +293,5 @@ export const makeProviders = Effect.fnUntraced(function* (
         served === chainId && !health.benched && lowest <= (choice.from ?? lowest),
     )
 
-  return { list, use, on, bench, preferred, ready, verify }
+  return { list, use, on, consult, timedOut, setForked, bench, preferred, ready, verify }
 })

@@ -100,7 +100,11 @@ export const ownFork = (seed: number, depth = 3): NodeFault => {
     for (let number = begin; number <= chain.head.number; number++) {
       const block = chain.at(number)!
       const parentHash = blocks.at(-1)?.hash ?? block.parentHash
-      blocks.push({ ...block, parentHash, hash: otherHash(`${block.hash} ${parentHash} ${seed}`) })
+      blocks.push({
+        ...block,
+        parentHash,
+        hash: block.isSkipped ? parentHash : otherHash(`${block.hash} ${parentHash} ${seed}`),
+      })
     }
     return chain.replacedBy(blocks)
   }

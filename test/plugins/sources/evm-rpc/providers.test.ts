@@ -242,7 +242,9 @@ describe("a fork that one of several nodes tells of again and again", () => {
       const before = chain.fork()
       second.chain = before
       chain.reorg(3, { length: 4 })
-      yield* until("the other is polled", () => second.count("eth_getBlockByNumber") > 20)
+      // Two of its requests are for the vote.
+      const requests = second.requests
+      yield* until("the other is polled", () => second.requests > requests + 3)
       first.fault = () => "drop"
       second.lag = 0
       yield* Effect.sleep("100 millis")

@@ -1,0 +1,54 @@
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { lacksBlock, nullRounds } from "../../../server/devnet/simulated/faults/heights.ts"
+import { omitsLogs, zeroBlooms } from "../../../server/devnet/simulated/faults/logs.ts"
+import { makeWorld, playLifecycle, scenario } from "./scenario.ts"
+import { PAYMENTS, type Traffic } from "./traffic.ts"
+
+/** Single heights, the first one among them, and a gap that is longer than a range. */
+const chain = { skips: (number: number) => number % 5 === 1 || (number > 17 && number < 44) }
+const config = { max_block_range: 10 }
+
+const BLOCKS: Traffic = {
+  selector: { kind: "block" },
+  expected: ({ isSkipped }) => (isSkipped ? [] : ["block"]),
+  contentOf: () => "block",
+}
+
+scenario("a chain with gaps in its block numbers", { chain, config, fault: nullRounds })
+
+for (const [what, traffic] of Object.entries({ transactions: PAYMENTS, blocks: BLOCKS }))
+  it.live(`${what} are read across gaps`, () =>
+    Effect.flatMap(makeWorld(1, { chain, config, traffic, blocks: 80 }), playLifecycle),
+  )
+
+it.live("the audit reads across gaps", () =>
+  Effect.gen(function* () {
+    const world = yield* makeWorld(1, { chain, config: { ...config, audit: "receipts", confirmations: 4 } })
+    world.nodes[0]!.misbehave(nullRounds(), zeroBlooms(), omitsLogs(1, 0.3))
+    yield* world.caughtUp(yield* world.start)
+  }),
+)
+
+it.live("a reorganisation may empty a height or fill one", () =>
+  Effect.gen(function* () {
+    const skipped = new Set<number>()
+    const world = yield* makeWorld(1, { blocks: 20, chain: { skips: (number) => skipped.has(number) } })
+    const runtime = yield* world.start
+    yield* world.caughtUp(runtime)
+    const before = world.held().length
+    skipped.add(20)
+    world.reorganise(1, 1)
+    yield* world.caughtUp(runtime)
+    assert.isBelow(world.held().length, before)
+    skipped.clear()
+    world.reorganise(2, 2)
+    yield* world.caughtUp(runtime)
+    assert.strictEqual(world.held().length, before)
+  }),
+)
+
+scenario("a node that lacks a block which the chain has", {
+  fault: () => lacksBlock(80),
+  aloneStops: { before: 80, error: /does not have block 80/ },
+})

@@ -1,0 +1,121 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { ownFork } from "../../../server/devnet/simulated/faults/chain.ts"
+import { drops } from "../../../server/devnet/simulated/faults/transport.ts"
+import type { SimulatedNode } from "../../../server/devnet/simulated/node.ts"
+import { waitFor } from "../../support/process.ts"
+import { networkNow, type Runtime } from "../../support/runtime.ts"
+import { makeWorld, NETWORK, playLifecycle, scenario } from "./scenario.ts"
+
+const errorMatching = (runtime: Runtime, pattern: RegExp | null) =>
+  waitFor(`the error matches ${pattern}`, networkNow(runtime, NETWORK), ({ error }) =>
+    pattern === null ? error === null : pattern.test(error ?? ""),
+  )
+
+const outvoted = ({ port }: SimulatedNode) => new RegExp(`majority is followed; 127.0.0.1:${port} is on another fork`)
+
+/** A network that has read all 20 blocks of `count` good nodes. */
+const following = Effect.fnUntraced(function* (count: number) {
+  const world = yield* makeWorld(count, { blocks: 20 })
+  const runtime = yield* world.start
+  yield* world.caughtUp(runtime)
+  return { world, runtime, first: world.nodes[0]!, others: world.nodes.slice(1) }
+})
+
+scenario("a node on a fork of its own", { fault: () => ownFork(1, 80), lineups: ["after a good node"] })
+
+describe("one of three nodes on a fork of its own", () => {
+  for (const place of [0, 2])
+    it.live(`is outvoted and named, through start, restart and reorganisation (URL ${place + 1})`, () =>
+      Effect.gen(function* () {
+        const world = yield* makeWorld(3)
+        world.nodes[place]!.misbehave(ownFork(1, 80))
+        yield* errorMatching(yield* playLifecycle(world), outvoted(world.nodes[place]!))
+        const blocks = world.receiver.requests.flatMap(({ body }) => JSON.parse(body.toString()).event?.block ?? [])
+        assert.isTrue(blocks.every(({ hash }) => world.chain.byHash(hash) !== undefined))
+      }),
+    )
+
+  it.live("has its matches retracted when it forks while it is followed, and is used again when it agrees", () =>
+    Effect.gen(function* () {
+      const { world, runtime, first } = yield* following(3)
+      const heal = first.misbehave(ownFork(1, 0))
+      world.mine(8)
+      yield* world.caughtUp(runtime)
+      yield* errorMatching(runtime, outvoted(first))
+      heal()
+      yield* errorMatching(runtime, null)
+      const before = first.count("eth_getLogs")
+      world.mine(2)
+      yield* world.caughtUp(runtime)
+      assert.isAbove(first.count("eth_getLogs"), before)
+    }),
+  )
+
+  it.live("is outvoted by nodes that lag", () =>
+    Effect.gen(function* () {
+      const { world, runtime, first, others } = yield* following(3)
+      first.misbehave(ownFork(1, 0))
+      world.mine(8)
+      for (const node of others) node.lag = 3
+      yield* errorMatching(runtime, /the nodes disagree/)
+      world.mine(1)
+      yield* world.caughtUp(runtime, 26)
+    }),
+  )
+
+  it.live("is not followed while the other two are down", () =>
+    Effect.gen(function* () {
+      const { world, runtime, first, others } = yield* following(3)
+      first.misbehave(ownFork(1, 5))
+      yield* errorMatching(runtime, outvoted(first))
+      const heal = others.map((node) => node.misbehave(drops()))
+      world.mine(4)
+      const before = first.requests
+      yield* waitFor(
+        "two more votes were held",
+        Effect.sync(() => first.requests),
+        (count) => count > before + 1,
+      )
+      assert.deepStrictEqual(world.differences(20), [])
+      for (const one of heal) one()
+      yield* world.caughtUp(runtime)
+    }),
+  )
+})
+
+describe("two nodes on different forks", () => {
+  it.live("keep the present fork, and the error says that it is a tie", () =>
+    Effect.gen(function* () {
+      const { world, runtime, first, others } = yield* following(2)
+      first.misbehave(ownFork(1, 5))
+      world.mine(4)
+      yield* errorMatching(runtime, new RegExp(`a tie: .* stays on the fork of 127.0.0.1:${others[0]!.port}`))
+      yield* world.caughtUp(runtime)
+      assert.isFalse(world.receiver.requests.some(({ body }) => body.includes("retracted")))
+    }),
+  )
+
+  it.live("leave the present fork when it has stopped growing and the other is longer", () =>
+    Effect.gen(function* () {
+      const { world, runtime, first } = yield* following(2)
+      first.chain = world.chain.fork()
+      world.reorganise(3, 6)
+      yield* world.caughtUp(runtime)
+    }),
+  )
+})
+
+it.live("two nodes that stopped on a dead fork do not outvote the one that went on", () =>
+  Effect.gen(function* () {
+    const { world, runtime, others } = yield* following(3)
+    const dead = world.chain.fork()
+    world.reorganise(3, 9)
+    yield* world.caughtUp(runtime)
+    for (const node of others) node.chain = dead
+    world.mine(2)
+    yield* errorMatching(runtime, /the nodes disagree/)
+    world.mine(2)
+    yield* world.caughtUp(runtime)
+  }),
+)

@@ -1,0 +1,62 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Schedule } from "effect"
+import { waitFor } from "../../support/process.ts"
+import { makeWorld } from "./scenario.ts"
+
+describe("a chain with several blocks per poll", () => {
+  for (const [lineup, count, socket, confirmations] of [
+    ["alone", 1, false, 0],
+    ["alone, with ws_url", 1, true, 3],
+    ["next to a second node, with ws_url", 2, true, 0],
+  ] as const)
+    it.live(`is read several blocks at once, through restart and reorganisation (${lineup})`, () =>
+      Effect.gen(function* () {
+        const world = yield* makeWorld(count, { blocks: 20, config: { poll_interval_ms: 40, confirmations } })
+        const node = world.nodes[0]!
+        if (socket) world.config["ws_url"] = node.wsUrl
+        let ranges = 0
+        node.fault = (method, [filter]) => {
+          if (method === "eth_getLogs" && Number(filter.toBlock) > Number(filter.fromBlock)) ranges++
+          return undefined
+        }
+        const mineQuickly = Effect.suspend(() => {
+          ranges = 0
+          const mining = Effect.repeat(
+            Effect.sync(() => world.mine(1)),
+            Schedule.spaced(8),
+          )
+          return Effect.raceFirst(
+            mining,
+            waitFor(
+              "blocks are read in ranges",
+              Effect.sync(() => ranges),
+              (read) => read >= 3,
+            ),
+          )
+        })
+        yield* Effect.scoped(Effect.andThen(world.start, mineQuickly))
+        const runtime = yield* world.start
+        yield* mineQuickly
+        world.reorganise(12)
+        yield* world.caughtUp(runtime)
+      }),
+    )
+})
+
+it.live("with ws_url, a reorganisation to a shorter fork is retracted without a poll", () =>
+  Effect.gen(function* () {
+    const world = yield* makeWorld(1, { blocks: 20, config: { poll_interval_ms: 3_600_000 } })
+    const node = world.nodes[0]!
+    world.config["ws_url"] = node.wsUrl
+    const runtime = yield* world.start
+    yield* world.caughtUp(runtime)
+    yield* waitFor(
+      "it has subscribed",
+      Effect.sync(() => node.sockets.subscriptions),
+      (count) => count === 1,
+    )
+    world.reorganise(3, 1)
+    yield* world.caughtUp(runtime)
+    assert.strictEqual(world.chain.head.number, 18)
+  }),
+)
