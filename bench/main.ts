@@ -3,6 +3,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import type { Measured, Reported } from "./contender.ts"
 import type { ActionSpeeds, ActionsTask } from "./contenders/actions.ts"
+import type { Following, FollowingTask } from "./contenders/following.ts"
 import type { InsertsTask } from "./contenders/inserts.ts"
 import type { LettersTask, LetterTimes } from "./contenders/letters.ts"
 import type { LiveRun, LiveTask } from "./contenders/live.ts"
@@ -13,7 +14,7 @@ import type { StrangersTask } from "./contenders/strangers.ts"
 import type { StatementsTask, StatementTimes } from "./contenders/statements.ts"
 import type { PostgresStatementsTask } from "./contenders/statements-postgres.ts"
 import { runContender, type ServedChain, serveChain } from "./processes.ts"
-import { reportLive } from "./report-live.ts"
+import { reportFollowing, reportLive } from "./report-live.ts"
 import { type Round, report, reportActions, reportLetters, reportStatements } from "./report.ts"
 
 /*
@@ -109,9 +110,9 @@ const DELIVERIES = 5_000
 
 const actions = () => runContender<ActionSpeeds>("actions", { folder, deliveries: DELIVERIES } satisfies ActionsTask)
 
-/** One block each 250 ms, for half a minute. */
-const GROWTH = { from: 100, everyMs: 250 }
-const LIVE = { blocks: 220, logsPerBlock: 10, live: GROWTH }
+/** Blocks for 40 s, slow enough to be read one by one. */
+const GROWTH = { from: 100, everyMs: 650 }
+const LIVE = { blocks: 160, logsPerBlock: 10, live: GROWTH }
 const POLL_MS = 1000
 
 const live = async (announced: boolean): Promise<LiveRun> => {
@@ -167,6 +168,8 @@ try {
   console.log(reportActions(await actions()))
   console.error("a chain that grows")
   console.log(reportLive(await live(true), await live(false), POLL_MS))
+  console.error("reorganisations, and chains at a steady pace")
+  console.log(reportFollowing(await runContender<Following>("following", { folder } satisfies FollowingTask)))
 } finally {
   for (const chain of [long, short, late, warmUp]) chain.stop()
   await rm(folder, { recursive: true, force: true })

@@ -1,3 +1,4 @@
+import type { Cost, Following } from "./contenders/following.ts"
 import type { LiveRun } from "./contenders/live.ts"
 import { atMost, row } from "./report.ts"
 
@@ -36,3 +37,30 @@ export const reportLive = (announced: LiveRun, polled: LiveRun, pollMs: number):
     requestRow("    without", polled, pollMs),
   ].join("\n")
 }
+
+const DAY_S = 86_400
+
+const costRow = ({ blockMs, socket, confirmations, requests, calls, logCalls, delays }: Cost): string => {
+  const isFast = blockMs < 1000
+  const delay = quantile(delays, 0.5)
+  const counts = [requests, calls, logCalls].map((rate) =>
+    isFast ? `${rate.toFixed(2)}/s` : `${Math.round(rate * DAY_S)}/day`,
+  )
+  const bounds = isFast
+    ? `${atMost(requests, 2)}, ${atMost(delay, 500)}`
+    : atMost(requests * DAY_S, socket ? 10_000 : 25_000)
+  const name = `    ${blockMs / 1000} s blocks, ${socket ? "ws_url" : "polling"}, ${confirmations} confirmations`
+  return `${row(name, ...counts, delay.toFixed(0))}   ${bounds}`
+}
+
+/** Renders how fast a reorganisation reaches the webhook, and what following a chain costs. */
+export const reportFollowing = ({ costs, retracted, replaced, load }: Following): string =>
+  [
+    "",
+    row(`14  ms after a reorganisation (load ${load.toFixed(1)})`, "median", "99 %"),
+    `${timesRow("    last retraction", retracted)}   ${atMost(quantile(retracted, 0.5), 100)}`,
+    `${timesRow("    last replacement", replaced)}   ${atMost(quantile(replaced, 0.5), 150)}`,
+    "",
+    row("15  following the head, per URL", "requests", "calls", "eth_getLogs", "median ms"),
+    ...costs.map(costRow),
+  ].join("\n")
