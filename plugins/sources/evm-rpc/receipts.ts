@@ -131,7 +131,10 @@ const readTogether = Effect.fnUntraced(function* (
     for (const [j, answer] of answers.entries()) {
       if (Result.isFailure(answer)) {
         if (answer.failure.kind === "refused" || answer.failure.kind === "unsupported") return
-        return yield* answer.failure
+        if (answer.failure.kind !== "too-many") return yield* answer.failure
+        // The node has the method; only this block exceeds its response limit.
+        provider.blockReceipts = "answers"
+        continue
       }
       provider.blockReceipts = "answers"
       some[j]!.listing = yield* readList(provider, some[j]!, answer.success)

@@ -134,6 +134,17 @@ describe("a transaction without a receipt", () => {
 
 describe("transactions of other chains", () => {
   live(
+    "receipts of a block that exceed the response limit are read one by one",
+    Effect.gen(function* () {
+      const node = yield* nodeWith(new SimulatedChain().mine(2, [], [payment, payment]))
+      const error = { code: -32000, message: "response size should not greater than 1000 bytes" }
+      node.fault = (method, [block]) => (method === "eth_getBlockReceipts" && block === "0x1" ? { error } : undefined)
+      assert.lengthOf(yield* scanned(node, all, 1, 2), 4)
+      assert.strictEqual(node.count("eth_getTransactionReceipt"), 2)
+    }),
+  )
+
+  live(
     "a hash in two blocks has the status of each block's receipt",
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(1, [], [{ ...repeated, status: "reverted" }]).mine(1, [], [repeated])
