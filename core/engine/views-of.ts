@@ -50,7 +50,7 @@ export const monitorView = ({ stored, active, effectiveFrom, waitsFor, error }: 
   effectiveFrom,
   error:
     active._tag === "Success"
-      ? (error ?? waitsFor)
+      ? (error ?? waitsFor ?? active.success.compiled.decoding.error)
       : active.failure.map(({ path, message }) => `${path}: ${message}`).join("; "),
 })
 
