@@ -1,7 +1,8 @@
-import { Effect, Metric } from "effect"
+import { Effect, Metric, Result } from "effect"
 import type { LogFilter } from "./log-filter.ts"
 import { joinAnswers, type Log, readLogs } from "./logs.ts"
 import type { Answer, Call } from "./rpc/client.ts"
+import { withRemedy } from "./rpc/errors.ts"
 import type { Provider } from "./rpc/providers.ts"
 
 export const getLogs = (filter: LogFilter, where: Readonly<Record<string, string>>): Call => ({
@@ -36,6 +37,10 @@ export const readAnswers = Effect.fnUntraced(function* (
   to: number,
 ) {
   const lists: Array<ReadonlyArray<Log>> = []
-  for (const answer of answers) lists.push(yield* readAnswer(provider, yield* Effect.fromResult(answer), from, to))
+  for (const answer of answers) {
+    if (Result.isFailure(answer))
+      return yield* from === to ? withRemedy(answer.failure, `the logs of block ${from}`) : answer.failure
+    lists.push(yield* readAnswer(provider, answer.success, from, to))
+  }
   return lists.length === 1 ? lists[0]! : yield* provider.client.read(() => joinAnswers(lists))
 })

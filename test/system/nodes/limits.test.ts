@@ -30,3 +30,14 @@ scenario("a node that refuses the logs of one block", {
   aloneStops: { before: 4, error: /more than 1 results.*logs of block 4.*add a node/ },
   lineups: ["alone", "before a good node"],
 })
+
+scenario("a node that refuses the logs of a block near the head", {
+  fault: ({ chain }) => ({
+    ...resultLimit(1),
+    answer: ({ params: [filter] }, _, given) =>
+      filter?.blockHash === chain.at(4)!.hash ? { error: { code: -32000, message: "response too large" } } : given(),
+  }),
+  blocks: 4,
+  aloneStops: { before: 4, error: /logs of block 4.*add a node/ },
+  lineups: ["alone"],
+})
