@@ -40,8 +40,9 @@ export class UnnamedQuota {
     const error = this.#error
     const followsAnswer = this.#hasAnswered
     this.#hasAnswered = false
+    if (error.isQuota) error.until = now + VALID_MS
     // The check is repeated whenever the count doubles: the trivial call may have come just after the limit ended.
-    if (followsAnswer && Number.isInteger(Math.log2(++error.count / OCCURRENCES))) {
+    else if (followsAnswer && Number.isInteger(Math.log2(++error.count / OCCURRENCES))) {
       const trivial = yield* Effect.result(this.#trivialCall)
       error.isQuota = Result.isFailure(trivial) && wordsOf(trivial.failure) === words
     }
