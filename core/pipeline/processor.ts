@@ -6,12 +6,14 @@ import type { NotOwner, StorageError } from "../storage/error.ts"
 import { ACTIONS, type EventTerms } from "../storage/events.ts"
 import type { DeliveryRow, NewMatch, Owner, Storage } from "../storage/storage.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
+import { chunks } from "./chunks.ts"
 import { noteDecoding } from "./decoding-status.ts"
 import { groupByCursor } from "./group-matches.ts"
 import type { InterestVersions } from "./interest-versions.ts"
 import { type CompiledMonitor, failureText, matchEvents, type MatchReport, type SinksOf } from "./matcher.ts"
 import { untilStored } from "./persist.ts"
 import { checkRecords, isAmong } from "./records.ts"
+import { withoutRepeats } from "./repeats.ts"
 import type { NetworkMetrics } from "./metrics.ts"
 import type { PipelineStatus } from "./status.ts"
 import type { ProgressTracker, Slot } from "./tracker.ts"
@@ -43,9 +45,6 @@ type Message =
 
 /** Batches that wait to be matched; beyond it `emit` waits. */
 const CAPACITY = 2
-
-/** About how many matches are minted in one transaction, which keeps it to about 5 ms. */
-const MINT = 100
 
 /** Turns that busy workers get to finish first: for an idle one the piece is minted offered, which saves a write. */
 const TURNS = 16
@@ -266,8 +265,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     }
     let rest: Ground = pending
     pending = null
-    for (const { matches, last } of chunks(matched.matches)) {
-      const [piece, behind] = last ? [rest, rest] : cut(rest, matches.at(-1)!.cursor)
+    for (const { matches, upTo } of chunks(matched.matches)) {
+      const [piece, behind] = upTo === null ? [rest, rest] : cut(rest, upTo)
       yield* mint(piece, matches)
       rest = behind
     }
@@ -298,7 +297,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       const hash = hashes.get(found.cursor.primary)
       return hash === undefined ? [] : [{ ...found, hash }]
     }
-    const found = matched.matches.flatMap(withHash)
+    const fresh = yield* withoutRepeats(storage, network, matched.matches, batch).pipe(untilStored(status))
+    const found = fresh.flatMap(withHash)
     let records = (batch.records ?? []).filter(isBehind).flatMap(withHash)
     const pieces = found.length === 0 && records.length > 0 ? [{ matches: [] }] : chunks(found)
     for (const { matches } of pieces) {
@@ -394,17 +394,4 @@ const cut = ({ upTo, anchors, records, forget, effective }: Ground, at: Cursor):
     },
     { upTo, anchors: anchors.slice(until), records: records.filter(isBehind), forget: [], effective: [] },
   ]
-}
-
-/** Pieces of about `MINT` matches that never part the matches of one cursor. */
-function* chunks<M extends NewMatch>(
-  matches: ReadonlyArray<M>,
-): Iterable<{ readonly matches: ReadonlyArray<M>; readonly last: boolean }> {
-  let start = 0
-  while (start < matches.length) {
-    let end = Math.min(start + MINT, matches.length)
-    while (end < matches.length && compareCursors(matches[end]!.cursor, matches[end - 1]!.cursor) === 0) end++
-    yield { matches: matches.slice(start, end), last: end === matches.length }
-    start = end
-  }
 }

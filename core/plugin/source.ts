@@ -1,6 +1,6 @@
 import type { Effect, Schema, Scope, Stream } from "effect"
 import type { Cursor } from "../model/cursor.ts"
-import type { AddressFormat, Fields, RecordType } from "../model/fields.ts"
+import type { AddressFormat, Fields, JsonObject, RecordType } from "../model/fields.ts"
 import type { Problem } from "../model/problem.ts"
 import type { Egress } from "./egress.ts"
 import type { PluginRefused, SourceError } from "./error.ts"
@@ -82,6 +82,11 @@ export interface Decoding {
  */
 export interface LateBatch {
   readonly events: ReadonlyArray<SourceEvent>
+  /**
+   * Recognises an event by its JSON, for feeds where a second read may give it another cursor and so another id. Set it only
+   * if `events` are all events of their primaries.
+   */
+  readonly fingerprint?: (event: JsonObject) => string
   readonly resume: ReadonlyArray<Anchor>
   readonly interests: number
   readonly records?: ReadonlyArray<SourceRecord>

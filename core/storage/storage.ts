@@ -255,7 +255,6 @@ export class Storage extends Context.Service<
      * Mints a batch in one transaction. A match whose newest life has not ended is left out; one whose newest life has
      * ended opens the next; one that has no row where a journal gap may have left none opens life 1 + the number of
      * invalidations. Feed positions are taken for all shown matches at once.
-     *
      * Hits of gated monitors are recorded and folded here (semantics, 'Gates'); one that is recorded already is ignored.
      * Those of another revision than their monitor has now are folded among themselves and not recorded.
      * Rows of the sink `actions` are stored as delivered where `actions` is given, each with the event of its match and a
@@ -305,7 +304,6 @@ export class Storage extends Context.Service<
     /**
      * The last step: `minted` and checkpoint back to `from`, hashes and records behind it removed, `effectiveFrom` of monitors lowered
      * to it, the record removed; and what gates recorded since the steps is treated like what they found.
-     *
      * @param journalDepth how far behind the checkpoint rows are kept, in primaries
      */
     readonly rewind: (owner: Owner, journalDepth: number) => Write<Rewound>
@@ -325,6 +323,8 @@ export class Storage extends Context.Service<
       readonly dead: number
       readonly actions: number
     }>
+    /** The payloads of the matches and gate hits of these primaries, without retracted ones. One may come twice. */
+    readonly payloads: (network: string, from: number, to: number) => Read<ReadonlyArray<string>>
     /** Recorded hashes at or before a primary, newest first. */
     readonly anchors: (network: string, atOrBefore: number, limit: number) => Read<ReadonlyArray<Anchor>>
     /** What a network's source keeps, in the order of key and value, behind one of them. */

@@ -54,6 +54,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   discard: ["discard"],
   offerRetractions: ["offerRetractions"],
   oldestOwed: [],
+  payloads: [],
   countOwed: [],
 }
 

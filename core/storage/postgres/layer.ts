@@ -31,6 +31,7 @@ import { rewind } from "./rewind.ts"
 import {
   countOwed,
   readAnchors,
+  readPayloads,
   readDebts,
   readMatchState,
   readOldestOwed,
@@ -132,6 +133,7 @@ const make = Effect.fnUntraced(function* (
     oldestOwed: (network, sink) => read("oldestOwed", (session) => readOldestOwed(session, network, sink)),
     countOwed: (network, sink, page) => read("countOwed", (session) => countOwed(session, network, sink, page)),
     debts: (by) => read("debts", (session) => readDebts(session, by)),
+    payloads: (network, from, to) => read("payloads", (session) => readPayloads(session, network, from, to)),
     anchors: (network, atOrBefore, limit) =>
       read("anchors", (session) => readAnchors(session, network, atOrBefore, limit)),
     records: (network, page) => read("records", (session) => readRecords(session, network, page)),

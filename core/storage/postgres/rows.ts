@@ -81,6 +81,14 @@ export const readDebts = Effect.fnUntraced(function* (
   }
 })
 
+export const readPayloads = (
+  session: Session,
+  network: string,
+  from: number,
+  to: number,
+): Reading<ReadonlyArray<string>> =>
+  Effect.map(session.all<readonly [string]>(sql.payloads, [network, from, to]), (found) => found.flat())
+
 export const readAnchors = (
   session: Session,
   network: string,

@@ -16,6 +16,7 @@ export const makeRowReads = (native: Native) => {
   const nextOwedSink = rows<readonly [string]>(native, sql.nextOwedSink)
   const oldestOwed = rows<readonly [number]>(native, sql.oldestOwed)
   const countOwed = rows<readonly [rows: number, lastSeq: number]>(native, sql.countOwed)
+  const payloads = rows<readonly [string]>(native, sql.payloads)
   const anchors = rows<readonly [primary: number, hash: string]>(native, sql.anchors)
   const matchState = rows<readonly [ended: number, life: number]>(native, sql.matchState)
   const records = rows<RecordTuple>(native, sql.records)
@@ -72,6 +73,9 @@ export const makeRowReads = (native: Native) => {
         actions: events === null ? 0 : count(openActionsSql(events.by), events.values),
       }
     },
+
+    payloads: (network: string, from: number, to: number): ReadonlyArray<string> =>
+      payloads.all(network, from, to, network, from, to).flat(),
 
     anchors: (network: string, atOrBefore: number, limit: number): ReadonlyArray<Anchor> =>
       anchors.all(network, atOrBefore, limit).map(([primary, hash]) => ({ primary, hash })),

@@ -7,6 +7,7 @@ import type { ReadBatch } from "./batches.ts"
 import { blockByNumber, changed, headerAt, lacks } from "./block-reads.ts"
 import type { Config } from "./config.ts"
 import { toEvents } from "./events.ts"
+import { fingerprint } from "./log-identity.ts"
 import type { Log } from "./logs.ts"
 import { logsOfReceipts } from "./receipt-logs.ts"
 import type { Routing } from "./routing.ts"
@@ -173,6 +174,8 @@ export class Audit {
       events: toEvents(missed, routing.logs, (block) => timestamps.get(block) ?? null, piece.after),
       resume: [...hashes].map(([primary, hash]) => ({ primary, hash })),
       interests: routing.version,
+      // An earlier run may have emitted them with the indexes of another node.
+      ...(piece.seen === null ? { fingerprint } : {}),
       records: made.map(({ record }) => record),
     })
     this.#made = []

@@ -6,7 +6,7 @@ import { nearBatch } from "./batches.ts"
 import type { Chain } from "./chain.ts"
 import { Factories } from "./factories.ts"
 import type { Header } from "./header.ts"
-import { joinLogs } from "./log-identity.ts"
+import { fingerprint, joinLogs } from "./log-identity.ts"
 import type { Log } from "./logs.ts"
 import { logsOfReceipts } from "./receipt-logs.ts"
 import { Routing } from "./routing.ts"
@@ -109,6 +109,7 @@ export const recheckChain = (
         events: events.get(number) ?? [],
         resume: [{ primary: number, hash }],
         interests: batch.interests,
+        fingerprint,
         records: discovered.filter(({ cursor }) => cursor.primary === number),
       },
       problem: problems.get(number) ?? null,

@@ -1,10 +1,19 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { at, batch, late, match } from "../builders.ts"
-import { everything, all, started, type Test } from "./support.ts"
+import { everything, all, started, takeBack, type Test } from "./support.ts"
 
 /** The part of the contract about minting. */
 export const minting = (test: Test): void => {
+  test("the payloads of a range are those of its matches that were not retracted", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      const matches = [1, 2, 3, 4].map((n) => match(at(n)))
+      yield* storage.mint(owner, batch(matches))
+      yield* takeBack(owner, at(3))
+      assert.sameMembers([...(yield* storage.payloads("net", 2, 4))], [matches[1]!.payload, matches[2]!.payload])
+    }))
+
   test("a match gets a feed item and a row a sink, the first of an idle worker offered", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()

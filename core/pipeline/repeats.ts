@@ -1,0 +1,34 @@
+import { Effect } from "effect"
+import type { Match } from "../model/sink-event.ts"
+import type { LateBatch } from "../plugin/source.ts"
+import type { NewMatch, Storage } from "../storage/storage.ts"
+
+/**
+ * Leaves out the late matches that are stored under another id. Matches with one fingerprint are paired one to one, those
+ * with the same id first; these stay in the list, because storage recognises them.
+ */
+export const withoutRepeats = Effect.fnUntraced(function* (
+  storage: Storage["Service"],
+  network: string,
+  matches: ReadonlyArray<NewMatch>,
+  { fingerprint }: LateBatch,
+) {
+  if (fingerprint === undefined || matches.length === 0) return matches
+  const payloads = yield* storage.payloads(network, matches[0]!.cursor.primary, matches.at(-1)!.cursor.primary)
+  const read = (payload: string) => {
+    const { id, monitor, event } = JSON.parse(payload) as Match
+    return { id, key: `${monitor} ${fingerprint(event)}` }
+  }
+  const stored = new Map(payloads.map(read).map(({ id, key }) => [id, key]))
+  const unpaired = new Map<NewMatch, string>()
+  for (const match of matches) {
+    const { id, key } = read(match.payload)
+    if (stored.get(id) === key) stored.delete(id)
+    else unpaired.set(match, key)
+  }
+  const left = Map.groupBy(stored.values(), (key) => key)
+  return matches.filter((match) => {
+    const key = unpaired.get(match)
+    return key === undefined || left.get(key)?.pop() === undefined
+  })
+})

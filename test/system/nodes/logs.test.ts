@@ -1,0 +1,73 @@
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import {
+  crowdedBlooms,
+  lateBackend,
+  lateLogs,
+  prunedLogIndex,
+  prunedLogs,
+} from "../../../server/devnet/simulated/faults/missing-logs.ts"
+import { countsSystemLogs, indexPerTransaction } from "../../../server/devnet/simulated/faults/numbering.ts"
+import { transfer } from "../../../server/devnet/simulated/transfer.ts"
+import { until } from "../../plugins/sources/evm-rpc/driver.ts"
+import { omit } from "../../plugins/sources/evm-rpc/omitting.ts"
+import { makeWorld, scenario } from "./scenario.ts"
+import { TOKEN, type Traffic, TRANSFERS } from "./traffic.ts"
+
+const aloneStops = {
+  before: 1,
+  error: /pruned the logs of block 1: it has none before block 2[13]; add an archive node/,
+}
+
+scenario("a node that has pruned old logs", { fault: () => prunedLogs(80), aloneStops })
+
+scenario("a node that has pruned the index of old logs", { fault: () => prunedLogIndex(80), aloneStops })
+
+/** Two equal deposits in every block: only their transactions tell them apart. */
+const TWINS: Traffic = {
+  ...TRANSFERS,
+  logs: (block, fork) => [99, TOKEN, TOKEN].map((token) => transfer(token, 2, 3, 1000 * fork + block)),
+}
+
+const nearHead = { blocks: 4, traffic: TWINS }
+
+scenario("a node that has headers before their logs", { ...nearHead, fault: () => lateLogs(2) })
+
+scenario("a load balancer that routes calls to a late node", {
+  ...nearHead,
+  fault: () => [lateBackend(1, "call"), crowdedBlooms()],
+})
+
+scenario("a node that numbers logs per transaction", {
+  ...nearHead,
+  fault: indexPerTransaction,
+  config: { audit: "receipts" },
+})
+
+scenario("a node that counts system logs", {
+  ...nearHead,
+  fault: () => countsSystemLogs(1),
+  config: { audit: "receipts" },
+})
+
+scenario("a node with crowded blooms", { blocks: 10, fault: crowdedBlooms })
+
+it.live("after a restart on a node that numbers differently, the audit delivers only what was missed", () =>
+  Effect.gen(function* () {
+    const logs = (block: number) => (block > 10 ? [] : [0, 1, 2].map((i) => transfer(TOKEN, 2, 3, 10 * block + i)))
+    const world = yield* makeWorld(2, { blocks: 9, traffic: { ...TRANSFERS, logs } })
+    const [first, second] = [world.nodes[0]!, world.nodes[1]!]
+    second.misbehave(countsSystemLogs(2))
+    omit(first, 10)
+    yield* Effect.scoped(
+      Effect.gen(function* () {
+        yield* world.caughtUp(yield* world.start)
+        world.mine(5)
+        yield* until("all but one arrived", () => world.held().length === 29)
+      }),
+    )
+    Object.assign(world.config, { urls: [second.url], audit: "receipts" })
+    yield* world.caughtUp(yield* world.start)
+    assert.lengthOf(world.held(), 30)
+  }),
+)
