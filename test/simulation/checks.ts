@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { indexInBlock } from "../../server/devnet/simulated/faults/numbering.ts"
 import type { Life } from "./life.ts"
 import { emissionsOf, type Hit, hitsOf } from "./oracle.ts"
 import type { Held, Receiver } from "./receivers.ts"
@@ -111,7 +112,7 @@ export const checkFeed = (world: World, life: Life) =>
       for (const { match } of page.items) {
         ids.add(match.id)
         if (match.monitor === CHANGING.id) continue
-        const key = `${match.monitor} ${match.event.block.hash} ${match.event.log.index}`
+        const key = `${match.monitor} ${match.event.block.hash} ${indexInBlock(match.event.log.index)}`
         if (shown.has(key)) world.violation(`the feed shows ${key} twice`)
         shown.add(key)
       }

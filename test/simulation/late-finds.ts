@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { indexInBlock } from "../../server/devnet/simulated/faults/numbering.ts"
 import { checkLateGate } from "./late-gates.ts"
 import type { Life } from "./life.ts"
 import { groupOf, type Hit, hitsOf, keyOf } from "./oracle.ts"
@@ -42,7 +43,7 @@ const readItems = Effect.fnUntraced(function* ({ storage }: Life) {
     for (const item of page) {
       if (item.kind !== "match") continue
       const { event } = JSON.parse(item.payload)
-      const [hash, { index }] = [event.block.hash, event.log]
+      const [hash, index] = [event.block.hash, indexInBlock(event.log.index)]
       const key = keyOf(item.monitor, hash, index)
       items.push({ monitor: item.monitor, key, hash, index, emission: item.emission ?? key, late: item.late })
     }

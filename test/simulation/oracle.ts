@@ -1,4 +1,5 @@
 import { FACTORY } from "../support/factory.ts"
+import { indexInBlock } from "../../server/devnet/simulated/faults/numbering.ts"
 import type { GateSetup, MonitorSetup } from "./setup.ts"
 
 /*
@@ -30,7 +31,8 @@ export interface Hit {
 /** keccak256 of `Transfer(address,address,uint256)`. */
 const TRANSFER = "0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef"
 
-export const keyOf = (monitor: string, hash: string, index: number): string => `${monitor} ${hash} ${index}`
+export const keyOf = (monitor: string, hash: string, index: number): string =>
+  `${monitor} ${hash} ${indexInBlock(index)}`
 
 /** keccak256 of `PoolCreated(address,uint24,int24,address)`. */
 const CREATED = "0x90b8dd367dea5be1bd54ad8a2fffde95bbc9bfd82366d555565b0b9a4bfd2a12"

@@ -1,3 +1,4 @@
+import { indexInBlock } from "../../server/devnet/simulated/faults/numbering.ts"
 import { FAULT_KINDS, type FaultKind } from "../../server/devnet/simulated/catalog.ts"
 import type { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import type { NodeFault } from "../../server/devnet/simulated/fault.ts"
@@ -69,7 +70,7 @@ const kindsOf = ({ audit }: Lineup, watched: (kind: FaultKind) => FaultKind): Re
   return [...others, ...Array<FaultKind>(OMITTING_WEIGHT).fill(watched(OMITTING))]
 }
 
-const keyOfLog = (hash: string, index: number): string => `${hash} ${index}`
+const keyOfLog = (hash: string, index: number): string => `${hash} ${indexInBlock(index)}`
 
 /** Several nodes over one chain, of which all but one misbehave at times, each in its own way; and what they told wrongly. */
 export class Providers {

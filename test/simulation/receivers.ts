@@ -1,3 +1,4 @@
+import { indexInBlock } from "../../server/devnet/simulated/faults/numbering.ts"
 import { keyOf } from "./oracle.ts"
 import type { SinkSetup } from "./setup.ts"
 
@@ -10,6 +11,8 @@ export interface LogPlace {
 
 /** A match as a body tells it. */
 export interface Member extends LogPlace {
+  /** As its node numbered it. */
+  readonly logIndex: number
   readonly id: string
   readonly key: string
   readonly monitor: string
@@ -58,7 +61,8 @@ export const readBody = (body: string): Content => {
     monitor,
     block: event.block.number,
     hash: event.block.hash,
-    index: event.log.index,
+    index: indexInBlock(event.log.index),
+    logIndex: event.log.index,
     value: event.args.value,
   }))
   return { kind: json.type, members }

@@ -189,7 +189,7 @@ export class World {
     for (const member of members) {
       const { id: match, block, index, monitor } = member
       if (this.gated.has(monitor) || this.isLetter(id, match) || this.mayBeLate(member)) continue
-      const place = { primary: block, secondary: FIRST_LOG + index }
+      const place = { primary: block, secondary: FIRST_LOG + member.logIndex }
       if (!isAtOrBefore(place, checkpoint)) continue
       this.violation(`${id}: ${monitor} ${block}:${index} is sent, behind the checkpoint ${JSON.stringify(checkpoint)}`)
     }

@@ -4,6 +4,8 @@ import * as chain from "./faults/chain.ts"
 import { noBlockZero } from "./faults/first-block.ts"
 import * as limits from "./faults/limits.ts"
 import * as logs from "./faults/logs.ts"
+import * as missing from "./faults/missing-logs.ts"
+import * as numbering from "./faults/numbering.ts"
 import * as shapes from "./faults/shapes.ts"
 import * as sockets from "./faults/sockets.ts"
 import * as transactions from "./faults/transactions.ts"
@@ -40,6 +42,13 @@ export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
   found(logs.logsOfOtherBlock),
   found(logs.logsOutside),
   hidden(logs.alteredLogs),
+  found((random) => missing.prunedLogs(random.pick([1, 3, 70]))),
+  found((random) => missing.prunedLogIndex(random.pick([1, 3, 70]))),
+  found((random) => missing.lateLogs(random.between(1, 4))),
+  found((random) => missing.lateBackend(seedOf(random), random.pick(["request", "call"]))),
+  found(missing.crowdedBlooms),
+  found(numbering.indexPerTransaction),
+  found(() => numbering.countsSystemLogs()),
   found((random) => chain.staysBehind(random.pick([1, 5, 25]))),
   found(chain.standsStill),
   found((random) => chain.twoMachines(random.pick([1, 5, 25]))),

@@ -14,7 +14,13 @@ export const indexPerTransaction = (): NodeFault => ({
   answer: renumbered(() => 0),
 })
 
-export const countsSystemLogs = (count: number): NodeFault => ({
+/** More than a simulated block has logs, so that the shift can be undone. */
+const SYSTEM_LOGS = 1000
+
+/** The index in the block, whether or not `countsSystemLogs()` shifted it. */
+export const indexInBlock = (index: number): number => index % SYSTEM_LOGS
+
+export const countsSystemLogs = (count = SYSTEM_LOGS): NodeFault => ({
   name: "counts-system-logs",
   says: `counts ${count} logs of system transactions in logIndex`,
   answer: renumbered((index) => index + count),

@@ -4,6 +4,7 @@ import { Egress } from "../../../../core/plugin/egress.ts"
 import { Secrets } from "../../../../core/plugin/secrets.ts"
 import type { InterestSet, SourceEvent } from "../../../../core/plugin/source.ts"
 import type { Selector } from "../../../../plugins/sources/evm-rpc/selector.ts"
+import { indexInBlock } from "../../../../server/devnet/simulated/faults/numbering.ts"
 import { FAULT_KINDS, type FaultKind } from "../../../../server/devnet/simulated/catalog.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { Mischief } from "../../../../server/devnet/simulated/mischief.ts"
@@ -75,7 +76,7 @@ class Held {
     return this.#standing.map((event) => {
       const { block, args, kind } = event.fields() as any
       const { primary, secondary } = event.cursor
-      return `${kind} ${primary}:${secondary % 2 ** 20} ${block.hash}${args === undefined ? "" : ` ${args.value}`}`
+      return `${kind} ${primary}:${indexInBlock(secondary % 2 ** 20)} ${block.hash}${args === undefined ? "" : ` ${args.value}`}`
     })
   }
 
