@@ -1,5 +1,6 @@
 import type { NodeFault } from "./fault.ts"
 import { SimulatedChain } from "./chain.ts"
+import * as capacity from "./faults/capacity.ts"
 import * as chain from "./faults/chain.ts"
 import { noBlockZero } from "./faults/first-block.ts"
 import * as limits from "./faults/limits.ts"
@@ -27,6 +28,11 @@ const found = (make: FaultKind["make"]): FaultKind => ({ make, isFound: true })
 const hidden = (make: FaultKind["make"]): FaultKind => ({ make, isFound: false })
 
 const seedOf = (random: Random): number => random.between(0, 1_000_000)
+
+const refusalOf = (random: Random): capacity.RefusalStyle => ({
+  form: random.pick(capacity.REFUSAL_FORMS),
+  status: random.pick([200, 400, 413, 500]),
+})
 
 /** Every kind of fault that a node can have while it runs. */
 export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
@@ -72,6 +78,11 @@ export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
   found((random) => limits.tooManyRequests({ retryAfter: "1", serves: random.between(0, 10), refuses: 2 })),
   found(() => limits.quotaError()),
   found(limits.overloaded),
+  found((random) => capacity.batchLimit(random.between(1, 10), refusalOf(random))),
+  found((random) => capacity.callRateLimit(random.between(20, 200), refusalOf(random))),
+  found((random) => capacity.failsLongRanges(random.between(1, 20), refusalOf(random))),
+  found((random) => capacity.failsLargeResponses(random.between(2_000, 20_000), refusalOf(random))),
+  found((random) => capacity.namedRangeLimit(random.between(1, 20))),
   found(transport.html),
   found(transport.empty),
   found(transport.badGateway),
