@@ -204,7 +204,9 @@ export const makeWorld = (options: {
   readonly trace: ((text: string) => void) | null
 }): Effect.Effect<World, never, Scope.Scope> =>
   Effect.gen(function* () {
-    const chain = new SimulatedChain({ seed: `${options.seed}` })
+    // One chain in seven has gaps in its block numbers.
+    const skips = (number: number) => options.seed % 7 === 0 && [3, 4, 9].includes(number % 13)
+    const chain = new SimulatedChain({ seed: `${options.seed}`, skips })
     const nodes = yield* Effect.forEach(Array(lineupOf(options.seed)?.nodes ?? 1).keys(), () => simulatedNode(chain))
     return new World({ ...options, chain, nodes })
   })

@@ -26,6 +26,8 @@ const names = ({ nodes }: Side): string => nodes.map(({ client }) => client.labe
 /** Says which nodes differ, which are followed, and what to do. */
 export const describeDispute = ({ height, followed, other }: Dispute): string => {
   const blocks = `block ${height} is ${other.hash} at ${names(other)} and ${followed.hash} at ${names(followed)}`
+  if (followed.nodes.length < other.nodes.length)
+    return `the nodes disagree: ${blocks}. ${names(other)} stopped at block ${other.reach} and are not used. Resync them, or remove them from urls`
   return followed.nodes.length > other.nodes.length
     ? `the nodes disagree: ${blocks}. The majority is followed; ${names(other)} is on another fork and is not used. ` +
         "Upgrade or resync the node that is wrong, or remove it from urls"

@@ -3,6 +3,7 @@ import { SimulatedChain } from "./chain.ts"
 import * as capacity from "./faults/capacity.ts"
 import * as chain from "./faults/chain.ts"
 import { noBlockZero } from "./faults/first-block.ts"
+import * as heights from "./faults/heights.ts"
 import * as limits from "./faults/limits.ts"
 import * as logs from "./faults/logs.ts"
 import * as missing from "./faults/missing-logs.ts"
@@ -68,6 +69,9 @@ export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
   found((random) => chain.pruned(1_000_000, random.pick(["nothing", "an error"]))),
   found((random) => chain.unknownTags(random.pick(["null", "an error"]))),
   found(() => chain.tagsGoDown()),
+  found((random) => heights.omitsTags(random.between(1, 3))),
+  found(heights.nullRounds),
+  found((random) => heights.lacksBlock(random.between(1, 100))),
   found(chain.otherReceipts),
   found((random) => noBlockZero(1, random.pick(["null", "an error"]))),
   found((random) => limits.rangeLimit(random.between(1, 20), random.pick(limits.LIMIT_MESSAGES))),

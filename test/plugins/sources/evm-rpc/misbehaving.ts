@@ -115,6 +115,8 @@ const play = Effect.fnUntraced(function* (
   const confirmations = seed % 3 === 0 ? 4 : 0
   const withSocket = seed % 4 >= 2
   const chain = new SimulatedChain({ seed: `${seed}` })
+  const usesTag = seed % 6 === 3
+  if (usesTag) chain.watch(() => (chain.finalized = Math.max(chain.finalized ?? 0, chain.head.number - confirmations)))
   const mine = () =>
     chain.mine(
       1,
@@ -138,7 +140,7 @@ const play = Effect.fnUntraced(function* (
     urls: nodes.map(({ url }) => url),
     ...(withSocket ? { ws_url: random.pick(nodes).wsUrl } : {}),
     poll_interval_ms: 500,
-    confirmations,
+    confirmations: usesTag ? "finalized" : confirmations,
   })
   const source = { ...made, run: (run: any) => Effect.provideService(made.run(run), Clock.Clock, clock) }
   const held = new Held()
