@@ -19,7 +19,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   release: ["release"],
   pipeline: [],
   begin: ["begin"],
-  changeStart: [],
+  changeStart: ["changeStart"],
   history: [],
   mint: ["mint"],
   mintLate: ["mintLate"],
@@ -58,8 +58,14 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   countOwed: [],
 }
 
-/** What an operator asks for, or a program with actions does: no flow of a chain takes these steps by itself. */
-export const onRequest: ReadonlySet<string> = new Set(["replayed", "discard", "offerRetractions", "emitOwed"])
+/** What an operator asks for or sets, or a program with actions does: no flow of a chain takes these steps by itself. */
+export const onRequest: ReadonlySet<string> = new Set([
+  "replayed",
+  "discard",
+  "offerRetractions",
+  "emitOwed",
+  "changeStart",
+])
 
 /** Every durable step, and the attempt of a sink between two of them. */
 export const steps: ReadonlyArray<string> = [...Object.values(stepsOf).flat(), "deliver"]

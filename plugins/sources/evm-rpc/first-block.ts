@@ -1,6 +1,6 @@
 import { Effect, Result } from "effect"
 import type { SourceRefused } from "../../../core/plugin/error.ts"
-import { blockByNumber, headerOfTag, latestHeader } from "./block-reads.ts"
+import { blockByNumber, headerOfTag, lacks, latestHeader } from "./block-reads.ts"
 import type { Header } from "./header.ts"
 import type { Call } from "./rpc/client.ts"
 import { RpcFailure } from "./rpc/errors.ts"
@@ -41,8 +41,8 @@ const earlierThan = Effect.fnUntraced(function* (node: Provider, block: Header) 
     // Only a block that is served by number can be read.
     const header = yield* headerOrNull(node, blockByNumber(parent?.number ?? block.number - 1))
     if (header !== null && header.number < block.number) return header
-    // Errors prove nothing if the node refuses every block at present.
-    yield* node.client.call(blockByNumber(block.number))
+    // That proves nothing if the node refuses every block at present.
+    if ((yield* node.client.call(blockByNumber(block.number))) === null) return yield* lacks(node, block.number)
   }
   return null
 })

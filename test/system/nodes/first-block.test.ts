@@ -1,11 +1,14 @@
+import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { startOf } from "../../../core/model/cursor.ts"
+import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
 import { pruned } from "../../../server/devnet/simulated/faults/chain.ts"
 import { noBlockZero } from "../../../server/devnet/simulated/faults/first-block.ts"
-import { waitFor } from "../../support/process.ts"
-import { networkNow, resourcesOf, type Runtime, waitForCheckpoint } from "../../support/runtime.ts"
+import { temporaryFolder, waitFor } from "../../support/process.ts"
+import { networkNow, resourcesOf, type Runtime, startRuntime, waitForCheckpoint } from "../../support/runtime.ts"
 import { makeWorld, NETWORK, scenario, type World } from "./scenario.ts"
+import { TRANSFERS } from "./traffic.ts"
 
 const earliest = { config: { start: "earliest" }, blocks: 30 }
 
@@ -31,6 +34,37 @@ describe("start: earliest", () => {
       node.fault = (_, [block]) => (block === "0xf" && asked++ === 0 ? { result: null } : undefined)
       yield* waitForCheckpoint(yield* world.start, NETWORK, 30)
       assert.strictEqual(firstMatch(world), 12)
+    }),
+  )
+
+  it.live("does not take the head for the first block of a node that serves no block by number", () =>
+    Effect.gen(function* () {
+      const world = yield* makeWorld(1, earliest)
+      world.nodes[0]!.misbehave(pruned(1000))
+      const { checkpoint } = yield* shown(yield* world.start, "error", /does not have block 30/)
+      assert.isNull(checkpoint)
+    }),
+  )
+
+  it.live("recovers a network whose stored start is a block 0 that does not exist", () =>
+    Effect.gen(function* () {
+      const { nodes, config } = yield* makeWorld(1, earliest)
+      nodes[0]!.misbehave(noBlockZero(12))
+      const path = join(yield* temporaryFolder, "rows.db")
+      const resources = {
+        networks: [{ id: NETWORK, module: "evm-rpc", config }],
+        monitors: [{ id: "all", network: NETWORK, selector: TRANSFERS.selector, sinks: [] }],
+      }
+      const start = Effect.succeed(startOf(0))
+      const assumingBlockZero: typeof evmRpc = {
+        ...evmRpc,
+        make: (decoded) => Effect.map(evmRpc.make(decoded), ({ run, scan }) => ({ start, run, scan })),
+      }
+      yield* startRuntime({ path, resources, plugins: [assumingBlockZero] }).pipe(
+        Effect.flatMap((runtime) => waitForCheckpoint(runtime, NETWORK, -1)),
+        Effect.scoped,
+      )
+      yield* waitForCheckpoint(yield* startRuntime({ path, resources, plugins: [evmRpc] }), NETWORK, 30)
     }),
   )
 
