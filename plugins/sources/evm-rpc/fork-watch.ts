@@ -90,8 +90,11 @@ export class ForkWatch {
     earlier: ReadonlyArray<Divergence>,
   ) {
     const { chain, providers, known, begin } = this.#parts
+    const highest = earlier[0]?.lowestOther?.primary
     const { by, found } = yield* Effect.firstSuccessOf(
-      nodes.map((by) => providers.on(by, () => Effect.map(compareOn(chain, by, known), (found) => ({ by, found })))),
+      nodes.map((by) =>
+        providers.on(by, () => Effect.map(compareOn(chain, by, known, highest), (found) => ({ by, found }))),
+      ),
     )
     if (found.intact) return yield* this.#notConfirmed(by)
     const outcome = invalidation([found, ...earlier], known)

@@ -11,17 +11,18 @@ export type Invalidated = Extract<SourceOutcome, { readonly _tag: "Invalidated" 
 /** The most blocks that are compared in one request. */
 const STEP = 32
 
-/** Compares emitted blocks with a node's, from the newest back to the first that the node has too. */
+/** Compares emitted blocks with a node's, from `highest` back to the first that the node has too. */
 export const compareOn = Effect.fnUntraced(function* (
   chain: Chain,
   node: Provider,
   known: HashWindow,
+  highest = Number.POSITIVE_INFINITY,
 ): Effect.fn.Return<Divergence, RpcFailure> {
-  let rest = known.newestFirst
+  let rest = known.newestFirst.filter(({ primary }) => primary <= highest)
   const compared: Array<Comparison> = []
   while (rest.length > 0 && compareHistory(compared).common === undefined) {
-    // Usually the newest block still stands. One call of a request is for the head.
-    const step = rest.slice(0, compared.length === 0 ? 1 : Math.min(STEP, Math.max(3, node.client.batchSize - 1)))
+    // Usually one of the first two still stands. One call of a request is for the head.
+    const step = rest.slice(0, compared.length === 0 ? 2 : Math.min(STEP, Math.max(3, node.client.batchSize - 1)))
     const { latest, headers } = yield* chain.headersOn(
       node,
       step.map(({ primary }) => primary),
