@@ -33,6 +33,8 @@ const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>)
 class TopicCheck {
   /** Interests of which no log has decoded yet. */
   readonly unproven: Set<string>
+  /** Addresses of the present batch whose interests are all proven: their other logs cost one lookup. */
+  readonly settled = new Set<string>()
   readonly #bucket: Bucket
   readonly #events: ReadonlyMap<LogShape, WatchedEvent>
   readonly #proven = new WeakSet<Route<LogShape>>()
@@ -48,7 +50,10 @@ class TopicCheck {
 
   /** Adds to `news` what a log shows for the first time. */
   check(log: Log, news: Array<Decoding>): void {
-    for (const route of this.#bucket.routes(log)) {
+    if (this.settled.has(log.address)) return
+    const routes = this.#bucket.routes(log)
+    if (routes.length > 0 && routes.every((route) => this.#proven.has(route))) this.settled.add(log.address)
+    for (const route of routes) {
       if (this.#proven.has(route)) continue
       const unproven = route.interests.filter((id) => this.unproven.has(id))
       if (unproven.length === 0) this.#proven.add(route)
@@ -119,6 +124,7 @@ export class SignatureCheck {
       this.#checks.delete(topic!.toLowerCase())
       check = undefined
     }
+    for (const { settled } of this.#checks.values()) settled.clear()
     if (news.length > 0) this.#found = [...this.#found, ...news]
     return this.#found
   }
