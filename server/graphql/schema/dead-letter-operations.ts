@@ -118,7 +118,7 @@ builder.mutationFields((t) => ({
   }),
   offerRetractions: t.int({
     description:
-      "Makes the retractions owed again that died at a sink; answers how many. They are sent in their turn, and what fails again is a dead letter again. Those of a match that stands again are left. A paused network sends them when it goes on. CONFLICT while the sink is paused or missing.",
+      "Makes the retractions owed again that died at a sink; answers how many. Those that failed with a transient error are also resent automatically. They are sent in their turn, and what fails again is a dead letter again. Those of a match that stands again are left. A paused network sends them when it goes on. CONFLICT while the sink is paused or missing.",
     args: {
       network: t.arg.id({ description: "The network that the matches are of." }),
       sink: t.arg.id({ description: "The sink that still owes its receiver the retractions." }),

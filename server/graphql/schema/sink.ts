@@ -211,7 +211,8 @@ builder.mutationFields((t) => ({
   }),
   resumeSink: t.field({
     type: SinkType,
-    description: "Lets a sink go on, whether it was paused by hand or because its receiver answered that it is gone.",
+    description:
+      "Lets a sink go on, whether it was paused by hand or because its receiver answered that it is gone. Starts a FAILED sink again.",
     args: { id: t.arg.id({ description: "The sink's id." }) },
     resolve: (_, { id }, context) => {
       context.views.forget()
