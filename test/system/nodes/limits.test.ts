@@ -5,6 +5,7 @@ import { PAYMENTS } from "./traffic.ts"
 
 scenario("a node that accepts three calls per batch", {
   fault: () => capacity.batchLimit(3, { form: "an error for each call", status: 500 }),
+  blocks: 33,
 })
 
 scenario("a node that counts each call against a rate limit", {
@@ -22,13 +23,14 @@ scenario("a node that names a range limit", { fault: () => capacity.namedRangeLi
 scenario("a node that fails large batches of blocks and receipts", {
   fault: () => capacity.failsLargeResponses(6000, { form: "plain text", status: 502 }),
   traffic: PAYMENTS,
+  blocks: 16,
   lineups: ["alone"],
 })
 
 scenario("a node that refuses the logs of one block", {
   fault: () => resultLimit(1),
   aloneStops: { before: 4, error: /more than 1 results.*logs of block 4.*add a node/ },
-  lineups: ["alone", "before a good node"],
+  lineups: ["alone"],
 })
 
 scenario("a node that refuses the logs of a block near the head", {

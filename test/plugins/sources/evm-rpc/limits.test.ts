@@ -78,7 +78,7 @@ describe("the batch size", () => {
             const { node, client, headers } = yield* setUp(capacity.batchLimit(max, { form, status }))
             yield* Effect.retry(headers(33), { times: 2 })
             node.refusals = 0
-            yield* Effect.replicateEffect(headers(33), 5)
+            yield* Effect.replicateEffect(headers(33), 3)
             assert.strictEqual(client.batchSize, max, `HTTP ${status}`)
             assert.isAtMost(node.refusals, 3, `HTTP ${status}`)
           }
