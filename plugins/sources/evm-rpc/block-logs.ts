@@ -1,5 +1,6 @@
 import { Effect, Result } from "effect"
 import type { SourceRefused } from "../../../core/plugin/error.ts"
+import type { BlockLogs } from "./chain.ts"
 import { possiblyLacksLogs, probablyLacksLogs } from "./doubt.ts"
 import type { Header } from "./header.ts"
 import { type LogFilter, passes } from "./log-filter.ts"
@@ -193,7 +194,7 @@ export const logsOfHeaders = Effect.fnUntraced(function* (
   blocks: ReadonlyArray<Header>,
   routing: LogRouting,
   known: AnsweredLogs | null,
-): Effect.fn.Return<AnsweredLogs | { readonly logs: readonly []; readonly by: null }, RpcFailure | SourceRefused> {
+): Effect.fn.Return<BlockLogs, RpcFailure | SourceRefused> {
   if (routing.filters.length === 0) return { logs: [], by: null }
   const read = providers.use(
     (by) => Effect.map((readsWhole(by) ? readWhole : readFiltered)(by, blocks, routing), (logs) => ({ logs, by })),
@@ -208,8 +209,9 @@ export const logsOfHeaders = Effect.fnUntraced(function* (
   const { by } = first
   const { wasLate } = by.logs
   const doubtful = yield* blocksInDoubt(blocks, first, routing)
-  if (doubtful.length === 0) return { logs: wanted(first.logs, routing), by }
-  const logs = yield* readAgain(providers, doubtful, first, routing)
+  const own = wanted(first.logs, routing)
+  if (doubtful.length === 0) return { logs: own, by }
+  let logs = yield* readAgain(providers, doubtful, first, routing)
   // The blocks that the spot check left out cannot be trusted either.
   if (by.logs.wasLate && !wasLate) {
     const rest = yield* blocksInDoubt(
@@ -217,7 +219,7 @@ export const logsOfHeaders = Effect.fnUntraced(function* (
       first,
       routing,
     )
-    return { logs: yield* readAgain(providers, rest, { logs, by }, routing), by }
+    logs = yield* readAgain(providers, rest, { logs, by }, routing)
   }
-  return { logs, by }
+  return { logs, by, isJoined: logs.length > own.length }
 })

@@ -21,6 +21,8 @@ type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
 export interface BlockLogs {
   readonly logs: ReadonlyArray<Log>
   readonly by: Provider | null
+  /** Set if a second answer, perhaps of another node, added to them. */
+  readonly isJoined?: boolean
 }
 
 /** Reads blocks and logs from whichever provider serves them. Every answer is checked. */

@@ -56,6 +56,7 @@ export class Creations {
 
   /** The contracts that logs tell of; null for one that they do not tell. */
   *#told(logs: ReadonlyArray<Log>): Iterable<{ readonly children: Children; readonly child: Child | null }> {
+    const aligned = new Set<string>()
     let rawTopic: string | undefined
     let topic0: string | undefined
     for (const log of logs) {
@@ -70,7 +71,12 @@ export class Creations {
           const address = addressIn(() => shape.decode(log.topics, log.data)[param])
           const { block, index } = log
           const transaction = transactionOf(log)?.index ?? null
-          yield { children, child: address === null ? null : { address, block, index, transaction } }
+          const child = address === null ? null : { address, block, index, transaction }
+          if (child !== null && !aligned.has(key + child.address)) {
+            aligned.add(key + child.address)
+            this.#factories.align(children, child)
+          }
+          yield { children, child }
         }
       }
     }

@@ -16,6 +16,7 @@ export interface Child extends LogPosition {
 /** A child with the factory that made it. */
 export interface Birth extends Child {
   readonly by: Children
+  index: number
   transaction: number | null
 }
 
@@ -106,8 +107,6 @@ export class Factories {
   add(children: Children, child: Child): boolean {
     const known = this.#births.get(child.address)?.find(({ by }) => by === children)
     if (known !== undefined) {
-      // Records do not keep the transaction; it is known again when the log is read again.
-      if (child.block === known.block && child.index === known.index) known.transaction ??= child.transaction
       if (!isBefore(child, known)) return false
       this.#remove(children, child.address)
     }
@@ -115,7 +114,18 @@ export class Factories {
     return true
   }
 
-  /** The same for a child that is found in the past, to be recorded with the next batch. */
+  /**
+   * Takes the position of a known creation from a new answer, whose other logs are compared with it. Another node may
+   * number differently, and records do not keep the transaction.
+   */
+  align(children: Children, child: Child): void {
+    const known = this.#births.get(child.address)?.find(({ by }) => by === children)
+    if (known?.block !== child.block || child.index < known.index) return
+    known.index = child.index
+    known.transaction = child.transaction
+  }
+
+  /** Like `add`, for a child that is found in the past, to be recorded with the next batch. */
   addPast(children: Children, child: Child): boolean {
     const isNew = this.add(children, child)
     if (isNew) this.#records.push(recordOf(children, child))

@@ -12,7 +12,7 @@ import { RpcFailure } from "./rpc/errors.ts"
 import type { Provider } from "./rpc/providers.ts"
 import { MalformedAnswer } from "./wire.ts"
 
-/** What the logs tell of new contracts, to be recorded with them, and who answered the logs; null for several. */
+/** What the logs tell of new contracts, to be recorded with them, and who answered the logs. */
 interface Followed {
   readonly records: ReadonlyArray<SourceRecord>
   readonly by: Provider | null
@@ -27,6 +27,11 @@ const discover = Effect.fnUntraced(function* (routing: LogRouting, logs: Readonl
     yield* Effect.logWarning(`${undecodable} logs of factories tell of no contract and were skipped`)
   }
   return records
+})
+
+const after = <A extends Followed>(earlier: ReadonlyArray<SourceRecord>, followed: A): A => ({
+  ...followed,
+  records: [...earlier, ...followed.records],
 })
 
 const changed = (what: string) =>
@@ -58,14 +63,17 @@ export const followRange = Effect.fnUntraced(function* (
   const { unasked } = routing
   if (unasked === null) return { ...contents, records }
   const range = { from: Math.max(from, routing.firstUnasked), to: end.number }
-  const more = yield* chain.logsBetween(range, unasked, by)
+  const answer = yield* chain.logsBetween(range, unasked, by)
+  // Two nodes may number logs differently, so the logs of a contract and its creation must come from one.
+  const all = answer.by === by ? null : routing.refreshed()
+  const more = all === null ? answer : yield* chain.logsBetween({ from, to: end.number }, all, answer.by)
   if (more.end.hash !== end.hash) return yield* changed(`there are two blocks ${end.number}`)
   yield* agree(contents.blocks, more.logs, end)
+  if (all !== null) return after(records, yield* followRange(chain, all, from, { ...contents, ...more }))
   return {
     ...contents,
     logs: yield* join(contents.logs, more.logs),
     timestamps: new Map([...contents.timestamps, ...more.timestamps]),
-    by: more.by === by ? by : null,
     records,
   }
 })
@@ -75,7 +83,7 @@ export const followBlocks = Effect.fnUntraced(function* (
   chain: Chain,
   routing: LogRouting,
   headers: ReadonlyArray<Header>,
-  { logs, by }: BlockLogs,
+  { logs, by, isJoined }: BlockLogs,
 ): Effect.fn.Return<BlockLogs & Followed, RpcFailure | SourceRefused> {
   const records = yield* discover(routing, logs)
   const { unasked } = routing
@@ -83,5 +91,7 @@ export const followBlocks = Effect.fnUntraced(function* (
   const first = routing.firstUnasked
   const blocks = headers.filter(({ number }) => number >= first)
   const more = yield* chain.logsOf(blocks, unasked, null)
-  return { logs: yield* join(logs, more.logs), by: more.by === by ? by : null, records }
+  if (more.by === by && !isJoined && !more.isJoined) return { logs: yield* join(logs, more.logs), by, records }
+  const all = routing.refreshed()
+  return after(records, yield* followBlocks(chain, all, headers, yield* chain.logsOf(headers, all, null)))
 })

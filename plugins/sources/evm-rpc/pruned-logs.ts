@@ -97,12 +97,12 @@ const probe = Effect.fnUntraced(function* (
   provider: Provider,
   block: Header,
 ): Effect.fn.Return<Log | "pruned" | "unexplained" | "useless", RpcFailure> {
-  const receipts = yield* logsInReceipts(provider, block)
+  // Receipts may hold logs that are neither in the bloom nor in `eth_getLogs`, such as Polygon's state syncs.
+  const receipts = hasBloom(block) ? yield* logsInReceipts(provider, block) : "unusable"
   const [logs] = typeof receipts === "string" ? yield* unfilteredLogs(provider, [block]) : [receipts]
   const log = logs?.[0]
   if (log !== undefined && hasLogs(yield* Effect.fromResult(yield* askByNumber(provider, log)))) return log
-  // Receipts may hold logs that are neither in the bloom nor in `eth_getLogs`, such as Polygon's state syncs.
-  if (log !== undefined) return logs === receipts && !hasBloom(block) ? "useless" : "pruned"
+  if (log !== undefined) return "pruned"
   if (!hasBloom(block) || typeof receipts !== "string") return "useless"
   if (receipts === "none" && hasTransactions(block)) return "pruned"
   return logs === null ? "useless" : "unexplained"
@@ -269,6 +269,7 @@ export const checkNotPruned = Effect.fnUntraced(function* (
       if (Result.isSuccess(answer)) provider.logsByHash = false
     }
     if (Result.isSuccess(answer) && hasLogs(answer.success)) return
+    if (Result.isFailure(answer) && answer.failure.kind === "quota") return yield* answer.failure
     traits.witness = null
   }
   if (first !== undefined && (yield* startsComplete(provider, range))) return keepWitness(provider, first)

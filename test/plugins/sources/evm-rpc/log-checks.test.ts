@@ -15,6 +15,8 @@ import { countsSystemLogs, indexPerTransaction } from "../../../../server/devnet
 import { lacksMethod } from "../../../../server/devnet/simulated/faults/transport.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
+import { created } from "../../../support/factory.ts"
+import { moved, ofChildren } from "./factory-support.ts"
 import { drive, makeSource, outside, positions, quick, secretsFrom, until, watching } from "./driver.ts"
 
 const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
@@ -211,6 +213,31 @@ describe("logs that are numbered differently", () => {
         yield* complete
       }),
     )
+
+  live(
+    "count from the creation of their contract, also if another node answered that",
+    Effect.gen(function* () {
+      const make = (block: number) =>
+        block % 80 === 10 ? [moved(1000 + block), created(1000 + block), moved(1000 + block)] : []
+      const chain = new SimulatedChain().mine(100, make)
+      const [first, second] = [yield* simulatedNode(chain), yield* simulatedNode(chain)]
+      first.misbehave(countsSystemLogs())
+      first.fault = (method, [filter]) =>
+        method === "eth_getLogs" &&
+        filter.address?.length === 1 &&
+        [1010, 1090].map(addressOf).includes(filter.address[0]) &&
+        filter.topics.length === 1
+          ? { error: { code: -32000, message: "unknown block" } }
+          : undefined
+      const source = yield* makeSource({ ...quick, urls: [first.url, second.url] })
+      const { driven } = yield* drive(source, { interests: watching(ofChildren()) })
+      yield* until("the head is reached", () => driven.upTo === 100)
+      assert.deepStrictEqual(
+        driven.events.map(({ cursor }) => cursor.primary),
+        [10, 90],
+      )
+    }),
+  )
 
   live(
     "are emitted once when the answers of two nodes are joined",
