@@ -93,9 +93,7 @@ export const recheckChain = (
   let { records } = request
 
   const read = Effect.fnUntraced(function* (from: number, to: number) {
-    const end: RecheckedPiece = { to, batch: null, problem: null }
     const headers = yield* verifiedHeaders(chain, request.anchors, from, to)
-    if (headers.length === 0) return [end]
     const problems = new Map<number, string>()
     // Built for each attempt: a contract that a failed attempt discovered must be new to the next one too.
     const routing = Routing.of(request.interests, new Factories(records))
@@ -103,7 +101,7 @@ export const recheckChain = (
     const discovered = batch.records ?? []
     records = [...records, ...discovered]
     const events = Map.groupBy(batch.events, ({ cursor }) => cursor.primary)
-    const pieces = headers.map(({ number, hash }): RecheckedPiece => ({
+    return headers.map(({ number, hash }): RecheckedPiece => ({
       to: number,
       batch: {
         events: events.get(number) ?? [],
@@ -114,7 +112,6 @@ export const recheckChain = (
       },
       problem: problems.get(number) ?? null,
     }))
-    return headers.at(-1)!.number < to ? [...pieces, end] : pieces
   })
 
   /** Halves a range that fails, so that one unreadable block does not hide the others. */
