@@ -5,7 +5,7 @@ import type { NewMatch } from "../storage/storage.ts"
 const MINT = 100
 
 /**
- * Splits matches into transactions, never between those of one cursor. A chunk grows up to twice its size to end with a
+ * Splits matches into transactions, never between those of one cursor. Where it can, a chunk ends with a
  * primary: after a restart inside a block, a node that numbers its logs differently would repeat or skip some.
  * `upTo` is null for the last chunk.
  */
@@ -13,9 +13,11 @@ export function* chunks<M extends NewMatch>(
   matches: ReadonlyArray<M>,
 ): Iterable<{ readonly matches: ReadonlyArray<M>; readonly upTo: Cursor | null }> {
   for (let start = 0; start < matches.length;) {
-    let end = Math.min(start + MINT, matches.length)
-    const { cursor } = matches[end - 1]!
-    const upTo = matches[start + 2 * MINT]?.cursor.primary === cursor.primary ? cursor : endOf(cursor.primary)
+    const next = matches[start + MINT]?.cursor
+    if (next === undefined) return yield { matches: matches.slice(start), upTo: null }
+    const whole = matches.slice(start, start + MINT).findLast(({ cursor }) => cursor.primary < next.primary)
+    const upTo = whole === undefined ? matches[start + MINT - 1]!.cursor : endOf(whole.cursor.primary)
+    let end = start
     while (end < matches.length && compareCursors(matches[end]!.cursor, upTo) <= 0) end++
     yield { matches: matches.slice(start, end), upTo: end === matches.length ? null : upTo }
     start = end

@@ -11,17 +11,17 @@ const chunksOf = (...counts: ReadonlyArray<number>) => {
 
 describe("a transaction of matches", () => {
   it("ends with a block, so that no restart resumes inside one", () => {
-    assert.deepStrictEqual(chunksOf(70, 70, 70), [
-      [140, endOf(1)],
-      [70, null],
+    assert.deepStrictEqual(chunksOf(40, 40, 40), [
+      [80, endOf(1)],
+      [40, null],
     ])
   })
 
   it("ends inside a block only if that is large", () => {
-    assert.deepStrictEqual(chunksOf(250, 1), [
+    assert.deepStrictEqual(chunksOf(150, 60), [
       [100, at(0, 99)],
-      [150, endOf(0)],
-      [1, null],
+      [50, endOf(0)],
+      [60, null],
     ])
   })
 })
