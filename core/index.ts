@@ -21,7 +21,7 @@ export { StagingRefused, TenantViolation } from "./actions/staging/refused.ts"
 export { EventStoreUnusable } from "./actions/store/create-tables.ts"
 export { StoreFailed } from "./actions/store/error.ts"
 export * from "./actions/views.ts"
-export { Blockwatcher, type Health, type RuntimeOptions } from "./engine/blockwatcher.ts"
+export { Blockwatcher, type Health, type RuntimeOptions } from "./services/blockwatcher.ts"
 export {
   type DeadLetter,
   type DeadLetterPage,
@@ -29,17 +29,17 @@ export {
   DeadLetters,
   type DeadLettersRequest,
   type ReplayCounts,
-} from "./engine/dead-letters.ts"
-export { defaultSettings, type EngineSettings } from "./engine/engine.ts"
-export { Conflict, InvalidPosition, NotFound, NotReplayable, Refused, StalePosition } from "./engine/error.ts"
-export { Feed, type FeedItem, type FeedRequest, type MatchPage } from "./engine/feed.ts"
-export type { HostSink } from "./engine/host-sink.ts"
-export type { RecheckRange } from "./engine/recheck/range.ts"
-export type { RecheckReport, UncheckedRange } from "./engine/recheck/report.ts"
-export type { RewindOptions } from "./engine/rewind.ts"
-export { type PutOptions, Resources } from "./engine/resources.ts"
-export { type SeedFile, Seeds } from "./engine/seeds.ts"
-export type * from "./engine/views.ts"
+} from "./services/dead-letters.ts"
+export { defaultSettings, type EngineSettings } from "./services/engine.ts"
+export { Conflict, InvalidPosition, NotFound, NotReplayable, Refused, StalePosition } from "./definitions/error.ts"
+export { Feed, type FeedItem, type FeedRequest, type MatchPage } from "./services/feed.ts"
+export type { HostSink } from "./definitions/host-sink.ts"
+export type { RecheckRange } from "./services/recheck/range.ts"
+export type { RecheckReport, UncheckedRange } from "./services/recheck/report.ts"
+export type { RewindOptions } from "./services/rewind.ts"
+export { type PutOptions, Resources } from "./services/resources.ts"
+export { type SeedFile, Seeds } from "./services/seeds.ts"
+export type * from "./definitions/views.ts"
 export * from "./plugin/index.ts"
 export { NotOwner, StorageError } from "./storage/error.ts"
 export { layerPostgres } from "./storage/postgres.ts"

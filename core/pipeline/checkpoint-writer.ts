@@ -2,9 +2,9 @@ import { Clock, Effect, Latch } from "effect"
 import { compareCursors, type Cursor } from "../model/cursor.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import type { Owner, Storage } from "../storage/storage.ts"
-import { untilStored } from "./persist.ts"
-import type { PipelineStatus } from "./status.ts"
-import type { ProgressTracker } from "./tracker.ts"
+import { untilStored } from "../delivery/until-stored.ts"
+import type { PipelineStatus } from "../delivery/status.ts"
+import type { ProgressTracker } from "../delivery/checkpoint-tracker.ts"
 
 /** Follows the tracker's watermark with the stored checkpoint, coalescing what moves while it writes. */
 export interface CheckpointWriter {

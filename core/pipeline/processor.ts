@@ -11,13 +11,13 @@ import { noteDecoding } from "./decoding-status.ts"
 import { groupByCursor } from "./group-matches.ts"
 import type { InterestVersions } from "./interest-versions.ts"
 import { type CompiledMonitor, failureText, matchEvents, type MatchReport, type SinksOf } from "./matcher.ts"
-import { untilStored } from "./persist.ts"
+import { untilStored } from "../delivery/until-stored.ts"
 import { checkRecords, isAmong } from "./records.ts"
 import { withoutRepeats } from "./repeats.ts"
-import type { NetworkMetrics } from "./metrics.ts"
-import type { PipelineStatus } from "./status.ts"
-import type { ProgressTracker, Slot } from "./tracker.ts"
-import type { WorkItem } from "./work-item.ts"
+import type { NetworkMetrics } from "../delivery/metrics.ts"
+import type { PipelineStatus } from "../delivery/status.ts"
+import type { ProgressTracker, Slot } from "../delivery/checkpoint-tracker.ts"
+import type { WorkItem } from "../delivery/work-item.ts"
 
 /** Matches what the source emits, mints it, and hands the rows to the sinks' workers. */
 export interface Processor {

@@ -1,8 +1,8 @@
 import type { Context } from "effect"
 import type { Actions } from "../../core/actions/actions.ts"
-import type { DeadLetters } from "../../core/engine/dead-letters.ts"
-import type { Feed } from "../../core/engine/feed.ts"
-import type { Resources } from "../../core/engine/resources.ts"
+import type { DeadLetters } from "../../core/services/dead-letters.ts"
+import type { Feed } from "../../core/services/feed.ts"
+import type { Resources } from "../../core/services/resources.ts"
 import type { Views } from "./views.ts"
 
 /** What resolvers need from the engine. */

@@ -15,7 +15,7 @@ import type {
   NotReplayable,
   Refused,
   StalePosition,
-} from "../../core/engine/error.ts"
+} from "../../core/definitions/error.ts"
 import type { SourceError } from "../../core/plugin/error.ts"
 import type { NotOwner, StorageError } from "../../core/storage/error.ts"
 

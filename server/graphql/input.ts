@@ -1,4 +1,4 @@
-import type { PutOptions } from "../../core/engine/resources.ts"
+import type { PutOptions } from "../../core/services/resources.ts"
 import { invalid } from "./problems.ts"
 
 type Input = { readonly [field: string]: unknown }

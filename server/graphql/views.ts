@@ -1,5 +1,5 @@
 import { type Context, Effect } from "effect"
-import { type MonitorView, type NetworkView, Resources, type SinkView } from "../../core/engine/resources.ts"
+import { type MonitorView, type NetworkView, Resources, type SinkView } from "../../core/services/resources.ts"
 import type { StorageError } from "../../core/storage/error.ts"
 import type { Services } from "./context.ts"
 import { run } from "./run.ts"

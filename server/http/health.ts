@@ -1,6 +1,6 @@
 import { Clock, Effect } from "effect"
 import { Actions } from "../../core/actions/actions.ts"
-import type { Health } from "../../core/engine/blockwatcher.ts"
+import type { Health } from "../../core/services/blockwatcher.ts"
 
 /** What the program's actions have not done, as their stores tell. */
 export interface ActionsHealth {

@@ -1,8 +1,8 @@
 import { Clock, Effect, Metric } from "effect"
 import { PrometheusMetrics } from "effect/observability"
 import { Actions } from "../../core/actions/actions.ts"
-import { Blockwatcher } from "../../core/engine/blockwatcher.ts"
-import { Resources } from "../../core/engine/resources.ts"
+import { Blockwatcher } from "../../core/services/blockwatcher.ts"
+import { Resources } from "../../core/services/resources.ts"
 
 /** The text format of Prometheus, version 0.0.4. */
 export const METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8"

@@ -1,10 +1,10 @@
 import { Deferred, Effect, Layer, Stream } from "effect"
 import { Actions } from "../../core/actions/actions.ts"
 import { DeliveryNotFound } from "../../core/actions/error.ts"
-import { Blockwatcher, type Health } from "../../core/engine/blockwatcher.ts"
-import { type DeadLetter, DeadLetters } from "../../core/engine/dead-letters.ts"
-import { Conflict, InvalidPosition, NotFound, Refused, StalePosition } from "../../core/engine/error.ts"
-import { Feed, type FeedItem, type MatchEmitted } from "../../core/engine/feed.ts"
+import { Blockwatcher, type Health } from "../../core/services/blockwatcher.ts"
+import { type DeadLetter, DeadLetters } from "../../core/services/dead-letters.ts"
+import { Conflict, InvalidPosition, NotFound, Refused, StalePosition } from "../../core/definitions/error.ts"
+import { Feed, type FeedItem, type MatchEmitted } from "../../core/services/feed.ts"
 import {
   type CheckpointView,
   type MatchView,
@@ -13,7 +13,7 @@ import {
   type PutOptions,
   Resources,
   type SinkView,
-} from "../../core/engine/resources.ts"
+} from "../../core/services/resources.ts"
 import { defaultRetry } from "../../core/model/policy.ts"
 import { type SeedFile, SeedsRefused, SeedTarget } from "../../server/seeds.ts"
 

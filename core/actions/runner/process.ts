@@ -1,5 +1,5 @@
 import { Cause, Clock, Effect, Exit, Random, Result } from "effect"
-import { backoffMs } from "../../pipeline/backoff.ts"
+import { backoffMs } from "../../delivery/backoff.ts"
 import type { Action } from "../action.ts"
 import type { Registry, Subscribed } from "../registry.ts"
 import { LEASE_MARGIN_MS } from "../store/claim.ts"

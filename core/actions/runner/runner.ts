@@ -1,5 +1,5 @@
 import { Clock, Effect, Fiber, FiberSet, Latch, Scope } from "effect"
-import { persistently } from "../../pipeline/persistently.ts"
+import { persistently } from "../../delivery/repeat-forever.ts"
 import type { Claim } from "../store/claim.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"

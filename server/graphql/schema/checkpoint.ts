@@ -1,4 +1,4 @@
-import type { CheckpointView } from "../../../core/engine/resources.ts"
+import type { CheckpointView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { CursorType } from "./cursor.ts"
 

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { type DeadLetterReplay, DeadLetters, type ReplayCounts } from "../../../core/engine/dead-letters.ts"
+import { type DeadLetterReplay, DeadLetters, type ReplayCounts } from "../../../core/services/dead-letters.ts"
 import { builder } from "../builder.ts"
 import { defined } from "../input.ts"
 import { invalid } from "../problems.ts"

@@ -1,4 +1,4 @@
-import { type DeadLetter, type DeadLetterPage, DeadLetters } from "../../../core/engine/dead-letters.ts"
+import { type DeadLetter, type DeadLetterPage, DeadLetters } from "../../../core/services/dead-letters.ts"
 import { matchBody, retractedBody } from "../../../core/model/sink-event.ts"
 import { builder } from "../builder.ts"
 import { defined, pageSize } from "../input.ts"

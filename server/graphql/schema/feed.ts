@@ -5,7 +5,7 @@ import {
   type FeedItem,
   type MatchEmitted,
   type MatchRetracted,
-} from "../../../core/engine/feed.ts"
+} from "../../../core/services/feed.ts"
 import { builder } from "../builder.ts"
 import { defined } from "../input.ts"
 import { subscribe } from "../run.ts"

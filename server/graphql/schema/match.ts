@@ -1,5 +1,5 @@
-import { Feed, type MatchPage } from "../../../core/engine/feed.ts"
-import { type MatchView, Resources } from "../../../core/engine/resources.ts"
+import { Feed, type MatchPage } from "../../../core/services/feed.ts"
+import { type MatchView, Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { blockNumber, defined, pageSize, toDefinition } from "../input.ts"
 import { run } from "../run.ts"

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
-import { Resources } from "../../../core/engine/resources.ts"
-import { NotFound } from "../../../core/engine/error.ts"
+import { Resources } from "../../../core/services/resources.ts"
+import { NotFound } from "../../../core/definitions/error.ts"
 import { builder } from "../builder.ts"
 import { toGraphQLError } from "../errors.ts"
 import { toDefinition, toPutOptions } from "../input.ts"

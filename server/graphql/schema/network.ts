@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { type NetworkState, Resources } from "../../../core/engine/resources.ts"
+import { type NetworkState, Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toDefinition, toPutOptions } from "../input.ts"
 import { run } from "../run.ts"

@@ -1,4 +1,4 @@
-import { Resources } from "../../../core/engine/resources.ts"
+import { Resources } from "../../../core/services/resources.ts"
 import type { PluginReport } from "../../../core/plugin/registry.ts"
 import { builder } from "../builder.ts"
 import { run } from "../run.ts"

@@ -1,5 +1,5 @@
-import type { RecheckReport, UncheckedRange } from "../../../core/engine/recheck/report.ts"
-import { Resources } from "../../../core/engine/resources.ts"
+import type { RecheckReport, UncheckedRange } from "../../../core/services/recheck/report.ts"
+import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { defined } from "../input.ts"
 import { run } from "../run.ts"

@@ -1,4 +1,4 @@
-import type { MonitorView, NetworkView } from "../../../core/engine/resources.ts"
+import type { MonitorView, NetworkView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 
 /** Types that name each other; each is implemented in its own file. */

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { Resources, type SinkState, type SinkView } from "../../../core/engine/resources.ts"
+import { Resources, type SinkState, type SinkView } from "../../../core/services/resources.ts"
 import type { Aggregate, Retry, Throttle } from "../../../core/model/policy.ts"
 import { builder } from "../builder.ts"
 import { toDefinition, toPutOptions } from "../input.ts"

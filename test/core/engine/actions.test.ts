@@ -14,7 +14,7 @@ import { ActionDeliveryEntity, EventEntity } from "../../../core/storage/entitie
 import { networkNow, resourcesOf, type Runtime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
 import { allTransfers, recorder, sourceThatRuns, transfer, waitForNetwork } from "./faults/support.ts"
-import { lettersOf, waitForEnd } from "./taking-back/support.ts"
+import { lettersOf, waitForEnd } from "./rollback/support.ts"
 
 type Options = Omit<RuntimeOptions<never, Action<never, never>>, "storage">
 

@@ -1,7 +1,7 @@
 import { Effect, Layer, Stream } from "effect"
-import { Feed, type FeedItem, type FeedRequest } from "../../../core/engine/feed.ts"
-import { FeedHub } from "../../../core/engine/feed/hub.ts"
-import { type FeedLimits, makeFeed } from "../../../core/engine/feed/make.ts"
+import { Feed, type FeedItem, type FeedRequest } from "../../../core/services/feed.ts"
+import { FeedHub } from "../../../core/feed/hub.ts"
+import { type FeedLimits, makeFeed } from "../../../core/feed/make.ts"
 import type { Storage } from "../../../core/storage/storage.ts"
 
 export const everything: FeedRequest["kinds"] = ["MatchEmitted", "MatchRetracted", "CheckpointAdvanced"]

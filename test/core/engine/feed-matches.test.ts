@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Feed, type MatchesRequest } from "../../../core/engine/feed.ts"
-import { FeedHub } from "../../../core/engine/feed/hub.ts"
-import { defaultLimits } from "../../../core/engine/feed/make.ts"
+import { Feed, type MatchesRequest } from "../../../core/services/feed.ts"
+import { FeedHub } from "../../../core/feed/hub.ts"
+import { defaultLimits } from "../../../core/feed/make.ts"
 import { feedLayer, items, short, take } from "./feed-harness.ts"
 import { FeedTable } from "./feed-table.ts"
 

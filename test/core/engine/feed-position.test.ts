@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
-import { InvalidPosition } from "../../../core/engine/error.ts"
-import { aheadOf, decodePosition, encodePosition, staleness } from "../../../core/engine/feed/position.ts"
+import { InvalidPosition } from "../../../core/definitions/error.ts"
+import { aheadOf, decodePosition, encodePosition, staleness } from "../../../core/feed/position.ts"
 
 const json = (value: unknown): string => Buffer.from(JSON.stringify(value)).toString("base64url")
 

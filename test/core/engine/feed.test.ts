@@ -1,9 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Queue, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import { Feed, type FeedItem, type FeedRequest } from "../../../core/engine/feed.ts"
-import { FeedHub } from "../../../core/engine/feed/hub.ts"
-import { defaultLimits } from "../../../core/engine/feed/make.ts"
+import { Feed, type FeedItem, type FeedRequest } from "../../../core/services/feed.ts"
+import { FeedHub } from "../../../core/feed/hub.ts"
+import { defaultLimits } from "../../../core/feed/make.ts"
 import { everything, feedLayer, items, short, take } from "./feed-harness.ts"
 import { FeedTable } from "./feed-table.ts"
 

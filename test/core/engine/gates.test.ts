@@ -4,7 +4,7 @@ import { DeadLetters, Feed, type Match, type SinkEvent } from "../../../core/ind
 import { networkNow, resourcesOf, type Runtime, startRuntime, waitForCheckpoint } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource, type ScriptedEvent, waitUntil } from "../../support/scripted-source.ts"
 import { allTransfers, databaseFile } from "./faults/support.ts"
-import { waitForEnd } from "./taking-back/support.ts"
+import { waitForEnd } from "./rollback/support.ts"
 
 const at = (seconds: number | null, value: number): ScriptedEvent => ({
   name: "Transfer",

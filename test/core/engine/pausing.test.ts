@@ -3,7 +3,7 @@ import { Effect, Exit, Scope } from "effect"
 import { networkNow, resourcesOf, startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
 import { allTransfers, databaseFile, definitions, Gate, transfer, waitForNetwork } from "./faults/support.ts"
-import { isRetraction, listener, waitForEnd, waitForState } from "./taking-back/support.ts"
+import { isRetraction, listener, waitForEnd, waitForState } from "./rollback/support.ts"
 
 describe("a paused network", () => {
   it.live("reads and sends nothing, and goes on with what it owes when it is resumed", () =>

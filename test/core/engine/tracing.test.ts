@@ -6,7 +6,7 @@ import { resourcesOf, startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { allTransfers, definitions, fast, sourceThatRuns, transfer } from "./faults/support.ts"
 import { receiver, waitFor, waitForWords } from "./policies/support.ts"
-import { lettersOf, waitForEnd } from "./taking-back/support.ts"
+import { lettersOf, waitForEnd } from "./rollback/support.ts"
 
 /** A source that reads each batch in a span of its own. */
 const tracedSource = (feed: ScriptedFeed) =>

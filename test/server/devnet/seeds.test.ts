@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs"
 import { assert, describe, it } from "@effect/vitest"
 import { Result, Schema } from "effect"
-import { readSeed } from "../../../core/engine/seed-json.ts"
+import { readSeed } from "../../../core/definitions/seed-json.ts"
 import { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../../../core/model/resource.ts"
 import { decodeConfig } from "../../../core/plugin/decode-config.ts"
 import { compilePredicate } from "../../../core/predicate/predicate.ts"

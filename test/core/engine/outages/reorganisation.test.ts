@@ -8,7 +8,7 @@ import { isSoak } from "../../../system/seed.ts"
 import { allTransfers, transfer } from "../faults/support.ts"
 import { waitFor } from "../policies/support.ts"
 import { lettersIn } from "../replays/support.ts"
-import { listener } from "../taking-back/support.ts"
+import { listener } from "../rollback/support.ts"
 import { tick } from "./support.ts"
 
 /** More than the four retractions that get attempts while a sink is down. */

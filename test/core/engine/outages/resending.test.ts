@@ -16,7 +16,7 @@ import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.t
 import { definitions, transfer } from "../faults/support.ts"
 import { receiver, waitFor, waitForLetters, waitForWords } from "../policies/support.ts"
 import { lettersIn } from "../replays/support.ts"
-import { lettersOf, runOver } from "../taking-back/support.ts"
+import { lettersOf, runOver } from "../rollback/support.ts"
 import { tick, tickUntil } from "./support.ts"
 
 const down = new Transient({ reason: "down" })

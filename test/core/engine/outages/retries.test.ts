@@ -10,7 +10,7 @@ import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.t
 import { databaseFile, definitions, transfer } from "../faults/support.ts"
 import { receiver, waitFor, waitForLetters, waitForWords } from "../policies/support.ts"
 import { lettersIn } from "../replays/support.ts"
-import { lettersOf } from "../taking-back/support.ts"
+import { lettersOf } from "../rollback/support.ts"
 import { tickUntil } from "./support.ts"
 
 /** A runtime whose sink is FAILED because its secret file is missing, and a match that waits for it. */

@@ -7,7 +7,7 @@ import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { databaseFile, definitions, fast, Gate, transfer } from "../faults/support.ts"
 import { lettersIn } from "../replays/support.ts"
-import { lettersOf } from "../taking-back/support.ts"
+import { lettersOf } from "../rollback/support.ts"
 import { receiver, waitFor, waitForInFlight, waitForLetters, waitForWords } from "./support.ts"
 
 const start = (feed: ScriptedFeed, sink: HostSink) =>

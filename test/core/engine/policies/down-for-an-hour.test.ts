@@ -6,7 +6,7 @@ import { networkNow, startRuntime } from "../../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { isSoak } from "../../../system/seed.ts"
 import { allTransfers, definitions, transfer } from "../faults/support.ts"
-import { lettersOf } from "../taking-back/support.ts"
+import { lettersOf } from "../rollback/support.ts"
 import { receiver, type Receiver, waitFor } from "./support.ts"
 
 /** Matches a second, while there are any. */

@@ -5,7 +5,7 @@ import { DeadLetters, Permanent, Transient } from "../../../../core/index.ts"
 import { networkNow, resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { allTransfers, databaseFile, definitions, Gate, transfer } from "../faults/support.ts"
-import { lettersOf, waitForState } from "../taking-back/support.ts"
+import { lettersOf, waitForState } from "../rollback/support.ts"
 import { receiver, waitFor, waitForInFlight, waitForLetters, waitForWords } from "./support.ts"
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)

@@ -5,7 +5,7 @@ import { TestClock } from "effect/testing"
 import type { Delivery, DeliveryError, HostSink, SinkEvent } from "../../../../core/index.ts"
 import { networkNow, type Runtime } from "../../../support/runtime.ts"
 import { waitUntil } from "../../../support/scripted-source.ts"
-import { lettersOf } from "../taking-back/support.ts"
+import { lettersOf } from "../rollback/support.ts"
 
 /** Something that a sink was told. */
 export interface Told {

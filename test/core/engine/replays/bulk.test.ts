@@ -4,7 +4,7 @@ import { Transient } from "../../../../core/index.ts"
 import { networkNow, resourcesOf } from "../../../support/runtime.ts"
 import { waitUntil } from "../../../support/scripted-source.ts"
 import { allTransfers, transfer, waitForNetwork } from "../faults/support.ts"
-import { lettersOf, waitForEnd, waitForState } from "../taking-back/support.ts"
+import { lettersOf, waitForEnd, waitForState } from "../rollback/support.ts"
 import { deathOf, NO, refuser, startWithLetters, waitForLetters } from "./support.ts"
 
 /** What takes longer than this waits for a sink that hangs for an hour. */

@@ -5,7 +5,7 @@ import { networkNow, resourcesOf } from "../../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
 import { databaseFile, definitions, transfer } from "../faults/support.ts"
 import { startProcess } from "../owners/support.ts"
-import { lettersOf, waitForEnd, waitForState } from "../taking-back/support.ts"
+import { lettersOf, waitForEnd, waitForState } from "../rollback/support.ts"
 import { deathOf, held, lettersIn, refuser, startWithLetters, waitForLetters } from "./support.ts"
 
 const hour = 3_600_000

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { databaseFile, definitions, transfer } from "../faults/support.ts"
 import { startProcess, waitForState } from "../owners/support.ts"
-import { lettersOf, waitForEnd } from "../taking-back/support.ts"
+import { lettersOf, waitForEnd } from "../rollback/support.ts"
 import { lettersIn, refuser } from "./support.ts"
 
 describe("the dead letters of a network that another process runs", () => {

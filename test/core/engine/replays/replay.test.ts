@@ -4,7 +4,7 @@ import { Permanent, PluginRefused, SinkPlugin, Transient } from "../../../../cor
 import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
 import { allTransfers, databaseFile, fast, transfer, waitForNetwork } from "../faults/support.ts"
-import { lettersOf, waitForEnd, waitForState } from "../taking-back/support.ts"
+import { lettersOf, waitForEnd, waitForState } from "../rollback/support.ts"
 import { deathOf, held, lettersIn, NO, refuser, startWithLetters, waitForLetters } from "./support.ts"
 
 const hour = 3_600_000

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { resourcesOf } from "../../../support/runtime.ts"
 import { transfer } from "../faults/support.ts"
-import { lettersOf, waitForEnd, waitForState, waitForWords } from "../taking-back/support.ts"
+import { lettersOf, waitForEnd, waitForState, waitForWords } from "../rollback/support.ts"
 import { refuser, startWithLetters, waitForLetters } from "./support.ts"
 
 /** Four matches that the sink was offered, of which it did not take two back. */

@@ -4,7 +4,7 @@ import { networkNow, startRuntime } from "../../../support/runtime.ts"
 import type { Runtime } from "../../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
 import { allTransfers, definitions, transfer } from "../faults/support.ts"
-import { lettersOf, listener, waitForEnd } from "../taking-back/support.ts"
+import { lettersOf, listener, waitForEnd } from "../rollback/support.ts"
 
 export const NO = "permanent: no"
 

@@ -10,7 +10,7 @@ import { open } from "../../../../core/storage/sqlite/open.ts"
 import { startRuntime, type Runtime } from "../../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { definitions, transfer, waitForNetwork } from "../../engine/faults/support.ts"
-import { lettersOf, listener, waitForEnd, waitForWords } from "../../engine/taking-back/support.ts"
+import { lettersOf, listener, waitForEnd, waitForWords } from "../../engine/rollback/support.ts"
 
 /** A database that can be brought into trouble. `says`: what the network then tells. */
 interface Troubled {

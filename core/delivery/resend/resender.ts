@@ -1,0 +1,222 @@
+import { Clock, Effect, Latch, Random, Semaphore, Stream } from "effect"
+import { deliveryId, retractedBody } from "../../model/sink-event.ts"
+import { type DeliveryError, RateLimited, Transient } from "../../plugin/error.ts"
+import type { DeadRetraction } from "../../storage/dead-retraction.ts"
+import type { NotOwner, StorageError } from "../../storage/error.ts"
+import type { DeliveryRow, Owner, Storage } from "../../storage/storage.ts"
+import { backoffMs } from "../backoff.ts"
+import { deadRetractionsOf, isResendable, isTransient } from "./dead-retractions.ts"
+import { attemptOnceInSpan, classOf, retryAfterOf } from "../attempts.ts"
+import type { HeldLease } from "../lease.ts"
+import type { NetworkMetrics } from "../metrics.ts"
+import { untilStored } from "../until-stored.ts"
+import type { SinkHandle, SinkRuntime } from "../sink-handle.ts"
+import type { PipelineStatus } from "../status.ts"
+
+type Fault = StorageError | NotOwner
+
+/**
+ * Sends a network's retractions to one sink again after they failed with a transient error. Each stays a dead letter until
+ * the sink accepts it, so a restart or another owner continues from the rows.
+ */
+export interface Resender {
+  /** Whether there is nothing to resend. */
+  readonly isClear: () => boolean
+  /** Reports that the sink's dead retractions may have changed. */
+  readonly refresh: () => void
+  /**
+   * Resends before an attempt to deliver matches. Returns the failure that holds them back, or null if they may be sent.
+   * The caller interrupts it when the sink changes.
+   */
+  readonly before: (
+    matches: ReadonlyArray<Pick<DeliveryRow, "matchId">>,
+    runtime: SinkRuntime,
+    isLastAttempt: boolean,
+  ) => Effect.Effect<DeliveryError | null, Fault>
+  /** Reports that the sink accepted a match. */
+  readonly matchDelivered: () => void
+  /** Resends on a timer, for when no match comes. */
+  readonly run: Effect.Effect<never, Fault>
+}
+
+export interface ResenderOptions {
+  readonly storage: Storage["Service"]
+  readonly owner: Owner
+  readonly lease: HeldLease
+  readonly status: PipelineStatus
+  readonly metrics: NetworkMetrics
+  /** Pauses a sink whose receiver says that it is gone. */
+  readonly onGone: (sink: string, reason: string) => Effect.Effect<void>
+}
+
+/** The timer's delays. They are independent of the sink's policy, so that its return is noticed well within a minute. */
+const TIMER = { initialBackoffMs: 2_000, maxBackoffMs: 15_000 }
+
+/** A sink that accepts only matches gets this many times as long for them as a failed retraction took. */
+const MATCH_TIME_FACTOR = 10
+
+interface Failed {
+  readonly died: number
+  readonly error: DeliveryError
+}
+
+const heldBackBy = (error: DeliveryError): DeliveryError => {
+  const reason = `a retraction that must be sent first failed: ${error.reason}`
+  return error._tag === "RateLimited"
+    ? new RateLimited({ reason, retryAfterMs: error.retryAfterMs })
+    : new Transient({ reason })
+}
+
+export const makeResender = (sink: string, handle: SinkHandle, options: ResenderOptions): Resender => {
+  const { storage, owner, lease, status, metrics } = options
+  const { network } = owner
+  const exclusively = Semaphore.makeUnsafe(1).withPermits(1)
+  const refreshed = Latch.makeUnsafe(false)
+  /** What is left to resend, by `seq`, oldest first. */
+  let backlog = new Map<number, DeadRetraction>()
+  let version = 0
+  let loadedVersion = 0
+  let lastFailed: Failed | null = null
+  /** The sink accepted a match while retractions failed, so it is not down. */
+  let acceptsMatches = false
+  /** Until this time, in ms, matches to such a sink are sent without trying a retraction first. */
+  let skipUntil = 0
+
+  const isClear = () => loadedVersion === version && backlog.size === 0
+
+  const load = Effect.gen(function* () {
+    const loading = version
+    const found = yield* deadRetractionsOf(storage, network, sink).pipe(
+      Stream.filter(isResendable),
+      Stream.runCollect,
+      untilStored(status),
+    )
+    // New failures may be a new outage.
+    if (found.some(({ seq, died }) => backlog.get(seq)?.died !== died)) acceptsMatches = false
+    backlog = new Map(found.map((retraction) => [retraction.seq, retraction]))
+    loadedVersion = loading
+  })
+
+  /** Makes one attempt and records it. Returns the error if the retraction is to be tried again. */
+  const resend = Effect.fnUntraced(function* (
+    { seq, matchId, life }: DeadRetraction,
+    runtime: SinkRuntime,
+  ): Effect.fn.Return<DeliveryError | null, Fault> {
+    // An operator may have discarded or offered it since it was loaded.
+    const letter = yield* storage.deadLetter(network, seq).pipe(untilStored(status))
+    if (letter === null || !isTransient(letter.reason)) return null
+    yield* lease.untilCovers(runtime.sink.timeoutMs)
+    // The caller is about to interrupt this.
+    if (handle.runtime !== runtime || handle.paused !== null) return yield* Effect.never
+    const attempts = letter.attempts + 1
+    const error = yield* attemptOnceInSpan(
+      runtime.sink,
+      { type: "retracted", match_id: matchId },
+      { id: deliveryId(matchId, life, "retracted"), body: retractedBody(matchId), nonce: null, attempt: attempts },
+      { network, sink },
+    )
+    const state = error === null ? "delivered" : "dead"
+    const reason = error === null ? null : classOf(error)
+    yield* storage.replayed(owner, { seq, state, attempts, reason }).pipe(untilStored(status))
+    if (reason !== null && isTransient(reason)) {
+      metrics.count("failedAttempts", 1, { sink })
+      return error
+    }
+    metrics.count("deliveries", 1, { sink, kind: "retracted", outcome: state })
+    const log =
+      reason === null
+        ? Effect.logInfo("a retraction that had failed is delivered")
+        : Effect.logError(`a resent retraction was refused: ${reason}; fix the receiver, then call offerRetractions`)
+    yield* Effect.annotateLogs(log, { sink, match: matchId })
+    if (error?._tag === "Permanent" && error.gone === true && handle.runtime === runtime) {
+      yield* options.onGone(sink, error.reason)
+    }
+    return null
+  })
+
+  /** Resends the chosen retractions in order, up to the first that fails. */
+  const resendAll = Effect.fnUntraced(function* (
+    runtime: SinkRuntime,
+    isChosen: (retraction: DeadRetraction) => boolean = () => true,
+  ): Effect.fn.Return<Failed | null, Fault> {
+    for (const retraction of backlog.values().filter(isChosen)) {
+      const startedAt = yield* Clock.currentTimeMillis
+      const error = yield* resend(retraction, runtime)
+      if (error === null) {
+        backlog.delete(retraction.seq)
+        continue
+      }
+      const now = yield* Clock.currentTimeMillis
+      skipUntil = acceptsMatches ? now + MATCH_TIME_FACTOR * (now - startedAt) : 0
+      lastFailed = { died: retraction.died, error }
+      return lastFailed
+    }
+    lastFailed = null
+    return null
+  })
+
+  const before: Resender["before"] = Effect.fnUntraced(function* (matches, runtime, isLastAttempt) {
+    const ids = new Set(matches.map(({ matchId }) => matchId))
+    const isOfSameMatch = ({ matchId }: DeadRetraction) => ids.has(matchId)
+    const maySkip = acceptsMatches && (yield* Clock.currentTimeMillis) < skipUntil && loadedVersion === version
+    if (maySkip && !backlog.values().some(isOfSameMatch)) return null
+    const failedEarlier = lastFailed
+    return yield* exclusively(
+      Effect.gen(function* () {
+        if (loadedVersion !== version) yield* load
+        // Concurrent deliveries share the failure that they waited for.
+        const failed = lastFailed !== null && lastFailed !== failedEarlier ? lastFailed : yield* resendAll(runtime)
+        if (failed === null) return null
+        // A receiver that fails on retractions alone must not lose all later matches.
+        const mayOvertake = (isLastAttempt || acceptsMatches) && failed.error._tag !== "RateLimited"
+        if (!mayOvertake) return heldBackBy(failed.error)
+        // No match overtakes a retraction of its own id, which would undo it.
+        const own = backlog.values().some(isOfSameMatch) ? yield* resendAll(runtime, isOfSameMatch) : null
+        return own === null ? null : heldBackBy(own.error)
+      }),
+    )
+  })
+
+  /** Where the timer's last look past the first retraction ended. */
+  let probed = 0
+
+  const round = Effect.fnUntraced(function* (runtime: SinkRuntime) {
+    yield* load
+    const first = yield* resendAll(runtime)
+    if (first === null || first.error._tag === "RateLimited") return
+    // One that always fails must not block the others, so they take turns.
+    const next = yield* resendAll(runtime, ({ died }) => died > Math.max(first.died, probed))
+    probed = next?.died ?? 0
+  }, exclusively)
+
+  const runWith = Effect.fnUntraced(function* (runtime: SinkRuntime): Effect.fn.Return<never, Fault> {
+    while (true) {
+      refreshed.closeUnsafe()
+      if (loadedVersion !== version) yield* exclusively(load)
+      for (let rounds = 1; backlog.size > 0; rounds++) {
+        const retryAfter = lastFailed === null ? null : retryAfterOf(lastFailed.error)
+        yield* Effect.sleep(backoffMs(TIMER, rounds, yield* Random.next, retryAfter))
+        yield* round(runtime)
+      }
+      yield* refreshed.await
+    }
+  })
+
+  return {
+    isClear,
+    refresh: () => {
+      version++
+      refreshed.openUnsafe()
+    },
+    before,
+    matchDelivered: () => {
+      acceptsMatches = backlog.size > 0
+    },
+    run: Effect.forever(
+      Effect.suspend(() => {
+        const { runtime, paused, changed } = handle
+        return runtime === null || paused !== null ? changed : Effect.raceFirst(changed, runWith(runtime))
+      }),
+    ),
+  }
+}

@@ -1,0 +1,49 @@
+import { Effect, FiberMap, Latch } from "effect"
+import type { NotOwner, StorageError } from "../../storage/error.ts"
+import { sinksWithDeadRetractions } from "./dead-retractions.ts"
+import { untilStored } from "../until-stored.ts"
+import { makeResender, type Resender, type ResenderOptions } from "./resender.ts"
+import type { SinkHandle } from "../sink-handle.ts"
+
+type Fault = StorageError | NotOwner
+
+/** The resenders of a network, one for each sink, for as long as this process owns it. */
+export interface Resenders {
+  readonly of: (sink: string) => Resender
+  /** Finds the stored dead retractions, then runs an effect with the timers of all sinks next to it. */
+  readonly during: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | Fault, R>
+}
+
+export const makeResenders = (sinkHandle: (sink: string) => SinkHandle, options: ResenderOptions): Resenders => {
+  const { storage, owner, status } = options
+  const resenders = new Map<string, Resender>()
+  const added = Latch.makeUnsafe(false)
+
+  const of = (sink: string): Resender => {
+    const existing = resenders.get(sink)
+    if (existing !== undefined) return existing
+    const resender = makeResender(sink, sinkHandle(sink), options)
+    resenders.set(sink, resender)
+    added.openUnsafe()
+    return resender
+  }
+
+  const runTimers = Effect.gen(function* () {
+    const timers = yield* FiberMap.make<string, never, Fault>()
+    const startNew = Effect.gen(function* () {
+      added.closeUnsafe()
+      for (const [sink, { run }] of resenders) yield* FiberMap.run(timers, sink, run, { onlyIfMissing: true })
+      yield* added.await
+    })
+    return yield* Effect.raceFirst(Effect.forever(startNew), Effect.andThen(FiberMap.join(timers), Effect.never))
+  }).pipe(Effect.scoped)
+
+  return {
+    of,
+    during: Effect.fnUntraced(function* (effect) {
+      const sinks = yield* sinksWithDeadRetractions(storage, owner.network).pipe(untilStored(status))
+      for (const sink of sinks) of(sink).refresh()
+      return yield* Effect.raceFirst(runTimers, effect)
+    }),
+  }
+}

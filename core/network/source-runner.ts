@@ -1,0 +1,227 @@
+import { Clock, Effect, Latch, Metric, Result, Schedule, type Scope } from "effect"
+import { compareCursors, type Cursor, nextOf } from "../model/cursor.ts"
+import type { NetworkDefinition } from "../model/resource.ts"
+import type { InterestVersions } from "../pipeline/interest-versions.ts"
+import { untilStored } from "../delivery/until-stored.ts"
+import type { Pipeline, PipelineFault } from "../pipeline/pipeline.ts"
+import type { PipelineStatus } from "../delivery/status.ts"
+import { decodeConfig } from "../plugin/decode-config.ts"
+import type { Egress } from "../plugin/egress.ts"
+import { PluginRefused, type SourceRefused, type SourceUnavailable } from "../plugin/error.ts"
+import { makeInTime } from "../plugin/make-in-time.ts"
+import type { Plugins } from "../plugin/registry.ts"
+import type { Secrets } from "../plugin/secrets.ts"
+import type { Resume, Source, SourceOutcome, SourceRecord } from "../plugin/source.ts"
+import { withinNone } from "../plugin/tracing.ts"
+import type { Owner, Storage } from "../storage/storage.ts"
+import { ignoredStart, isStartRecord, startChange } from "./changed-start.ts"
+import type { NetworkCondition } from "./network-condition.ts"
+import { rewindCommand } from "./rewind-command.ts"
+import type { RunningSource } from "./running-source.ts"
+
+/** How many recorded hashes a source gets at least to verify its resume with. */
+const ANCHORS = 4096
+
+const startBackoff = Schedule.min([Schedule.exponential("500 millis"), Schedule.spaced("10 seconds")]).pipe(
+  Schedule.jittered,
+)
+
+/** Builds a network's source from its definition. */
+export const buildSource = Effect.fnUntraced(function* (plugins: Plugins["Service"], definition: NetworkDefinition) {
+  const plugin = plugins.source(definition.module)
+  if (plugin === undefined) {
+    return yield* new PluginRefused({ reason: `no source plugin is named "${definition.module}"` })
+  }
+  const config = decodeConfig(plugin.config, definition.config, plugin.sensitive)
+  if (Result.isFailure(config)) {
+    const reason = config.failure.map(({ path, message }) => `config.${path}: ${message}`).join("; ")
+    return yield* new PluginRefused({ reason })
+  }
+  return yield* makeInTime(plugin.make(config.success))
+})
+
+/** Records of a source that are read at once. */
+const RECORDS = 5000
+
+const readRecords = Effect.fnUntraced(function* (storage: Storage["Service"], network: string, status: PipelineStatus) {
+  const records: Array<SourceRecord> = []
+  while (true) {
+    const after = records.at(-1) ?? null
+    const page = yield* storage.records(network, { after, limit: RECORDS }).pipe(untilStored(status))
+    for (const record of page) records.push(record)
+    if (page.length < RECORDS) return records
+  }
+})
+
+/** Resolves the start of a network that has none; an unreachable feed is asked again for ever. */
+const resolveStart = (source: Source<unknown>, status: PipelineStatus): Effect.Effect<Cursor, SourceRefused> =>
+  source.start.pipe(
+    Effect.tapError((error) => {
+      if (error._tag !== "SourceUnavailable") return Effect.void
+      const news = status.source === null
+      status.source = error.reason
+      return news ? Effect.logWarning(`the source cannot start: ${error.reason}; it is tried again`) : Effect.void
+    }),
+    Effect.retry({ schedule: startBackoff, while: (error) => error._tag === "SourceUnavailable" }),
+    Effect.catchTag("SourceUnavailable", (error) => Effect.die(error)),
+  )
+
+/** What a source run is given. */
+interface SourceRunOptions {
+  readonly plugins: Plugins["Service"]
+  readonly definition: NetworkDefinition
+  readonly storage: Storage["Service"]
+  readonly pipeline: Pipeline
+  readonly owner: Owner
+  readonly condition: NetworkCondition
+  /** Queues the end of this run and its pipeline; `change` runs before they start again. */
+  readonly restart: (change: Effect.Effect<void>) => Effect.Effect<void>
+  readonly interests: InterestVersions
+  /** How far behind the checkpoint deliveries are kept, in primaries. */
+  readonly journalDepth: number
+}
+
+/**
+ * Runs a network's source once, from where its pipeline stands. Ends as the source ends. What the source measures and
+ * traces names the network.
+ */
+export const runSource = (options: SourceRunOptions) => {
+  const network = options.definition.id
+  return runOnce(options).pipe(
+    Effect.provideService(Metric.CurrentMetricAttributes, { network }),
+    Effect.annotateSpans("blockwatcher.network", network),
+    // It outlives whatever started it.
+    withinNone,
+  )
+}
+
+/** Where the pipeline stands and what is recorded, with the record of the start apart from the source's own. */
+const readResume = Effect.fnUntraced(function* (options: SourceRunOptions) {
+  const { definition, storage, pipeline, journalDepth: depth } = options
+  const { status } = options.condition
+  const cursor = pipeline.minted()!
+  const limit = Math.max(ANCHORS, depth + 1)
+  const anchors = yield* storage.anchors(definition.id, cursor.primary, limit).pipe(untilStored(status))
+  const all = yield* readRecords(storage, definition.id, status)
+  const row = yield* storage.pipeline(definition.id).pipe(untilStored(status))
+  const records = all.filter((record) => !isStartRecord(record))
+  const resume: Resume = { cursor, anchors, depth, records, start: row?.start ?? null }
+  return { resume, startRecord: all.find(isStartRecord) }
+})
+
+/** Applies a changed start if nothing was read yet, which ends this run. Otherwise returns why it has no effect, if so. */
+const applyStart = Effect.fnUntraced(function* (
+  options: SourceRunOptions,
+  source: Source<unknown>,
+  { start, anchors, records }: Resume,
+  recorded: SourceRecord | undefined,
+): Effect.fn.Return<string | null, SourceRefused | PipelineFault> {
+  const { storage, owner } = options
+  const { status } = options.condition
+  const configured = source.configuredStart
+  if (configured === undefined || start === null || configured.setting === recorded?.value) return null
+  const store = (moveTo: Cursor | null) =>
+    storage.changeStart(owner, startChange(configured, recorded, moveTo)).pipe(untilStored(status), Effect.as(null))
+  // Older databases have no record. Resolving an unchanged "latest" again would skip blocks.
+  if (recorded === undefined && configured.cursor === null) return yield* store(null)
+  const { isUnread } = yield* storage.history(owner, options.journalDepth).pipe(untilStored(status))
+  if (!isUnread || anchors.length + records.length > 0)
+    return ignoredStart(owner.network, configured, start) ?? (yield* store(null))
+  const resolved = yield* resolveStart(source, status)
+  if (compareCursors(resolved, start) === 0) return yield* store(null)
+  yield* options.restart(
+    storage.changeStart(owner, startChange(configured, recorded, resolved)).pipe(
+      Effect.andThen(
+        Effect.logInfo(`nothing was read yet: the start moves from ${nextOf(start)} to ${nextOf(resolved)}`),
+      ),
+      Effect.catch(({ message }) => Effect.logWarning(`the start was not moved: ${message}; it is tried again`)),
+    ),
+  )
+  return yield* Effect.never
+})
+
+/** Shows the run to views and commands until its scope closes. */
+const publish = Effect.fnUntraced(function* (options: SourceRunOptions, source: Source<unknown>) {
+  const { condition, pipeline, interests } = options
+  const ended = yield* Latch.make()
+  const running: RunningSource = {
+    source,
+    pipeline,
+    interests: () => interests.current,
+    recorded: Effect.map(readResume(options), ({ resume: { anchors, records } }) => ({ anchors, records })),
+    restart: Effect.andThen(options.restart(Effect.void), ended.await),
+    ended: ended.await,
+    waitingFor: null,
+    offeredRewind: null,
+  }
+  yield* Effect.addFinalizer(() => {
+    if (condition.source === running) condition.source = null
+    return ended.open
+  })
+  condition.source = running
+  return running
+})
+
+const runOnce = Effect.fnUntraced(function* (
+  options: SourceRunOptions,
+): Effect.fn.Return<
+  SourceOutcome,
+  PluginRefused | SourceRefused | SourceUnavailable | PipelineFault,
+  Scope.Scope | Egress | Secrets
+> {
+  const { definition, storage, pipeline, condition, interests } = options
+  const { status } = condition
+  status.reading = false
+  const source: Source<unknown> = yield* buildSource(options.plugins, definition)
+  // What an earlier run emitted must be minted before this one asks where to go on.
+  status.source = "waits until what was read before is matched and handed to the sinks"
+  yield* pipeline.settled
+  status.source = null
+  if (pipeline.minted() === null) {
+    const start = yield* resolveStart(source, status)
+    yield* pipeline.begin(start).pipe(untilStored(status))
+    if (source.configuredStart !== undefined) {
+      const change = startChange(source.configuredStart, undefined, null)
+      yield* storage.changeStart(options.owner, change).pipe(untilStored(status))
+    }
+    status.source = null
+  }
+  const { resume, startRecord } = yield* readResume(options)
+  const warning = yield* applyStart(options, source, resume, startRecord)
+  if (warning !== null && warning !== condition.warning) yield* Effect.logWarning(warning)
+  condition.warning = warning
+  const running = yield* publish(options, source)
+  /** The first sign of life of this run ends the trouble of the one before; later trouble is the source's to tell. */
+  const showsReading = Effect.sync(() => {
+    if (!status.reading) status.source = null
+    status.reading = true
+    running.offeredRewind = null
+  })
+  return yield* source.run({
+    resume,
+    interests: Effect.sync(() => interests.current),
+    emit: (batch) => Effect.andThen(showsReading, pipeline.emit(batch)),
+    late: pipeline.late,
+    head: (head) =>
+      Effect.andThen(
+        showsReading,
+        Effect.map(Clock.currentTimeMillis, (now) => {
+          status.head = head
+          status.headAt = now
+        }),
+      ),
+    waiting: (reason) =>
+      Effect.sync(() => {
+        running.waitingFor = reason
+      }),
+    offerRewind: (to) =>
+      Effect.sync(() => {
+        running.offeredRewind = to
+        return rewindCommand(definition.id, to, resume.start)
+      }),
+    trouble: (reason) =>
+      Effect.sync(() => {
+        status.source = reason
+      }),
+  })
+})

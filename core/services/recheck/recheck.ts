@@ -1,0 +1,155 @@
+import { Effect, Option, Schedule, Stream } from "effect"
+import { nextOf } from "../../model/cursor.ts"
+import type { LateBatch, RecheckedPiece } from "../../plugin/source.ts"
+import { Storage } from "../../storage/storage.ts"
+import { Engine } from "../engine.ts"
+import { Conflict, Refused } from "../../definitions/error.ts"
+import type { RunningSource } from "../../network/running-source.ts"
+import type { Supervisor } from "../../network/supervisor.ts"
+import { rangeProblems, type RecheckRange } from "./range.ts"
+import { reachOf } from "./reach.ts"
+import { RecheckProgress } from "./report.ts"
+
+/** How long a source that is starting, as after a reorganisation, is waited for. */
+const SOURCE_WAIT = "10 seconds"
+
+/** The first primary that may be checked, by monitor. */
+type Bounds = ReadonlyMap<string, number>
+
+const refuse = (id: string, why: string) => new Conflict({ reason: `network "${id}" cannot be rechecked: ${why}` })
+
+const lastRead = ({ pipeline }: RunningSource): number => nextOf(pipeline.minted()!) - 1
+
+/** The present run of the source, or null if none is about to start. */
+const awaitSource = (supervisor: Supervisor): Effect.Effect<RunningSource | null> => {
+  const isStopped = () => {
+    const { state, idle } = supervisor.activity()
+    return idle || state === "PAUSED" || state === "FAILED" || state === "STANDBY"
+  }
+  return Effect.sync(() => (isStopped() ? null : supervisor.source())).pipe(
+    Effect.repeat({ schedule: Schedule.spaced("50 millis"), until: (running) => running !== null || isStopped() }),
+    Effect.timeoutOption(SOURCE_WAIT),
+    Effect.map(Option.getOrNull),
+  )
+}
+
+const whyStopped = (supervisor: Supervisor): string => {
+  const { state, error } = supervisor.activity()
+  if (state === "PAUSED") return "it is paused; call resumeNetwork first"
+  return `it is ${state}${error === null ? "" : ` (${error})`}; try again when it runs`
+}
+
+const within = (bounds: Bounds, batch: LateBatch): LateBatch => ({
+  ...batch,
+  events: batch.events.map((event) => ({
+    cursor: event.cursor,
+    index: event.index,
+    time: event.time,
+    interests: event.interests.filter((id) => event.cursor.primary >= (bounds.get(id) ?? Infinity)),
+    fields: () => event.fields(),
+  })),
+})
+
+/** Passes the rest of the range to the pipeline as late events. Storage leaves out the matches that it already has. */
+const readWith = Effect.fnUntraced(function* (running: RunningSource, bounds: Bounds, progress: RecheckProgress) {
+  const { source, pipeline } = running
+  const take = Effect.fnUntraced(function* ({ to, batch, problem }: RecheckedPiece) {
+    const hasRecords = (batch?.records?.length ?? 0) > 0
+    progress.hasNewRecords ||= hasRecords
+    if (batch !== null && (batch.events.length > 0 || hasRecords)) {
+      yield* pipeline.late(within(bounds, batch), (matches) => {
+        progress.found += matches
+      })
+      yield* pipeline.settled
+    }
+    progress.advance(to, problem)
+  })
+  const to = Math.min(progress.to, lastRead(running))
+  if (progress.next <= to) {
+    const request = { from: progress.next, to, interests: running.interests(), ...(yield* running.recorded) }
+    yield* Stream.runForEach(source.recheck!(request), take)
+  }
+  progress.advance(progress.to, "retracted during the recheck; the network reads these blocks again by itself")
+})
+
+/** Continues with the next run of the source when one ends, so that a reorganisation does not end a long recheck. */
+const readAll = Effect.fnUntraced(function* (supervisor: Supervisor, bounds: Bounds, progress: RecheckProgress) {
+  while (progress.next <= progress.to) {
+    const running = yield* awaitSource(supervisor)
+    if (running === null) return progress.advance(progress.to, `the network stopped: ${whyStopped(supervisor)}`)
+    yield* Effect.raceFirst(readWith(running, bounds, progress), running.ended).pipe(
+      Effect.catch(({ message }) => Effect.sync(() => progress.advance(progress.to, `not read: ${message}`))),
+    )
+  }
+})
+
+/** A source reads its records when its run starts, so it is restarted. */
+const applyNewRecords = Effect.fnUntraced(function* (supervisor: Supervisor, progress: RecheckProgress) {
+  if (!progress.hasNewRecords) return
+  yield* supervisor.source()?.restart ?? Effect.void
+  const running = yield* awaitSource(supervisor)
+  if (running === null) return
+  const reason = "these blocks were read without contracts that this recheck discovered; recheck them too"
+  progress.addUnchecked({ from: progress.to + 1, to: lastRead(running), monitor: null, reason })
+})
+
+/** Makes the function that reads a range of a network again and delivers what was missed. */
+export const makeRecheck = Effect.fnUntraced(function* () {
+  const engine = yield* Engine
+  const storage = yield* Storage
+  const { catalog } = engine
+
+  const suspendPruning = (id: string) =>
+    Effect.acquireRelease(
+      Effect.suspend(() =>
+        catalog.rechecking.has(id)
+          ? Effect.fail(refuse(id, "another recheck is running; wait until it ends"))
+          : Effect.succeed(catalog.rechecking.add(id)),
+      ),
+      () => Effect.sync(() => catalog.rechecking.delete(id)),
+    )
+
+  const limitToRead = Effect.fnUntraced(function* (id: string, range: RecheckRange, last: number) {
+    const start = (yield* storage.pipeline(id))?.start ?? null
+    const first = start === null ? 0 : nextOf(start)
+    if (last < first) return yield* refuse(id, "it has read nothing yet")
+    const from = Math.max(first, range.from ?? last - range.last! + 1)
+    const to = Math.min(last, range.to ?? last)
+    if (from > to) return yield* refuse(id, `it has read only ${first} to ${last}; choose a range within that`)
+    return new RecheckProgress(from, to)
+  })
+
+  return Effect.fnUntraced(function* (id: string, range: RecheckRange) {
+    const problems = rangeProblems(range)
+    if (problems.length > 0) return yield* new Refused({ resource: "the range", problems })
+    const supervisor = yield* engine.supervisor(id)
+    const running = yield* awaitSource(supervisor)
+    const { owner } = yield* supervisor.tenure
+    if (running === null) return yield* refuse(id, whyStopped(supervisor))
+    if (running.source.recheck === undefined) return yield* refuse(id, "its source plugin does not support that")
+    const progress = yield* limitToRead(id, range, lastRead(running))
+    const monitors = catalog.enabledMonitorsOf(id)
+    if (monitors.length === 0) return yield* refuse(id, "it has no enabled monitor")
+
+    yield* suspendPruning(id)
+    const { journalFrom } = yield* storage.history(owner, engine.journalDepth(id))
+    const trims = (yield* storage.feedStates(id)).flatMap((state) => state.trims)
+    const reaches = monitors.map((entry) => reachOf(entry, journalFrom, trims))
+    for (const { monitor, watchedFrom, from, reason } of reaches) {
+      const to = Math.min(progress.to, from - 1)
+      progress.addUnchecked({ from: Math.max(progress.from, watchedFrom), to, monitor, reason })
+    }
+    const watchedFrom = Math.min(progress.to + 1, ...reaches.map((reach) => reach.watchedFrom))
+    progress.advance(watchedFrom - 1, "these blocks are before the effectiveFrom of every enabled monitor")
+    progress.next = Math.max(progress.from, Math.min(...reaches.map(({ from }) => from)))
+
+    yield* Effect.logInfo(`network ${id}: rechecking ${progress.from} to ${progress.to} on request`)
+    const bounds = new Map(reaches.map(({ monitor, from }) => [monitor, from]))
+    yield* Effect.ensuring(readAll(supervisor, bounds, progress), applyNewRecords(supervisor, progress))
+    const { report } = progress
+    yield* Effect.logInfo(
+      `network ${id}: the recheck found ${report.found} missed matches; ${report.checked} of ${report.to - report.from + 1} blocks were checked completely`,
+    )
+    return report
+  }, Effect.scoped)
+})
