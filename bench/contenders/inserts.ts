@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { contend, startClock } from "../contender.ts"
 import { open } from "../../core/storage/sqlite/open.ts"
-import { deliveryColumns, matchColumns } from "../../core/storage/sqlite/sql.ts"
+import { deliveryColumns, matchColumns } from "../../core/storage/sqlite/queries/sql.ts"
 import { type Native, rows, type Value } from "../../core/storage/sqlite/native.ts"
 
 /**

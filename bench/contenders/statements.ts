@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { Native, Value } from "../../core/storage/sqlite/native.ts"
 import { open } from "../../core/storage/sqlite/open.ts"
-import { deadLettersSql, deliveryColumns, matchColumns, sql } from "../../core/storage/sqlite/sql.ts"
+import { deadLettersSql, deliveryColumns, matchColumns, sql } from "../../core/storage/sqlite/queries/sql.ts"
 import { contend } from "../contender.ts"
 import { fill, type Filled } from "../filled-database.ts"
 

@@ -1,9 +1,9 @@
 import { Context, Effect, Layer, Schema, type Scope } from "effect"
-import { addressFilter, isCidr } from "./egress-address.ts"
-import { guardedConnector } from "./egress-dial.ts"
-import { HttpFailure, type HttpRequest, type HttpResponse } from "./egress-http.ts"
-import { type OpenSocket, socketOpener, type SocketRequest } from "./egress-socket.ts"
-import { undiciTransport } from "./egress-undici.ts"
+import { addressFilter, isCidr } from "./egress/address.ts"
+import { guardedConnector } from "./egress/dial.ts"
+import { HttpFailure, type HttpRequest, type HttpResponse } from "./egress/http.ts"
+import { type OpenSocket, socketOpener, type SocketRequest } from "./egress/socket.ts"
+import { undiciTransport } from "./egress/undici.ts"
 
 export { HttpFailure, type HttpRequest, type HttpResponse, type OpenSocket, type SocketRequest }
 

@@ -2,8 +2,8 @@ import { Effect } from "effect"
 import { NetworkRow, type PipelineTuple } from "../network-row.ts"
 import type { Session } from "./connection.ts"
 import type { QueryFailed } from "./error.ts"
-import type { NumberName, Numbers } from "./numbers.ts"
-import { pipelineColumns, sql } from "./sql.ts"
+import type { NumberName, Numbers } from "./queries/numbers.ts"
+import { pipelineColumns, sql } from "./queries/sql.ts"
 
 /** What the writes of one transaction share: the network's row, locked and written back once, and its session. */
 export interface Group {

@@ -14,20 +14,20 @@ import {
   readDeadLetters,
   readDeadRetractions,
   replayed,
-} from "./dead-letters.ts"
-import { emitOwed } from "./events.ts"
-import { readFeedPage, readFeedStates } from "./feed.ts"
+} from "./queries/dead-letters.ts"
+import { emitOwed } from "./queries/events.ts"
+import { readFeedPage, readFeedStates } from "./queries/feed.ts"
 import { makeGrowth } from "./growth.ts"
-import { claim, renew } from "./leases.ts"
-import { changeStart, mint, mintLate } from "./mint.ts"
-import { makeNumbers } from "./numbers.ts"
+import { claim, renew } from "./queries/leases.ts"
+import { changeStart, mint, mintLate } from "./queries/mint.ts"
+import { makeNumbers } from "./queries/numbers.ts"
 import type { OpenError } from "../open-error.ts"
 import { open } from "./open.ts"
 import { openOrm } from "./orm.ts"
-import { makePrune } from "./prune.ts"
+import { makePrune } from "./queries/prune.ts"
 import { makeResources, RESOURCES, versionIn } from "../resources.ts"
-import { lockPipelines, networksOf, releaseRows, removeNetwork } from "./remove.ts"
-import { rewind } from "./rewind.ts"
+import { lockPipelines, networksOf, releaseRows, removeNetwork } from "./queries/remove.ts"
+import { rewind } from "./queries/rollback.ts"
 import {
   countOwed,
   readAnchors,
@@ -40,10 +40,10 @@ import {
   readOwedSinks,
   readPipeline,
   readRecords,
-} from "./rows.ts"
-import { settle } from "./settle.ts"
-import { sql } from "./sql.ts"
-import { invalidate, makeRetract, readInvalidation } from "./taking-back.ts"
+} from "./queries/rows.ts"
+import { settle } from "./queries/settle.ts"
+import { sql } from "./queries/sql.ts"
+import { invalidate, makeRetract, readInvalidation } from "./queries/retract.ts"
 import { makeWriter } from "./writer.ts"
 
 const at = <A, E>(f: (now: number) => Effect.Effect<A, E>) => Effect.flatMap(Clock.currentTimeMillis, f)

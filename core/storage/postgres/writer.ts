@@ -4,7 +4,7 @@ import type { Owner } from "../storage.ts"
 import type { Connection, Session } from "./connection.ts"
 import { classify, isConflict, QueryFailed } from "./error.ts"
 import { beginGroup, commitGroup, type Group } from "./group.ts"
-import type { Numbers } from "./numbers.ts"
+import type { Numbers } from "./queries/numbers.ts"
 
 const QUEUED = 1024
 const GROUP_MS = 20

@@ -1,6 +1,6 @@
 import { NetworkRow, type PipelineTuple } from "../network-row.ts"
 import { type Native, rows } from "./native.ts"
-import { sql } from "./sql.ts"
+import { sql } from "./queries/sql.ts"
 
 export type CounterName = "match" | "delivery" | "died" | "hit"
 

@@ -6,7 +6,7 @@ import {
   sinkConformance,
   sourceConformance,
 } from "../../../core/plugin/conformance.ts"
-import { nothingOutside } from "../../../core/plugin/conformance-check.ts"
+import { nothingOutside } from "../../../core/plugin/conformance/check.ts"
 import { Egress } from "../../../core/plugin/egress.ts"
 import { Permanent, PluginRefused, SourceUnavailable, Transient } from "../../../core/plugin/error.ts"
 import { type Sink, SinkPlugin } from "../../../core/plugin/sink.ts"

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { addressFilter, isCidr } from "../../../core/plugin/egress-address.ts"
+import { addressFilter, isCidr } from "../../../core/plugin/egress/address.ts"
 
 const nobody = addressFilter({ loopback: false, allow: [] })
 

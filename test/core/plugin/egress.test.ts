@@ -1,9 +1,9 @@
 import { type AddressInfo, createServer, type Server } from "node:net"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer } from "effect"
-import { addressFilter } from "../../../core/plugin/egress-address.ts"
-import { guardedConnector } from "../../../core/plugin/egress-dial.ts"
-import { undiciTransport } from "../../../core/plugin/egress-undici.ts"
+import { addressFilter } from "../../../core/plugin/egress/address.ts"
+import { guardedConnector } from "../../../core/plugin/egress/dial.ts"
+import { undiciTransport } from "../../../core/plugin/egress/undici.ts"
 import { Egress, type EgressPolicy, type HttpRequest } from "../../../core/plugin/egress.ts"
 import { respond, startReceiver } from "../../support/receiver.ts"
 

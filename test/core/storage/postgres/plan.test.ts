@@ -11,7 +11,7 @@ import {
   openActionsSql,
   owedCountSql,
   sql,
-} from "../../../../core/storage/postgres/sql.ts"
+} from "../../../../core/storage/postgres/queries/sql.ts"
 import { postgresServer } from "./server.ts"
 
 const postgres = postgresServer()

@@ -9,7 +9,7 @@ import {
   openActionsSql,
   owedCountSql,
   sql,
-} from "../../../../core/storage/sqlite/sql.ts"
+} from "../../../../core/storage/sqlite/queries/sql.ts"
 
 const either = [false, true]
 const statements: Record<string, string> = { ...sql }
