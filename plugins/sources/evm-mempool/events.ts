@@ -1,7 +1,7 @@
 import type { Fields } from "../../../core/model/fields.ts"
 import type { SourceEvent } from "../../../core/plugin/source.ts"
-import type { CallShape, TransactionRouting } from "../evm-rpc/transaction-routing.ts"
-import { argumentsOf, inputOf, type Transaction } from "../evm-rpc/transactions.ts"
+import type { CallShape, TransactionRouting } from "../evm-rpc/routing/transaction-routing.ts"
+import { argumentsOf, inputOf, type Transaction } from "../evm-rpc/wire/transactions.ts"
 import type { PendingTransaction } from "./pending.ts"
 
 const transactionOf = (pending: PendingTransaction): Fields => ({

@@ -1,6 +1,6 @@
 import { Clock, Effect, Result } from "effect"
 import type { SourceRefused } from "../../../core/plugin/error.ts"
-import { Recent } from "../evm-rpc/recent.ts"
+import { Recent } from "../evm-rpc/head/recent.ts"
 import { waitAfter } from "../evm-rpc/rpc/backoff.ts"
 import type { RpcFailure } from "../evm-rpc/rpc/errors.ts"
 import type { Provider, Providers } from "../evm-rpc/rpc/providers.ts"

@@ -1,6 +1,6 @@
-import { optionalInteger, optionalQuantity } from "../evm-rpc/optional.ts"
-import { readTransaction, type Transaction } from "../evm-rpc/transactions.ts"
-import { readObject } from "../evm-rpc/wire.ts"
+import { optionalInteger, optionalQuantity } from "../evm-rpc/wire/optional.ts"
+import { readTransaction, type Transaction } from "../evm-rpc/wire/transactions.ts"
+import { readObject } from "../evm-rpc/wire/values.ts"
 
 /** A transaction that waits to be mined, as its sender signed it. What its type does not have is null. */
 export interface PendingTransaction {

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
-import { blockByNumber, latestHeader } from "../evm-rpc/block-reads.ts"
-import { headersInRange } from "../evm-rpc/gaps.ts"
+import { blockByNumber, latestHeader } from "../evm-rpc/reading/block-reads.ts"
+import { headersInRange } from "../evm-rpc/reading/gaps.ts"
 import type { Providers } from "../evm-rpc/rpc/providers.ts"
 
 /** Poll intervals between two checks. */

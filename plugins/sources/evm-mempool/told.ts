@@ -1,4 +1,4 @@
-import { MalformedAnswer, readHash, readObject } from "../evm-rpc/wire.ts"
+import { MalformedAnswer, readHash, readObject } from "../evm-rpc/wire/values.ts"
 import { type PendingTransaction, readPending } from "./pending.ts"
 
 /** What a node says of a transaction: its hash, or all of it. */

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { Egress } from "../../../../core/plugin/egress.ts"
 import type { Endpoint } from "../config.ts"
-import { MalformedAnswer } from "../wire.ts"
+import { MalformedAnswer } from "../wire/values.ts"
 import { Batcher } from "./batcher.ts"
 import type { RpcFailure } from "./errors.ts"
 import { type Call, makeTransport, type Unread } from "./transport.ts"

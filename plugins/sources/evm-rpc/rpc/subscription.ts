@@ -2,7 +2,7 @@ import { Effect, Metric, Redacted, Schema, type Scope } from "effect"
 import type { Egress, OpenSocket } from "../../../../core/plugin/egress.ts"
 import { excerpt } from "../../../../core/plugin/secrets-excerpt.ts"
 import type { Endpoint } from "../config.ts"
-import { readObject } from "../wire.ts"
+import { readObject } from "../wire/values.ts"
 import { waitAfter } from "./backoff.ts"
 import { separateCredentials } from "./credentials.ts"
 

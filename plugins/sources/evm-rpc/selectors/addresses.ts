@@ -1,6 +1,6 @@
 import { Schema } from "effect"
 import type { Problem } from "../../../../core/model/problem.ts"
-import { evmAddress } from "../address.ts"
+import { evmAddress } from "../wire/address.ts"
 
 /** One address or several. */
 export const Addresses = Schema.Union([Schema.String, Schema.Array(Schema.String)])

@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import { keccak256, stringToHex } from "viem"
-import { isWord, type NamedParameter } from "../abi.ts"
-import { evmAddress } from "../address.ts"
+import { isWord, type NamedParameter } from "../wire/abi.ts"
+import { evmAddress } from "../wire/address.ts"
 
 const Value = Schema.Union([Schema.String, Schema.Finite, Schema.Boolean])
 

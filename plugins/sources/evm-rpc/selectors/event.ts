@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import type { Problem } from "../../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"
-import { formName, recordOfAny } from "../abi.ts"
+import { formName, recordOfAny } from "../wire/abi.ts"
 import { ArgumentFilter } from "./arguments.ts"
 import { areMade, Contracts, readContracts, type WatchedContracts } from "./factory.ts"
 import { blockFields, transactionFields } from "./fields.ts"

@@ -1,6 +1,6 @@
 import { toEventSelector, toEventSignature } from "viem"
 import type { Problem } from "../../../../core/model/problem.ts"
-import type { NamedParameter } from "../abi.ts"
+import type { NamedParameter } from "../wire/abi.ts"
 import { type ArgumentFilter, topicOf } from "./arguments.ts"
 import type { Item } from "./items.ts"
 

@@ -3,7 +3,7 @@ import { Effect, Layer } from "effect"
 import { type Hex, getAddress, getContractAddress, toEventSignature, toFunctionSignature } from "viem"
 import { Secrets } from "../../../../core/plugin/secrets.ts"
 import type { SourceEvent } from "../../../../core/plugin/source.ts"
-import type { Selector } from "../../../../plugins/sources/evm-rpc/selector.ts"
+import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { ACCOUNT, type Anvil, anvil } from "../../../support/anvil.ts"
 import { EMITTER_BYTECODE } from "../../../support/emitter.ts"
 import {

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "vitest"
 import { toEventSelector } from "viem"
-import { nameParameters, recordOf } from "../../../../plugins/sources/evm-rpc/abi.ts"
-import { compileArguments } from "../../../../plugins/sources/evm-rpc/decode.ts"
+import { nameParameters, recordOf } from "../../../../plugins/sources/evm-rpc/wire/abi.ts"
+import { compileArguments } from "../../../../plugins/sources/evm-rpc/wire/decode.ts"
 import {
   encodeCall,
   encodeLog,

@@ -18,7 +18,7 @@ import { eventRenderer } from "../../../../core/model/event-json.ts"
 import { type EventShape, type Json, ofForm, type RecordType } from "../../../../core/model/fields.ts"
 import { matchIdDeriver } from "../../../../core/model/match-id.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
-import type { Selector } from "../../../../plugins/sources/evm-rpc/selector.ts"
+import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
 
 /** Config that reacts fast enough for a test. */

@@ -1,7 +1,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { endOf } from "../../../../core/model/cursor.ts"
-import type { Selector } from "../../../../plugins/sources/evm-rpc/selector.ts"
+import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { anvil } from "../../../support/anvil.ts"
 import { emitterCall } from "../../../support/emitter.ts"
 import { encodeLog, parseEvent } from "./abi-samples.ts"

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "vitest"
-import { readLogs, transactionOf } from "../../../../plugins/sources/evm-rpc/logs.ts"
+import { readLogs, transactionOf } from "../../../../plugins/sources/evm-rpc/wire/logs.ts"
 
 const hash = (digit: string): string => `0x${digit.repeat(64)}`
 

@@ -3,7 +3,7 @@ import { type Cursor, compareCursors, startOf } from "../../../../core/model/cur
 import { Egress } from "../../../../core/plugin/egress.ts"
 import { Secrets } from "../../../../core/plugin/secrets.ts"
 import type { InterestSet, SourceEvent } from "../../../../core/plugin/source.ts"
-import type { Selector } from "../../../../plugins/sources/evm-rpc/selector.ts"
+import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { indexInBlock } from "../../../../server/devnet/simulated/faults/numbering.ts"
 import { FAULT_KINDS, type FaultKind } from "../../../../server/devnet/simulated/catalog.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"

@@ -4,7 +4,7 @@ import { parseAbiItem, toEventSelector } from "viem"
 import { decodeConfig } from "../../../../core/plugin/decode-config.ts"
 import evmMempool from "../../../../plugins/sources/evm-mempool/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
-import { readSelector } from "../../../../plugins/sources/evm-rpc/selector.ts"
+import { readSelector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 
 const read = (written: unknown) => readSelector(Result.getOrThrow(decodeConfig(evmRpc.selector, written)))

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { PollSchedule } from "../../../../plugins/sources/evm-rpc/poll-schedule.ts"
+import { PollSchedule } from "../../../../plugins/sources/evm-rpc/head/poll-schedule.ts"
 import { Random } from "../../../../server/devnet/simulated/random.ts"
 
 /** Polls a chain whose blocks arrive at these times. Returns the number of polls, and how late each block was seen. */

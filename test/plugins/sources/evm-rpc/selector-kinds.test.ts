@@ -4,7 +4,7 @@ import type { RecordType } from "../../../../core/model/fields.ts"
 import { decodeConfig } from "../../../../core/plugin/decode-config.ts"
 import { compilePredicate } from "../../../../core/predicate/predicate.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
-import type { Selector } from "../../../../plugins/sources/evm-rpc/selector.ts"
+import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { addressOf, TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
 import { shapeOf } from "./driver.ts"
 

@@ -1,7 +1,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { encodeFunctionData, getAddress, keccak256, parseAbi, stringToHex } from "viem"
-import type { Selector } from "../../../../plugins/sources/evm-rpc/selector.ts"
+import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { SENDER, transactionHash } from "../../../../server/devnet/simulated/methods.ts"
 import { type SimulatedNode, simulatedNode } from "../../../../server/devnet/simulated/node.ts"

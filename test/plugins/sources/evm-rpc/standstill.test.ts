@@ -3,10 +3,10 @@ import { Effect, Schema } from "effect"
 import { TestClock } from "effect/testing"
 import { startOf } from "../../../../core/model/cursor.ts"
 import { Config } from "../../../../plugins/sources/evm-rpc/config.ts"
-import type { Header } from "../../../../plugins/sources/evm-rpc/header.ts"
+import type { Header } from "../../../../plugins/sources/evm-rpc/wire/header.ts"
 import type { Provider } from "../../../../plugins/sources/evm-rpc/rpc/providers.ts"
-import { Standstill } from "../../../../plugins/sources/evm-rpc/standstill.ts"
-import { HashWindow } from "../../../../plugins/sources/evm-rpc/window.ts"
+import { Standstill } from "../../../../plugins/sources/evm-rpc/head/standstill.ts"
+import { HashWindow } from "../../../../plugins/sources/evm-rpc/forks/hash-window.ts"
 
 const node = { client: { label: "node" } } as Provider
 

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "vitest"
-import { compareHistory, HashWindow } from "../../../../plugins/sources/evm-rpc/window.ts"
+import { compareHistory, HashWindow } from "../../../../plugins/sources/evm-rpc/forks/hash-window.ts"
 
 const same = (primary: number) => ({ primary, ours: `a${primary}`, theirs: `a${primary}` })
 const other = (primary: number) => ({ primary, ours: `a${primary}`, theirs: `b${primary}` })

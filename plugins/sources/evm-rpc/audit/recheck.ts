@@ -1,0 +1,137 @@
+import { Effect, Option, Result, Stream } from "effect"
+import { startOf } from "../../../../core/model/cursor.ts"
+import { type SourceError, type SourceRefused, SourceUnavailable } from "../../../../core/plugin/error.ts"
+import type { Anchor, RecheckedPiece, RecheckRequest } from "../../../../core/plugin/source.ts"
+import { nearBatch } from "../reading/batches.ts"
+import type { Chain } from "../reading/chain.ts"
+import { Factories } from "../routing/factories.ts"
+import type { Header } from "../wire/header.ts"
+import { fingerprint, joinLogs } from "../wire/log-identity.ts"
+import type { Log } from "../wire/logs.ts"
+import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
+import { Routing } from "../routing/routing.ts"
+import { waitAfter } from "../rpc/backoff.ts"
+import { RpcFailure } from "../rpc/errors.ts"
+import type { Providers } from "../rpc/providers.ts"
+import type { Selector } from "../selectors/selector.ts"
+
+/** Blocks that are read together. */
+const BLOCKS = 32
+
+/** Requests for receipts that run at the same time. */
+const REQUESTS = 4
+
+/** A person waits for the answer, so a read is not repeated for ever. */
+const ATTEMPTS = 4
+
+type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
+
+const isTransient = ({ kind }: RpcFailure): boolean => kind === "quota" || kind === "overload" || kind === "unreachable"
+
+const withRetries = <A>(read: Reading<A>, attempt = 1): Reading<A> =>
+  Effect.catchTag(read, "RpcFailure", (failure) =>
+    isTransient(failure) && attempt < ATTEMPTS
+      ? Effect.delay(withRetries(read, attempt + 1), waitAfter(attempt, failure.retryAfterMs))
+      : Effect.fail(failure),
+  )
+
+/** The `answered` logs of a block, joined with those of its receipts. */
+const auditBlock = (providers: Providers, { number, hash, bloom }: Header, answered: ReadonlyArray<Log>) =>
+  providers.use(
+    Effect.fnUntraced(function* (node) {
+      const hashes = new Map([[number, hash]])
+      const logs = yield* logsOfReceipts(node, { from: number, to: number, end: number, hashes })
+      if (logs.length === 0 && (bloom !== null || answered.length > 0))
+        return yield* node.client.failure("missing", "the receipts have no logs, although the block has some")
+      return joinLogs(answered, logs)
+    }),
+    { from: number },
+  )
+
+/** The chain with each block's logs completed from its receipts. Blocks where that failed are added to `problems`. */
+const withAudit = (chain: Chain, providers: Providers, problems: Map<number, string>): Chain => ({
+  ...chain,
+  logsOf: Effect.fnUntraced(function* (headers, routing, known) {
+    const answer = yield* chain.logsOf(headers, routing, known)
+    if (routing.filters.length === 0) return answer
+    const byBlock = Map.groupBy(answer.logs, ({ block }) => block)
+    const complete = (header: Header) => {
+      const answered = byBlock.get(header.number) ?? []
+      return Effect.catchTag(withRetries(auditBlock(providers, header, answered)), "RpcFailure", ({ reason }) => {
+        const problem = `read again, but not compared with receipts (${reason}); add a node that has them to urls`
+        problems.set(header.number, problem)
+        return Effect.succeed(answered)
+      })
+    }
+    return { ...answer, logs: (yield* Effect.forEach(headers, complete, { concurrency: REQUESTS })).flat() }
+  }),
+})
+
+/** Headers of the fork that the network read. Ranges have few recorded hashes, so the next one after them counts too. */
+const verifiedHeaders = Effect.fnUntraced(function* (
+  chain: Chain,
+  anchors: ReadonlyArray<Anchor>,
+  from: number,
+  to: number,
+) {
+  const headers = yield* chain.headers(from, to)
+  const next = anchors.findLast(({ primary }) => primary >= to)?.primary ?? to
+  const later = next === to ? [] : yield* chain.headers(next, next)
+  const hashes = new Map([...headers, ...later].map(({ number, hash }) => [number, hash]))
+  const other = anchors.find(({ primary, hash }) => (hashes.get(primary) ?? hash) !== hash)
+  if (other === undefined) return headers
+  const reason = `block ${other.primary} is not the one that the network read; run the recheck again after the reorganisation`
+  return yield* new RpcFailure({ kind: "missing", reason })
+})
+
+/** Reads emitted blocks again, each by its hash and with its receipts. Fails only if no node answers. */
+export const recheckChain = (
+  chain: Chain,
+  providers: Providers,
+  request: RecheckRequest<Selector>,
+): Stream.Stream<RecheckedPiece, SourceError> => {
+  let { records } = request
+
+  const read = Effect.fnUntraced(function* (from: number, to: number) {
+    const headers = yield* verifiedHeaders(chain, request.anchors, from, to)
+    const problems = new Map<number, string>()
+    // Built for each attempt: a contract that a failed attempt discovered must be new to the next one too.
+    const routing = Routing.of(request.interests, new Factories(records))
+    const { batch } = yield* nearBatch(withAudit(chain, providers, problems), headers, routing, startOf(from))
+    const discovered = batch.records ?? []
+    records = [...records, ...discovered]
+    const events = Map.groupBy(batch.events, ({ cursor }) => cursor.primary)
+    return headers.map(({ number, hash }): RecheckedPiece => ({
+      to: number,
+      batch: {
+        events: events.get(number) ?? [],
+        resume: [{ primary: number, hash }],
+        interests: batch.interests,
+        fingerprint,
+        records: discovered.filter(({ cursor }) => cursor.primary === number),
+      },
+      problem: problems.get(number) ?? null,
+    }))
+  })
+
+  /** Halves a range that fails, so that one unreadable block does not hide the others. */
+  const readOrSplit = Effect.fnUntraced(function* (
+    from: number,
+    to: number,
+  ): Effect.fn.Return<ReadonlyArray<RecheckedPiece>, SourceError> {
+    const result = yield* Effect.result(withRetries(read(from, to)))
+    if (Result.isSuccess(result)) return result.success
+    const { failure } = result
+    if (failure._tag === "SourceRefused") return yield* failure
+    if (isTransient(failure)) return yield* new SourceUnavailable({ reason: failure.reason })
+    if (from === to) return [{ to, batch: null, problem: `not read: ${failure.reason}` }]
+    const middle = Math.floor((from + to) / 2)
+    return [...(yield* readOrSplit(from, middle)), ...(yield* readOrSplit(middle + 1, to))]
+  })
+
+  return Stream.paginate(request.from, (from) => {
+    const to = Math.min(request.to, from + BLOCKS - 1)
+    const next = to < request.to ? Option.some(to + 1) : Option.none()
+    return Effect.map(readOrSplit(from, to), (pieces) => [pieces, next] as const)
+  })
+}

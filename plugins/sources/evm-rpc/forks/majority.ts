@@ -1,0 +1,128 @@
+import type { Ballot } from "./ballots.ts"
+import type { Provider } from "../rpc/providers.ts"
+import type { HashWindow } from "./hash-window.ts"
+
+/** The nodes that have the same block at one height. */
+interface Side {
+  readonly hash: string
+  readonly nodes: ReadonlyArray<Provider>
+  /** The highest block that one of them showed; -1 if none of them answered this time. */
+  readonly reach: number
+}
+
+/** Nodes that have another block than those that are followed. */
+export interface Dispute {
+  readonly height: number
+  readonly followed: Side
+  readonly other: Side
+}
+
+interface Voter extends Pick<Ballot, "node" | "hashes"> {
+  readonly reach: number
+}
+
+const names = ({ nodes }: Side): string => nodes.map(({ client }) => client.label).join(" and ")
+
+/** Says which nodes differ, which are followed, and what to do. */
+export const describeDispute = ({ height, followed, other }: Dispute): string => {
+  const blocks = `block ${height} is ${other.hash} at ${names(other)} and ${followed.hash} at ${names(followed)}`
+  if (followed.nodes.length < other.nodes.length)
+    return `the nodes disagree: ${blocks}. ${names(other)} stopped at block ${other.reach} and are not used. Resync them, or remove them from urls`
+  return followed.nodes.length > other.nodes.length
+    ? `the nodes disagree: ${blocks}. The majority is followed; ${names(other)} is on another fork and is not used. ` +
+        "Upgrade or resync the node that is wrong, or remove it from urls"
+    : `the nodes disagree and the vote is a tie: ${blocks}. The network stays on the fork of ${names(followed)}. ` +
+        "Remove the node that is wrong from urls, or add another one to break the tie"
+}
+
+/**
+ * Decides which fork to follow: at each height, that of most nodes that have the height. A tie keeps the emitted fork until
+ * that has stopped growing and the other is longer. Where nothing was emitted yet, a tie goes to the longer fork.
+ */
+export class Majority {
+  readonly #known: HashWindow
+  #disputes: ReadonlyArray<Dispute> = []
+  /** Since when the emitted fork has been the shorter side of a tie without growing. */
+  #stalled: { readonly reach: number; readonly since: number } | null = null
+
+  constructor(known: HashWindow) {
+    this.#known = known
+  }
+
+  /** The disputes of the last count. */
+  get disputes(): ReadonlyArray<Dispute> {
+    return this.#disputes
+  }
+
+  /**
+   * Counts ballots. Returns the nodes whose fork replaces emitted blocks; none if those blocks stand.
+   *
+   * @param stallMs how long a fork may go without a new block before it counts as dead
+   */
+  count(ballots: ReadonlyArray<Ballot>, now: number, stallMs: number): ReadonlyArray<Provider> {
+    let voters = [...ballots.map(voterOf), ...this.#absent(ballots)]
+    const heights = [...new Set(voters.flatMap(({ hashes }) => [...hashes.keys()]))].toSorted((a, b) => a - b)
+    const disputes: Array<Dispute> = []
+    const stalledBefore = this.#stalled
+    this.#stalled = null
+    const hasDied = ({ reach }: Side): boolean => {
+      this.#stalled = stalledBefore?.reach === reach ? stalledBefore : { reach, since: now }
+      return now - this.#stalled.since >= stallMs
+    }
+    let replacing: ReadonlyArray<Provider> = []
+    for (const height of heights) {
+      const emitted = this.#known.hashOf(height)
+      const sides = this.#sidesAt(height, voters)
+      const ours = sides.find(({ hash }) => hash === emitted)
+      const rival = sides.find((side) => side !== ours)
+      if (rival === undefined) continue
+      const followed = ours === undefined || this.#beats(rival, ours, hasDied) ? rival : ours
+      const others = sides.filter((side) => side !== followed)
+      disputes.push(...others.map((other) => ({ height, followed, other })))
+      voters = voters.filter(({ node }) => !others.some(({ nodes }) => nodes.includes(node)))
+      if (emitted !== undefined && followed !== ours) {
+        replacing = followed.nodes.filter((node) => ballots.some((ballot) => ballot.node === node))
+        break
+      }
+    }
+    this.#disputes = disputes
+    return replacing
+  }
+
+  #beats(rival: Side, ours: Side, hasDied: (side: Side) => boolean): boolean {
+    const lead = rival.nodes.length - ours.nodes.length
+    if (lead <= 0) return lead === 0 && rival.reach > ours.reach && hasDied(ours)
+    // A majority that has stopped before the newest emitted block is on a dead fork; one that lags keeps growing.
+    const isGrowing = this.#disputes.some(({ other }) => other.hash === rival.hash && other.reach < rival.reach)
+    return isGrowing || rival.reach >= Math.min(ours.reach, this.#known.newest!.primary)
+  }
+
+  /** The followed nodes keep their vote while they do not answer: an outage must not hand the network to the minority. */
+  #absent(ballots: ReadonlyArray<Ballot>): ReadonlyArray<Voter> {
+    const votes = this.#disputes.flatMap(({ height, followed: { nodes, hash } }) =>
+      nodes.map((node) => ({ node, height, hash })),
+    )
+    return [...Map.groupBy(votes, ({ node }) => node)]
+      .filter(([node]) => !ballots.some((ballot) => ballot.node === node))
+      .map(([node, own]) => ({ node, hashes: new Map(own.map(({ height, hash }) => [height, hash])), reach: -1 }))
+  }
+
+  /** The largest side first, then the longest, then in the order of `urls`. */
+  #sidesAt(height: number, voters: ReadonlyArray<Voter>): ReadonlyArray<Side> {
+    // A pruned node that has a later emitted block vouches for the earlier ones.
+    const vouches = ({ hashes }: Voter) =>
+      [...hashes].some(([at, hash]) => at > height && this.#known.hashOf(at) === hash)
+    const hashOf = (voter: Voter) =>
+      voter.hashes.get(height) ?? (vouches(voter) ? this.#known.hashOf(height) : undefined)
+    return [...Map.groupBy(voters, hashOf)]
+      .flatMap(([hash, group]) =>
+        hash === undefined
+          ? []
+          : [{ hash, nodes: group.map(({ node }) => node), reach: Math.max(...group.map(({ reach }) => reach)) }],
+      )
+      .toSorted((a, b) => b.nodes.length - a.nodes.length || b.reach - a.reach)
+  }
+}
+
+/** The head that a node claims does not count: only blocks that it serves by number. */
+const voterOf = ({ node, hashes }: Ballot): Voter => ({ node, hashes, reach: Math.max(-1, ...hashes.keys()) })

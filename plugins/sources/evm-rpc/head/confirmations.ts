@@ -1,0 +1,88 @@
+import { Effect } from "effect"
+import type { RecordId } from "../../../../core/plugin/source.ts"
+import type { Config } from "../config.ts"
+import type { Header } from "../wire/header.ts"
+import type { Providers } from "../rpc/providers.ts"
+
+/** The depth that replaces a tag on chains that do not have it, in blocks. */
+const DEPTH_OF = { safe: 32, finalized: 64 } as const
+
+/** One answer without the tag proves nothing: it takes this many in a row. */
+const OMISSIONS = 10
+
+/** The key of the records that say which tags the chain is known to have. */
+export const KNOWN_TAGS = "known tags"
+
+/**
+ * Which blocks are confirmed. A tag is replaced by a depth only if no node ever reported it, in this run or an earlier one.
+ * While a known tag is missing, the newest confirmed block stays where it is.
+ */
+export class Confirmations {
+  readonly #wanted: Config["confirmations"]
+  readonly #providers: Providers
+  readonly #record: (record: RecordId) => Effect.Effect<void>
+  #isKnown: boolean
+  #usesDepth = false
+  #omissions = 0
+  #tagged = -1
+
+  /** @param record stores a record for later runs, which get it in `records` */
+  constructor(
+    wanted: Config["confirmations"],
+    providers: Providers,
+    records: ReadonlyArray<RecordId>,
+    record: (record: RecordId) => Effect.Effect<void>,
+  ) {
+    this.#wanted = wanted
+    this.#providers = providers
+    this.#record = record
+    this.#isKnown = records.some(({ key, value }) => key === KNOWN_TAGS && value === wanted)
+  }
+
+  /** The tags that a poll has to ask for. */
+  get tags(): ReadonlyArray<string> {
+    return typeof this.#wanted === "number" ? [] : [this.#wanted]
+  }
+
+  /** Whether the tag is missing and it is too early to tell why. */
+  get isUndecided(): boolean {
+    return this.#omissions > 0 && this.#omissions < OMISSIONS
+  }
+
+  /** Why no further block is confirmed; null if nothing is wrong. */
+  get trouble(): string | null {
+    if (this.#omissions < OMISSIONS || this.#usesDepth) return null
+    const lacking = this.#providers.list.filter(({ knowsTags }) => !knowsTags).map(({ client }) => client.label)
+    const what = `${lacking.join(", ")} does not tell the ${this.#wanted} block`
+    const remedy = "Add a node that does to urls, or set confirmations to a number"
+    return this.#isKnown
+      ? `${what} any more; waiting until a node does. ${remedy}`
+      : `${what}, and the other nodes do not answer. ${remedy}`
+  }
+
+  /** The newest confirmed block after a poll that returned these headers. */
+  readonly newest = Effect.fnUntraced(function* (
+    this: Confirmations,
+    latest: Header,
+    [tagged]: ReadonlyArray<Header | null>,
+  ): Effect.fn.Return<number> {
+    const wanted = this.#wanted
+    // Not kept from one poll to the next: an invented head must not count for longer than it is reported.
+    if (typeof wanted === "number") return latest.number - wanted
+    if (tagged) {
+      if (!this.#isKnown) yield* this.#record({ key: KNOWN_TAGS, value: wanted })
+      this.#isKnown = true
+      this.#usesDepth = false
+      this.#omissions = 0
+      this.#tagged = Math.max(this.#tagged, Math.min(tagged.number, latest.number))
+    } else if (++this.#omissions >= OMISSIONS && !this.#usesDepth && this.#isUnknownToAll) {
+      this.#usesDepth = true
+      yield* Effect.logWarning(`no node knows the ${wanted} block; ${DEPTH_OF[wanted]} confirmations are used instead`)
+    }
+    return this.#usesDepth ? latest.number - DEPTH_OF[wanted] : Math.min(this.#tagged, latest.number)
+  })
+
+  get #isUnknownToAll(): boolean {
+    return !this.#isKnown && this.#providers.list.every(({ knowsTags }) => !knowsTags)
+  }
+}

@@ -1,0 +1,142 @@
+import { Clock, Effect } from "effect"
+import type { SourceRefused } from "../../../../core/plugin/error.ts"
+import type { Chain } from "../reading/chain.ts"
+import type { Config } from "../config.ts"
+import type { HeadHints } from "./announcements.ts"
+import type { Expected, Head } from "../reading/head-read.ts"
+import type { Header } from "../wire/header.ts"
+import { PollSchedule } from "./poll-schedule.ts"
+import { RecentHeaders } from "./recent-headers.ts"
+import type { Routing } from "../routing/routing.ts"
+import type { RpcFailure } from "../rpc/errors.ts"
+import type { Confirmations } from "./confirmations.ts"
+
+/** The most blocks near the head that are read and emitted together. */
+export const NEAR_BATCH = 32
+
+/** The most confirmed blocks that are left for the next poll. */
+const DEFERRED = 4
+
+/** Blocks whose timestamps tell the chain's pace at the start of a run. */
+const PACE_BLOCKS = 6
+
+/** The longest wait before a node is asked again for something that it may simply have got wrong once. */
+const ASK_AGAIN_MS = 500
+
+/** What a poll found. */
+export interface Poll extends Head {
+  /** The newest confirmed block. */
+  readonly target: number
+  /** The block up to which to read now. On a fast chain, the few after those that were expected wait for the next poll. */
+  readonly last: number
+}
+
+/** Polls the head as seldom as the chain allows, and asks in the same request for the blocks that it expects to be new. */
+export class HeadPoller {
+  readonly #chain: Chain
+  readonly #config: Config
+  readonly #hints: HeadHints
+  readonly #confirmations: Confirmations
+  readonly #schedule: PollSchedule
+  readonly #recent = new RecentHeaders()
+  #last: Pick<Poll, "latest" | "target"> | null = null
+  /** Whether confirmed blocks advance with the head. `finalized` does on some chains, and jumps on others. */
+  #targetFollowsHead = false
+  #hasAskedForPace = false
+
+  constructor(chain: Chain, config: Config, hints: HeadHints, confirmations: Confirmations) {
+    this.#chain = chain
+    this.#config = config
+    this.#hints = hints
+    this.#confirmations = confirmations
+    this.#schedule = new PollSchedule(config.poll_interval_ms)
+  }
+
+  /** @param next the first block that was not emitted */
+  readonly poll = Effect.fnUntraced(function* (
+    this: HeadPoller,
+    next: number,
+    routing: Routing,
+  ): Effect.fn.Return<Poll, RpcFailure | SourceRefused> {
+    const now = yield* Clock.currentTimeMillis
+    this.#hints.polling()
+    const head = yield* this.#chain.tagged(this.#confirmations.tags, this.#expected(next, routing, now))
+    const { latest } = head
+    const target = yield* this.#confirmations.newest(latest, head.others)
+    const last = this.#last
+    if (typeof this.#config.confirmations === "number") this.#targetFollowsHead = true
+    else if (last !== null && latest.number > last.latest.number)
+      this.#targetFollowsHead = target > last.target && target - last.target <= 2 * (latest.number - last.latest.number)
+    this.#last = { latest, target }
+    this.#recent.put(latest)
+    this.#hints.polled(latest)
+    this.#schedule.polled(latest.number, now)
+    const fetched = head.prefetched.headers.at(-1)?.number ?? next
+    const defers =
+      head.prefetched.logs !== null && target - fetched <= DEFERRED && this.#schedule.isBusy(now, this.#hints.isWorking)
+    return { ...head, target, last: defers ? Math.min(target, fetched) : target }
+  })
+
+  /** The headers `from` to `to`, from polls if they brought all of them. */
+  headers(
+    { latest, prefetched }: Head,
+    from: number,
+    to: number,
+  ): Effect.Effect<ReadonlyArray<Header>, RpcFailure | SourceRefused> {
+    const fetched = prefetched.headers.slice(0, to - from + 1)
+    if (fetched[0]?.number === from && fetched.at(-1)!.number === to) return Effect.succeed(fetched)
+    const recent = this.#recent.below(latest, from, to)
+    return recent === null ? this.#chain.headers(from, to) : Effect.succeed(recent)
+  }
+
+  /**
+   * Waits until the next poll is due.
+   *
+   * @param isSettled false if something other than a new block may change the answer
+   */
+  readonly wait = Effect.fnUntraced(function* (this: HeadPoller, isSettled: boolean) {
+    yield* this.#learnPace()
+    const now = yield* Clock.currentTimeMillis
+    const pollMs = this.#config.poll_interval_ms
+    const ms = Math.min(
+      this.#schedule.waitMs(now, this.#hints.isWorking),
+      isSettled ? Number.POSITIVE_INFINITY : pollMs,
+      this.#confirmations.isUndecided ? Math.min(pollMs, ASK_AGAIN_MS) : Number.POSITIVE_INFINITY,
+    )
+    yield* this.#hints.wait(ms, this.#schedule.holdMs(now))
+  })
+
+  /** The wait before a reorganisation is read a second time. None if the WebSocket has reported it too. */
+  readonly pause: Effect.Effect<void> = Effect.suspend(() =>
+    this.#hints.hasCausedPoll ? Effect.void : Effect.sleep(Math.min(this.#config.poll_interval_ms, ASK_AGAIN_MS)),
+  )
+
+  readonly #learnPace = Effect.fnUntraced(function* (this: HeadPoller) {
+    const latest = this.#last?.latest
+    if (this.#hasAskedForPace || latest === undefined || latest.number < PACE_BLOCKS) return
+    this.#hasAskedForPace = true
+    if (!this.#schedule.canLearnFrom(latest, yield* Clock.currentTimeMillis)) return
+    const headers = this.#chain.headers(latest.number - PACE_BLOCKS + 1, latest.number)
+    // Without them the pace is measured over the next blocks.
+    this.#schedule.learnFrom(yield* Effect.orElseSucceed(headers, () => []))
+  })
+
+  #expected(next: number, routing: Routing, now: number): Expected | undefined {
+    if (this.#last === null || !this.#targetFollowsHead) return undefined
+    const { latest, target } = this.#last
+    const { awaited } = this.#hints
+    const blocks = awaited === null ? this.#schedule.expectedBlocks(now) : awaited.number - latest.number
+    const to = target + blocks
+    const isSeen = this.#recent.below(latest, next, next)?.length === 1
+    // A socket that announces blocks which no poll finds must not cost a call for each.
+    const isLikely = blocks === 1 || (blocks > 1 && this.#schedule.isMoving)
+    if (!isLikely || to < next || to - next >= NEAR_BATCH) {
+      const needsHeader = next === target + 1 && next < latest.number && !isSeen
+      return needsHeader ? { _tag: "Header", number: next } : undefined
+    }
+    const block = awaited?.number === next ? awaited : isSeen ? this.#recent.at(next) : undefined
+    return to === next && block?.number === next
+      ? { _tag: "Block", number: next, hash: block.hash, routing }
+      : { _tag: "Range", from: next, to, routing }
+  }
+}

@@ -1,0 +1,91 @@
+import type { Cursor } from "../../../../core/model/cursor.ts"
+import { isAfter } from "../../../../core/model/cursor.ts"
+import type { Fields } from "../../../../core/model/fields.ts"
+import type { SourceEvent } from "../../../../core/plugin/source.ts"
+import type { Block, WantedTransaction } from "./blocks.ts"
+import { timeOf } from "../routing/log-events.ts"
+import { isBlock } from "./gaps.ts"
+import type { Header } from "../wire/header.ts"
+import type { Route } from "../routing/log-bucket.ts"
+import type { CallShape } from "../routing/transaction-routing.ts"
+import { argumentsOf, inputOf } from "../wire/transactions.ts"
+
+/** The secondary of transaction 0; 0 is the block. */
+const FIRST_TRANSACTION = 1
+
+const blockOf = ({ number, hash, timestamp }: Header) => ({ number, hash, timestamp })
+
+const blockFields = (header: Header): Fields => ({
+  kind: "block",
+  block: {
+    ...blockOf(header),
+    parent_hash: header.parentHash,
+    miner: header.miner,
+    transactions: header.transactions,
+    gas_used: header.gasUsed,
+    gas_limit: header.gasLimit,
+    base_fee_per_gas: header.baseFeePerGas,
+  },
+})
+
+const transactionFields = (header: Header, { transaction, receipt }: WantedTransaction): Fields => ({
+  kind: "transaction",
+  from: transaction.from,
+  to: transaction.to,
+  value: transaction.value,
+  input: inputOf(transaction),
+  status: receipt.status,
+  creates: transaction.to === null ? receipt.creates : null,
+  transaction: { hash: transaction.hash, index: transaction.index },
+  block: blockOf(header),
+})
+
+const callFields = (header: Header, { transaction, receipt }: WantedTransaction, shape: CallShape): Fields => ({
+  kind: "call",
+  name: shape.name,
+  signature: shape.signature,
+  from: transaction.from,
+  to: transaction.to,
+  value: transaction.value,
+  args: shape.decode([], argumentsOf(transaction)),
+  status: receipt.status,
+  transaction: { hash: transaction.hash, index: transaction.index },
+  block: blockOf(header),
+})
+
+const eventsOfTransaction = (header: Header, wanted: WantedTransaction): ReadonlyArray<SourceEvent> => {
+  const cursor = { primary: header.number, secondary: FIRST_TRANSACTION + wanted.transaction.position }
+  const event = (interests: ReadonlyArray<string>, fields: () => Fields): SourceEvent => ({
+    cursor,
+    index: wanted.transaction.call,
+    interests,
+    time: timeOf(header),
+    fields,
+  })
+  const { interests, calls } = wanted.routes
+  return [
+    ...(interests.length === 0 ? [] : [event(interests, () => transactionFields(header, wanted))]),
+    ...calls.map(({ shape, interests }: Route<CallShape>) => event(interests, () => callFields(header, wanted, shape))),
+  ]
+}
+
+/** The events of blocks and their transactions in order, after `after`. */
+export const blockEvents = (
+  blocks: ReadonlyArray<Block>,
+  interests: ReadonlyArray<string>,
+  after: Cursor,
+): ReadonlyArray<SourceEvent> =>
+  blocks
+    .flatMap(({ header, transactions }): ReadonlyArray<SourceEvent> => {
+      const ofTransactions = transactions.flatMap((wanted) => eventsOfTransaction(header, wanted))
+      if (interests.length === 0 || !isBlock(header)) return ofTransactions
+      const ofBlock: SourceEvent = {
+        cursor: { primary: header.number, secondary: 0 },
+        index: 0,
+        interests,
+        time: timeOf(header),
+        fields: () => blockFields(header),
+      }
+      return [ofBlock, ...ofTransactions]
+    })
+    .filter(({ cursor }) => isAfter(cursor, after))

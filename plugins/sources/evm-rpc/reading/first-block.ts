@@ -1,0 +1,90 @@
+import { Effect, Result } from "effect"
+import type { SourceRefused } from "../../../../core/plugin/error.ts"
+import { blockByNumber, headerOfTag, lacks, latestHeader } from "./block-reads.ts"
+import type { Header } from "../wire/header.ts"
+import type { Call } from "../rpc/client.ts"
+import { RpcFailure } from "../rpc/errors.ts"
+import type { Provider, Providers } from "../rpc/providers.ts"
+
+/** The start is kept for good, so a block counts as absent only after this many more answers. */
+const RETRIES = 3
+const RETRY_AFTER = "100 millis"
+
+/** Null also for an error: nodes refuse a block that they lack in any words, and with any HTTP status. */
+const headerOrNull = (node: Provider, call: Call): Effect.Effect<Header | null, RpcFailure> =>
+  node.client.call(call).pipe(
+    Effect.flatMap((block) => headerOfTag(node, Result.succeed(block))),
+    Effect.catchIf(
+      ({ kind }) => kind !== "unreachable" && kind !== "quota" && kind !== "malformed",
+      () => Effect.succeed(null),
+    ),
+  )
+
+/** A block whose predecessor by number the node did not return. */
+const bisect = Effect.fnUntraced(function* (node: Provider, present: Header) {
+  let absent = 0
+  let lowest = present
+  while (lowest.number - absent > 1) {
+    const middle = absent === 0 ? 1 : Math.floor((absent + lowest.number) / 2)
+    const header = yield* headerOrNull(node, blockByNumber(middle))
+    if (header?.number === middle) lowest = header
+    else absent = middle
+  }
+  return lowest
+})
+
+/** Bisection also ends at a passing error and at a gap in the block numbers. This finds the block before either. */
+const earlierThan = Effect.fnUntraced(function* (node: Provider, block: Header) {
+  for (let i = 0; i < RETRIES && block.number > 0; i++) {
+    if (i > 0) yield* Effect.sleep(RETRY_AFTER)
+    const parent = yield* headerOrNull(node, { method: "eth_getBlockByHash", params: [block.parentHash, false] })
+    // Only a block that is served by number can be read.
+    const header = yield* headerOrNull(node, blockByNumber(parent?.number ?? block.number - 1))
+    if (header !== null && header.number < block.number) return header
+    // That proves nothing if the node refuses every block at present.
+    if ((yield* node.client.call(blockByNumber(block.number))) === null) return yield* lacks(node, block.number)
+  }
+  return null
+})
+
+const oldestAt = Effect.fnUntraced(function* (node: Provider): Effect.fn.Return<Header, RpcFailure> {
+  const genesis = yield* headerOrNull(node, blockByNumber(0))
+  if (genesis?.number === 0) return genesis
+  let present = yield* latestHeader(node, Result.succeed(yield* node.client.call(blockByNumber("latest"))))
+  while (true) {
+    const oldest = yield* bisect(node, present)
+    const earlier = yield* earlierThan(node, oldest)
+    if (earlier === null) return oldest
+    present = earlier
+  }
+})
+
+/** Whether no transaction can be in an earlier block. */
+const beginsChain = ({ number, parentHash }: Header): boolean => number <= 1 || /^0x0+$/.test(parentHash)
+
+/** The lowest block that any node has. Fails while a node that does not answer may have earlier history. */
+export const findFirstBlock = Effect.fnUntraced(function* (
+  providers: Providers,
+): Effect.fn.Return<number, RpcFailure | SourceRefused> {
+  const asked = yield* providers.use((node) => Effect.map(oldestAt(node), (oldest) => ({ node, oldest })))
+  let first = asked.oldest
+  const unanswered: Array<string> = []
+  for (const node of providers.list) {
+    if (first.number === 0 || node === asked.node) continue
+    const oldest = yield* Effect.result(providers.on(node, oldestAt))
+    if (Result.isSuccess(oldest)) first = oldest.success.number < first.number ? oldest.success : first
+    else if (oldest.failure.kind !== "wrong-chain") unanswered.push(oldest.failure.reason)
+  }
+  const { number } = first
+  if (number === 0) return 0
+  const starts = `the network starts at block ${number}`
+  if (beginsChain(first)) return yield* Effect.as(Effect.logInfo(`${starts}, the first one of the chain`), number)
+  if (unanswered.length > 0) {
+    const reason = `the earliest block found is ${number}, but a node that does not answer may have earlier ones (${unanswered.join("; ")}); wait for it, remove its URL, or set start to ${number}`
+    return yield* new RpcFailure({ kind: "unreachable", reason })
+  }
+  yield* Effect.logWarning(
+    `${starts}, the earliest that any of its nodes has; if the chain is older, its history needs an archive node`,
+  )
+  return number
+})

@@ -1,0 +1,142 @@
+import { Effect, Result } from "effect"
+import { blockByNumber, changed, headerAt, headerOfTag, lacks, latestHeader } from "./block-reads.ts"
+import type { Header } from "../wire/header.ts"
+import type { Answer, Call } from "../rpc/client.ts"
+import type { RpcFailure } from "../rpc/errors.ts"
+import type { Provider } from "../rpc/providers.ts"
+
+/*
+ * Some chains skip block numbers. A height is skipped only if a later block names an earlier one as its parent: a node that
+ * merely lacks the block cannot show that. A skipped height is represented by a header that carries the hash of the block
+ * before it, so parent links, ranges and fork detection need no special case.
+ */
+
+/** A block and its parent. The heights between them have no block. */
+interface Link {
+  readonly parent: Header
+  readonly child: Header
+}
+
+const skippedHeight = (number: number, { hash, timestamp }: Header): Header => ({
+  number,
+  hash,
+  parentHash: hash,
+  timestamp,
+  bloom: null,
+  miner: null,
+  transactions: 0,
+  gasUsed: null,
+  gasLimit: null,
+  baseFeePerGas: null,
+})
+
+/** False for a height that the chain skipped. */
+export const isBlock = ({ hash, parentHash }: Header): boolean => hash !== parentHash
+
+/** Nodes answer a skipped height with null or with an error of their own wording. */
+const mayBeSkipped = (answer: Answer): boolean =>
+  Result.isSuccess(answer) ? answer.success === null : ["missing", "refused"].includes(answer.failure.kind)
+
+const headerOrNull = Effect.fnUntraced(function* (node: Provider, call: Call) {
+  const answer = yield* Effect.result(node.client.call(call))
+  return mayBeSkipped(answer) ? null : yield* headerOfTag(node, answer)
+})
+
+/** A block after `height` that follows a height without one. It gallops, then bisects: most gaps are short. */
+const blockAfter = Effect.fnUntraced(function* (node: Provider, height: number, bound: Header) {
+  let [low, high] = [height, bound]
+  for (let step = 1; high.number - low > 1; step *= 2) {
+    const probe = Math.min(low + step, Math.floor((low + high.number) / 2))
+    const found = yield* headerOrNull(node, blockByNumber(probe))
+    if (found?.number === probe) high = found
+    else low = probe
+  }
+  return high
+})
+
+/** The oldest block of nodes that lack earlier ones, so that a retry does not search for it again. */
+const oldestBlocks = new WeakMap<Provider, Header>()
+
+const parentOf = Effect.fnUntraced(function* (node: Provider, child: Header) {
+  const parent = yield* headerOrNull(node, { method: "eth_getBlockByHash", params: [child.parentHash, false] })
+  return parent?.hash === child.parentHash && parent.number < child.number ? parent : null
+})
+
+/** The link that spans a height; null if the node cannot show one. */
+const linkOver = Effect.fnUntraced(
+  function* (node: Provider, height: number, latest: Header | undefined): Effect.fn.Return<Link | null, RpcFailure> {
+    const oldest = oldestBlocks.get(node)
+    if (oldest !== undefined && height < oldest.number && (yield* parentOf(node, oldest)) === null) {
+      // It may also have been reorganised away since.
+      if ((yield* headerOrNull(node, blockByNumber(oldest.number)))?.hash === oldest.hash) return null
+    }
+    let bound = latest ?? (yield* latestHeader(node, yield* Effect.result(node.client.call(blockByNumber("latest")))))
+    while (bound.number > height) {
+      const child = yield* blockAfter(node, height, bound)
+      const parent = yield* parentOf(node, child)
+      if (parent === null) oldestBlocks.set(node, child)
+      if (parent === null || parent.number === child.number - 1) return null
+      if (parent.number < height) return { parent, child }
+      bound = parent
+    }
+    return null
+  },
+  Effect.catchIf(
+    ({ kind }) => kind === "unsupported",
+    () => Effect.succeed(null),
+  ),
+)
+
+/**
+ * Makes a reader for the answers of one request, like `headerAt`, that also knows skipped heights.
+ *
+ * @param latest the node's head, if it came with the answers
+ */
+export const heightReader = (node: Provider, latest?: Header) => {
+  let link: Link | null | undefined
+  const read = Effect.fnUntraced(function* (answer: Answer, number: number) {
+    const isSpanned = link && link.parent.number < number && number < link.child.number
+    // A node that lacks one block of a request usually lacks many: it is searched once.
+    if (link !== null && !isSpanned) link = yield* linkOver(node, number, latest)
+    return link ? skippedHeight(number, link.parent) : yield* headerAt(node, answer, number)
+  })
+  return (answer: Answer, number: number): Effect.Effect<Header | null, RpcFailure> =>
+    mayBeSkipped(answer) && number < (latest?.number ?? Number.POSITIVE_INFINITY)
+      ? read(answer, number)
+      : headerAt(node, answer, number)
+}
+
+/** Whether an answer about a height, such as its receipts, is empty because the chain skipped that height. */
+export const isOfSkippedHeight = Effect.fnUntraced(function* (node: Provider, answer: Answer, number: number) {
+  return mayBeSkipped(answer) && (yield* linkOver(node, number, undefined)) !== null
+})
+
+/** Reads the answers for consecutive heights, and checks that each links to the one before. */
+export const readLinkedHeaders = Effect.fnUntraced(function* (
+  node: Provider,
+  answers: ReadonlyArray<Answer>,
+  from: number,
+): Effect.fn.Return<ReadonlyArray<Header>, RpcFailure> {
+  const heightAt = heightReader(node)
+  const found: Array<Header> = []
+  for (const [i, answer] of answers.entries()) {
+    const next = yield* heightAt(answer, from + i)
+    if (next === null) return yield* lacks(node, from + i)
+    if (i > 0 && found[i - 1]!.hash !== next.parentHash)
+      return yield* changed(node, `block ${next.number} does not follow block ${next.number - 1}`)
+    found.push(next)
+  }
+  return found
+})
+
+/** The calls for the headers `from` to `to`. */
+export const callsForHeaders = (from: number, to: number): ReadonlyArray<Call> =>
+  Array.from({ length: to - from + 1 }, (_, i) => blockByNumber(from + i))
+
+/** The headers `from` to `to`, skipped heights included, each linked to the one before. */
+export const headersInRange = (
+  node: Provider,
+  from: number,
+  to: number,
+): Effect.Effect<ReadonlyArray<Header>, RpcFailure> =>
+  Effect.flatMap(node.client.batch(callsForHeaders(from, to)), (answers) => readLinkedHeaders(node, answers, from))

@@ -1,0 +1,126 @@
+import { Effect } from "effect"
+import type { SourceRefused } from "../../../../core/plugin/error.ts"
+import { type AnsweredLogs, filtersAtHead } from "./logs/near-head.ts"
+import { blockByNumber, headerOfTag, latestHeader } from "./block-reads.ts"
+import { callsForHeaders, readLinkedHeaders } from "./gaps.ts"
+import type { Header } from "../wire/header.ts"
+import { getLogs, readAnswers } from "./logs/calls.ts"
+import { callsForBlock, readBlockLogs } from "./logs/reads.ts"
+import type { Routing } from "../routing/routing.ts"
+import type { Answer, Call } from "../rpc/client.ts"
+import type { RpcFailure } from "../rpc/errors.ts"
+import { isUsable, noteHead, type Provider, type Providers } from "../rpc/providers.ts"
+import { toQuantity } from "../wire/values.ts"
+
+/** What is likely to be read after a poll: a header, the logs of a block whose hash is known, or headers and logs of a range. */
+export type Expected =
+  | { readonly _tag: "Header"; readonly number: number }
+  | { readonly _tag: "Block"; readonly number: number; readonly hash: string; readonly routing: Routing }
+  | { readonly _tag: "Range"; readonly from: number; readonly to: number; readonly routing: Routing }
+
+/** The logs that `routing` wants of the blocks with these hashes. */
+interface PrefetchedLogs extends AnsweredLogs {
+  readonly hashes: ReadonlySet<string>
+  readonly routing: Routing
+}
+
+/** What arrived of the expected blocks. Whatever did not, or could not be used, is asked for in the usual way. */
+export interface Prefetched {
+  /** Consecutive and linked. */
+  readonly headers: ReadonlyArray<Header>
+  readonly logs: PrefetchedLogs | null
+}
+
+/** The head of the chain according to one node. */
+export interface Head {
+  readonly latest: Header
+  /** The blocks of the tags that were asked for; null for one that no node knows at present. */
+  readonly others: ReadonlyArray<Header | null>
+  readonly by: Provider
+  readonly prefetched: Prefetched
+}
+
+const NOTHING: Prefetched = { headers: [], logs: null }
+
+/** The prefetched logs of these blocks; null unless they cover all of them. */
+export const prefetchedLogs = (
+  { logs }: Prefetched,
+  headers: ReadonlyArray<Header>,
+  routing: Routing,
+): AnsweredLogs | null =>
+  logs?.routing === routing && headers.every(({ hash }) => logs.hashes.has(hash))
+    ? { by: logs.by, logs: logs.logs.filter(({ block }) => block <= headers.at(-1)!.number) }
+    : null
+
+const callsFor = (node: Provider, expected: Expected): ReadonlyArray<Call> => {
+  if (expected._tag === "Header") return [blockByNumber(expected.number)]
+  const filters = filtersAtHead(node, expected.routing.logs)
+  if (expected._tag === "Block") return node.logsByHash ? callsForBlock(expected.hash, filters) : []
+  const { from, to } = expected
+  const where = { fromBlock: toQuantity(from), toBlock: toQuantity(to) }
+  // Headers first: a node that lacks the last blocks of a range answers its logs without them.
+  const logs = to - from < node.range.blocks ? filters.map((filter) => getLogs(filter, where)) : []
+  return [...callsForHeaders(from, to), ...logs]
+}
+
+const readExpected = Effect.fnUntraced(function* (
+  by: Provider,
+  expected: Expected,
+  answers: ReadonlyArray<Answer>,
+  latest: Header,
+): Effect.fn.Return<Prefetched, RpcFailure> {
+  if (expected._tag === "Header") return { headers: yield* readLinkedHeaders(by, answers, expected.number), logs: null }
+  const { routing } = expected
+  if (expected._tag === "Block") {
+    // An empty answer counts only from a node that has the block.
+    if (latest.number < expected.number) return NOTHING
+    const logs = yield* readBlockLogs(by, answers, expected)
+    return { headers: [], logs: { by, logs, routing, hashes: new Set([expected.hash]) } }
+  }
+  const { from, to } = expected
+  const existing = Math.max(0, Math.min(to, latest.number) - from + 1)
+  const headers = yield* readLinkedHeaders(by, answers.slice(0, existing), from)
+  const logAnswers = answers.slice(to - from + 1)
+  if (logAnswers.length === 0) return { headers, logs: null }
+  const logs = yield* Effect.orElseSucceed(readAnswers(by, logAnswers, from, to), () => null)
+  const areOfHeaders = logs?.every(({ block, blockHash }) => (headers[block - from]?.hash ?? blockHash) === blockHash)
+  const hashes = new Set(headers.map(({ hash }) => hash))
+  return { headers, logs: logs !== null && areOfHeaders ? { by, logs, routing, hashes } : null }
+})
+
+/** Some nodes answer an error for a tag that they do not know. */
+const readTag = (node: Provider, answer: Answer) =>
+  headerOfTag(node, answer).pipe(
+    Effect.catchIf(
+      ({ kind }) => kind === "refused" || kind === "unsupported" || kind === "missing",
+      () => Effect.succeed(null),
+    ),
+  )
+
+/** Reads the newest block and those of `tags`, and in the same request what is `expected`. */
+export const readHead = (
+  providers: Providers,
+  tags: ReadonlyArray<string>,
+  expected: Expected | undefined,
+): Effect.Effect<Head, RpcFailure | SourceRefused> =>
+  providers.use(
+    Effect.fnUntraced(function* (by) {
+      const heads = ["latest", ...tags].map(blockByNumber)
+      const wanted = expected === undefined ? [] : callsFor(by, expected)
+      // A second request would save nothing, and might reach another machine.
+      const extra = heads.length + wanted.length <= by.client.batchSize ? wanted : []
+      const answers = yield* by.client.batch([...heads, ...extra])
+      const latest = yield* latestHeader(by, answers[0]!)
+      const others = yield* Effect.forEach(answers.slice(1, heads.length), (answer) => readTag(by, answer))
+      yield* noteHead(by, latest.number)
+      by.knowsTags = !others.includes(null)
+      if (!by.knowsTags && providers.list.some((other) => other.knowsTags && isUsable(other)))
+        return yield* by.client.failure("unsupported", `the node does not know "${tags.join('", "')}"`)
+      const prefetched =
+        expected === undefined || extra.length === 0
+          ? NOTHING
+          : yield* Effect.orElseSucceed(readExpected(by, expected, answers.slice(heads.length), latest), () => NOTHING)
+      return { latest, others, by, prefetched }
+    }),
+    { tags: true },
+  )

@@ -1,0 +1,46 @@
+import { Effect, Metric, Result } from "effect"
+import type { LogFilter } from "../../routing/log-filter.ts"
+import { joinAnswers, type Log, readLogs } from "../../wire/logs.ts"
+import type { Answer, Call } from "../../rpc/client.ts"
+import { withRemedy } from "../../rpc/errors.ts"
+import type { Provider } from "../../rpc/providers.ts"
+
+export const getLogs = (filter: LogFilter, where: Readonly<Record<string, string>>): Call => ({
+  method: "eth_getLogs",
+  params: [
+    {
+      ...where,
+      ...(filter.address === null ? {} : { address: filter.address }),
+      ...(filter.topics.length === 0 ? {} : { topics: filter.topics }),
+    },
+  ],
+})
+
+const duplicates = Metric.counter("blockwatcher_rpc_duplicate_logs_total", {
+  description: "Logs that a node answered twice; the repeats were dropped",
+  incremental: true,
+})
+
+/** Reads the answer of `eth_getLogs`, and counts the repeats in it. */
+const readAnswer = Effect.fnUntraced(function* (provider: Provider, raw: unknown, from: number, to: number) {
+  const read = yield* provider.client.read(() => readLogs(raw, from, to))
+  if (read.duplicates > 0)
+    yield* Metric.update(Metric.withAttributes(duplicates, { node: provider.client.label }), read.duplicates)
+  return read.logs
+})
+
+/** Reads the answers of one piece of the chain, one for each filter. */
+export const readAnswers = Effect.fnUntraced(function* (
+  provider: Provider,
+  answers: ReadonlyArray<Answer>,
+  from: number,
+  to: number,
+) {
+  const lists: Array<ReadonlyArray<Log>> = []
+  for (const answer of answers) {
+    if (Result.isFailure(answer))
+      return yield* from === to ? withRemedy(answer.failure, `the logs of block ${from}`) : answer.failure
+    lists.push(yield* readAnswer(provider, answer.success, from, to))
+  }
+  return lists.length === 1 ? lists[0]! : yield* provider.client.read(() => joinAnswers(lists))
+})

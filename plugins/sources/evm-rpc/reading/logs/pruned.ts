@@ -1,0 +1,277 @@
+import { Effect, Result } from "effect"
+import { blockByNumber, headerAt, latestHeader } from "../block-reads.ts"
+import { Bloom } from "../../wire/bloom.ts"
+import { admits } from "./bloom-check.ts"
+import type { Header } from "../../wire/header.ts"
+import { getLogs } from "./calls.ts"
+import { type LogFilter, passes } from "../../routing/log-filter.ts"
+import type { Log } from "../../wire/logs.ts"
+import type { Answer, Call } from "../../rpc/client.ts"
+import { RpcFailure } from "../../rpc/errors.ts"
+import type { Provider } from "../../rpc/providers.ts"
+import { isRefusal, logsInReceipts, onlyBlock, sendChecks, unfilteredLogs } from "./whole-blocks.ts"
+
+/*
+ * A node that has pruned old logs may keep the headers and answer `[]`. It prunes oldest first, so a range is complete if
+ * the node still answers a witness: any log that is no newer than the first log of the range.
+ */
+
+/** The search for a witness ends here, because an idle chain has none. */
+const SEARCH = { headers: 2048, blocks: 16 } as const
+
+const HEADERS_AT_ONCE = 100
+
+/** So many headers cost less than the search for a witness. */
+const SHORT_GAP = 24
+
+/** Without receipts, so many blocks must lack the logs that their blooms announce before a node counts as pruned. */
+const EVIDENCE = 2
+
+/** Asks with a filter, because some nodes prune only the index that filters use. */
+const filterFor = (log: Log): LogFilter => ({ address: [log.address], topics: log.topics.map((topic) => [topic]) })
+
+const witnessCall = ({ logsByHash }: Provider, log: Log): Call =>
+  getLogs(filterFor(log), logsByHash ? { blockHash: log.blockHash } : onlyBlock(log.block))
+
+/** The call to send after those for a range; none if the range is likely to prove itself, or there is no witness for it. */
+export const witnessCheck = (provider: Provider, from: number): ReadonlyArray<Call> => {
+  const { witness, needsWitness } = provider.logs
+  return needsWitness && witness !== null && witness.block <= from ? [witnessCall(provider, witness)] : []
+}
+
+const send = (provider: Provider, call: Call): Effect.Effect<Answer> =>
+  Effect.map(sendChecks(provider, [call]), (answers) => answers[0]!)
+
+const askByNumber = (provider: Provider, log: Log) => send(provider, getLogs(filterFor(log), onlyBlock(log.block)))
+
+const hasLogs = (result: unknown): boolean => Array.isArray(result) && result.length > 0
+
+const keepWitness = (provider: Provider, log: Log): void => {
+  const traits = provider.logs
+  // Copied, because its strings may keep the whole answer in memory.
+  if (traits.witness === null || log.block < traits.witness.block) traits.witness = structuredClone(log)
+  provider.lowest = Math.min(provider.lowest, log.block)
+  traits.prunedBefore = Math.min(traits.prunedBefore, log.block)
+  traits.searchedHeaders = 0
+  traits.searchedBlocks = 0
+}
+
+/** The headers that the node has at these heights. */
+const headersAt = Effect.fnUntraced(function* (provider: Provider, numbers: ReadonlyArray<number>) {
+  const answers = yield* sendChecks(provider, numbers.map(blockByNumber))
+  const headers = yield* Effect.forEach(numbers, (number, i) =>
+    headerAt(provider, answers[i]!, number).pipe(
+      Effect.catchIf(
+        ({ kind }) => kind === "missing" || kind === "refused",
+        () => Effect.succeed(null),
+      ),
+    ),
+  )
+  return headers.filter((header) => header !== null)
+})
+
+const hasBloom = ({ bloom }: Header): boolean => bloom !== null
+
+export const hasTransactions = ({ transactions }: Header): boolean => (transactions ?? 0) > 0
+
+/** The first wanted header from `from` to `to`, read in growing batches. */
+const findHeader = Effect.fnUntraced(function* (
+  provider: Provider,
+  from: number,
+  to: number,
+  isWanted: (header: Header) => boolean,
+) {
+  for (let at = from, size = 4; at <= to; at += size, size = Math.min(HEADERS_AT_ONCE, 5 * size)) {
+    const numbers = Array.from({ length: Math.min(size, to - at + 1) }, (_, i) => at + i)
+    const found = (yield* headersAt(provider, numbers)).find(isWanted)
+    if (found !== undefined) return found
+  }
+  return null
+})
+
+/**
+ * Looks for a witness in one block. `pruned`: it has logs that the node does not answer. `unexplained`: only its bloom says
+ * so. `useless`: it has no logs, or the node does not let us find out.
+ */
+const probe = Effect.fnUntraced(function* (
+  provider: Provider,
+  block: Header,
+): Effect.fn.Return<Log | "pruned" | "unexplained" | "useless", RpcFailure> {
+  // Receipts may hold logs that are neither in the bloom nor in `eth_getLogs`, such as Polygon's state syncs.
+  const receipts = hasBloom(block) ? yield* logsInReceipts(provider, block) : "unusable"
+  const [logs] = typeof receipts === "string" ? yield* unfilteredLogs(provider, [block]) : [receipts]
+  const log = logs?.[0]
+  if (log !== undefined && hasLogs(yield* Effect.fromResult(yield* askByNumber(provider, log)))) return log
+  if (log !== undefined) return "pruned"
+  if (!hasBloom(block) || typeof receipts !== "string") return "useless"
+  if (receipts === "none" && hasTransactions(block)) return "pruned"
+  return logs === null ? "useless" : "unexplained"
+})
+
+/**
+ * Tells pruning from a false bloom by samples around a block that lacks the logs that it announces. Pruning leaves one
+ * boundary: no logs before it, and all announced logs after it.
+ */
+export const looksPruned = Effect.fnUntraced(function* (
+  provider: Provider,
+  block: Header,
+): Effect.fn.Return<boolean, RpcFailure> {
+  const traits = provider.logs
+  if (block.number < traits.prunedBefore) return true
+  if (traits.hasFalseBlooms) return false
+  const { number } = block
+  const head = yield* headOf(provider)
+  const around = (center: number) => Array.from({ length: HEADERS_AT_ONCE }, (_, i) => center - HEADERS_AT_ONCE / 2 + i)
+  // The newest block is left out: its logs may be on their way.
+  const numbers = [...new Set([...around(number), ...around(Math.max(number, head - HEADERS_AT_ONCE / 2))])].filter(
+    (n) => n >= 0 && n < head && n !== number,
+  )
+  const announcing = (yield* headersAt(provider, numbers)).filter(hasBloom)
+  const before = announcing.filter((other) => other.number < number).slice(-4)
+  const after = announcing.filter((other) => other.number > number)
+  const samples = [...new Set([...before, block, ...after.slice(0, 4), ...after.slice(-8)])]
+  const answered = (yield* unfilteredLogs(provider, samples)).map((logs) => logs === null || logs.length > 0)
+  const boundary = answered.indexOf(true)
+  const isPruned = boundary >= EVIDENCE && boundary > before.length && !answered.includes(false, boundary)
+  traits.hasFalseBlooms = boundary === -1 || answered.includes(false, boundary)
+  return isPruned
+})
+
+/** A node that only serves ranges has not been asked for its head yet. */
+const headOf = Effect.fnUntraced(function* (provider: Provider) {
+  const [answer] = yield* sendChecks(provider, [blockByNumber("latest")])
+  return (yield* latestHeader(provider, answer!)).number
+})
+
+/** The block after the last one whose logs the node lacks, by bisection from one that it lacks. */
+const findBoundary = Effect.fnUntraced(function* (provider: Provider, lacking: number) {
+  let low = lacking + 1
+  for (let high = yield* headOf(provider); low <= high;) {
+    const middle = Math.floor((low + high) / 2)
+    const block = yield* findHeader(provider, middle, Math.min(high, middle + HEADERS_AT_ONCE), hasBloom)
+    const found = block === null ? "useless" : yield* probe(provider, block)
+    if (found === "pruned" || found === "unexplained") low = block!.number + 1
+    else high = middle - 1
+  }
+  return low
+})
+
+/** Fails for a block whose logs the node has pruned, and finds out from which block on it can be asked. */
+export const failPruned = Effect.fnUntraced(function* (
+  provider: Provider,
+  number: number,
+): Effect.fn.Return<never, RpcFailure> {
+  const { logs: traits, client } = provider
+  yield* Effect.gen(function* () {
+    if (number < traits.prunedBefore) return
+    const isNews = traits.prunedBefore === 0
+    traits.prunedBefore = yield* findBoundary(provider, number)
+    if (isNews) yield* Effect.logWarning(`${client.label} has no logs before block ${traits.prunedBefore}`)
+  }).pipe(traits.boundarySearch.withPermits(1))
+  const lowest = traits.prunedBefore
+  const { kind, reason } = client.failure(
+    "missing",
+    `the node has pruned the logs of block ${number}: it has none before block ${lowest}; add an archive node to urls, or create the network again with start ${lowest} or later`,
+  )
+  return yield* new RpcFailure({ kind, reason, lowest })
+})
+
+/** What a node answered for a range. */
+export interface AnsweredRange {
+  readonly from: number
+  readonly to: number
+  readonly filters: ReadonlyArray<LogFilter>
+  readonly first: Log | undefined
+  /** The headers that came with it, in order. */
+  readonly headers: ReadonlyArray<Header>
+  /** The answer to `witnessCheck`, if that was sent. */
+  readonly check: Answer | undefined
+}
+
+/** Whether the first log comes so early that the blooms before it can show that nothing wanted is missing. */
+const startsComplete = Effect.fnUntraced(function* (
+  provider: Provider,
+  { from, filters, first, headers }: AnsweredRange,
+) {
+  if (first === undefined || first.block - from > SHORT_GAP) return false
+  const known = headers.filter(({ number }) => number < first.block)
+  const gap = Array.from({ length: first.block - from }, (_, i) => from + i)
+  const rest = yield* headersAt(
+    provider,
+    gap.filter((number) => !known.some((header) => header.number === number)),
+  )
+  return [...known, ...rest].every((header) =>
+    header.bloom === null
+      ? !hasTransactions(header)
+      : !filters.some((filter) => admits(new Bloom(header.bloom!), filter)),
+  )
+})
+
+/** Looks for a witness in the blocks before the first log of the answer. */
+const searchWitness = Effect.fnUntraced(function* (
+  provider: Provider,
+  { from, to, filters, first, headers }: AnsweredRange,
+) {
+  const traits = provider.logs
+  const last = first === undefined ? to : first.block - 1
+  traits.hasBlooms ||= headers.some(hasBloom)
+  // Where blooms are all zeros, a block with transactions is the best guess.
+  const mayHaveLogs = (header: Header) =>
+    hasBloom(header) || (!traits.hasBlooms && traits.searchedBlocks < SEARCH.blocks / 4 && hasTransactions(header))
+  const candidateFrom = Effect.fnUntraced(function* (at: number) {
+    const known = headers.find(({ number }) => number === at)
+    if (known !== undefined && mayHaveLogs(known)) return known
+    const start = known === undefined ? at : at + 1
+    const end = Math.min(last, start + SEARCH.headers - traits.searchedHeaders - 1)
+    const found = yield* findHeader(provider, start, end, mayHaveLogs)
+    traits.searchedHeaders += Math.max(0, (found?.number ?? end) - start + 1)
+    return found ?? headers.find((header) => header.number >= at && header.number <= last && hasBloom(header)) ?? null
+  })
+  for (let at = from; at <= last && traits.searchedBlocks < SEARCH.blocks;) {
+    const block = yield* candidateFrom(at)
+    if (block === null) break
+    const found = yield* probe(provider, block)
+    if (typeof found !== "string") {
+      keepWitness(provider, found)
+      // One URL may lead to several nodes, of which only some are pruned.
+      if (!filters.some((filter) => passes(filter, found))) return
+      return yield* provider.client.failure(
+        "missing",
+        `the node left out logs of block ${block.number} that it has; add another node to urls`,
+      )
+    }
+    if (found === "pruned" || (found === "unexplained" && (yield* looksPruned(provider, block)))) {
+      traits.searchedHeaders = 0
+      return yield* failPruned(provider, block.number)
+    }
+    traits.searchedBlocks++
+    at = block.number + 1
+  }
+  const gaveUp = traits.searchedHeaders >= SEARCH.headers || traits.searchedBlocks >= SEARCH.blocks
+  if (gaveUp && from < traits.prunedBefore) return yield* failPruned(provider, from)
+  if (first !== undefined) keepWitness(provider, first)
+})
+
+/** Fails if the node has pruned logs of a range that it answered. Every range is checked, because the boundary moves. */
+export const checkNotPruned = Effect.fnUntraced(function* (
+  provider: Provider,
+  range: AnsweredRange,
+): Effect.fn.Return<void, RpcFailure> {
+  const traits = provider.logs
+  const { from, first, check } = range
+  traits.needsWitness = first?.block !== from
+  if (first?.block === from) return keepWitness(provider, first)
+  const { witness } = traits
+  if (witness !== null && witness.block <= from) {
+    let answer = check ?? (yield* send(provider, witnessCall(provider, witness)))
+    if (Result.isFailure(answer) && isRefusal(answer.failure) && provider.logsByHash) {
+      answer = yield* askByNumber(provider, witness)
+      if (Result.isSuccess(answer)) provider.logsByHash = false
+    }
+    if (Result.isSuccess(answer) && hasLogs(answer.success)) return
+    if (Result.isFailure(answer) && answer.failure.kind === "quota") return yield* answer.failure
+    traits.witness = null
+  }
+  if (first !== undefined && (yield* startsComplete(provider, range))) return keepWitness(provider, first)
+  yield* searchWitness(provider, range)
+})

@@ -1,0 +1,79 @@
+import { Effect, Result } from "effect"
+import { getLogs, readAnswers } from "./calls.ts"
+import type { LogFilter } from "../../routing/log-filter.ts"
+import type { Log } from "../../wire/logs.ts"
+import type { Answer, Call, Unread } from "../../rpc/client.ts"
+import { type RpcFailure, withRemedy } from "../../rpc/errors.ts"
+import type { Provider } from "../../rpc/providers.ts"
+import type { Retry } from "../../rpc/range.ts"
+import { toQuantity } from "../../wire/values.ts"
+
+/** A piece of a range that was asked for. */
+export interface Asked {
+  readonly provider: Provider
+  /** The last block of the piece. */
+  readonly end: number
+  readonly unread: Unread
+}
+
+/** Asks for as much of a range as the provider wants; the calls `last` go along with the last piece. */
+export const askForPiece = (
+  provider: Provider,
+  from: number,
+  to: number,
+  filters: ReadonlyArray<LogFilter>,
+  last: ReadonlyArray<Call>,
+  maxBlocks = Number.POSITIVE_INFINITY,
+): Effect.Effect<Asked> =>
+  Effect.suspend(() => {
+    const end = from + provider.range.take(Math.min(to - from + 1, maxBlocks)) - 1
+    const where = { fromBlock: toQuantity(from), toBlock: toQuantity(end) }
+    const logs = filters.map((filter) => getLogs(filter, where))
+    const unread = provider.client.ask(end === to ? [...logs, ...last] : logs)
+    return Effect.map(unread, (unread) => ({ provider, end, unread }))
+  })
+
+/** The answers to a piece. Fails if one of the first `count`, which are for logs, is a failure. */
+const answersOf = ({ unread }: Asked, count: number): Unread =>
+  Effect.tap(unread, (answers) => Effect.fromResult(Result.all(answers.slice(0, count))))
+
+/**
+ * The logs of a range, asked for in as many pieces as the provider wants. The calls `last` go along with the last
+ * piece; their answers come back as `more`.
+ *
+ * @param asked the first piece, if it was asked for already
+ */
+export const logsInPieces = Effect.fnUntraced(function* (
+  provider: Provider,
+  from: number,
+  to: number,
+  filters: ReadonlyArray<LogFilter>,
+  last: ReadonlyArray<Call>,
+  asked: Asked | null,
+): Effect.fn.Return<{ readonly logs: ReadonlyArray<Log>; readonly more: ReadonlyArray<Answer> }, RpcFailure> {
+  const pieces: Array<ReadonlyArray<Log>> = []
+  let more: ReadonlyArray<Answer> = []
+  let ahead = asked
+  let retry: Retry | null = null
+  for (let at = from; at <= to;) {
+    const piece: Asked = ahead ?? (yield* askForPiece(provider, at, to, filters, last, retry?.blocks))
+    const { end } = piece
+    ahead = null
+    const blocks = end - at + 1
+    const result = yield* Effect.result(answersOf(piece, filters.length))
+    if (Result.isFailure(result)) {
+      const { failure } = result
+      retry = provider.range.failed(at, blocks, failure, retry)
+      if (retry !== null) continue
+      return yield* blocks === 1 ? withRemedy(failure, `the logs of block ${at}`) : failure
+    }
+    const answers = result.success
+    const logs = yield* readAnswers(provider, answers.slice(0, filters.length), at, end)
+    provider.range.answered(at, blocks, logs.length, retry)
+    retry = null
+    pieces.push(logs)
+    more = answers.slice(filters.length)
+    at = end + 1
+  }
+  return { logs: pieces.length === 1 ? pieces[0]! : pieces.flat(), more }
+})

@@ -1,0 +1,75 @@
+import { Effect, Result } from "effect"
+import { changed } from "../block-reads.ts"
+import type { Header } from "../../wire/header.ts"
+import { getLogs } from "./calls.ts"
+import type { LogFilter } from "../../routing/log-filter.ts"
+import { type Log, readLogs } from "../../wire/logs.ts"
+import { readReceiptLogs } from "./from-receipts.ts"
+import { blockReceipts } from "../../wire/receipt.ts"
+import { Allowance } from "../../rpc/allowance.ts"
+import type { Answer, Call } from "../../rpc/client.ts"
+import type { RpcFailure } from "../../rpc/errors.ts"
+import type { Provider } from "../../rpc/providers.ts"
+import { toQuantity } from "../../wire/values.ts"
+
+type BlockId = Pick<Header, "number" | "hash">
+
+/** Whether the node would answer the same call in the same way again. */
+export const isRefusal = ({ kind }: RpcFailure): boolean =>
+  kind === "refused" || kind === "unsupported" || kind === "too-many" || kind === "range"
+
+/** Sends calls that check an answer. Their answers are dropped at once, so they do not count against the memory of a range. */
+export const sendChecks = (provider: Provider, calls: ReadonlyArray<Call>): Effect.Effect<ReadonlyArray<Answer>> =>
+  provider.client.batch(calls).pipe(
+    Effect.catch((failure) => Effect.succeed(calls.map(() => Result.fail(failure)))),
+    Effect.provideService(Allowance, null),
+  )
+
+/** Selects one block in `eth_getLogs`. */
+export const onlyBlock = (number: number) => ({ fromBlock: toQuantity(number), toBlock: toQuantity(number) })
+
+export const NO_FILTER: LogFilter = { address: null, topics: [] }
+
+/** All logs of each block, as the node numbers them; null where it refuses. */
+export const unfilteredLogs = Effect.fnUntraced(function* (
+  provider: Provider,
+  blocks: ReadonlyArray<BlockId>,
+): Effect.fn.Return<ReadonlyArray<ReadonlyArray<Log> | null>, RpcFailure> {
+  const answers = yield* sendChecks(
+    provider,
+    blocks.map(({ number }) => getLogs(NO_FILTER, onlyBlock(number))),
+  )
+  return yield* Effect.forEach(
+    blocks,
+    Effect.fnUntraced(function* ({ number, hash }, i) {
+      const answer = answers[i]!
+      if (Result.isFailure(answer)) return isRefusal(answer.failure) ? null : yield* answer.failure
+      const { logs } = yield* provider.client.read(() => readLogs(answer.success, number, number))
+      if (logs.some(({ blockHash }) => blockHash !== hash))
+        return yield* changed(provider, `the logs of block ${number} belong to another block of that number`)
+      return logs
+    }),
+  )
+})
+
+/**
+ * All logs in the receipts of a block; `none` if the node has no receipt of it. Monitors of events must work without
+ * receipts, so an answer that may never get better is `unusable` and no failure.
+ */
+export const logsInReceipts = Effect.fnUntraced(
+  function* (
+    provider: Provider,
+    { number, hash }: BlockId,
+  ): Effect.fn.Return<ReadonlyArray<Log> | "none" | "unusable", RpcFailure> {
+    if (provider.blockReceipts === "lacks") return "unusable"
+    const [answer] = yield* sendChecks(provider, [blockReceipts(number)])
+    const receipts = yield* Effect.fromResult(answer!)
+    const { logs, blockHash } = yield* provider.client.read(() => readReceiptLogs(receipts ?? [], number))
+    if (blockHash === null) return "none"
+    return blockHash === hash ? logs : "unusable"
+  },
+  Effect.catchIf(
+    ({ kind }) => kind !== "quota" && kind !== "unreachable",
+    ({ kind }) => Effect.succeed(kind === "missing" ? ("none" as const) : ("unusable" as const)),
+  ),
+)

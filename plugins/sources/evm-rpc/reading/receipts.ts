@@ -1,0 +1,197 @@
+import { Clock, Effect, Metric, Result } from "effect"
+import { changed } from "./block-reads.ts"
+import type { Header } from "../wire/header.ts"
+import { type Listing, type MissingReceipts, neverRan } from "./never-ran.ts"
+import { blockReceipts, readReceipt, type Receipt, transactionReceipt } from "../wire/receipt.ts"
+import type { RpcFailure } from "../rpc/errors.ts"
+import type { Provider } from "../rpc/providers.ts"
+import type { Transaction } from "../wire/transactions.ts"
+import { readObject } from "../wire/values.ts"
+
+/** Transactions of a block that are asked about. */
+export interface TransactionsOfBlock {
+  readonly header: Header
+  readonly transactions: ReadonlyArray<Transaction>
+}
+
+/** What came of each transaction. One that never ran in its block has no entry. */
+export type Receipts = ReadonlyMap<Transaction, Receipt>
+
+/** The search for the receipts of one block. */
+interface Search extends TransactionsOfBlock, MissingReceipts {
+  readonly found: Map<string, Receipt>
+  readonly missing: Map<string, number | null>
+  listing: Listing | null
+}
+
+/** What earlier searches learned about a node. */
+interface Learned {
+  /** By block hash: when a receipt of the block was first missing, in ms. */
+  readonly missingSince: Map<string, number>
+  /** Whether receipts are always read by block, because its transaction index has proved incomplete. */
+  byBlock: boolean
+}
+
+const learnedByNode = new WeakMap<Provider, Learned>()
+
+/** How long a node may take to index the transactions of a block, in ms. */
+const INDEXING_MS = 1000
+
+/** Blocks with missing receipts that are remembered for each node. */
+const REMEMBERED = 4096
+
+/** Blocks whose receipts are asked for in one request. */
+const AT_ONCE = 8
+
+const skipped = Metric.counter("blockwatcher_rpc_skipped_transactions_total", {
+  description: "Transactions that a block lists without a receipt: they never ran in it and were skipped",
+  incremental: true,
+})
+
+const isOpen = ({ missing }: Search): boolean => missing.size > 0
+
+/**
+ * The receipts of transactions, each checked to be of its block. Where several of a block are wanted they come with all
+ * of the block in one call, if the node has that method; the rest are asked for one by one.
+ */
+export const receiptsOf = Effect.fnUntraced(function* (
+  provider: Provider,
+  wanted: ReadonlyArray<TransactionsOfBlock>,
+): Effect.fn.Return<Receipts, RpcFailure> {
+  const learned = learnedByNode.get(provider) ?? { missingSince: new Map<string, number>(), byBlock: false }
+  learnedByNode.set(provider, learned)
+  const searches = wanted.map((block): Search => {
+    const missing = new Map(block.transactions.map(({ hash }) => [hash, null]))
+    return { ...block, found: new Map(), missing, listing: null }
+  })
+  const together = searches.filter(({ missing }) => missing.size > (learned.byBlock ? 0 : 1))
+  yield* readTogether(provider, together)
+  yield* readSingly(provider, searches)
+  if (searches.some(isOpen)) yield* settleMissing(provider, searches.filter(isOpen), learned)
+  if (provider.blockReceipts === "unknown" && searches.some(({ listing }) => listing === "refused"))
+    provider.blockReceipts = "lacks"
+  const receipts = new Map<Transaction, Receipt>()
+  for (const { transactions, found } of searches)
+    for (const transaction of transactions) {
+      const receipt = found.get(transaction.hash)
+      if (receipt !== undefined) receipts.set(transaction, receipt)
+    }
+  return receipts
+})
+
+/** Lets the receipts of their blocks decide about transactions whose receipt was not found by hash. */
+const settleMissing = Effect.fnUntraced(function* (
+  provider: Provider,
+  searches: ReadonlyArray<Search>,
+  learned: Learned,
+): Effect.fn.Return<void, RpcFailure> {
+  const { missingSince } = learned
+  const now = yield* Clock.currentTimeMillis
+  if (missingSince.size > REMEMBERED) missingSince.clear()
+  const fresh = searches.filter(({ header }) => !missingSince.has(header.hash))
+  for (const { header } of fresh) missingSince.set(header.hash, now)
+  const missingFor = ({ header }: Search) => now - (missingSince.get(header.hash) ?? now)
+  // Most missing receipts are only late. Failing at first gives this node time, and the other nodes their turn.
+  const unknown = searches.filter(({ missing }) => [...missing.values()].includes(null))
+  const late = unknown.find((one) => fresh.includes(one) || (one.listing === null && missingFor(one) < INDEXING_MS))
+  if (late !== undefined) return yield* noReceipt(provider, late)
+  const unlisted = searches.filter(({ listing }) => listing === null)
+  yield* readTogether(provider, unlisted)
+  if (unknown.some(({ listing }) => listing === "receipts")) learned.byBlock = true
+  const open = searches.filter(isOpen)
+  for (const search of open) {
+    const othersFirst = fresh.includes(search) && search.listing !== "receipts"
+    if (othersFirst || !(yield* neverRan(provider, search, missingFor(search))))
+      return yield* noReceipt(provider, search)
+  }
+  for (const { header, missing } of open) {
+    yield* Metric.update(Metric.withAttributes(skipped, { node: provider.client.label }), missing.size)
+    yield* Effect.logWarning(
+      `skipped transactions that block ${header.number} lists without a receipt: ${[...missing.keys()].join(", ")}`,
+    )
+  }
+})
+
+const noReceipt = (provider: Provider, { header, missing }: Search): RpcFailure =>
+  provider.client.failure(
+    "missing",
+    `the node does not have the receipt of transaction ${[...missing.keys()][0]} in block ${header.number}; if this lasts, add a node that has the receipts of that block to urls`,
+  )
+
+const readTogether = Effect.fnUntraced(function* (
+  provider: Provider,
+  searches: ReadonlyArray<Search>,
+): Effect.fn.Return<void, RpcFailure> {
+  // The first refusal stands for all blocks that are left.
+  for (const search of searches) search.listing = "refused"
+  if (provider.blockReceipts === "lacks") return
+  for (let i = 0; i < searches.length; i += AT_ONCE) {
+    const some = searches.slice(i, i + AT_ONCE)
+    const answers = yield* provider.client.batch(some.map(({ header }) => blockReceipts(header.number)))
+    for (const [j, answer] of answers.entries()) {
+      if (Result.isFailure(answer)) {
+        if (answer.failure.kind === "refused" || answer.failure.kind === "unsupported") return
+        if (answer.failure.kind !== "too-many") return yield* answer.failure
+        // The node has the method; only this block exceeds its response limit.
+        provider.blockReceipts = "answers"
+        continue
+      }
+      provider.blockReceipts = "answers"
+      some[j]!.listing = yield* readList(provider, some[j]!, answer.success)
+    }
+  }
+})
+
+const readList = Effect.fnUntraced(function* (
+  provider: Provider,
+  search: Search,
+  answer: unknown,
+): Effect.fn.Return<Listing, RpcFailure> {
+  if (!Array.isArray(answer)) return "null"
+  const listed = yield* provider.client.read(() =>
+    answer.filter((one) => one !== null).map((one) => readObject(one, "a receipt")),
+  )
+  for (const raw of listed) {
+    const hash = String(raw["transactionHash"]).toLowerCase()
+    if (search.missing.has(hash)) yield* keep(provider, search, hash, raw)
+  }
+  if (!isOpen(search)) return "receipts"
+  // A list proves that a receipt is absent only if all of it can be read.
+  const receipts = yield* provider.client.read(() => listed.map(readReceipt))
+  return receipts.some(({ blockHash }) => blockHash === search.header.hash) ? "receipts" : "empty"
+})
+
+const readSingly = Effect.fnUntraced(function* (
+  provider: Provider,
+  searches: ReadonlyArray<Search>,
+): Effect.fn.Return<void, RpcFailure> {
+  const missing = searches.flatMap((search) => [...search.missing.keys()].map((hash) => ({ search, hash })))
+  const answers = yield* provider.client.batch(missing.map(({ hash }) => transactionReceipt(hash)))
+  for (const [i, { search, hash }] of missing.entries()) {
+    const answer = yield* Effect.fromResult(answers[i]!)
+    if (answer !== null) yield* keep(provider, search, hash, answer)
+  }
+})
+
+/** Keeps a receipt of this block. Of one at another height only the height is kept: some chains repeat a hash. */
+const keep = Effect.fnUntraced(function* (
+  provider: Provider,
+  { header, found, missing }: Search,
+  hash: string,
+  answer: unknown,
+): Effect.fn.Return<void, RpcFailure> {
+  const receipt = yield* provider.client.read(() => readReceipt(answer))
+  if (receipt.hash !== hash)
+    return yield* provider.client.failure(
+      "malformed",
+      `the receipt of ${receipt.hash} was answered where that of ${hash} was asked for`,
+    )
+  if (receipt.blockHash === header.hash) {
+    found.set(hash, receipt)
+    missing.delete(hash)
+    return
+  }
+  if (receipt.blockNumber === null || receipt.blockNumber === header.number)
+    return yield* changed(provider, `the receipts of block ${header.number} belong to another block of that number`)
+  missing.set(hash, receipt.blockNumber)
+})

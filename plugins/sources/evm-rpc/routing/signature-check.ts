@@ -1,0 +1,137 @@
+import type { Decoding } from "../../../../core/plugin/source.ts"
+import type { Factories } from "./factories.ts"
+import { compileFit } from "../wire/fit.ts"
+import { decodes, fittingSignatures } from "./fitting-signatures.ts"
+import { Bucket, type ListedEvent, type LogShape, type Route } from "./log-bucket.ts"
+import { makeShapes } from "./log-matcher.ts"
+import type { Log } from "../wire/logs.ts"
+import type { WatchedCalls } from "../selectors/call.ts"
+import type { WatchedEvents } from "../selectors/event.ts"
+import type { WatchedEvent } from "../selectors/log-event.ts"
+
+type Wanted = Omit<ListedEvent, "shape">
+
+/** A bucket that begins after the last topic chooses by address alone. */
+const AFTER_ALL_TOPICS = 4
+
+const TOKEN_EVENTS = new Set(["Transfer(address,address,uint256)", "Approval(address,address,uint256)"])
+
+/** ERC-20 and ERC-721 share first topics, so a correct monitor of all contracts of one standard also sees the other. */
+const isTokenStandard = ({ addresses, event: { signature, parameters } }: Wanted): boolean =>
+  addresses === null &&
+  TOKEN_EVENTS.has(signature) &&
+  parameters.every(({ indexed, name }, i) => (i < 2 ? indexed : !indexed || /id$/i.test(name)))
+
+const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>): string =>
+  `logs of ${event.signature} arrive, but none decodes as the selector describes it: the log of ${log.address} in block ${log.block} ` +
+  `has ${log.topics.length - 1} indexed arguments and ${(log.data.length - 2) / 2} bytes of data. ` +
+  (fitting.length === 0
+    ? "No placement of 'indexed' fits it; check the address and the contract's ABI"
+    : `Put 'indexed' where the contract has it. Signatures that would fit: ${fitting.join(" or ")}`)
+
+/** The interests in one first topic. */
+class TopicCheck {
+  /** Interests of which no log has decoded yet. */
+  readonly unproven: Set<string>
+  /** Addresses of the present batch whose interests are all proven: their other logs cost one lookup. */
+  readonly settled = new Set<string>()
+  readonly #bucket: Bucket
+  readonly #events: ReadonlyMap<LogShape, WatchedEvent>
+  readonly #proven = new WeakSet<Route<LogShape>>()
+  readonly #reported = new Set<string>()
+
+  constructor(wanted: ReadonlyArray<Wanted>) {
+    const shapeOf = makeShapes()
+    const listed = wanted.map((one) => ({ ...one, shape: shapeOf(one.event) }))
+    this.unproven = new Set(wanted.map(({ id }) => id))
+    this.#bucket = new Bucket(listed, AFTER_ALL_TOPICS)
+    this.#events = new Map(listed.map(({ shape, event }) => [shape, event]))
+  }
+
+  /** Adds to `news` what a log shows for the first time. */
+  check(log: Log, news: Array<Decoding>): void {
+    if (this.settled.has(log.address)) return
+    const routes = this.#bucket.routes(log)
+    if (routes.length > 0 && routes.every((route) => this.#proven.has(route))) this.settled.add(log.address)
+    for (const route of routes) {
+      if (this.#proven.has(route)) continue
+      const unproven = route.interests.filter((id) => this.unproven.has(id))
+      if (unproven.length === 0) this.#proven.add(route)
+      else this.#judge(route.shape, unproven, log, news)
+    }
+  }
+
+  #judge(shape: LogShape, interests: ReadonlyArray<string>, log: Log, news: Array<Decoding>): void {
+    const event = this.#events.get(shape)!
+    const subject = event.signature
+    const isRead = log.topics.length === event.topics && decodes(shape.decode, log)
+    // With a misplaced `indexed`, a log may be read as values that their types cannot have.
+    const fits = isRead && compileFit(event.parameters)(log.topics.slice(1), log.data)
+    const unreported = interests.filter((id) => !this.#reported.has(id))
+    if (!fits && unreported.length === 0) return
+    const fitting = fits ? [] : fittingSignatures(event, log)
+    const problem = isRead && fitting.length === 0 ? null : describe(event, log, fitting)
+    for (const interest of problem === null ? interests : unreported) {
+      if (problem === null) this.unproven.delete(interest)
+      else this.#reported.add(interest)
+      news.push({ interest, subject, problem })
+    }
+  }
+}
+
+/**
+ * Finds event signatures that have the right first topic and fit none of its logs: `indexed` is not part of that topic. A
+ * signature is checked until its first log decodes, and logs are not looked at once that holds for all.
+ */
+export class SignatureCheck {
+  /** By first topic. */
+  readonly #wanted: Map<string | null, ReadonlyArray<Wanted>>
+  /** Made at the first log of a topic. */
+  readonly #checks = new Map<string, TopicCheck>()
+  #found: ReadonlyArray<Decoding> = []
+
+  constructor(
+    interests: ReadonlyArray<{ readonly id: string; readonly watched: WatchedEvents | WatchedCalls }>,
+    factories: Factories,
+  ) {
+    const wanted = interests.flatMap(({ id, watched }): ReadonlyArray<Wanted> => {
+      const { addresses, factory } = watched
+      const children = factory === null ? null : factories.of(factory)
+      const own = watched.kind === "event" ? watched.events.map((event) => ({ id, addresses, children, event })) : []
+      return factory === null
+        ? own
+        : [...own, { id, addresses: factory.addresses, children: null, event: factory.event }]
+    })
+    const checked = wanted.filter((one) => one.event.topic0 !== null && !isTokenStandard(one))
+    this.#wanted = Map.groupBy(checked, ({ event }) => event.topic0)
+  }
+
+  /** All that these and earlier logs have shown, because a batch that was read may never be emitted. */
+  check(logs: ReadonlyArray<Log>): ReadonlyArray<Decoding> {
+    const news: Array<Decoding> = []
+    let topic: string | undefined
+    let check: TopicCheck | undefined
+    for (const log of logs) {
+      if (this.#wanted.size === 0) break
+      if (log.topics[0] !== topic) {
+        topic = log.topics[0]
+        check = topic === undefined ? undefined : this.#checkOf(topic.toLowerCase())
+      }
+      if (check === undefined) continue
+      check.check(log, news)
+      if (check.unproven.size > 0) continue
+      this.#wanted.delete(topic!.toLowerCase())
+      this.#checks.delete(topic!.toLowerCase())
+      check = undefined
+    }
+    for (const { settled } of this.#checks.values()) settled.clear()
+    if (news.length > 0) this.#found = [...this.#found, ...news]
+    return this.#found
+  }
+
+  #checkOf(topic: string): TopicCheck | undefined {
+    const wanted = this.#wanted.get(topic)
+    if (wanted !== undefined && !this.#checks.has(topic)) this.#checks.set(topic, new TopicCheck(wanted))
+    return this.#checks.get(topic)
+  }
+}

@@ -1,0 +1,47 @@
+import { readBloom } from "./bloom.ts"
+import { optionalAddress, optionalInteger, optionalTimestamp } from "./optional.ts"
+import { MalformedAnswer, readHash, readObject, readQuantity } from "./values.ts"
+
+/** What is used of a block's header. */
+export interface Header {
+  readonly number: number
+  readonly hash: string
+  readonly parentHash: string
+  /** Seconds since 1970; null if the node sends none that can be read. */
+  readonly timestamp: number | null
+  /** Null if the node says nothing by it. */
+  readonly bloom: string | null
+  /** What monitors of blocks see beside it; null where the node leaves it out. */
+  readonly miner: string | null
+  /** How many transactions it has. */
+  readonly transactions: number | null
+  readonly gasUsed: bigint | null
+  readonly gasLimit: bigint | null
+  readonly baseFeePerGas: bigint | null
+}
+
+/** Reads a block; null if the node does not know it. Throws `MalformedAnswer`. */
+export const readHeader = (answer: unknown): Header | null => {
+  if (answer === null) return null
+  const block = readObject(answer, "a block")
+  return {
+    number: readQuantity(block["number"], "the number of a block"),
+    hash: readHash(block["hash"], "the hash of a block"),
+    parentHash: readHash(block["parentHash"], "the parentHash of a block"),
+    timestamp: optionalTimestamp(block["timestamp"]),
+    bloom: readBloom(block["logsBloom"]),
+    miner: optionalAddress(block["miner"]),
+    transactions: Array.isArray(block["transactions"]) ? block["transactions"].length : null,
+    gasUsed: optionalInteger(block["gasUsed"]),
+    gasLimit: optionalInteger(block["gasLimit"]),
+    baseFeePerGas: optionalInteger(block["baseFeePerGas"]),
+  }
+}
+
+/** Reads the block that was asked for by its number. Throws `MalformedAnswer`. */
+export const readHeaderAt = (answer: unknown, number: number): Header | null => {
+  const header = readHeader(answer)
+  if (header !== null && header.number !== number)
+    throw new MalformedAnswer(`block ${header.number} was answered where block ${number} was asked for`)
+  return header
+}

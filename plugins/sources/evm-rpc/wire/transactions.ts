@@ -1,0 +1,98 @@
+import { FIRST_LOG } from "./log-position.ts"
+import { optionalAddress, optionalInteger, optionalQuantity } from "./optional.ts"
+import { areDigits, MalformedAnswer, readAddress, readHash, readObject } from "./values.ts"
+
+/**
+ * A transaction, or one call of a transaction that batches several in `calls`. Chains have types of their own that lack
+ * what others have.
+ */
+export interface Transaction {
+  /** Its `transactionIndex`, or its position if the node sends none. */
+  readonly index: number
+  /** Its place for cursors: its index, unless the node's indexes do not rise within the block. */
+  readonly position: number
+  /** Which call of a batch it is; 0 for any other transaction. */
+  readonly call: number
+  readonly hash: string
+  readonly from: string | null
+  /** Null if it creates a contract. */
+  readonly to: string | null
+  readonly value: bigint | null
+  /** Hex of whole bytes as it came; its digits are checked where they are read. */
+  readonly input: string
+}
+
+/** Higher indexes would run into the cursors of logs. */
+const MAX_INDEX = FIRST_LOG / 2
+
+/** The root of a block that has no transactions. */
+const EMPTY_ROOT = "0x56e81f171bcc55a6ff8345e692c0f86e5b48e01b996cadc001622fb5e363b421"
+
+/** Reads the transactions of a block that was asked for with them. Throws `MalformedAnswer`. */
+export const readTransactions = (answer: unknown): ReadonlyArray<Transaction> => {
+  const block = readObject(answer, "a block")
+  const listed = block["transactions"]
+  if (Array.isArray(listed)) {
+    const transactions: Array<Transaction> = []
+    for (const one of listed) transactions.push(...readTransaction(one, (transactions.at(-1)?.position ?? -1) + 1))
+    return transactions
+  }
+  if ((listed === undefined || listed === null) && block["transactionsRoot"] === EMPTY_ROOT) return []
+  throw new MalformedAnswer("the transactions of a block should be a list, but are something else")
+}
+
+/**
+ * Reads a transaction: one entry, or one for each call of a batch. Throws `MalformedAnswer`.
+ *
+ * @param next the first position in its block that is not taken
+ */
+export const readTransaction = (answer: unknown, next: number): ReadonlyArray<Transaction> => {
+  const raw = readObject(answer, "a transaction")
+  const hash = readHash(raw["hash"], "the hash of a transaction")
+  const from = optionalAddress(raw["from"])
+  const index = optionalQuantity(raw["transactionIndex"]) ?? next
+  const position = index > next && index < MAX_INDEX ? index : next
+  const batch = batchOf(raw)
+  return (batch ?? [raw]).map(({ to, value, input, data }, call) => ({
+    index,
+    position,
+    call,
+    hash,
+    from,
+    to: readReceiver(to),
+    value: batch !== null && isAbsent(value) ? 0n : optionalInteger(value),
+    input: readInput(input ?? data),
+  }))
+}
+
+type Raw = Readonly<Record<string, unknown>>
+
+/** The calls that a transaction has in place of a receiver of its own, as type 0x76 of Tempo does; else null. */
+const batchOf = ({ to, calls }: Raw): ReadonlyArray<Raw> | null =>
+  Array.isArray(calls) && calls.length > 0 && readReceiver(to) === null
+    ? calls.map((call) => readObject(call, "a call of a transaction"))
+    : null
+
+const isAbsent = (value: unknown): boolean => value === undefined || value === null
+
+/** An unreadable receiver cannot count as missing: that would invent the creation of a contract. */
+const readReceiver = (value: unknown): string | null =>
+  isAbsent(value) || value === "" || value === "0x" ? null : readAddress(value, "the receiver of a transaction")
+
+const readInput = (value: unknown): string => {
+  if (isAbsent(value)) return "0x"
+  if (typeof value === "string" && value.length % 2 === 0 && value.startsWith("0x")) return value
+  throw new MalformedAnswer("the input of a transaction should be bytes in hex")
+}
+
+/** Characters of `0x` and the four bytes that name a function. */
+export const SELECTOR_LENGTH = 10
+
+/** What stands in the input behind the four bytes that name a function. */
+export const argumentsOf = ({ input }: Transaction): string => `0x${input.slice(SELECTOR_LENGTH)}`
+
+/** The input in lower case. Throws if it is no hex. */
+export const inputOf = ({ input }: Transaction): string => {
+  if (!areDigits(input, 2)) throw new Error("the input of the transaction is no hex")
+  return input.toLowerCase()
+}
