@@ -56,7 +56,7 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
   Effect.gen(function* () {
     if (!simulated && (Option.isSome(faults) || Option.isSome(seed)))
       return yield* new CommandFailed({ reason: "--faults and --seed go with --simulated" })
-    const environment = yield* readEnvironment(defaultsWith(simulated ? "seeds-simulated" : "seeds"))
+    const environment = yield* readEnvironment(defaultsWith(simulated ? "server/devnet/simulated/seeds" : "seeds"))
     const { engineLayer, runServer } = yield* loadServer
     const node = yield* simulated
       ? startSimulated({

@@ -18,7 +18,7 @@ const read = <A>(seeds: string, kind: "network" | "monitor" | "sink", schema: Sc
     return Result.getOrThrow(decodeConfig(schema, seed.input))
   })
 
-describe.each(["seeds", "seeds-simulated"])("the files in %s", (seeds) => {
+describe.each(["seeds", "server/devnet/simulated/seeds"])("the files in %s", (seeds) => {
   const networks = read(seeds, "network", NetworkDefinition)
   const monitors = read(seeds, "monitor", MonitorDefinition)
   const sinks = read(seeds, "sink", SinkDefinition)
