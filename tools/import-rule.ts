@@ -2,23 +2,36 @@ import { readdirSync, readFileSync } from "node:fs"
 import { dirname, join, relative } from "node:path"
 import { fileURLToPath } from "node:url"
 
-/*
- * Imports point one way: model <- plugin, predicate, storage <- pipeline <- actions <- engine <- server. A plugin imports
- * only core/plugin, core/model and its own folder; evm-mempool builds on evm-rpc. `node tools/import-rule.ts` names every import that breaks this.
- */
+/* Imports point one way. `node tools/import-rule.ts` names every import that does not. */
+
+const PLUGIN_CONTRACT = ["core/model", "core/plugin"]
+const EVM_RPC = "plugins/sources/evm-rpc"
+
+/** Each of `names` may import those before it, and `base`. */
+const layers = (parent: string, names: ReadonlyArray<string>, base: ReadonlyArray<string>) => {
+  const paths = names.map((name) => `${parent}/${name}`)
+  return Object.fromEntries(paths.map((path, i) => [path, [...base, ...paths.slice(0, i)]]))
+}
 
 /** What each folder may import, besides itself. */
 const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "core/model": [],
   "core/plugin": ["core/model"],
   "core/predicate": ["core/model"],
-  "core/storage": ["core/model", "core/plugin"],
-  "core/pipeline": ["core/model", "core/plugin", "core/predicate", "core/storage"],
-  "core/actions": ["core/model", "core/plugin", "core/predicate", "core/storage", "core/pipeline"],
-  "core/engine": ["core/model", "core/plugin", "core/predicate", "core/storage", "core/pipeline", "core/actions"],
+  "core/storage": PLUGIN_CONTRACT,
+  ...layers(
+    "core",
+    ["delivery", "pipeline", "actions", "definitions", "feed", "replays", "network", "services"],
+    [...PLUGIN_CONTRACT, "core/predicate", "core/storage"],
+  ),
   "core/index.ts": ["core"],
-  plugins: ["core/model", "core/plugin"],
-  "plugins/sources/evm-mempool": ["core/model", "core/plugin", "plugins/sources/evm-rpc"],
+  ...layers(
+    EVM_RPC,
+    ["config.ts", "wire", "rpc", "selectors", "routing", "reading", "head", "forks", "past", "audit"],
+    PLUGIN_CONTRACT,
+  ),
+  "plugins/sources/evm-mempool": [...PLUGIN_CONTRACT, EVM_RPC],
+  plugins: PLUGIN_CONTRACT,
   server: ["core", "plugins"],
 }
 
@@ -40,7 +53,8 @@ const violation = (file: string, imported: string): string | undefined => {
       : undefined
   const target = join(dirname(file), imported)
   const home = homeOf(file)
-  if (home === undefined || isWithin(target, home.own)) return undefined
+  if (home === undefined) return "this folder has no rule; add one to tools/import-rule.ts"
+  if (isWithin(target, home.own)) return undefined
   const folders = allowed[home.rule] ?? []
   if (folders.some((folder) => isWithin(target, folder))) return undefined
   return `${home.own} may import only ${["itself", ...folders].join(", ")}`
@@ -48,12 +62,9 @@ const violation = (file: string, imported: string): string | undefined => {
 
 /** Which rule holds for a file, and the folder that it may import from freely. */
 const homeOf = (file: string): { readonly rule: string; readonly own: string } | undefined => {
-  if (file.startsWith("plugins/")) {
-    const own = file.split("/").slice(0, 3).join("/")
-    return { rule: own in allowed ? own : "plugins", own }
-  }
   const rule = Object.keys(allowed).find((folder) => isWithin(file, folder))
-  return rule === undefined ? undefined : { rule, own: rule }
+  if (rule === undefined) return undefined
+  return { rule, own: rule === "plugins" ? file.split("/").slice(0, 3).join("/") : rule }
 }
 
 const isWithin = (path: string, folder: string): boolean => path === folder || path.startsWith(`${folder}/`)
@@ -65,30 +76,38 @@ const specifiers = [
   /^(?![ \t]*(?:\*|\/\/)).*?\bimport\(\s*["']([^"']+)["']\s*\)/gm,
 ]
 
-/** What a file imports that it may not. */
-export const violationsIn = (file: string, source: string): ReadonlyArray<Violation> =>
+/** Every import of a source text, type imports included. */
+export const importsIn = (source: string): ReadonlyArray<Pick<Violation, "line" | "imported">> =>
   specifiers
     .flatMap((pattern) => [...source.matchAll(pattern)])
-    .flatMap((match) => {
+    .map((match) => {
       const imported = match[1]!
-      const rule = violation(file, imported)
-      const line = source.slice(0, match.index + match[0].lastIndexOf(imported)).split("\n").length
-      return rule === undefined ? [] : [{ file, line, imported, rule }]
+      return { line: source.slice(0, match.index + match[0].lastIndexOf(imported)).split("\n").length, imported }
     })
     .toSorted((a, b) => a.line - b.line)
 
-/** All violations below a root folder that holds core/, plugins/ and server/. */
-export const checkImports = (root: string): ReadonlyArray<Violation> =>
-  ["core", "plugins", "server"].flatMap((folder) =>
-    readdirSync(join(root, folder), { recursive: true, withFileTypes: true })
+/** The imports of a file that break a rule. */
+export const violationsIn = (file: string, source: string): ReadonlyArray<Violation> =>
+  importsIn(source).flatMap(({ line, imported }) => {
+    const rule = violation(file, imported)
+    return rule === undefined ? [] : [{ file, line, imported, rule }]
+  })
+
+const root = fileURLToPath(new URL("..", import.meta.url))
+
+/** The text of each TypeScript file in these folders of the repository, by its path. */
+export const sourcesIn = (...folders: ReadonlyArray<string>): ReadonlyMap<string, string> =>
+  new Map(
+    folders
+      .flatMap((folder) => readdirSync(join(root, folder), { recursive: true, withFileTypes: true }))
       .filter((entry) => entry.isFile() && entry.name.endsWith(".ts"))
       .map((entry) => relative(root, join(entry.parentPath, entry.name)).replaceAll("\\", "/"))
       .toSorted()
-      .flatMap((file) => violationsIn(file, readFileSync(join(root, file), "utf8"))),
+      .map((file) => [file, readFileSync(join(root, file), "utf8")]),
   )
 
 if (import.meta.main) {
-  const violations = checkImports(fileURLToPath(new URL("..", import.meta.url)))
+  const violations = [...sourcesIn("core", "plugins", "server")].flatMap(([file, source]) => violationsIn(file, source))
   for (const { file, line, imported, rule } of violations) console.error(`${file}:${line} imports ${imported}: ${rule}`)
   process.exitCode = violations.length === 0 ? 0 : 1
 }

@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import { compareCursors } from "../model/cursor.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { Storage } from "../storage/storage.ts"
-import type { CheckpointView } from "../services/resources.ts"
+import type { CheckpointView } from "../definitions/views.ts"
 import type { Announcements } from "./hub.ts"
 
 type Views = readonly [CheckpointView, ...Array<CheckpointView>]

@@ -1,6 +1,6 @@
 import { Context, Effect, Layer } from "effect"
 import { compareCursors } from "../model/cursor.ts"
-import type { CheckpointView } from "../services/resources.ts"
+import type { CheckpointView } from "../definitions/views.ts"
 import { Signal } from "./signal.ts"
 
 /** A checkpoint, and how far the feed of its network must have been read before it may be shown. */

@@ -1,5 +1,5 @@
 import type { Cursor } from "../model/cursor.ts"
-import type { CheckpointView, MatchView } from "../services/resources.ts"
+import type { CheckpointView, MatchView } from "../definitions/views.ts"
 
 export type FeedItem = MatchEmitted | MatchRetracted | CheckpointAdvanced
 

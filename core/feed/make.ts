@@ -1,11 +1,10 @@
 import { Effect, Stream } from "effect"
 import { Storage } from "../storage/storage.ts"
 import { InvalidPosition } from "../definitions/error.ts"
-import type { Feed } from "../services/feed.ts"
 import { checkpointPull } from "./checkpoints.ts"
 import { matchesPage } from "./history.ts"
 import { FeedHub } from "./hub.ts"
-import type { FeedRequest } from "./item.ts"
+import type { FeedRequest, MatchesRequest } from "./item.ts"
 import { LiveLog } from "./live-log.ts"
 import { aheadOf, decodePosition, type ItemFilter, newestOf, type Positions, staleness } from "./position.ts"
 import { runPoller, runReader } from "./reader.ts"
@@ -89,5 +88,5 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
       ),
     )
 
-  return { open, checkpoints, matches: (request) => matchesPage(store, request) } satisfies Feed["Service"]
+  return { open, checkpoints, matches: (request: MatchesRequest) => matchesPage(store, request) }
 })

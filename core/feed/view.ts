@@ -1,6 +1,6 @@
 import type { Match } from "../model/sink-event.ts"
 import type { MatchItem, StoredFeedItem } from "../storage/feed-item.ts"
-import type { MatchView } from "../services/resources.ts"
+import type { MatchView } from "../definitions/views.ts"
 import type { FeedItem } from "./item.ts"
 
 /** A match as it is shown, from its stored payload. */

@@ -11,19 +11,24 @@ describe("the import rule", () => {
     ["core/model/cursor.ts", "../plugin/source.ts"],
     ["core/plugin/source.ts", "../storage/storage.ts"],
     ["core/predicate/cel.ts", "../storage/storage.ts"],
-    ["core/storage/sqlite/a.ts", "../../engine/feed.ts"],
-    ["core/pipeline/processor.ts", "../engine/feed.ts"],
-    ["core/actions/runner.ts", "../engine/feed.ts"],
-    ["core/engine/feed.ts", "../index.ts"],
-    ["core/engine/feed.ts", "../../server/http.ts"],
-    ["core/engine/feed.ts", "../../plugins/sinks/log/index.ts"],
+    ["core/storage/sqlite/a.ts", "../../services/feed.ts"],
+    ["core/pipeline/processor.ts", "../services/feed.ts"],
+    ["core/actions/runner.ts", "../services/feed.ts"],
+    ["core/services/feed.ts", "../index.ts"],
+    ["core/services/feed.ts", "../../server/http.ts"],
+    ["core/services/feed.ts", "../../plugins/sinks/log/index.ts"],
     ["core/index.ts", "../server/http.ts"],
     ["plugins/sinks/log/index.ts", "../../../core/storage/storage.ts"],
     ["plugins/sinks/log/index.ts", "../../../core/index.ts"],
     ["plugins/sinks/log/index.ts", "../webhook/index.ts"],
+    ["core/delivery/attempts.ts", "../pipeline/processor.ts"],
+    ["core/feed/reader.ts", "../network/supervisor.ts"],
+    ["core/new-folder/a.ts", "../model/cursor.ts"],
+    ["plugins/sources/evm-rpc/wire/logs.ts", "../rpc/client.ts"],
+    ["plugins/sources/evm-rpc/reading/chain.ts", "../run.ts"],
     ["server/http.ts", "../test/support/x.ts"],
-    ["core/engine/feed.ts", "viem"],
-    ["core/engine/feed.ts", "graphql-yoga"],
+    ["core/services/feed.ts", "viem"],
+    ["core/services/feed.ts", "graphql-yoga"],
     ["core/plugin/source.ts", "@pothos/core"],
   ])("keeps %s from %s", (file, specifier) => {
     expect(imported(file, `import { a } from "${specifier}"`)).toStrictEqual([specifier])
@@ -33,16 +38,16 @@ describe("the import rule", () => {
     ["core/plugin/source.ts", "../model/cursor.ts"],
     ["core/plugin/source.ts", "./sink.ts"],
     ["core/storage/sqlite/a.ts", "../storage.ts"],
-    ["core/engine/feed/reader.ts", "../../pipeline/processor.ts"],
-    ["core/engine/feed.ts", "../actions/runner.ts"],
-    ["core/index.ts", "./engine/feed.ts"],
-    ["plugins/sources/evm-rpc/rpc/client.ts", "../wire.ts"],
+    ["core/feed/reader.ts", "../pipeline/processor.ts"],
+    ["core/services/feed.ts", "../actions/runner.ts"],
+    ["core/index.ts", "./services/feed.ts"],
+    ["plugins/sources/evm-rpc/rpc/client.ts", "../wire/values.ts"],
     ["plugins/sources/evm-rpc/index.ts", "../../../core/model/cursor.ts"],
     ["plugins/sources/evm-rpc/index.ts", "viem"],
-    ["server/graphql/schema.ts", "../../core/engine/feed.ts"],
+    ["server/graphql/schema.ts", "../../core/services/feed.ts"],
     ["server/graphql/schema.ts", "graphql"],
     ["server/cli/engine.ts", "../../plugins/sinks/script/directory.ts"],
-    ["core/engine/feed.ts", "effect"],
+    ["core/services/feed.ts", "effect"],
   ])("lets %s import %s", (file, specifier) => {
     expect(imported(file, `import { a } from "${specifier}"`)).toStrictEqual([])
   })
@@ -52,36 +57,36 @@ describe("the import rule", () => {
 import type {
   A,
   B,
-} from "../engine/a.ts"
-import "../engine/b.ts"
-export * from '../engine/c.ts'
-export { type D } from "../engine/d.ts"
-const e = await import("../engine/e.ts")
-type F = import("../engine/f.ts").F
+} from "../services/a.ts"
+import "../services/b.ts"
+export * from '../services/c.ts'
+export { type D } from "../services/d.ts"
+const e = await import("../services/e.ts")
+type F = import("../services/f.ts").F
 /**
- * import { x } from "../engine/comment.ts"
+ * import { x } from "../services/comment.ts"
  */
-// import("../engine/comment.ts")
-const text = "from ../engine/text.ts"
+// import("../services/comment.ts")
+const text = "from ../services/text.ts"
 export const g = 1
-const list = ["../engine/list.ts"]
+const list = ["../services/list.ts"]
 `
     expect(violationsIn("core/model/x.ts", source).map(({ line, imported }) => [line, imported])).toStrictEqual([
-      [5, "../engine/a.ts"],
-      [6, "../engine/b.ts"],
-      [7, "../engine/c.ts"],
-      [8, "../engine/d.ts"],
-      [9, "../engine/e.ts"],
-      [10, "../engine/f.ts"],
+      [5, "../services/a.ts"],
+      [6, "../services/b.ts"],
+      [7, "../services/c.ts"],
+      [8, "../services/d.ts"],
+      [9, "../services/e.ts"],
+      [10, "../services/f.ts"],
     ])
   })
 
   it("says what may be imported instead", () => {
-    expect(violationsIn("core/plugin/a.ts", `import "../engine/b.ts"`)).toStrictEqual([
+    expect(violationsIn("core/plugin/a.ts", `import "../services/b.ts"`)).toStrictEqual([
       {
         file: "core/plugin/a.ts",
         line: 1,
-        imported: "../engine/b.ts",
+        imported: "../services/b.ts",
         rule: "core/plugin may import only itself, core/model",
       },
     ])

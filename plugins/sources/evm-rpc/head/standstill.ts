@@ -5,7 +5,6 @@ import type { Config } from "../config.ts"
 import type { Header } from "../wire/header.ts"
 import type { Provider } from "../rpc/providers.ts"
 import type { Selector } from "../selectors/selector.ts"
-import type { HashWindow } from "../forks/hash-window.ts"
 
 /** The default chain ids of anvil, Hardhat, Ganache and `geth --dev`. */
 const DEVELOPMENT_CHAINS = new Set([31_337, 1337])
@@ -26,13 +25,17 @@ const IDLE_MS = { automine: 5000, least: 15_000, unknownPace: 40_000 }
 const IDLE_GAPS = 5
 const RECENT_BLOCKS = 8
 
+interface EmittedHashes {
+  hashOf(block: number): string | undefined
+}
+
 type Run = Pick<SourceRun<Selector>, "resume" | "waiting" | "offerRewind">
 
 /** Explains why no block is read although the node answers: confirmations are missing, or its chain became shorter. */
 export class Standstill {
   readonly #config: Config
   readonly #run: Run
-  readonly #known: HashWindow
+  readonly #known: EmittedHashes
   #head: { readonly number: number; readonly since: number } | null = null
   /** When the last new heads were seen. */
   #arrivals: ReadonlyArray<number> = []
@@ -40,7 +43,7 @@ export class Standstill {
   #automines: boolean | undefined = undefined
   #logged: "lower head" | "idle" | null = null
 
-  constructor(config: Config, run: Run, known: HashWindow) {
+  constructor(config: Config, run: Run, known: EmittedHashes) {
     this.#config = config
     this.#run = run
     this.#known = known

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
-import { type AnsweredLogs, logsOfHeaders } from "./logs/near-head.ts"
+import { type AnsweredLogs, type BlockLogs, logsOfHeaders } from "./logs/near-head.ts"
 import { blockByNumber, latestHeader } from "./block-reads.ts"
 import { type Block, blocksOfHeaders } from "./blocks.ts"
 import { headersInRange, heightReader, isBlock } from "./gaps.ts"
@@ -8,7 +8,6 @@ import { type Expected, type Head, readHead } from "./head-read.ts"
 import type { Header } from "../wire/header.ts"
 import { logsOfRange, type RangeOfLogs } from "./logs/reads.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
-import type { Log } from "../wire/logs.ts"
 import { type Range, type RangeContents, readRange } from "./range-reads.ts"
 import { type Receipts, receiptsOf, type TransactionsOfBlock } from "./receipts.ts"
 import type { Routing } from "../routing/routing.ts"
@@ -16,14 +15,6 @@ import type { RpcFailure } from "../rpc/errors.ts"
 import { noteHead, type Provider, type Providers } from "../rpc/providers.ts"
 
 type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
-
-/** Logs of blocks, and who answered them first; null if no logs are wanted. */
-export interface BlockLogs {
-  readonly logs: ReadonlyArray<Log>
-  readonly by: Provider | null
-  /** Set if a second answer, perhaps of another node, added to them. */
-  readonly isJoined?: boolean
-}
 
 /** Reads blocks and logs from whichever provider serves them. Every answer is checked. */
 export interface Chain {

@@ -1,5 +1,4 @@
 import { optionalAddress, optionalQuantity } from "./optional.ts"
-import type { Call } from "../rpc/client.ts"
 import { readHash, readObject, toQuantity } from "./values.ts"
 
 /** What came of a transaction. */
@@ -40,10 +39,10 @@ export const readReceipt = (answer: unknown): PlacedReceipt => {
 }
 
 /** The call for the receipt of one transaction. */
-export const transactionReceipt = (hash: string): Call => ({ method: "eth_getTransactionReceipt", params: [hash] })
+export const transactionReceipt = (hash: string) => ({ method: "eth_getTransactionReceipt", params: [hash] })
 
 /** The call for all receipts of a block. */
-export const blockReceipts = (number: number): Call => ({
+export const blockReceipts = (number: number) => ({
   method: "eth_getBlockReceipts",
   params: [toQuantity(number)],
 })

@@ -1,6 +1,5 @@
 import { Effect, Result } from "effect"
 import type { SourceRefused } from "../../../../../core/plugin/error.ts"
-import type { BlockLogs } from "../chain.ts"
 import { possiblyLacksLogs, probablyLacksLogs } from "./bloom-check.ts"
 import type { Header } from "../../wire/header.ts"
 import { type LogFilter, passes } from "../../routing/log-filter.ts"
@@ -18,6 +17,14 @@ import { isRefusal, logsInReceipts, NO_FILTER, sendChecks } from "./whole-blocks
  * Near the head `[]` may mean "not yet". A header in the same request does not settle that: it may come from another node
  * at the same URL, or before the logs. An unfiltered answer does, because any log in it shows that the node has them all.
  */
+
+/** Logs of blocks, and who answered them first; null if no logs are wanted. */
+export interface BlockLogs {
+  readonly logs: ReadonlyArray<Log>
+  readonly by: Provider | null
+  /** Set if a second answer, perhaps of another node, added to them. */
+  readonly isJoined?: boolean
+}
 
 /** Logs of some blocks, and the node that answered them. */
 export interface AnsweredLogs {
