@@ -3,7 +3,7 @@ import type { Storage } from "../storage/storage.ts"
 import { countOrphans, type Orphans } from "./orphans.ts"
 
 /** What a network owes a sink, as of the last count. */
-export interface Debt {
+export interface SinkBacklog {
   readonly sink: string
   readonly deliveries: number
   /** When the oldest was written, in ms since 1970. */
@@ -32,20 +32,23 @@ const countOf = Effect.fnUntraced(function* (storage: Storage["Service"], networ
  * Counts from time to time what a network owes each sink, beside its pipeline: whoever asks for the counts reads what was
  * counted last, however many rows there are.
  */
-export const watchDebts = (
+export const watchBacklogs = (
   storage: Storage["Service"],
   network: string,
-  onCounted: (counts: { readonly debts: ReadonlyArray<Debt>; readonly orphans: ReadonlyArray<Orphans> }) => void,
+  onCounted: (counts: {
+    readonly backlogs: ReadonlyArray<SinkBacklog>
+    readonly orphans: ReadonlyArray<Orphans>
+  }) => void,
 ): Effect.Effect<void> => {
   let took = 0
   const countAll = Effect.gen(function* () {
     const startedAt = yield* Clock.currentTimeMillis
-    const debts: Array<Debt> = []
+    const backlogs: Array<SinkBacklog> = []
     for (const sink of yield* storage.owedSinks(network)) {
       const since = yield* storage.oldestOwed(network, sink)
-      if (since !== null) debts.push({ sink, deliveries: yield* countOf(storage, network, sink), since })
+      if (since !== null) backlogs.push({ sink, deliveries: yield* countOf(storage, network, sink), since })
     }
-    onCounted({ debts, orphans: yield* countOrphans(storage, network, debts) })
+    onCounted({ backlogs, orphans: yield* countOrphans(storage, network, backlogs) })
     took = (yield* Clock.currentTimeMillis) - startedAt
   })
   return Effect.suspend(() => Effect.sleep(Math.max(EVERY.ms, EVERY.times * took))).pipe(
@@ -54,6 +57,6 @@ export const watchDebts = (
     Effect.catchTag("StorageError", () => Effect.void),
     Effect.catchDefect((defect) => Effect.logError("the count of what is owed broke; it is tried again", defect)),
     Effect.forever,
-    Effect.ensuring(Effect.sync(() => onCounted({ debts: [], orphans: [] }))),
+    Effect.ensuring(Effect.sync(() => onCounted({ backlogs: [], orphans: [] }))),
   )
 }

@@ -1,7 +1,7 @@
 import type { Cursor } from "../model/cursor.ts"
 import type { Pipeline } from "../pipeline/pipeline.ts"
 import { PipelineStatus } from "../delivery/status.ts"
-import type { Debt } from "./backlog.ts"
+import type { SinkBacklog } from "./backlog.ts"
 import type { Orphans } from "./orphans.ts"
 import type { Readiness } from "./readiness.ts"
 import type { RunningSource } from "./running-source.ts"
@@ -18,7 +18,7 @@ export interface NetworkActivity {
   readonly inFlightEvents: number
   /** It only waits for a monitor: nothing is wrong. */
   readonly idle: boolean
-  readonly debts: ReadonlyArray<Debt>
+  readonly backlogs: ReadonlyArray<SinkBacklog>
   readonly orphans: ReadonlyArray<Orphans>
 }
 
@@ -46,10 +46,10 @@ export class NetworkCondition {
   /** Who runs the network instead of this process. */
   heldBy: string | null = null
   /** What is being taken back, in words. */
-  takingBack: string | null = null
+  rollback: string | null = null
   /** What is owed to each sink, as of the last count; nothing while another process runs the network. */
-  debts: ReadonlyArray<Debt> = []
-  /** Counted with the debts. */
+  backlogs: ReadonlyArray<SinkBacklog> = []
+  /** Counted with the backlogs. */
   orphans: ReadonlyArray<Orphans> = []
 
   /** @param now in ms */
@@ -68,25 +68,25 @@ export class NetworkCondition {
       head: status.head,
       inFlightEvents: pipeline?.inFlight() ?? 0,
       idle: waits && trouble === null && readiness.idle,
-      debts: this.debts,
+      backlogs: this.backlogs,
       orphans: this.orphans,
     }
   }
 
   get #rests(): boolean {
-    return this.paused || this.heldBy !== null || this.takingBack !== null
+    return this.paused || this.heldBy !== null || this.rollback !== null
   }
 
   #trouble(now: number): string | null {
     const trouble = this.status.trouble(now)
     if (this.heldBy !== null) return trouble
-    if (this.takingBack !== null) return trouble === null ? null : `${this.takingBack}: ${trouble}`
+    if (this.rollback !== null) return trouble === null ? null : `${this.rollback}: ${trouble}`
     return (this.paused ? null : this.failure) ?? this.fault ?? trouble
   }
 
   #state(working: boolean): NetworkState {
     if (this.heldBy !== null) return "STANDBY"
-    if (this.takingBack !== null) return "INVALIDATING"
+    if (this.rollback !== null) return "INVALIDATING"
     if (this.phase === "draining") return "DRAINING"
     if (this.paused) return "PAUSED"
     if (this.failure !== null) return "FAILED"

@@ -24,7 +24,7 @@ import type { SinkRegistry } from "../definitions/sink-registry.ts"
 import { runSource } from "./source-runner.ts"
 import { makeSourceSlot, type SourceExit } from "./source-slot.ts"
 import type { Command } from "./supervisor-command.ts"
-import { takingBackTo } from "./rollback.ts"
+import { describeRollback } from "./rollback.ts"
 
 export interface PipelineRunOptions {
   readonly network: string
@@ -285,8 +285,8 @@ const work = Effect.fnUntraced(function* (
         yield* close(command.drains === true ? options.drainTimeoutMs : 0, null)
         return
       }
-      case "TakeBack": {
-        condition.takingBack = takingBackTo(command.from)
+      case "RollBack": {
+        condition.rollback = describeRollback(command.from)
         yield* close(options.drainTimeoutMs, command.from)
         return
       }
@@ -302,7 +302,7 @@ const work = Effect.fnUntraced(function* (
         const invalidated = invalidatedBy(command)
         if (invalidated !== undefined) {
           yield* record(invalidated)
-          condition.takingBack = takingBackTo(invalidated.from)
+          condition.rollback = describeRollback(invalidated.from)
           yield* close(options.drainTimeoutMs, invalidated.from)
           return
         }

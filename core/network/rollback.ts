@@ -11,10 +11,10 @@ import type { Sending } from "../delivery/sending.ts"
 const STEP = 100
 
 /** What an invalidation does, in words. */
-export const takingBackTo = (from: Cursor): string => `takes back everything behind ${formatCursor(from)}`
+export const describeRollback = (from: Cursor): string => `takes back everything behind ${formatCursor(from)}`
 
 /** An invalidation under way. */
-export interface TakingBack {
+export interface Rollback {
   /** Sends what is to be retracted, then rewinds; null when `leave` ended it before. Can be begun again at any time. */
   readonly run: Effect.Effect<Rewound | null, StorageError | NotOwner, Scope.Scope>
   /** No further retraction is sent; attempts that have begun are finished. */
@@ -26,13 +26,13 @@ export interface TakingBack {
  * their retractions, all sinks at once, and moves the pipeline's row back. Each step stands in rows, so that it may be
  * left at any point and begun again.
  */
-export const makeTakingBack = (
+export const makeRollback = (
   options: Sending & {
     readonly journalDepth: number
     readonly invalidation: Invalidation
     readonly onShown: (feedPosition: number) => Effect.Effect<void>
   },
-): TakingBack => {
+): Rollback => {
   const { ownership, storage, status, metrics, invalidation } = options
   const { owner } = ownership
   const retractions = makeRetractions(options, "rewind")

@@ -15,5 +15,5 @@ export type Command =
       readonly drains?: boolean
     }
   /** An invalidation was recorded. */
-  | { readonly _tag: "TakeBack"; readonly from: Cursor }
+  | { readonly _tag: "RollBack"; readonly from: Cursor }
   | { readonly _tag: "SourceEnded"; readonly exit: SourceExit; readonly run: number }

@@ -11,14 +11,14 @@ import type { EventTerms } from "../storage/events.ts"
 import { NotOwner, type StorageError } from "../storage/error.ts"
 import type { DeliveryRow, Invalidation, NewInvalidation, Owner, Storage } from "../storage/storage.ts"
 import type { Catalog } from "../definitions/catalog.ts"
-import { watchDebts } from "./backlog.ts"
+import { watchBacklogs } from "./backlog.ts"
 import { emitOwed } from "./emit-owed.ts"
 import { Conflict } from "../definitions/error.ts"
 import type { FeedHub } from "../feed/hub.ts"
 import { describeHolder } from "../storage/holder.ts"
 import { type Ending, type NetworkActivity, NetworkCondition } from "./network-condition.ts"
 import { claimNetwork, type Ownership, releaseNetwork } from "../delivery/ownership.ts"
-import { makeMakingWay } from "./until-command.ts"
+import { makeUntilCommand } from "./until-command.ts"
 import { messageOf } from "./message-of.ts"
 import { runPipeline } from "./pipeline-run.ts"
 import { readinessOf } from "./readiness.ts"
@@ -28,7 +28,7 @@ import type { SinkRegistry } from "../definitions/sink-registry.ts"
 import type { Command } from "./supervisor-command.ts"
 import { makeRetractions, type RetractionsOf } from "./send-retractions.ts"
 import type { Sending } from "../delivery/sending.ts"
-import { makeTakingBack, takingBackTo } from "./rollback.ts"
+import { makeRollback, describeRollback } from "./rollback.ts"
 
 /** What may be done to the rows of a network for as long as this process owns it. */
 export interface Tenure {
@@ -55,7 +55,7 @@ export interface Supervisor {
   /** Stores whether the network rests, and queues it. */
   readonly pause: (paused: boolean) => Effect.Effect<void, Conflict | NotOwner | StorageError>
   /** Records an invalidation, and queues it. */
-  readonly takeBack: (what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
+  readonly rollBack: (what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
   /** No replay is begun here any more: the process is about to stop. */
   readonly endReplays: Effect.Effect<void>
   /** Fails while this process does not own the network, or not yet. */
@@ -206,7 +206,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
     return null
   })
 
-  const makingWay = makeMakingWay({
+  const untilCommand = makeUntilCommand({
     commands,
     condition,
     drainTimeoutMs: options.drainTimeoutMs,
@@ -227,23 +227,23 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
     onGone: options.onGone,
   })
 
-  const takeBack = Effect.fnUntraced(function* (sending: Sending, invalidation: Invalidation) {
-    condition.takingBack = takingBackTo(invalidation.from)
-    yield* Effect.logInfo(`${condition.takingBack}: ${invalidation.cause}`)
-    const taking = makeTakingBack({
+  const rollBack = Effect.fnUntraced(function* (sending: Sending, invalidation: Invalidation) {
+    condition.rollback = describeRollback(invalidation.from)
+    yield* Effect.logInfo(`${condition.rollback}: ${invalidation.cause}`)
+    const taking = makeRollback({
       ...sending,
       journalDepth: options.journalDepth(),
       invalidation,
       onShown: (position) => hub.shown(network, position),
     })
-    const rewound = yield* makingWay(taking.run, taking.leave, () => false)
+    const rewound = yield* untilCommand(taking.run, taking.leave, () => false)
     if (rewound !== null) yield* options.onClaimed.pipe(untilStored(condition.status))
   })
 
   /** Sends retractions while no pipeline runs, until all are sent or something else is to be done. */
   const sendRetractions = (sending: Sending, of: RetractionsOf, isOver: () => boolean) => {
     const { send, leave } = makeRetractions(sending, of)
-    return Effect.map(makingWay(send, leave, isOver), (done) => done === true)
+    return Effect.map(untilCommand(send, leave, isOver), (done) => done === true)
   }
 
   /** Looks at the rows and does what follows from them; answers whether there is more to do. */
@@ -251,7 +251,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
     sending: Sending,
     replays: Replays,
   ): Effect.fn.Return<boolean, PipelineFault, Scope.Scope | Egress | Secrets> {
-    condition.takingBack = null
+    condition.rollback = null
     yield* settleWaiting
     if (condition.ending === "leave") return false
     yield* readRow
@@ -259,7 +259,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
     if (invalidation !== null) {
       // A replay that is under way could be heard behind the retraction of its match.
       yield* replays.rest(options.drainTimeoutMs)
-      yield* takeBack(sending, invalidation)
+      yield* rollBack(sending, invalidation)
       return true
     }
     if (condition.ending !== null) {
@@ -327,7 +327,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
     yield* options.onClaimed.pipe(untilStored(condition.status))
     if (options.events !== undefined) yield* emitOwed(storage, owned.owner, options.events, condition.status)
     yield* Effect.forkScoped(options.maintain(owned.owner))
-    yield* Effect.forkScoped(watchDebts(storage, network, (counts) => Object.assign(condition, counts)))
+    yield* Effect.forkScoped(watchBacklogs(storage, network, (counts) => Object.assign(condition, counts)))
     yield* Effect.raceFirst(live(sending, replays), owned.lease.keep(storage, owned.owner, condition.status))
     yield* releaseNetwork(storage, owned.owner)
   }).pipe(
@@ -346,7 +346,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
       const exit = yield* Effect.exit(tenure)
       yield* runChange
       if (Exit.isSuccess(exit)) return
-      condition.takingBack = null
+      condition.rollback = null
       condition.fault = messageOf(exit.cause)
       if (condition.ending !== null)
         return yield* Effect.logError("the pipeline broke while it was stopped", exit.cause)
@@ -398,10 +398,10 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
           yield* refresh
         }),
       ),
-    takeBack: (what) =>
+    rollBack: (what) =>
       Effect.uninterruptible(
         Effect.gen(function* () {
-          const told = Queue.offer(commands, { _tag: "TakeBack", from: what.from })
+          const told = Queue.offer(commands, { _tag: "RollBack", from: what.from })
           yield* Effect.ensuring(storage.invalidate((yield* presentTenure).owner, what), told)
         }),
       ),

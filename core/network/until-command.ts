@@ -8,27 +8,27 @@ import type { Command } from "./supervisor-command.ts"
  *
  * @param isOver looked at after other commands: whether they changed what it runs for
  */
-export type MakingWay = <A, E>(
+export type UntilCommand = <A, E>(
   run: Effect.Effect<A, E, Scope.Scope>,
   leave: Effect.Effect<void>,
   isOver: () => boolean,
 ) => Effect.Effect<A | null, E, Scope.Scope>
 
-export const makeMakingWay = (options: {
+export const makeUntilCommand = (options: {
   readonly commands: Queue.Queue<Command>
   readonly condition: NetworkCondition
   /** For how long attempts under way are waited for. */
   readonly drainTimeoutMs: number
   /** Is told that a refresh was taken from the queue. */
   readonly onRefresh: () => void
-}): MakingWay => {
+}): UntilCommand => {
   const { commands, condition } = options
 
   /** Completes when something comes that what is sent makes way for, and leaves it in the queue; answers what it is. */
   const interruption = Effect.fnUntraced(function* (isOver: () => boolean): Effect.fn.Return<Command["_tag"]> {
     while (true) {
       const { _tag } = yield* Queue.peek(commands)
-      if (condition.ending === "leave" || _tag === "Between" || _tag === "TakeBack" || isOver()) return _tag
+      if (condition.ending === "leave" || _tag === "Between" || _tag === "RollBack" || isOver()) return _tag
       yield* Effect.uninterruptible(
         Effect.andThen(
           Queue.take(commands),

@@ -210,7 +210,7 @@ const start = Effect.fnUntraced(function* (
           const activity = engine.activity(id)
           // A network that waits for its first monitor is no reason to take the program out of service.
           const error = activity === undefined || activity.idle ? null : activity.error
-          const owes = (activity?.debts ?? []).map(({ sink, deliveries, since }) => ({
+          const owes = (activity?.backlogs ?? []).map(({ sink, deliveries, since }) => ({
             sink,
             deliveries,
             oldestSeconds: Math.max(0, now - since) / 1000,

@@ -78,7 +78,7 @@ export class Engine extends Context.Service<
     /** Stores whether a network rests. */
     readonly pauseNetwork: (id: string, paused: boolean) => Effect.Effect<void, Conflict | NotOwner | StorageError>
     /** Records what a network takes back. */
-    readonly takeBack: (id: string, what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
+    readonly rollBack: (id: string, what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
     /** What runs a network here, or waits to. */
     readonly supervisor: (network: string) => Effect.Effect<Supervisor, Conflict>
     /** No dead letter is replayed any more: the process is about to stop. */
@@ -376,7 +376,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, action
     ...deletions,
     pauseSink,
     pauseNetwork,
-    takeBack: (id, what) => Effect.flatMap(supervisors.running(id), (supervisor) => supervisor.takeBack(what)),
+    rollBack: (id, what) => Effect.flatMap(supervisors.running(id), (supervisor) => supervisor.rollBack(what)),
     supervisor: supervisors.running,
     endReplays: supervisors.endReplays,
     start: supervisors.start,

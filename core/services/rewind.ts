@@ -42,6 +42,6 @@ export const makeRewind = Effect.fnUntraced(function* () {
       return yield* refuse(`it started behind ${formatCursor(start)}${remedy}`)
     }
     if (moveStart && to.primary < -1) return yield* refuse("no feed has such a position")
-    yield* engine.takeBack(id, { from: to, cause: "rewound by an operator", moveStart })
+    yield* engine.rollBack(id, { from: to, cause: "rewound by an operator", moveStart })
   })
 })

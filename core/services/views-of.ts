@@ -21,7 +21,7 @@ const atRest: NetworkActivity = {
   head: null,
   inFlightEvents: 0,
   idle: false,
-  debts: [],
+  backlogs: [],
   orphans: [],
 }
 
@@ -31,7 +31,7 @@ export const networkView = (
   activity: NetworkActivity = atRest,
   deadLetterCount: number,
 ): NetworkView => {
-  const { idle: _, debts: __, orphans: ___, ...shownActivity } = activity
+  const { idle: _, backlogs: __, orphans: ___, ...shownActivity } = activity
   const { head, checkpoint } = activity
   return {
     ...definition,

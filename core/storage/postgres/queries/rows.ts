@@ -62,7 +62,7 @@ export const countOwed = (
     ([counted]) => ({ rows: Number(counted![0]), lastSeq: Number(counted![1]) }),
   )
 
-export const readDebts = Effect.fnUntraced(function* (
+export const readBacklogs = Effect.fnUntraced(function* (
   session: Session,
   by: { readonly network?: string; readonly monitor?: string; readonly sink?: string },
 ): Effect.fn.Return<{ readonly owed: number; readonly dead: number; readonly actions: number }, QueryFailed> {

@@ -59,7 +59,7 @@ export const makeRowReads = (native: Native) => {
       return { rows: owedRows, lastSeq }
     },
 
-    debts: (by: { readonly network?: string; readonly monitor?: string; readonly sink?: string }) => {
+    backlogs: (by: { readonly network?: string; readonly monitor?: string; readonly sink?: string }) => {
       const named = {
         network: by.network !== undefined,
         sink: by.sink !== undefined,

@@ -65,10 +65,10 @@ describe("a network that is deleted", () => {
       )
       let deleting = false
       const { runtime } = yield* startOver(
-        ({ debts }) => ({
+        ({ backlogs }) => ({
           // The last look before the network is told to end: the source's end comes right behind that.
-          debts: (by) =>
-            Effect.tap(debts(by), () =>
+          backlogs: (by) =>
+            Effect.tap(backlogs(by), () =>
               Effect.sync(() => {
                 if (deleting) found.openUnsafe()
               }),

@@ -5,7 +5,7 @@ import { ActionDeliveryEntity, EventEntity } from "../../../../core/storage/enti
 import type { EventTerms } from "../../../../core/storage/events.ts"
 import { type Owner, Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, hit, late, match, monitor, network } from "../builders.ts"
-import { all, claim, everything, retractAll, settleAll, started, takeBack, type Test } from "./support.ts"
+import { all, claim, everything, retractAll, settleAll, started, rollBack, type Test } from "./support.ts"
 
 const sinks = ["log", "actions"]
 const TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
@@ -125,7 +125,7 @@ export const actions = (test: Test): void => {
       const { rows } = yield* storage.mint(owner, batch([match(at(1), { sinks: ["actions"] })]))
       assert.deepInclude(rows[0], { sink: "actions", state: "pending", slot: true })
       yield* settleAll(owner, rows)
-      yield* takeBack(owner, at(0))
+      yield* rollBack(owner, at(0))
       assert.lengthOf(yield* storage.owed("net", "actions", all), 1)
       assert.deepStrictEqual(yield* told, [])
     }))
@@ -318,7 +318,8 @@ export const actions = (test: Test): void => {
       yield* mintTo(owner, 1, 2)
       yield* storage.mint(owner, batch([match(at(3), { sinks: ["actions"], monitor: "mints" })], terms))
       yield* storage.mint(other, batch([match(at(1), { id: "o", sinks: ["actions"] })], terms))
-      const open = (by: Parameters<typeof storage.debts>[0]) => Effect.map(storage.debts(by), (debts) => debts.actions)
+      const open = (by: Parameters<typeof storage.backlogs>[0]) =>
+        Effect.map(storage.backlogs(by), (backlogs) => backlogs.actions)
       assert.deepStrictEqual(
         yield* Effect.all([
           open({ network: "net" }),

@@ -2,7 +2,7 @@ import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Gate } from "../../../../core/model/policy.ts"
 import { at, batch, hit, match, monitor, network } from "../builders.ts"
-import { all, settleAll, started, takeBack, type Test } from "./support.ts"
+import { all, settleAll, started, rollBack, type Test } from "./support.ts"
 
 /** The part of the contract about retractions that died. */
 export const deadRetractions = (test: Test): void => {
@@ -14,7 +14,7 @@ export const deadRetractions = (test: Test): void => {
       const read = (after = 0, limit = 10) => storage.deadRetractions("net", "log", { after, limit })
       const laterLives = Effect.map(read(), (found) => found.map(({ laterLife }) => laterLife))
       yield* settleAll(owner, (yield* mint(2, 3, 4, 5, 6)).rows)
-      yield* takeBack(owner, at(1, 9))
+      yield* rollBack(owner, at(1, 9))
       yield* settleAll(owner, yield* storage.owed("net", "log", all), "transient: sink down")
       const [delivered, failed, heldBack] = (yield* mint(2, 3, 4, 5)).rows
       const outcomes = [
@@ -48,7 +48,7 @@ export const deadRetractions = (test: Test): void => {
       // 1 and 20 are one emission; a fork takes 20 back, and the sink hears of neither retraction.
       const first = yield* storage.mint(owner, batch([hitAt(1), hitAt(20)]))
       yield* settleAll(owner, first.rows)
-      yield* takeBack(owner, at(10, 9))
+      yield* rollBack(owner, at(10, 9))
       yield* settleAll(owner, yield* storage.owed("net", "log", { ...all, kind: "retracted" }), "transient: sink down")
       // 1 and 12 are the next emission: 1 stands in its second life, and the sink has heard of it.
       const second = yield* storage.mint(owner, batch([hitAt(12)]))
@@ -62,7 +62,7 @@ export const deadRetractions = (test: Test): void => {
       yield* settleAll(owner, second.rows)
       yield* storage.mint(owner, batch([], { upTo: at(20, 9) }))
       // A fork behind both.
-      yield* takeBack(owner, at(15, 9))
+      yield* rollBack(owner, at(15, 9))
       const owed = yield* storage.owed("net", "log", { ...all, kind: "retracted" })
       assert.deepStrictEqual(
         owed.map(({ matchId, life }) => [matchId, life]),

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { Gate } from "../../../../core/model/policy.ts"
 import type { DeliveryRow, NewMatch } from "../../../../core/storage/storage.ts"
 import { at, batch, hit, late, match, monitor, network } from "../builders.ts"
-import { all, claim, everything, retractAll, settleAll, started, takeBack, type Test } from "./support.ts"
+import { all, claim, everything, retractAll, settleAll, started, rollBack, type Test } from "./support.ts"
 
 const threshold = (count: number, windowMs = 10): Gate => ({ type: "threshold", count, windowMs, by: null })
 const once = (windowMs = 10): Gate => ({ type: "max_once", windowMs, by: null })
@@ -162,7 +162,7 @@ export const gates = (test: Test): void => {
         const { storage, owner } = yield* watched()
         const { rows } = yield* storage.mint(owner, batch([1, 2, 3].map((n) => hitAt(threshold(3), n))))
         yield* settleAll(owner, rows)
-        yield* takeBack(owner, at(from, 9))
+        yield* rollBack(owner, at(from, 9))
         const retractions = yield* storage.owed("net", "log", all)
         assert.deepStrictEqual(
           retractions.map(({ kind, matchId }) => [kind, matchId]).toSorted(),
@@ -185,7 +185,7 @@ export const gates = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* watched()
       yield* storage.mint(owner, batch([hitAt(threshold(2), 1), hitAt(threshold(2), 5, { time: 1000 })]))
-      yield* takeBack(owner, at(3))
+      yield* rollBack(owner, at(3))
       const { rows } = yield* storage.mint(owner, batch([hitAt(threshold(2), 5, { id: "fork", time: 8 })]))
       assert.deepStrictEqual(digests(rows), [["m-1-0", "fork"]])
     }))
@@ -195,7 +195,7 @@ export const gates = (test: Test): void => {
       const { storage, owner } = yield* watched()
       const { rows } = yield* storage.mint(owner, batch([hitAt(once(), 5), hitAt(once(), 6)]))
       yield* settleAll(owner, rows)
-      yield* takeBack(owner, at(4))
+      yield* rollBack(owner, at(4))
       const next = yield* storage.mint(owner, batch([hitAt(once(), 6), hitAt(once(), 7)]))
       assert.deepStrictEqual(ids(next.rows), ["m-6-0"])
     }))
@@ -205,7 +205,7 @@ export const gates = (test: Test): void => {
       const { storage, owner } = yield* watched()
       const { rows } = yield* storage.mint(owner, batch([1, 2, 3].map((n) => hitAt(threshold(2), n))))
       yield* settleAll(owner, rows)
-      yield* takeBack(owner, at(2))
+      yield* rollBack(owner, at(2))
       assert.deepStrictEqual(yield* storage.owed("net", "log", all), [])
       const next = yield* storage.mint(owner, batch([4, 5].map((n) => hitAt(threshold(2), n))))
       assert.deepStrictEqual(digests(next.rows), [["m-4-0", "m-5-0"]])
@@ -243,7 +243,7 @@ export const gates = (test: Test): void => {
       assert.lengthOf(yield* storage.feedPage(standing), 2)
       // Survivors of what the present revision did not emit are not held again.
       yield* put("r2")
-      yield* takeBack(owner, at(1))
+      yield* rollBack(owner, at(1))
       const other = yield* storage.mint(owner, batch([hitAt(threshold(2), 5, { revision: "r2" })]))
       assert.deepStrictEqual(other.rows, [])
       const again = yield* storage.mint(owner, batch([hitAt(threshold(2), 1, { revision: "r2" })]))
@@ -270,7 +270,7 @@ export const gates = (test: Test): void => {
       for (const matchRevision of ["r2", "r1"]) {
         yield* storage.change({ putMonitors: [monitor("transfers", {}, { matchRevision })] })
       }
-      yield* takeBack(owner, at(2))
+      yield* rollBack(owner, at(2))
       assert.deepStrictEqual((yield* storage.mint(owner, batch([hitAt(threshold(3), 4)]))).rows, [])
       const next = yield* storage.mint(owner, batch([5, 6].map((n) => hitAt(threshold(3), n))))
       assert.deepStrictEqual(digests(next.rows), [["m-4-0", "m-5-0", "m-6-0"]])
@@ -354,7 +354,7 @@ export const gates = (test: Test): void => {
       )
       assert.deepStrictEqual(digests(found.rows), [["m-1-0", "m-4-0", "m-9-0"], ["o4"]])
       yield* settleAll(owner, found.rows)
-      yield* takeBack(owner, at(8, 5))
+      yield* rollBack(owner, at(8, 5))
       assert.lengthOf(yield* storage.owed("net", "log", all), 3)
     }))
 
@@ -375,7 +375,7 @@ export const gates = (test: Test): void => {
         ]),
       )
       assert.deepStrictEqual(digests(next.rows), [["m-2-0", "w"]])
-      yield* takeBack(owner, at(39))
+      yield* rollBack(owner, at(39))
       const retracted = (yield* storage.owed("net", "log", all)).filter(({ kind }) => kind === "retracted")
       assert.deepStrictEqual(ids(retracted).toSorted(), ["m-3-0", "m-40-0"])
     }))

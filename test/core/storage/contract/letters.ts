@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { LetterFilter } from "../../../../core/storage/dead-letter.ts"
 import type { Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, match, monitor, network, sink } from "../builders.ts"
-import { all, retractAll, settleAll, started, takeBack, type Test } from "./support.ts"
+import { all, retractAll, settleAll, started, rollBack, type Test } from "./support.ts"
 
 const page = { after: 0, limit: 1000 }
 
@@ -41,8 +41,8 @@ export const letters = (test: Test): void => {
       assert.deepStrictEqual(ids(yield* list(storage, { sink: "log", monitor: "even" })), ["m-2-0", "m-4-0"])
       assert.deepStrictEqual(ids(yield* list(storage, { monitor: "odd" })), ["m-1-0", "m-1-0", "m-3-0", "m-3-0"])
       assert.deepStrictEqual(yield* list(storage, { network: "other" }), [])
-      assert.deepInclude(yield* storage.debts({ sink: "log" }), { dead: 4 })
-      assert.deepInclude(yield* storage.debts({ network: "net", monitor: "even" }), { dead: 4 })
+      assert.deepInclude(yield* storage.backlogs({ sink: "log" }), { dead: 4 })
+      assert.deepInclude(yield* storage.backlogs({ network: "net", monitor: "even" }), { dead: 4 })
     }))
 
   test("are listed and counted by kind and by whether their match was taken back, in the order of dying", () =>
@@ -53,7 +53,7 @@ export const letters = (test: Test): void => {
           [sink, kind, matchId, ...(ended ? ["ended"] : [])].join(" "),
         )
       })
-      yield* takeBack(owner, at(3))
+      yield* rollBack(owner, at(3))
       const ended = ["log match m-4-0 ended", "alerts match m-4-0 ended"]
       assert.sameMembers(yield* shown({ ended: true }), ended)
       yield* settleAll(owner, yield* storage.owed("net", "log", all), "transient: sink down")
@@ -109,7 +109,7 @@ export const letters = (test: Test): void => {
       // What is no letter stays as it is.
       assert.isFalse(yield* storage.replayed(owner, { seq, state: "dead", attempts: 9, reason: "transient: late" }))
       assert.lengthOf(yield* list(storage), 7)
-      yield* takeBack(owner, at(3))
+      yield* rollBack(owner, at(3))
       assert.deepStrictEqual(ids(yield* storage.owed("net", "log", all)), ["m-4-0"])
     }))
 
@@ -146,14 +146,14 @@ export const letters = (test: Test): void => {
       assert.strictEqual(yield* storage.discard(owner, [rows[6]!.seq, rows[0]!.seq]), 2)
       assert.strictEqual(yield* storage.discard(owner, [rows[6]!.seq, rows[1]!.seq]), 1)
       assert.lengthOf(yield* list(storage), 5)
-      yield* takeBack(owner, at(3))
+      yield* rollBack(owner, at(3))
       assert.deepStrictEqual(ids(yield* storage.owed("net", "log", all)), ["m-4-0"])
     }))
 
   test("retractions that died are offered again, in the order of dying", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* dead()
-      yield* takeBack(owner, at(1))
+      yield* rollBack(owner, at(1))
       for (const name of ["log", "alerts"]) {
         yield* settleAll(owner, yield* storage.owed("net", name, all), "transient: sink down")
       }
@@ -171,7 +171,7 @@ export const letters = (test: Test): void => {
   test("a retraction that died is not offered while a later life of its match stands", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* dead()
-      yield* takeBack(owner, at(3))
+      yield* rollBack(owner, at(3))
       yield* settleAll(owner, yield* storage.owed("net", "log", all), "transient: sink down")
       const again = yield* storage.mint(owner, batch([match(at(4), { monitor: "even" })]))
       assert.deepInclude(again.rows[0], { matchId: "m-4-0", life: 2 })
@@ -210,8 +210,8 @@ export const letters = (test: Test): void => {
       const { rows } = yield* storage.mint(owner, batch([match(at(1)), match(at(2))]))
       yield* settleAll(owner, rows)
       yield* storage.mint(owner, batch([match(at(3), { sinks: ["log", "alerts"] })]))
-      yield* takeBack(owner, at(1))
-      assert.deepInclude(yield* storage.debts({ monitor: "transfers" }), { owed: 1 })
+      yield* rollBack(owner, at(1))
+      assert.deepInclude(yield* storage.backlogs({ monitor: "transfers" }), { owed: 1 })
       yield* storage.mint(owner, batch([match(at(4))]))
       yield* storage.change({ deleteMonitors: ["transfers"], discard: [{ monitor: "transfers" }] })
       assert.deepStrictEqual(

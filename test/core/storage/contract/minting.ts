@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { at, batch, late, match } from "../builders.ts"
-import { everything, all, started, takeBack, type Test } from "./support.ts"
+import { everything, all, started, rollBack, type Test } from "./support.ts"
 
 /** The part of the contract about minting. */
 export const minting = (test: Test): void => {
@@ -10,7 +10,7 @@ export const minting = (test: Test): void => {
       const { storage, owner } = yield* started()
       const matches = [1, 2, 3, 4].map((n) => match(at(n)))
       yield* storage.mint(owner, batch(matches))
-      yield* takeBack(owner, at(3))
+      yield* rollBack(owner, at(3))
       assert.sameMembers([...(yield* storage.payloads("net", 2, 4))], [matches[1]!.payload, matches[2]!.payload])
     }))
 

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { SourceRecord } from "../../../../core/plugin/source.ts"
 import { type Owner, Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, late, match, network } from "../builders.ts"
-import { claim, started, takeBack, type Test } from "./support.ts"
+import { claim, started, rollBack, type Test } from "./support.ts"
 
 const record = (value: string, primary: number, secondary = 0, key = "a"): SourceRecord => ({
   key,
@@ -69,7 +69,7 @@ export const records = (test: Test): void => {
       const list = [record("early", 3), record("at", 5, 7), record("behind", 5, 8), record("later", 6)]
       yield* keep(owner, list)
       yield* keep(other.owner, list)
-      yield* takeBack(owner, at(5, 7))
+      yield* rollBack(owner, at(5, 7))
       assert.deepStrictEqual(yield* kept(), [list[1]!, list[0]!])
       assert.lengthOf(yield* kept("other"), 4)
     }))

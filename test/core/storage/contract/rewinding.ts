@@ -5,7 +5,7 @@ import { MAX_SECONDARY } from "../../../../core/model/cursor.ts"
 import { StorageError } from "../../../../core/storage/error.ts"
 import { type NewMatch, Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, match, monitor, network } from "../builders.ts"
-import { all, claim, deliveredRange, retractAll, started, takeBack, type Test } from "./support.ts"
+import { all, claim, deliveredRange, retractAll, started, rollBack, type Test } from "./support.ts"
 
 /** The part of the contract about the last step of taking back. */
 export const rewinding = (test: Test): void => {
@@ -17,7 +17,7 @@ export const rewinding = (test: Test): void => {
       yield* deliveredRange(owner, 1, 9)
       yield* storage.mint(owner, batch([], { upTo: at(20) }))
       yield* TestClock.setTime(9000)
-      assert.deepStrictEqual(yield* takeBack(owner, at(5, 7)), { to: at(5, 7), moved: true, gap: null })
+      assert.deepStrictEqual(yield* rollBack(owner, at(5, 7)), { to: at(5, 7), moved: true, gap: null })
       assert.deepInclude(yield* storage.pipeline("net"), {
         minted: at(5, 7),
         checkpoint: at(5, 7),
@@ -36,10 +36,10 @@ export const rewinding = (test: Test): void => {
       const before = yield* storage.pipeline("net")
       yield* storage.mint(owner, batch([], { upTo: at(20), anchors: [{ primary: 20, hash: "twenty" }] }))
       yield* TestClock.setTime(9000)
-      assert.deepStrictEqual(yield* takeBack(owner, at(12)), { to: at(12), moved: false, gap: null })
+      assert.deepStrictEqual(yield* rollBack(owner, at(12)), { to: at(12), moved: false, gap: null })
       assert.deepStrictEqual(yield* storage.pipeline("net"), { ...before!, minted: at(12) })
       assert.deepStrictEqual(yield* storage.anchors("net", 99, 99), [])
-      assert.deepStrictEqual(yield* takeBack(owner, at(30)), { to: at(12), moved: false, gap: null })
+      assert.deepStrictEqual(yield* rollBack(owner, at(30)), { to: at(12), moved: false, gap: null })
       assert.deepStrictEqual(yield* storage.pipeline("net"), { ...before!, minted: at(12) })
       assert.isNull(yield* storage.invalidation("net"))
     }))
@@ -52,7 +52,7 @@ export const rewinding = (test: Test): void => {
       for (const one of [owner, other.owner]) {
         yield* storage.mint(one, batch([], { upTo: at(9), checkpoint: at(9), anchors }))
       }
-      yield* takeBack(owner, at(5))
+      yield* rollBack(owner, at(5))
       assert.deepStrictEqual(
         (yield* storage.anchors("net", 99, 99)).map(({ primary }) => primary),
         [5, 3],
@@ -73,7 +73,7 @@ export const rewinding = (test: Test): void => {
         ],
       })
       yield* storage.mint(owner, batch([], { upTo: at(9), checkpoint: at(9) }))
-      yield* takeBack(owner, at(5, 2))
+      yield* rollBack(owner, at(5, 2))
       assert.deepStrictEqual(
         (yield* storage.resources).monitors.map(({ definition, effectiveFrom }) => [definition.id, effectiveFrom]),
         [
@@ -99,7 +99,7 @@ export const rewinding = (test: Test): void => {
     Effect.gen(function* () {
       const storage = yield* Storage
       const owner = yield* claim(storage)
-      assert.deepStrictEqual(yield* takeBack(owner, at(5)), { to: null, moved: false, gap: null })
+      assert.deepStrictEqual(yield* rollBack(owner, at(5)), { to: null, moved: false, gap: null })
       assert.deepInclude(yield* storage.pipeline("net"), { minted: null, checkpoint: null })
       assert.isNull(yield* storage.invalidation("net"))
     }))
@@ -127,21 +127,21 @@ export const rewinding = (test: Test): void => {
       const owner = yield* claim(storage)
       yield* storage.begin(owner, at(50, 2))
       yield* storage.mint(owner, batch([match(at(60))], { checkpoint: at(55), anchors: [{ primary: 49, hash: "a" }] }))
-      assert.deepStrictEqual(yield* takeBack(owner, at(40)), { to: at(50, 2), moved: true, gap: null })
+      assert.deepStrictEqual(yield* rollBack(owner, at(40)), { to: at(50, 2), moved: true, gap: null })
       assert.deepInclude(yield* storage.pipeline("net"), { minted: at(50, 2), checkpoint: at(50, 2), start: at(50, 2) })
       assert.deepStrictEqual(yield* storage.anchors("net", 99, 99), [])
-      assert.deepStrictEqual(yield* takeBack(owner, at(40)), { to: at(50, 2), moved: false, gap: null })
+      assert.deepStrictEqual(yield* rollBack(owner, at(40)), { to: at(50, 2), moved: false, gap: null })
     }))
 
   test("a point before the journal's end leaves a gap, that tells where the journal reached back from", () =>
     Effect.gen(function* () {
       const { owner } = yield* started()
       yield* deliveredRange(owner, 1, 30)
-      assert.deepInclude(yield* takeBack(owner, at(20), 10), { to: at(20), gap: null })
+      assert.deepInclude(yield* rollBack(owner, at(20), 10), { to: at(20), gap: null })
       yield* deliveredRange(owner, 21, 30)
-      assert.deepInclude(yield* takeBack(owner, at(19), 10), { to: at(19), gap: 30 })
+      assert.deepInclude(yield* rollBack(owner, at(19), 10), { to: at(19), gap: 30 })
       // What was pruned at 30 is gone, though the checkpoint is at 19 by now.
-      assert.deepInclude(yield* takeBack(owner, at(15), 10), { to: at(15), gap: 30 })
+      assert.deepInclude(yield* rollBack(owner, at(15), 10), { to: at(15), gap: 30 })
     }))
 
   const lives = (matches: ReadonlyArray<NewMatch>) =>
@@ -157,8 +157,8 @@ export const rewinding = (test: Test): void => {
       const { storage, owner } = yield* started()
       yield* deliveredRange(owner, 1, 30)
       while (yield* storage.prune(owner, { journalDepth: 10, feedRetention: 1, actionRetention: 0, limit: 1000 }));
-      yield* takeBack(owner, at(28))
-      assert.deepInclude(yield* takeBack(owner, at(5), 10), { gap: 30 })
+      yield* rollBack(owner, at(28))
+      assert.deepInclude(yield* rollBack(owner, at(5), 10), { gap: 30 })
       // Rows of 20 to 30 are left, and of the third and fourth life nothing is known below them.
       assert.deepStrictEqual(yield* lives([match(at(6)), match(at(18))]), [
         ["m-6-0", 3],
@@ -177,7 +177,7 @@ export const rewinding = (test: Test): void => {
       const { storage, owner } = yield* started()
       yield* deliveredRange(owner, 1, 30)
       while (yield* storage.prune(owner, { journalDepth: 10, feedRetention: 1, actionRetention: 0, limit: 1000 }));
-      assert.deepInclude(yield* takeBack(owner, at(5), 1000), { gap: 30 })
+      assert.deepInclude(yield* rollBack(owner, at(5), 1000), { gap: 30 })
       assert.deepStrictEqual(yield* lives([match(at(6))]), [["m-6-0", 2]])
     }))
 
@@ -186,9 +186,9 @@ export const rewinding = (test: Test): void => {
       const { storage, owner } = yield* started()
       yield* deliveredRange(owner, 1, 30)
       while (yield* storage.prune(owner, { journalDepth: 10, feedRetention: 1, actionRetention: 0, limit: 1000 }));
-      yield* takeBack(owner, at(5), 10)
+      yield* rollBack(owner, at(5), 10)
       yield* storage.mint(owner, batch([], { upTo: at(17), checkpoint: at(17) }))
-      assert.deepInclude(yield* takeBack(owner, at(6), 10), { gap: 30 })
+      assert.deepInclude(yield* rollBack(owner, at(6), 10), { gap: 30 })
       assert.deepStrictEqual(yield* lives([match(at(7)), match(at(15))]), [
         ["m-7-0", 3],
         ["m-15-0", 3],
@@ -199,7 +199,7 @@ export const rewinding = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       yield* deliveredRange(owner, 1, 30)
-      yield* takeBack(owner, at(5), 10)
+      yield* rollBack(owner, at(5), 10)
       yield* storage.change({ deleteNetworks: ["net"] })
       yield* storage.change({ putNetworks: [network("net")] })
       const next = yield* claim(storage)

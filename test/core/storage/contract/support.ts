@@ -56,7 +56,7 @@ export const retractAll = Effect.fnUntraced(function* (owner: Owner, limit = 100
 })
 
 /** Takes back everything behind `from`, with all of its steps. */
-export const takeBack = Effect.fnUntraced(function* (owner: Owner, from: Cursor, journalDepth = 1000) {
+export const rollBack = Effect.fnUntraced(function* (owner: Owner, from: Cursor, journalDepth = 1000) {
   const storage = yield* Storage
   yield* storage.invalidate(owner, { from, cause: "reorg" })
   yield* retractAll(owner)

@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { at, batch, match } from "../builders.ts"
-import { all, everything, settleAll, started, takeBack, type Test } from "./support.ts"
+import { all, everything, settleAll, started, rollBack, type Test } from "./support.ts"
 
 const seen = (items: ReadonlyArray<{ readonly kind: string; readonly position: number }>) =>
   items.map(({ kind, position }) => `${kind} ${position}`)
@@ -10,7 +10,7 @@ const seen = (items: ReadonlyArray<{ readonly kind: string; readonly position: n
 const withOneTakenBack = Effect.fnUntraced(function* () {
   const { storage, owner } = yield* started()
   const { rows } = yield* storage.mint(owner, batch([1, 2, 3].map((n) => match(at(n)))))
-  yield* takeBack(owner, at(2))
+  yield* rollBack(owner, at(2))
   return { storage, owner, rows, page: { network: "net", ...everything } }
 })
 
@@ -20,7 +20,7 @@ export const takenBack = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner, rows } = yield* withOneTakenBack()
       assert.deepStrictEqual(yield* storage.owed("net", "log", all), rows.slice(0, 2))
-      assert.deepStrictEqual(yield* storage.debts({ network: "net" }), { owed: 2, dead: 0, actions: 0 })
+      assert.deepStrictEqual(yield* storage.backlogs({ network: "net" }), { owed: 2, dead: 0, actions: 0 })
       assert.deepStrictEqual(yield* storage.openSlots("net"), [
         { cursor: at(1), rows: 1 },
         { cursor: at(2), rows: 1 },
@@ -64,7 +64,7 @@ export const takenBack = (test: Test): void => {
       assert.deepInclude(again, { shown: 1, feedPosition: 5 })
       assert.deepInclude(yield* storage.mint(owner, batch([match(at(3))])), { rows: [], shown: 0 })
       yield* settleAll(owner, again.rows)
-      yield* takeBack(owner, at(2))
+      yield* rollBack(owner, at(2))
       const owed = yield* storage.owed("net", "log", all)
       assert.deepStrictEqual(
         owed.map(({ kind, matchId, life }) => [kind, matchId, life]),
@@ -111,7 +111,7 @@ export const takenBack = (test: Test): void => {
       const { storage, owner } = yield* started()
       const minted = yield* storage.mint(owner, batch([1, 2, 3].map((n) => match(at(n)))))
       yield* settleAll(owner, minted.rows)
-      yield* takeBack(owner, at(0))
+      yield* rollBack(owner, at(0))
       const owed = yield* storage.owed("net", "log", all)
       yield* settleAll(owner, owed.slice(0, 1))
       yield* settleAll(owner, owed.slice(1, 2), "sink down")
