@@ -57,18 +57,18 @@ export const makeDeletions = (options: {
   /** Fails while rows are owed or dead letters kept, unless they are to be discarded. */
   const owesNothing = Effect.fnUntraced(function* (
     label: string,
-    by: Parameters<Storage["Service"]["backlogs"]>[0],
+    by: Parameters<Storage["Service"]["debts"]>[0],
     discard: boolean,
   ) {
-    const { owed, dead, actions } = yield* storage.backlogs(by)
+    const { owed, dead, actions } = yield* storage.debts(by)
     if (discard || owed + dead + actions === 0) return
-    const backlogs = [
+    const debts = [
       ...(owed > 0 ? [`owes ${owed} deliveries`] : []),
       ...(dead > 0 ? [`keeps ${dead} dead letters`] : []),
       ...(actions > 0 ? [`has ${actions} deliveries to actions that are not over`] : []),
     ]
     const still = by.monitor === undefined ? "" : " (retractions that it owes are sent all the same)"
-    const reason = `${label} still ${backlogs.join(" and ")}; delete it with discard: true to give them up${still}`
+    const reason = `${label} still ${debts.join(" and ")}; delete it with discard: true to give them up${still}`
     return yield* new Conflict({ reason })
   })
 
@@ -102,7 +102,7 @@ export const makeDeletions = (options: {
     const remove = Effect.gen(function* () {
       yield* owesNothing(`sink "${id}"`, { sink: id }, discard)
       for (const network of supervisors.networks()) {
-        const { owed, dead } = yield* storage.backlogs({ network, sink: id })
+        const { owed, dead } = yield* storage.debts({ network, sink: id })
         if (owed + dead > 0) yield* ownedHere(network)
       }
       yield* change({ deleteSinks: [id], ...(discard ? { discard: [{ sink: id }] } : {}) })

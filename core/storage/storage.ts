@@ -318,7 +318,7 @@ export class Storage extends Context.Service<
     /** Sinks that a network owes rows to. */
     readonly owedSinks: (network: string) => Read<ReadonlyArray<string>>
     /** Owed and dead rows, and deliveries to actions that are not over, that a deletion would take away. */
-    readonly backlogs: (by: { readonly network?: string; readonly monitor?: string; readonly sink?: string }) => Read<{
+    readonly debts: (by: { readonly network?: string; readonly monitor?: string; readonly sink?: string }) => Read<{
       readonly owed: number
       readonly dead: number
       readonly actions: number

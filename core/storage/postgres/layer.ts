@@ -132,7 +132,7 @@ const make = Effect.fnUntraced(function* (
     owedSinks: (network) => read("owedSinks", (session) => readOwedSinks(session, network)),
     oldestOwed: (network, sink) => read("oldestOwed", (session) => readOldestOwed(session, network, sink)),
     countOwed: (network, sink, page) => read("countOwed", (session) => countOwed(session, network, sink, page)),
-    backlogs: (by) => read("backlogs", (session) => readBacklogs(session, by)),
+    debts: (by) => read("debts", (session) => readBacklogs(session, by)),
     payloads: (network, from, to) => read("payloads", (session) => readPayloads(session, network, from, to)),
     anchors: (network, atOrBefore, limit) =>
       read("anchors", (session) => readAnchors(session, network, atOrBefore, limit)),

@@ -97,7 +97,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     owedSinks: (network) => run("owedSinks", () => reads.owedSinks(network)),
     oldestOwed: (network, sink) => run("oldestOwed", () => reads.oldestOwed(network, sink)),
     countOwed: (network, sink, page) => run("countOwed", () => reads.countOwed(network, sink, page)),
-    backlogs: (by) => run("backlogs", () => reads.backlogs(by)),
+    debts: (by) => run("debts", () => reads.debts(by)),
     payloads: (network, from, to) => run("payloads", () => reads.payloads(network, from, to)),
     anchors: (network, atOrBefore, limit) => run("anchors", () => reads.anchors(network, atOrBefore, limit)),
     records: (network, page) => run("records", () => reads.records(network, page)),

@@ -263,7 +263,7 @@ describe("resources", () => {
     }),
   )
 
-  it.live("that are needed or still owe are not deleted, unless the backlogs are discarded", () =>
+  it.live("that are needed or still owe are not deleted, unless the debts are discarded", () =>
     Effect.gen(function* () {
       const feed = new ScriptedFeed()
       feed.append([transfer(1), transfer(2)])

@@ -59,7 +59,7 @@ export const makeRowReads = (native: Native) => {
       return { rows: owedRows, lastSeq }
     },
 
-    backlogs: (by: { readonly network?: string; readonly monitor?: string; readonly sink?: string }) => {
+    debts: (by: { readonly network?: string; readonly monitor?: string; readonly sink?: string }) => {
       const named = {
         network: by.network !== undefined,
         sink: by.sink !== undefined,

@@ -54,7 +54,7 @@ describe("an owner whose lease ran out", () => {
       yield* renewing.reached
       yield* Effect.sleep("200 millis")
       assert.deepStrictEqual(sent.values, [1])
-      assert.strictEqual((yield* storage.backlogs({ sink: "mine" })).owed, 2)
+      assert.strictEqual((yield* storage.debts({ sink: "mine" })).owed, 2)
       yield* renewing.open
       yield* waitForCheckpoint(runtime, "test", 2)
       assert.deepStrictEqual(sent.values, [1, 2, 3])

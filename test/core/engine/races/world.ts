@@ -52,12 +52,12 @@ const holder = (id: string) => {
 
 /** A database that takes a few steps for what changes make of it, so that changes meet on the way. */
 const unhurried = (storage: Storage["Service"]): Storage["Service"] => {
-  const { change, backlogs, invalidate, pause, pipeline } = storage
+  const { change, debts, invalidate, pause, pipeline } = storage
   const soon = Effect.forEach(Array(10), () => Effect.yieldNow, { discard: true })
   return {
     ...storage,
     change: (changes) => Effect.andThen(soon, change(changes)),
-    backlogs: (by) => Effect.andThen(soon, backlogs(by)),
+    debts: (by) => Effect.andThen(soon, debts(by)),
     invalidate: (owner, what) => Effect.andThen(soon, invalidate(owner, what)),
     pause: (owner, paused) => Effect.andThen(soon, pause(owner, paused)),
     pipeline: (network) => Effect.andThen(soon, pipeline(network)),
@@ -98,7 +98,7 @@ export const makeWorld = Effect.gen(function* () {
         if (state !== "STARTING" || error !== "waits for an enabled monitor") return false
         continue
       }
-      const { owed } = yield* storage.backlogs({ network: id })
+      const { owed } = yield* storage.debts({ network: id })
       if (state !== "RUNNING" || row.checkpoint?.primary !== feed.blocks.length || owed > 0) return false
     }
     return true

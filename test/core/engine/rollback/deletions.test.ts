@@ -65,10 +65,10 @@ describe("a network that is deleted", () => {
       )
       let deleting = false
       const { runtime } = yield* startOver(
-        ({ backlogs }) => ({
+        ({ debts }) => ({
           // The last look before the network is told to end: the source's end comes right behind that.
-          backlogs: (by) =>
-            Effect.tap(backlogs(by), () =>
+          debts: (by) =>
+            Effect.tap(debts(by), () =>
               Effect.sync(() => {
                 if (deleting) found.openUnsafe()
               }),

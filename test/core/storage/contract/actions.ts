@@ -318,8 +318,7 @@ export const actions = (test: Test): void => {
       yield* mintTo(owner, 1, 2)
       yield* storage.mint(owner, batch([match(at(3), { sinks: ["actions"], monitor: "mints" })], terms))
       yield* storage.mint(other, batch([match(at(1), { id: "o", sinks: ["actions"] })], terms))
-      const open = (by: Parameters<typeof storage.backlogs>[0]) =>
-        Effect.map(storage.backlogs(by), (backlogs) => backlogs.actions)
+      const open = (by: Parameters<typeof storage.debts>[0]) => Effect.map(storage.debts(by), (debts) => debts.actions)
       assert.deepStrictEqual(
         yield* Effect.all([
           open({ network: "net" }),

@@ -41,8 +41,8 @@ export const letters = (test: Test): void => {
       assert.deepStrictEqual(ids(yield* list(storage, { sink: "log", monitor: "even" })), ["m-2-0", "m-4-0"])
       assert.deepStrictEqual(ids(yield* list(storage, { monitor: "odd" })), ["m-1-0", "m-1-0", "m-3-0", "m-3-0"])
       assert.deepStrictEqual(yield* list(storage, { network: "other" }), [])
-      assert.deepInclude(yield* storage.backlogs({ sink: "log" }), { dead: 4 })
-      assert.deepInclude(yield* storage.backlogs({ network: "net", monitor: "even" }), { dead: 4 })
+      assert.deepInclude(yield* storage.debts({ sink: "log" }), { dead: 4 })
+      assert.deepInclude(yield* storage.debts({ network: "net", monitor: "even" }), { dead: 4 })
     }))
 
   test("are listed and counted by kind and by whether their match was taken back, in the order of dying", () =>
@@ -211,7 +211,7 @@ export const letters = (test: Test): void => {
       yield* settleAll(owner, rows)
       yield* storage.mint(owner, batch([match(at(3), { sinks: ["log", "alerts"] })]))
       yield* rollBack(owner, at(1))
-      assert.deepInclude(yield* storage.backlogs({ monitor: "transfers" }), { owed: 1 })
+      assert.deepInclude(yield* storage.debts({ monitor: "transfers" }), { owed: 1 })
       yield* storage.mint(owner, batch([match(at(4))]))
       yield* storage.change({ deleteMonitors: ["transfers"], discard: [{ monitor: "transfers" }] })
       assert.deepStrictEqual(

@@ -91,7 +91,7 @@ export const settling = (test: Test): void => {
       ])
     }))
 
-  test("backlogs count owed and dead rows of a network, a monitor or a sink", () =>
+  test("debts count owed and dead rows of a network, a monitor or a sink", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const other = yield* started("other")
@@ -104,15 +104,15 @@ export const settling = (test: Test): void => {
         outcomes: [{ seq: rows[0]!.seq, state: "dead", attempts: 1, reason: "gone" }],
         offered: [],
       })
-      assert.deepStrictEqual(yield* storage.backlogs({ network: "net" }), { owed: 2, dead: 1, actions: 0 })
-      assert.deepStrictEqual(yield* storage.backlogs({ sink: "alerts" }), { owed: 2, dead: 0, actions: 0 })
-      assert.deepStrictEqual(yield* storage.backlogs({ monitor: "mints" }), { owed: 2, dead: 0, actions: 0 })
-      assert.deepStrictEqual(yield* storage.backlogs({ monitor: "transfers", sink: "log" }), {
+      assert.deepStrictEqual(yield* storage.debts({ network: "net" }), { owed: 2, dead: 1, actions: 0 })
+      assert.deepStrictEqual(yield* storage.debts({ sink: "alerts" }), { owed: 2, dead: 0, actions: 0 })
+      assert.deepStrictEqual(yield* storage.debts({ monitor: "mints" }), { owed: 2, dead: 0, actions: 0 })
+      assert.deepStrictEqual(yield* storage.debts({ monitor: "transfers", sink: "log" }), {
         owed: 0,
         dead: 1,
         actions: 0,
       })
-      assert.deepStrictEqual(yield* storage.backlogs({ network: "none" }), { owed: 0, dead: 0, actions: 0 })
+      assert.deepStrictEqual(yield* storage.debts({ network: "none" }), { owed: 0, dead: 0, actions: 0 })
     }))
 
   test("dead letters come in the order of dying, filtered and paged", () =>
