@@ -1,11 +1,11 @@
 import { Effect, Stream } from "effect"
 import { GraphQLError } from "graphql"
-import type { GraphqlContext, Services } from "./context.ts"
 import { type EngineError, fromCause } from "./errors.ts"
+import type { Services, WithServices } from "./services.ts"
 
 /** Runs a resolver's effect. A known failure rejects with its GraphQLError, a defect with a masked one. */
 export const run = async <A>(
-  context: Pick<GraphqlContext, "services">,
+  context: WithServices,
   effect: Effect.Effect<A, EngineError | GraphQLError, Services>,
 ): Promise<A> => {
   const outcome = await Effect.runPromiseWith(context.services)(Effect.catchCause(effect, fromCause))
@@ -18,7 +18,7 @@ export const run = async <A>(
  * subscribe operation; one of the stream ends the subscription with its error. Ending the iteration ends the stream.
  */
 export const subscribe = async <A>(
-  context: Pick<GraphqlContext, "services">,
+  context: WithServices,
   effect: Effect.Effect<Stream.Stream<A, EngineError>, EngineError | GraphQLError, Services>,
 ): Promise<AsyncIterable<A>> => {
   const stream = await run(context, effect)

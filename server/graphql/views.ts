@@ -1,7 +1,7 @@
 import { type Context, Effect } from "effect"
 import { type MonitorView, type NetworkView, Resources, type SinkView } from "../../core/services/resources.ts"
 import type { StorageError } from "../../core/storage/error.ts"
-import type { Services } from "./context.ts"
+import type { Services } from "./services.ts"
 import { run } from "./run.ts"
 
 /**

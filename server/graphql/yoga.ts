@@ -1,6 +1,7 @@
 import { Cause, type Context, Effect } from "effect"
 import { createYoga, type YogaServerInstance } from "graphql-yoga"
-import type { GraphqlContext, Services } from "./context.ts"
+import type { GraphqlContext } from "./context.ts"
+import type { Services } from "./services.ts"
 import { isExpected, maskDefect } from "./errors.ts"
 import { limits } from "./limits.ts"
 import { schema } from "./schema.ts"

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto"
 import { bloomOf } from "./bloom.ts"
-import { isFromPool, TransactionPool } from "./pool.ts"
-import { ChainView, type LogSpec, type SimulatedBlock, type TransactionSpec } from "./view.ts"
+import { isFromPool, TransactionPool, type TransactionSpec } from "./pool.ts"
+import { ChainView, type LogSpec, type SimulatedBlock } from "./view.ts"
 
 /** What new blocks hold: the same in each, or what is told for a block's number. */
 type Each<Spec> = ReadonlyArray<Spec> | ((block: number) => ReadonlyArray<Spec>)

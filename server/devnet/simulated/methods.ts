@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto"
-import type { PendingTransaction } from "./pool.ts"
-import type { ChainView, LogSpec, SimulatedBlock, TransactionSpec } from "./view.ts"
+import type { PendingTransaction, TransactionSpec } from "./pool.ts"
+import type { ChainView, LogSpec, SimulatedBlock } from "./view.ts"
 
 /** An error that a method answers. */
 export interface MethodError {

@@ -1,5 +1,20 @@
 import { createHash } from "node:crypto"
-import type { TransactionSpec } from "./view.ts"
+
+/** A transaction that a block of the simulated chain shall hold; log `i` of the block is of its transaction `i`. */
+export interface TransactionSpec {
+  readonly from?: string
+  /** Null creates a contract. */
+  readonly to: string | null
+  readonly value?: bigint | number
+  readonly input?: string
+  /** Null for a receipt that does not tell it. */
+  readonly status?: "success" | "reverted" | null
+  /** The address of the contract that it creates. */
+  readonly creates?: string
+  /** Derived from its block and place unless told: one that waited in the pool keeps its hash. */
+  readonly hash?: string
+  readonly nonce?: number
+}
 
 /** A transaction that waits to be mined. */
 export interface PendingTransaction extends TransactionSpec {

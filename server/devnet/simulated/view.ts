@@ -1,4 +1,4 @@
-import type { TransactionPool } from "./pool.ts"
+import type { TransactionPool, TransactionSpec } from "./pool.ts"
 
 /** A log that a block of the simulated chain shall hold. */
 export interface LogSpec {
@@ -7,22 +7,6 @@ export interface LogSpec {
   readonly data: string
   /** Without one, as some chains have them. */
   readonly transaction?: null
-}
-
-/** A transaction that a block of the simulated chain shall hold; log `i` of the block is of its transaction `i`. */
-export interface TransactionSpec {
-  readonly from?: string
-  /** Null creates a contract. */
-  readonly to: string | null
-  readonly value?: bigint | number
-  readonly input?: string
-  /** Null for a receipt that does not tell it. */
-  readonly status?: "success" | "reverted" | null
-  /** The address of the contract that it creates. */
-  readonly creates?: string
-  /** Derived from its block and place unless told: one that waited in the pool keeps its hash. */
-  readonly hash?: string
-  readonly nonce?: number
 }
 
 export interface SimulatedBlock {

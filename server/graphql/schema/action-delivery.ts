@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import { Actions } from "../../../core/actions/actions.ts"
 import type { CallView, DeliveriesFilter, DeliveryView } from "../../../core/actions/views.ts"
 import { builder } from "../builder.ts"
-import type { GraphqlContext } from "../context.ts"
+import type { WithServices } from "../services.ts"
 import { defined, pageSize } from "../input.ts"
 import { run } from "../run.ts"
 import { DeliveryKindType } from "./dead-letter.ts"
@@ -89,10 +89,7 @@ export interface ShownDelivery extends DeliveryView {
 }
 
 /** Reads the calls of all deliveries of an answer at once, if they are asked for. */
-export const shown = (
-  context: Pick<GraphqlContext, "services">,
-  deliveries: ReadonlyArray<DeliveryView>,
-): ReadonlyArray<ShownDelivery> => {
+export const shown = (context: WithServices, deliveries: ReadonlyArray<DeliveryView>): ReadonlyArray<ShownDelivery> => {
   let all: ReturnType<ShownDelivery["calls"]> | undefined
   const calls = () =>
     (all ??= run(
@@ -103,8 +100,7 @@ export const shown = (
 }
 
 /** The same of an answer of one. */
-export const shownOne = (context: Pick<GraphqlContext, "services">, delivery: DeliveryView): ShownDelivery =>
-  shown(context, [delivery])[0]!
+export const shownOne = (context: WithServices, delivery: DeliveryView): ShownDelivery => shown(context, [delivery])[0]!
 
 export const ActionDeliveryType = builder.objectRef<ShownDelivery>("ActionDelivery").implement({
   description: "An event on its way to an action that is subscribed to it.",

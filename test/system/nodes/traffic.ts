@@ -1,5 +1,6 @@
 import { addressOf, transfer, TRANSFER } from "../../../server/devnet/simulated/transfer.ts"
-import type { LogSpec, SimulatedBlock, TransactionSpec } from "../../../server/devnet/simulated/view.ts"
+import type { TransactionSpec } from "../../../server/devnet/simulated/pool.ts"
+import type { LogSpec, SimulatedBlock } from "../../../server/devnet/simulated/view.ts"
 
 /** What blocks contain, what the monitor selects, and how the two are compared. `fork` counts the reorganisations. */
 export interface Traffic {
