@@ -18,7 +18,7 @@ import {
   checkActionsId,
   subscriptions,
   warnOfDeafActions,
-} from "../definitions/actions-sink.ts"
+} from "../actions/sink.ts"
 import { checkBuffers } from "../definitions/check-buffers.ts"
 import { checkDefinitions } from "../definitions/check-definitions.ts"
 import { checkFixed } from "../definitions/check-fixed.ts"

@@ -1,14 +1,14 @@
 import { Effect, Schema } from "effect"
-import type { Action } from "../actions/action.ts"
+import type { Action } from "./action.ts"
 import { defaultRetry } from "../model/policy.ts"
 import type { Problem } from "../model/problem.ts"
 import type { SinkDefinition } from "../model/resource.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import { SinkPlugin } from "../plugin/sink.ts"
 import { ACTIONS } from "../storage/events.ts"
-import type { Catalog } from "./catalog.ts"
-import { Refused } from "./error.ts"
-import type { SinkRegistry } from "./sink-registry.ts"
+import type { Catalog } from "../definitions/catalog.ts"
+import { Refused } from "../definitions/error.ts"
+import type { SinkRegistry } from "../definitions/sink-registry.ts"
 
 /** The names of the actions that each monitor's matches go to; undefined without any action. */
 export const subscriptions = (
