@@ -3,7 +3,6 @@ import type { NetworkMetrics } from "./metrics.ts"
 import type { Resenders } from "./resend/resenders.ts"
 import type { SinkHandle } from "./sink-handle.ts"
 import type { PipelineStatus } from "./status.ts"
-import type { EventTerms } from "../storage/events.ts"
 import type { Storage } from "../storage/storage.ts"
 import type { Ownership } from "./ownership.ts"
 
@@ -15,8 +14,6 @@ export interface Sending {
   readonly status: PipelineStatus
   readonly metrics: NetworkMetrics
   readonly resenders: Resenders
-  /** What makes events for the program's actions; undefined if it has none. */
-  readonly events?: EventTerms
   readonly sinkHandle: (sink: string) => SinkHandle
   /** Is told that a sink's receiver is gone for good; pauses the sink at once. */
   readonly onGone: (sink: string, reason: string) => Effect.Effect<void>

@@ -11,7 +11,6 @@ import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import type { SourceOutcome } from "../plugin/source.ts"
-import type { EventTerms } from "../storage/events.ts"
 import type { Storage } from "../storage/storage.ts"
 import type { Catalog, MonitorEntry } from "../definitions/catalog.ts"
 import type { FeedHub } from "../feed/hub.ts"
@@ -33,7 +32,6 @@ export interface PipelineRunOptions {
   readonly plugins: Plugins["Service"]
   readonly storage: Storage["Service"]
   readonly hub: FeedHub["Service"]
-  readonly events?: EventTerms
   readonly drainTimeoutMs: number
   readonly journalDepth: () => number
   readonly ownership: Ownership
@@ -83,7 +81,6 @@ const openPipeline = ({
   sinks,
   storage,
   hub,
-  events,
   ownership,
   condition,
   metrics,
@@ -100,7 +97,6 @@ const openPipeline = ({
     ...ownership,
     metrics,
     storage,
-    ...(events === undefined ? {} : { events }),
     status: condition.status,
     interests,
     resenders,

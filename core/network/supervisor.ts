@@ -7,7 +7,6 @@ import { makeResenders } from "../delivery/resend/resenders.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
-import type { EventTerms } from "../storage/events.ts"
 import { NotOwner, type StorageError } from "../storage/error.ts"
 import type { DeliveryRow, Invalidation, NewInvalidation, Owner, Storage } from "../storage/storage.ts"
 import type { Catalog } from "../definitions/catalog.ts"
@@ -93,8 +92,6 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
   readonly plugins: Plugins["Service"]
   readonly storage: Storage["Service"]
   readonly hub: FeedHub["Service"]
-  /** What makes events for the program's actions; undefined if it has none. */
-  readonly events?: EventTerms
   readonly drainTimeoutMs: number
   readonly journalDepth: () => number
   /** Brings what this process knows of the network's monitors in line with what another owner recorded. */
@@ -221,7 +218,6 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
     storage,
     status: condition.status,
     metrics,
-    ...(options.events === undefined ? {} : { events: options.events }),
     sinkHandle: sinks.handle,
     resenders: makeResenders(sinks.handle, { ...options, ...owned, status: condition.status, metrics }),
     onGone: options.onGone,
@@ -325,7 +321,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
     if (replaysEnded) replays.end()
     present = { owner: owned.owner, replays, offer }
     yield* options.onClaimed.pipe(untilStored(condition.status))
-    if (options.events !== undefined) yield* emitOwed(storage, owned.owner, options.events, condition.status)
+    if (storage.outbox !== undefined) yield* emitOwed(storage.outbox, owned.owner, condition.status)
     yield* Effect.forkScoped(options.maintain(owned.owner))
     yield* Effect.forkScoped(watchBacklogs(storage, network, (counts) => Object.assign(condition, counts)))
     yield* Effect.raceFirst(live(sending, replays), owned.lease.keep(storage, owned.owner, condition.status))

@@ -2,7 +2,6 @@ import { Cause, Clock, Deferred, Effect, Exit, Fiber, FiberSet, Option, Scope } 
 import type { Cursor } from "../model/cursor.ts"
 import type { SourceBatch } from "../plugin/source.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import type { EventTerms } from "../storage/events.ts"
 import type { DeliveryRow, Owner, Storage } from "../storage/storage.ts"
 import { byDefinition } from "../delivery/attempt-policy.ts"
 import { BufferAge } from "../delivery/buffer-age.ts"
@@ -57,8 +56,6 @@ export const makePipeline = Effect.fnUntraced(function* (options: {
   readonly lease: HeldLease
   readonly metrics: NetworkMetrics
   readonly storage: Storage["Service"]
-  /** What makes events for the program's actions; undefined if it has none. */
-  readonly events?: EventTerms
   readonly status: PipelineStatus
   readonly resenders: Resenders
   readonly interests: InterestVersions
@@ -191,7 +188,6 @@ export const makePipeline = Effect.fnUntraced(function* (options: {
   const processor = yield* makeProcessor({
     network,
     storage,
-    ...(options.events === undefined ? {} : { events: options.events }),
     owner,
     metrics,
     status,

@@ -3,7 +3,6 @@ import { compareCursors, type Cursor, formatCursor, isAfter } from "../model/cur
 import type { Anchor, LateBatch, RecordId, SourceBatch, SourceEvent, SourceRecord } from "../plugin/source.ts"
 import { inSpan, presentSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import { ACTIONS, type EventTerms } from "../storage/events.ts"
 import type { DeliveryRow, NewMatch, Owner, Storage } from "../storage/storage.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks } from "./chunks.ts"
@@ -75,8 +74,6 @@ interface Pending extends Ground {
 export const makeProcessor = Effect.fnUntraced(function* (options: {
   readonly network: string
   readonly storage: Storage["Service"]
-  /** What makes events of rows of the sink `actions`; undefined if the program has no actions. */
-  readonly events?: EventTerms
   readonly owner: Owner
   readonly metrics: NetworkMetrics
   readonly status: PipelineStatus
@@ -139,8 +136,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     return Effect.flatMap(items, (items) => (items.length > 0 ? options.dispatch(items) : Effect.void))
   }
 
-  /** What is for actions is stored, and no worker has to have room for it. */
-  const isSent = (sink: string): boolean => options.events === undefined || sink !== ACTIONS
+  /** Deliveries to the outbox commit with the match, so they need no worker. */
+  const isSent = (sink: string): boolean => sink !== storage.outbox?.sink
 
   const write = Effect.fnUntraced(function* (
     { upTo, anchors, records, forget, effective: seen }: Ground,
@@ -156,7 +153,6 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     const checkpoint = matches.length === 0 && tracker.inFlight === 0 ? upTo : null
     const minted = yield* storage
       .mint(owner, {
-        ...options.events,
         upTo,
         anchors,
         records,
@@ -308,7 +304,6 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
         Effect.fnUntraced(function* (span) {
           const late = yield* storage
             .mintLate(owner, {
-              ...options.events,
               anchors: batch.resume,
               matches,
               records,

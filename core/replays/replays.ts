@@ -8,8 +8,7 @@ import type { SinkHandle } from "../delivery/sink-handle.ts"
 import type { Sink } from "../plugin/sink.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import type { DeadLetterRow, NoReplay } from "../storage/dead-letter.ts"
-import { ACTIONS, type EventTerms } from "../storage/events.ts"
-import type { Outcome } from "../storage/storage.ts"
+import type { Outbox, Outcome } from "../storage/storage.ts"
 import { noReplay } from "../storage/tuples/dead-letter.ts"
 import type { Sending } from "../delivery/sending.ts"
 import { sinkRefusal } from "./sink-refusal.ts"
@@ -162,8 +161,8 @@ export const makeReplays = Effect.fnUntraced(function* (
     return GIVEN_UP
   })
 
-  const write = (letter: DeadLetterRow, outcome: Omit<Outcome, "seq">, events?: EventTerms) =>
-    storage.replayed(owner, { seq: letter.seq, ...outcome }, events).pipe(
+  const write = (letter: DeadLetterRow, outcome: Omit<Outcome, "seq">, store: Outbox["replayed"] = storage.replayed) =>
+    store(owner, { seq: letter.seq, ...outcome }).pipe(
       untilStored(status),
       Effect.tap((written) =>
         Effect.sync(() => {
@@ -202,13 +201,10 @@ export const makeReplays = Effect.fnUntraced(function* (
     return { _tag: "Dead" }
   })
 
-  /** Lets a letter of the sink `actions` be heard: its event is stored with its outcome. */
-  const emit = Effect.fnUntraced(function* (
-    letter: DeadLetterRow,
-    events: EventTerms,
-  ): Effect.fn.Return<Replayed, Fault> {
+  /** Replays a dead letter of the outbox sink. Its event commits with its outcome. */
+  const emit = Effect.fnUntraced(function* (letter: DeadLetterRow, outbox: Outbox): Effect.fn.Return<Replayed, Fault> {
     const { attempts: tried } = letter
-    if (!(yield* write(letter, { state: "delivered", attempts: tried, reason: null }, events))) return taken
+    if (!(yield* write(letter, { state: "delivered", attempts: tried, reason: null }, outbox.replayed))) return taken
     yield* Effect.logInfo("a dead letter became an event of the program's actions by a replay")
     return { _tag: "Delivered" }
   })
@@ -230,8 +226,8 @@ export const makeReplays = Effect.fnUntraced(function* (
     if (letter.life > 1 && (yield* storage.isRetractionOwed(letter))) {
       return { _tag: "Left", reason: retractionFirst(sink) }
     }
-    const acts = sink === ACTIONS && options.events !== undefined
-    const replaying = acts ? emit(letter, options.events) : deliver(letter, letter.payload!, policy, during)
+    const { outbox } = storage
+    const replaying = sink === outbox?.sink ? emit(letter, outbox) : deliver(letter, letter.payload!, policy, during)
     return yield* replaying.pipe(Effect.annotateLogs({ network, sink, monitor: letter.monitor, match: letter.matchId }))
   })
 

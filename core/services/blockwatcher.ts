@@ -4,20 +4,20 @@ import type { Action, Requirements } from "../actions/action.ts"
 import { Actions } from "../actions/actions.ts"
 import type { DefinitionInvalid } from "../actions/definition-invalid.ts"
 import { EventStore } from "../actions/event-store.ts"
+import { withOutbox } from "../actions/with-outbox.ts"
 import { under } from "../model/problem.ts"
 import { Egress, type EgressPolicy, type EgressPolicyInvalid } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
 import type { Plugin } from "../plugin/sink.ts"
-import { ACTIONS } from "../storage/events.ts"
 import { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import {
   actionsDefinition,
   actionsPlugin,
-  checkActionsId,
+  idConflicts,
   subscriptions,
-  warnOfDeafActions,
+  warnOfUnreachableActions,
 } from "../actions/sink.ts"
 import { checkBuffers } from "../definitions/check-buffers.ts"
 import { checkDefinitions } from "../definitions/check-definitions.ts"
@@ -101,7 +101,7 @@ export class Blockwatcher extends Context.Service<
     const hosts = (options.resources?.sinks ?? []).filter(isHostSink)
     const subscribed = subscriptions(options.actions ?? [])
     const foundation = Layer.mergeAll(
-      options.storage,
+      subscribed === undefined ? options.storage : Layer.provide(withOutbox(subscribed), options.storage),
       Plugins.layer({
         plugins: [
           ...(subscribed === undefined ? [] : [actionsPlugin]),
@@ -113,10 +113,7 @@ export class Blockwatcher extends Context.Service<
       Egress.layer(options.egress ?? { loopback: true, allow: [] }),
       Layer.provide(Secrets.layer, NodeFileSystem.layer),
     )
-    const engine = Engine.layer(settings, subscribed).pipe(
-      Layer.provideMerge(FeedHub.layer),
-      Layer.provideMerge(foundation),
-    )
+    const engine = Engine.layer(settings).pipe(Layer.provideMerge(FeedHub.layer), Layer.provideMerge(foundation))
     const services = Layer.mergeAll(Resources.layer, Seeds.layer, Feed.layer, DeadLetters.layer)
     const started = Layer.effect(Blockwatcher, start(options)).pipe(Layer.provideMerge(services), Layer.provide(engine))
     const actions = Actions.layer<A>({
@@ -168,15 +165,16 @@ const start = Effect.fnUntraced(function* (
   const set = { networks, monitors, sinks: [...described, ...builtIn] }
   yield* engine.exclusively(
     Effect.gen(function* () {
-      if (subscribed !== undefined) yield* checkActionsId(engine.sinks)
+      const conflicts = builtIn.flatMap(({ id }) => idConflicts(engine.sinks.get(id)?.definition))
+      if (conflicts.length > 0) return yield* new Refused({ resource: "the set of actions", problems: conflicts })
       const checked = yield* checkDefinitions({ catalog: engine.catalog, sinks: engine.sinks, plugins }, set)
       if (Result.isSuccess(checked)) {
         yield* checkFixed(engine.catalog, plugins, storage, checked.success.networks)
         yield* checkBuffers(engine.catalog, engine.sinks, storage, checked.success.sinks)
         yield* engine.put(checked.success, [])
         // It may have been paused while no program with actions ran.
-        if (subscribed !== undefined && engine.sinks.handle(ACTIONS).paused !== null) {
-          yield* engine.pauseSink(ACTIONS, null)
+        for (const { id } of builtIn) {
+          if (engine.sinks.handle(id).paused !== null) yield* engine.pauseSink(id, null)
         }
         return
       }
@@ -185,7 +183,9 @@ const start = Effect.fnUntraced(function* (
     }),
   )
   if (options.seeds !== undefined) yield* (yield* Seeds).apply(options.seeds)
-  if (subscribed !== undefined) yield* warnOfDeafActions(engine.catalog, subscribed)
+  if (subscribed !== undefined) {
+    yield* warnOfUnreachableActions(subscribed, (id) => engine.catalog.monitors.get(id)?.stored.definition.sinks)
+  }
   yield* options.startAfter === undefined
     ? engine.exclusively(engine.start)
     : Effect.forkScoped(

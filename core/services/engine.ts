@@ -4,7 +4,6 @@ import type { Egress } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import { type NotOwner, StaleResources, type StorageError } from "../storage/error.ts"
-import type { EventTerms } from "../storage/events.ts"
 import { type NewInvalidation, type Owner, Storage } from "../storage/storage.ts"
 import type { ResourceChanges, ResourceKind, SeedRecord, Stored } from "../storage/stored.ts"
 import { Catalog } from "../definitions/catalog.ts"
@@ -89,10 +88,8 @@ export class Engine extends Context.Service<
 >()("blockwatcher/Engine") {
   static readonly layer = (
     settings: EngineSettings,
-    /** The names of the actions that each monitor's matches go to; undefined in a program without actions. */
-    actions?: EventTerms["actions"],
   ): Layer.Layer<Engine, StorageError, Storage | Plugins | FeedHub | Egress | Secrets> =>
-    Layer.effect(Engine, makeEngine(settings, actions))
+    Layer.effect(Engine, makeEngine(settings))
 }
 
 /** How often a change is tried again because another process was faster. */
@@ -104,7 +101,7 @@ const SYNC_EVERY = "1 second"
 /** How long what still runs after the drain is waited for, in ms. */
 const CLOSE_MS = 2_000
 
-const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, actions: EventTerms["actions"] | undefined) {
+const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const storage = yield* Storage
   const plugins = yield* Plugins
   const hub = yield* FeedHub
@@ -176,7 +173,6 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, action
       plugins,
       storage,
       hub,
-      ...(actions === undefined ? {} : { events: { actions } }),
       drainTimeoutMs: settings.drainTimeoutMs,
       journalDepth: () => journalDepthOf(network),
       onClaimed: readEffectiveFrom((id) => id === network),

@@ -13,8 +13,7 @@ import { checkBuffers } from "../definitions/check-buffers.ts"
 import { checkFixed } from "../definitions/check-fixed.ts"
 import { Engine } from "./engine.ts"
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
-import { ACTIONS } from "../storage/events.ts"
-import { hasActions, undeletable, unpausable } from "../actions/sink.ts"
+import { isBuiltInSink, undeletable, unpausable } from "../actions/sink.ts"
 import type { RecheckRange } from "./recheck/range.ts"
 import { makeRecheck } from "./recheck/recheck.ts"
 import type { RecheckReport } from "./recheck/report.ts"
@@ -232,7 +231,7 @@ const makeResources = Effect.fnUntraced(function* () {
       yield* engine.exclusively(
         Effect.gen(function* () {
           if (sinks.get(id) === undefined) return yield* new NotFound({ resource: `sink "${id}"` })
-          if (id === ACTIONS && hasActions(plugins)) return yield* new Conflict({ reason: undeletable })
+          if (isBuiltInSink(plugins, id)) return yield* new Conflict({ reason: undeletable })
           const monitors = [...catalog.monitors.values()]
             .filter(({ stored }) => stored.definition.sinks.includes(id))
             .map(({ stored }) => stored.definition.id)
@@ -246,7 +245,7 @@ const makeResources = Effect.fnUntraced(function* () {
       )
     }),
     pauseSink: Effect.fn("Resources.pauseSink")((id: string) =>
-      id === ACTIONS && hasActions(plugins)
+      isBuiltInSink(plugins, id)
         ? Effect.fail(new Conflict({ reason: unpausable }))
         : setSinkPaused(id, "by an operator"),
     ),

@@ -1,5 +1,12 @@
-/** The id of the built-in sink whose rows become events of durable actions. */
-export const ACTIONS = "actions"
+/**
+ * The id of the sink whose deliveries commit with the match, as events in the outbox. It is part of the stored format:
+ * even a program without actions must cancel these events when it deletes the sink.
+ */
+export const OUTBOX_SINK = "actions"
+
+/** Whether a delivery is stored as delivered, together with its event. */
+export const goesToOutbox = (sink: string, terms: Partial<EventTerms> | undefined): boolean =>
+  sink === OUTBOX_SINK && terms?.actions !== undefined
 
 /** The encoding of the payloads that this version writes; a row without one was written in the first. */
 export const ENCODING = 1
@@ -43,7 +50,7 @@ export const openEvents = (
   by: { readonly sink: string } | { readonly monitor: string },
 ): { readonly where: string; readonly values: ReadonlyArray<string> } | null => {
   if ("monitor" in by) return { where: `e.type = ? AND e.kind = 'match'`, values: [matchType(by.monitor)] }
-  return by.sink === ACTIONS ? { where: `e.match_id IS NOT NULL`, values: [] } : null
+  return by.sink === OUTBOX_SINK ? { where: `e.match_id IS NOT NULL`, values: [] } : null
 }
 
 /** By what deliveries to actions are counted that a deletion would take away; null if it takes none. */
@@ -56,7 +63,7 @@ export const countedEvents = ({
   readonly monitor?: string
   readonly sink?: string
 }) =>
-  sink !== undefined && sink !== ACTIONS
+  sink !== undefined && sink !== OUTBOX_SINK
     ? null
     : {
         by: { network: network !== undefined, type: monitor !== undefined },

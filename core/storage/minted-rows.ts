@@ -1,5 +1,5 @@
 import type { Emission, OpenedMatch } from "./emission.ts"
-import { ACTIONS, type EventTerms, type NewEvent } from "./events.ts"
+import { type EventTerms, goesToOutbox, type NewEvent } from "./events.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { DeliveryRow } from "./storage.ts"
 
@@ -87,7 +87,7 @@ export const rowsOf = (
       matches.push({ match, life, pk: next.match(), position, emission, kept })
     }
     for (const sink of sinks) {
-      const acts = sink === ACTIONS && terms.actions !== undefined
+      const isOutbox = goesToOutbox(sink, terms)
       const holds = slot && !terms.durable.has(sink)
       for (let i = 0; i < members.length; i++) {
         const { match, life } = members[i]!
@@ -99,7 +99,7 @@ export const rowsOf = (
           deliveries.push({ seq, sink, pk, cursor, state: "dead", slot: false, digest: emission, dead })
           continue
         }
-        if (acts) {
+        if (isOutbox) {
           deliveries.push({ seq, sink, pk, cursor, state: "delivered", slot: false, digest: emission, dead: null })
           events.push({ monitor: match.monitor, pk, matchId: match.id, life, primary: cursor.primary, emission })
           continue

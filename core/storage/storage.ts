@@ -214,6 +214,15 @@ export interface PruneInput {
 type Read<A> = Effect.Effect<A, StorageError>
 type Write<A> = Effect.Effect<A, StorageError | NotOwner>
 
+/** A sink whose deliveries commit with the match, as events. No worker sends them. */
+export interface Outbox {
+  readonly sink: string
+  /** Delivers up to `limit` rows that a process without an outbox left undelivered. Returns their number. */
+  readonly deliverBacklog: (owner: Owner, limit: number) => Write<number>
+  /** Like `Storage.replayed`, and writes the dead letter's event in the same transaction. */
+  readonly replayed: (owner: Owner, outcome: Outcome) => Write<boolean>
+}
+
 /**
  * Everything durable. Rows are the truth: what a call wrote is on disk when it succeeds. Hot writes of all networks are
  * committed in groups; each call stands alone in its group, one that fails takes no other with it.
@@ -222,6 +231,8 @@ export class Storage extends Context.Service<
   Storage,
   {
     readonly database: "sqlite" | "postgres"
+    /** Set by the layer of a program that has actions. */
+    readonly outbox?: Outbox
     /**
      * A MikroORM with the entities of a program over this very database, until the scope closes. On SQLite it shares the one
      * connection and takes its turn with everyone else: whoever is inside its transaction must not wait for anything else that

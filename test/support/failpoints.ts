@@ -14,6 +14,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   resourcesVersion: [],
   change: ["change"],
   seeds: [],
+  outbox: [],
   claim: ["claim"],
   renew: ["renew"],
   release: ["release"],

@@ -9,7 +9,7 @@ import {
   type Step,
   toInvalidation,
 } from "../../retracting.ts"
-import { ACTIONS, type EventTerms } from "../../events.ts"
+import { type EventTerms, goesToOutbox } from "../../events.ts"
 import type { NewDelivery } from "../../minted-rows.ts"
 import type { Invalidation, NewInvalidation, Retracted } from "../../storage.ts"
 import type { Session } from "../connection.ts"
@@ -65,21 +65,21 @@ const end = Effect.fnUntraced(function* (
   if (dead.length > 0) yield* session.run(sql.endLetters, [dead.map(([, seq]) => seq)])
   const heard = deliveries.filter(([, , , state]) => state !== "pending" && state !== "cancelled")
   const seqs = yield* group.take("delivery", heard.length)
-  const acts = (sink: string) => sink === ACTIONS && terms !== undefined
+  const isOutbox = (sink: string) => goesToOutbox(sink, terms)
   const rows = heard.map(([place, , sink], i): NewDelivery => ({
     seq: seqs[i]!,
     sink,
     pk: pks[place - 1]!,
     cursor: places[place - 1]!,
-    state: acts(sink) ? "delivered" : "pending",
+    state: isOutbox(sink) ? "delivered" : "pending",
     slot: false,
     digest: null,
     dead: null,
   }))
   if (rows.length > 0) yield* session.run(sql.addDeliveries, [network.id, now, "retracted", ...deliveryValues(rows)])
   if (terms !== undefined) {
-    const toActions = rows.flatMap(({ sink, pk }) => (acts(sink) ? [pk] : []))
-    yield* retractEvents(group, toActions, terms, now)
+    const toOutbox = rows.flatMap(({ sink, pk }) => (isOutbox(sink) ? [pk] : []))
+    yield* retractEvents(group, toOutbox, terms, now)
   }
   return shown
 })

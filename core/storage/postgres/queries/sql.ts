@@ -1,4 +1,4 @@
-import { ACTIONS, ENCODING } from "../../events.ts"
+import { OUTBOX_SINK, ENCODING } from "../../events.ts"
 import { letterKinds, type LetterParts } from "../../tuples/dead-letter.ts"
 
 /**
@@ -274,9 +274,9 @@ export const sql = {
       WHERE e.match_id = a.match_id AND e.life = a.life AND e.kind = 'match' OFFSET 0) e
     JOIN blockwatcher_action_deliveries d ON d.event_seq = e.seq ORDER BY a.seq, d.pk`,
   owedToActions: `SELECT ${actionRow} FROM deliveries d ${matchOf}
-    WHERE d.network = $1 AND d.sink = '${ACTIONS}' AND ${owed} ORDER BY d.seq LIMIT $2`,
+    WHERE d.network = $1 AND d.sink = '${OUTBOX_SINK}' AND ${owed} ORDER BY d.seq LIMIT $2`,
   letterToActions: `SELECT ${actionRow} FROM deliveries d ${matchOf}
-    WHERE d.seq = $1 AND coalesce(d.network) = $2 AND coalesce(d.sink) = '${ACTIONS}' AND coalesce(d.died, 0) > 0 AND m.ended = 0`,
+    WHERE d.seq = $1 AND coalesce(d.network) = $2 AND coalesce(d.sink) = '${OUTBOX_SINK}' AND coalesce(d.died, 0) > 0 AND m.ended = 0`,
   emitted: `UPDATE deliveries SET state = 'delivered', settled_at = $1 WHERE seq = ANY($2::bigint[])`,
   matchState: `SELECT m.ended, e.life FROM blockwatcher_events e JOIN matches m ON m.pk = e.match_pk
     WHERE e.match_id = $1 ORDER BY e.life DESC LIMIT 1`,

@@ -1,5 +1,5 @@
 import type { Cursor } from "../../../model/cursor.ts"
-import { ACTIONS, type EventTerms } from "../../events.ts"
+import { type EventTerms, goesToOutbox } from "../../events.ts"
 import type { Invalidation, NewInvalidation, Retracted } from "../../storage.ts"
 import { bulkInsert } from "./bulk-insert.ts"
 import { makeCutGates } from "./cut-gates.ts"
@@ -57,7 +57,7 @@ export const makeRetract = (native: Native) => {
     const shown = matches.filter(([, , , position]) => position !== null).length
     let position = shown === 0 ? 0 : network.takePositions(shown)
     const insert = deliveryRows()
-    const toActions: Array<number> = []
+    const toOutbox: Array<number> = []
     for (const [pk, ownPrimary, ownSecondary, shownAt, keptPrimary, keptSecondary] of matches) {
       const primary = keptPrimary ?? ownPrimary
       const secondary = keptSecondary ?? ownSecondary
@@ -66,8 +66,8 @@ export const makeRetract = (native: Native) => {
       endLetters.run(network.id, primary, pk)
       for (const [sink] of heard.all(network.id, primary, pk)) {
         const seq = group.take("delivery", 1)
-        const acts = sink === ACTIONS && terms !== undefined
-        if (acts) toActions.push(pk)
+        const isOutbox = goesToOutbox(sink, terms)
+        if (isOutbox) toOutbox.push(pk)
         insert.add(
           seq,
           network.id,
@@ -76,12 +76,12 @@ export const makeRetract = (native: Native) => {
           "retracted",
           primary,
           secondary,
-          acts ? "delivered" : "pending",
+          isOutbox ? "delivered" : "pending",
           0,
           0,
           null,
           now,
-          acts ? now : null,
+          isOutbox ? now : null,
           null,
           null,
           null,
@@ -90,7 +90,7 @@ export const makeRetract = (native: Native) => {
       }
     }
     insert.flush()
-    if (terms !== undefined) events.retract(group, toActions, terms, now)
+    if (terms !== undefined) events.retract(group, toOutbox, terms, now)
     return shown
   }
 

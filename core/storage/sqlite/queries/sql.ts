@@ -1,4 +1,4 @@
-import { ACTIONS } from "../../events.ts"
+import { OUTBOX_SINK } from "../../events.ts"
 import { letterKinds, type LetterParts } from "../../tuples/dead-letter.ts"
 
 /**
@@ -194,9 +194,9 @@ export const sql = {
   retractTo: `INSERT INTO blockwatcher_action_deliveries (${actionDeliveryColumns})
     SELECT ?, action, match_id, 'waiting', 0, ?, ? FROM blockwatcher_action_deliveries WHERE event_seq = ? ORDER BY pk`,
   owedToActions: `SELECT ${actionRow} FROM deliveries d INDEXED BY deliveries_owed ${matchOf}
-    WHERE d.network = ? AND d.sink = '${ACTIONS}' AND ${owed} ORDER BY d.seq LIMIT ?`,
+    WHERE d.network = ? AND d.sink = '${OUTBOX_SINK}' AND ${owed} ORDER BY d.seq LIMIT ?`,
   letterToActions: `SELECT ${actionRow} FROM deliveries d ${matchOf}
-    WHERE d.seq = ? AND d.network = ? AND d.sink = '${ACTIONS}' AND d.died > 0 AND m.ended = 0`,
+    WHERE d.seq = ? AND d.network = ? AND d.sink = '${OUTBOX_SINK}' AND d.died > 0 AND m.ended = 0`,
   emitted: `UPDATE deliveries SET state = 'delivered', settled_at = ? WHERE seq = ?`,
   matchState: `SELECT m.ended, e.life FROM blockwatcher_events e INDEXED BY blockwatcher_events_match
     CROSS JOIN matches m ON m.pk = e.match_pk WHERE e.match_id = ? ORDER BY e.life DESC LIMIT 1`,
