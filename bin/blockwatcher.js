@@ -19,9 +19,9 @@ if (Number(process.versions.node.split(".")[0]) < NEEDED) {
   )
   process.exit(1)
 } else {
-  // Halves what a start costs from the second one on.
+  // Halves the start-up time from the second run on.
   module.enableCompileCache()
-  // A checkout runs its sources; the published package holds what was compiled of them.
+  // A checkout runs the sources; the published package contains only the compiled files.
   import(pathToFileURL(existsSync(source) ? source : root + "dist/server/cli/main.js").href).catch((error) => {
     console.error(error)
     process.exit(1)

@@ -1,20 +1,19 @@
 import { Config, Effect, Option, Result } from "effect"
 
-/** What a variable says, or what is accepted in its place. */
+/** A parsed value, or a description of what was expected. */
 export type Parsed<A> = Result.Result<A, string>
 
 export interface Variable<A> {
   readonly name: string
   readonly parse: (text: string) => Parsed<A>
-  /** Stands for it when it is not set. */
   readonly byDefault: A
-  /** What it holds, as an error may show it; quoted unless set. */
+  /** Formats the value for error messages. Defaults to quoting it. */
   readonly shown?: (text: string) => string
-  /** Whether it is judged when it is set to nothing, in place of counting as not set. */
+  /** Whether an empty value is parsed, instead of counting as unset. */
   readonly mayNotBeEmpty?: boolean
 }
 
-/** Reads a variable from the ConfigProvider; what is wrong with it is added to `problems`, and its default stands for it. */
+/** Reads a variable from the ConfigProvider. If it is invalid, adds to `problems` and returns the default. */
 export const readVariable = Effect.fnUntraced(function* <A>(problems: Array<string>, variable: Variable<A>) {
   const { name, parse, byDefault, shown = JSON.stringify, mayNotBeEmpty = false } = variable
   const text = yield* Config.option(Config.String(name))

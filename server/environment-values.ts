@@ -3,14 +3,13 @@ import { Redacted, Result } from "effect"
 import ipaddr from "ipaddr.js"
 import type { Parsed } from "./environment-reader.ts"
 
-/** The variables by which the devnet command offers the URLs of its providers to seed files. */
+/** The variables through which the devnet command passes its node URLs to seed files. */
 export const DEVNET_URLS: ReadonlyArray<string> = [
   "BLOCKWATCHER_DEVNET_URL",
   "BLOCKWATCHER_DEVNET_URL_2",
   "BLOCKWATCHER_DEVNET_URL_3",
 ]
 
-/** Where the rows are kept. */
 export type Database =
   | { readonly kind: "memory" }
   | { readonly kind: "sqlite"; readonly path: string }
@@ -62,18 +61,18 @@ export const parseCidrs = (text: string): Parsed<ReadonlyArray<string>> => {
   return bad.length === 0
     ? Result.succeed(cidrs)
     : Result.fail(
-        `expected CIDRs with commas between them, such as 10.0.0.0/8,192.168.1.7/32; not one: ${bad.map((item) => JSON.stringify(item)).join(", ")}`,
+        `expected comma-separated CIDRs, such as 10.0.0.0/8,192.168.1.7/32; invalid: ${bad.map((item) => JSON.stringify(item)).join(", ")}`,
       )
 }
 
-/** What a variable holds, as an error may show it: never a token, nor a password or parameter of a URL. */
+/** Formats a value for error messages, hiding tokens, and passwords and parameters of URLs. */
 export const displayed = (name: string, text: string): string => {
   if (name === "API_TOKEN") return text === "" ? "empty" : "a value that is not shown"
   if (name !== "DATABASE_URL") return JSON.stringify(text)
   return JSON.stringify(withoutSecrets(text))
 }
 
-/** Whatever stands where a password may stand is hidden: one that was not encoded may hold any character. */
+/** Hides everything that could be a password: an unencoded one may contain any character. */
 const withoutSecrets = (text: string): string =>
   text
     .replace(/^([^:]*:(?:\/\/)?[^:@/]*):.*@/s, "$1:***@")

@@ -14,28 +14,28 @@ import type { Database } from "./environment-values.ts"
 import { readVariable, type Variable } from "./environment-reader.ts"
 import { readTracing, type TracingEnvironment } from "./tracing/environment.ts"
 
-/** What the server is configured by. */
+/** The server's configuration. */
 export interface Environment {
   readonly database: Database
   readonly host: string
   readonly port: number
-  /** A folder of plugins beside the built-in ones. */
+  /** A folder of additional plugins. */
   readonly pluginsDir: string | null
   readonly seedsDir: string | null
   /** In primaries (blocks). */
   readonly journalDepth: number
-  /** In feed items a network. */
+  /** In feed items per network. */
   readonly feedRetention: number
   readonly apiToken: Redacted.Redacted | null
   readonly scriptsDir: string | null
-  /** CIDRs that may be dialled beside public addresses. */
+  /** CIDRs that plugins may connect to, in addition to public addresses. */
   readonly egressAllow: ReadonlyArray<string>
   readonly drainTimeoutMs: number
-  /** Null when traces are exported nowhere. */
+  /** Null when traces are not exported. */
   readonly tracing: TracingEnvironment | null
 }
 
-/** Variables hold what they must not. Lists all of them; shows no secret. */
+/** Lists all invalid variables, without secrets. */
 export class EnvironmentRefused extends Schema.TaggedError<EnvironmentRefused>()("EnvironmentRefused", {
   problems: Schema.Array(Schema.String),
 }) {
@@ -44,7 +44,7 @@ export class EnvironmentRefused extends Schema.TaggedError<EnvironmentRefused>()
   }
 }
 
-/** What stands for variables that are not set; by command. */
+/** The defaults that differ between commands. */
 export interface EnvironmentDefaults {
   readonly database: Database
   readonly seedsDir: string | null
@@ -58,12 +58,12 @@ const serveDefaults: EnvironmentDefaults = {
 const PREFIX = "BLOCKWATCHER_"
 
 /**
- * Reads the BLOCKWATCHER_ variables, and those of OpenTelemetry, from the ConfigProvider. All bad values are reported at
- * once; names of the first kind that mean nothing are warned about, for they are mostly misspelt.
+ * Reads the BLOCKWATCHER_ and OTEL_ variables from the ConfigProvider and reports all invalid values at once. Warns
+ * about unknown BLOCKWATCHER_ names, which are usually typos.
  */
 export const readEnvironment = Effect.fnUntraced(function* (defaults: EnvironmentDefaults = serveDefaults) {
   const problems: Array<string> = []
-  // Those of the devnet are read elsewhere.
+  // The devnet's variables are read elsewhere.
   const names: Array<string> = [...DEVNET_URLS]
 
   const read = <A>(name: string, parse: Variable<A>["parse"], byDefault: A) => {
@@ -73,7 +73,7 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
       parse,
       byDefault,
       shown: (text) => displayed(name, text),
-      // An empty token is no token at all, and would leave the server open to everyone.
+      // Treating an empty token as unset would leave the server open to everyone.
       mayNotBeEmpty: name === "API_TOKEN",
     })
   }
@@ -116,7 +116,7 @@ const warnOfUnknown = Effect.fnUntraced(function* (known: ReadonlyArray<string>)
     if (known.includes(name)) continue
     const suggestion = closest(name, known)
     yield* Effect.logWarning(
-      `${name} is set but means nothing${suggestion === null ? "" : `; did you mean ${suggestion}?`}`,
+      `${name} is set but is not a known variable${suggestion === null ? "" : `; did you mean ${suggestion}?`}`,
     )
   }
 })

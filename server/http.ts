@@ -23,7 +23,7 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
     const where = `${this.host}:${this.port}`
     switch (this.code) {
       case "EADDRINUSE":
-        return `cannot listen on ${where}: the port is in use. End what uses it, or set BLOCKWATCHER_PORT to another one.`
+        return `cannot listen on ${where}: the port is in use. Stop the process that uses it, or set BLOCKWATCHER_PORT to another one.`
       case "EACCES":
         return `cannot listen on ${where}: not permitted. Set BLOCKWATCHER_PORT to a port above 1023.`
       case "EADDRNOTAVAIL":
@@ -37,11 +37,11 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
 
 export interface GraphqlServerOptions {
   readonly host: string
-  /** 0 takes a free one. */
+  /** 0 picks a free port. */
   readonly port: number
-  /** Without it everyone who reaches the server may use it. */
+  /** Null lets anyone who can reach the server use it. */
   readonly token: Redacted.Redacted | null
-  /** How long requests may go on once the server closes, in ms. */
+  /** How long in-flight requests may continue once the server closes. */
   readonly closeTimeoutMs: number
 }
 
@@ -49,7 +49,7 @@ export interface GraphqlServerOptions {
 export class GraphqlServer extends Context.Service<
   GraphqlServer,
   {
-    /** The address that it is bound to, with the port that it really has. */
+    /** The bound address, with the actual port. */
     readonly address: { readonly host: string; readonly port: number }
     /** Where a browser finds GraphiQL and clients send operations. */
     readonly url: string
@@ -109,7 +109,7 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   const open = new Set<ServerResponse>()
   const server = createServer((request, response) => {
     open.add(response)
-    // A body that was refused unread would keep its connection busy for ever.
+    // The unread body of a refused request would keep its connection busy forever.
     response.once("finish", () => request.resume())
     response.once("close", () => open.delete(response))
     Effect.runForkWith(services)(
@@ -128,7 +128,7 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
 
   const deadLetters = yield* DeadLetters
   yield* Effect.acquireRelease(listen(server, options), () =>
-    // A bulk replay may be under way for a long time: it ends at once and answers what was done.
+    // A bulk replay can take long, so it stops now and returns its counts so far.
     Effect.andThen(deadLetters.endReplays, close(server, webSocket, open, options.closeTimeoutMs)),
   )
   const { port } = server.address() as AddressInfo
@@ -152,12 +152,12 @@ const listen = (server: Server, { host, port }: GraphqlServerOptions): Effect.Ef
     })
   })
 
-/** Event streams are the only answers that begin long before they end. */
+/** Only event streams send their headers long before they end. */
 const isEventStream = (response: ServerResponse): boolean => response.headersSent && !response.writableEnded
 
 /**
- * Takes no more connections, sends WebSocket clients away and ends event streams (both reconnect elsewhere, or later),
- * lets other requests finish, and cuts what is left at the deadline.
+ * Stops accepting connections, and closes WebSockets and event streams, whose clients can reconnect. Other requests may
+ * finish until the timeout.
  */
 const close = (
   server: Server,

@@ -1,4 +1,4 @@
-/** The innermost cause of an error: what the system says of a connection. */
+/** The message of the innermost cause, such as the system error of a failed connection. */
 export const rootCause = (error: unknown): string => {
   let root = error
   while (root instanceof Error && root.cause !== undefined) root = root.cause

@@ -37,7 +37,7 @@ const FOLDERS: ReadonlyArray<readonly [folder: string, kind: ResourceKind]> = [
   ["sinks", "sink"],
 ]
 
-/** What of a seeds directory could be read, and what could not. */
+/** The files that could be read, and a problem for each that could not. */
 interface ReadSeeds {
   readonly files: ReadonlyArray<SeedFile>
   readonly problems: ReadonlyArray<Problem>
@@ -73,8 +73,8 @@ const readDirectory = Effect.fnUntraced(function* (
 })
 
 /**
- * Reads `networks/*.json`, `monitors/*.json` and `sinks/*.json`, in the order of their names. Where some cannot be read,
- * the others are judged all the same: all problems are told at once.
+ * Reads `networks/*.json`, `monitors/*.json` and `sinks/*.json`, sorted by name. If some cannot be read, the others are
+ * still validated, so that all problems are reported at once.
  */
 export const readSeeds = Effect.fnUntraced(function* (
   directory: string,
@@ -89,24 +89,24 @@ export const readSeeds = Effect.fnUntraced(function* (
   return yield* new SeedsRefused({ problems: [...problems, ...others] })
 })
 
-/** A folder that is misspelt would be left out without a word. */
+/** A misspelt folder would otherwise be ignored silently. */
 const warnOfMisplaced = Effect.fnUntraced(function* (directory: string) {
   const fileSystem = yield* FileSystem.FileSystem
   const known = FOLDERS.map(([folder]) => folder)
   const names = yield* fileSystem.readDirectory(directory).pipe(Effect.orElseSucceed(() => []))
   for (const name of names.filter((name) => !known.includes(name) && !name.startsWith("."))) {
-    yield* Effect.logWarning(`${name} in ${directory} is not read: seeds lie in ${known.join("/, ")}/`)
+    yield* Effect.logWarning(`${name} in ${directory} is not read: seeds belong in ${known.join("/, ")}/`)
   }
 })
 
 const isMissing = (error: PlatformError.PlatformError): boolean => error.reason._tag === "NotFound"
 
-/** Editors write a file in several steps, and a checkout changes many: a set is read once it has been still so long. */
+/** The debounce time: editors write a file in several steps, and a checkout changes many files. */
 const QUIET = "200 millis"
 
 /**
- * Applies the seed files now, and again whenever they changed, as long as the scope lives. A refusal now is the error
- * of this effect; later ones are logged and change nothing.
+ * Applies the seed files now, and after every change until the scope closes. Fails if the first set is refused; later
+ * refusals are logged and change nothing.
  */
 export const followSeeds = Effect.fnUntraced(function* (
   directory: string,
@@ -128,7 +128,7 @@ export const followSeeds = Effect.fnUntraced(function* (
   }).pipe(Effect.catchTags({ SeedsRefused: logRefusal, StorageError: logRefusal }))
 
   yield* Stream.make(undefined).pipe(
-    // What changed between the first read and the start of the watch is found by one more read.
+    // One extra read catches changes between the first read and the start of the watch.
     Stream.concat(fileSystem.watch(directory, { recursive: true })),
     Stream.debounce(QUIET),
     Stream.runForEach(() => reapply),

@@ -13,22 +13,22 @@ const state = <const States extends ReadonlyArray<string>>(states: States, descr
 const filter = {
   action: Flag.String("action").pipe(Flag.withDescription("Only deliveries to this action."), Flag.optional),
   store: Flag.String("store").pipe(
-    Flag.withDescription("Only deliveries that this store holds: runtime, or the name of the program's own."),
+    Flag.withDescription("Only deliveries in this store: runtime, or the name of the program's own event store."),
     Flag.optional,
   ),
 }
 
 const after = Flag.String("after").pipe(
-  Flag.withDescription("Goes on behind a page or a call, by the cursor that it ended with."),
+  Flag.withDescription("Continues after this cursor, as printed by the previous command."),
   Flag.optional,
 )
 
-const most = Flag.Int("first").pipe(
-  Flag.withDescription("Without ids: the most deliveries that are changed, 1 to 10000 (500)."),
+const limit = Flag.Int("first").pipe(
+  Flag.withDescription("Without ids: how many deliveries to change at most, 1 to 10000 (default 500)."),
   Flag.optional,
 )
 
-/** A state as the server names it. */
+/** Converts a state to its GraphQL enum value. */
 const asArgument = Option.map((name: string) => name.toUpperCase())
 
 const HEADING = ["ID", "CAME", "ACTION", "STATE", "EVENT", "MATCH", "ATTEMPTS", "CODE", "REASON"]
@@ -52,7 +52,7 @@ const list = Command.make(
     ...filter,
     state: state(STATES, "Only deliveries in this state."),
     first: Flag.Int("first").pipe(
-      Flag.withDescription("The most deliveries that are shown, 1 to 1000."),
+      Flag.withDescription("How many deliveries to show at most, 1 to 1000 (default 50)."),
       Flag.withDefault(50),
     ),
     after,
@@ -65,7 +65,7 @@ const list = Command.make(
     })
     const { totalCount, pageInfo } = actionDeliveries
     const deliveries = actionDeliveries.edges.map(({ node }) => node)
-    const more = pageInfo.hasNextPage ? `; go on with --after ${pageInfo.endCursor}` : ""
+    const more = pageInfo.hasNextPage ? `; continue with --after ${pageInfo.endCursor}` : ""
     const footer = `${deliveries.length} of ${totalCount} deliveries${more}`
     yield* print(
       json,
@@ -73,15 +73,15 @@ const list = Command.make(
       deliveries.length === 0 ? footer : `${table(HEADING, deliveries.map(lineOf))}\n\n${footer}`,
     )
   }),
-).pipe(Command.withDescription("Lists deliveries of events to actions, the oldest first; as JSON with their calls."))
+).pipe(Command.withDescription("Lists action deliveries, oldest first. --json includes their provider calls."))
 
 const ids = (without: string) =>
   Argument.String("id").pipe(
-    Argument.withDescription(`Ids of deliveries, as the list shows them; ${without}`),
+    Argument.withDescription(`Delivery ids, as shown by list; ${without}`),
     Argument.variadic(),
   )
 
-/** Whether those are meant that flags describe, in place of ones that are named. */
+/** Whether flags select the deliveries, rather than ids. Fails if both or neither are given. */
 const isFilter = Effect.fnUntraced(function* (
   named: ReadonlyArray<string>,
   needed: Readonly<Record<string, Option.Option<unknown>>>,
@@ -89,14 +89,14 @@ const isFilter = Effect.fnUntraced(function* (
 ) {
   const set = (flags: typeof needed) => Object.keys(flags).filter((name) => Option.isSome(flags[name]!))
   if (named.length > 0) {
-    const strange = [...set(needed), ...set(others)]
-    if (strange.length === 0) return false
-    return yield* new CommandFailed({ reason: `--${strange.join(" and --")} go without ids: name either of them` })
+    const conflicting = [...set(needed), ...set(others)]
+    if (conflicting.length === 0) return false
+    return yield* new CommandFailed({ reason: `--${conflicting.join(" and --")} cannot be combined with ids` })
   }
   if (set(needed).length === Object.keys(needed).length) return true
   const flags = Object.keys(needed).map((name) => `--${name}`)
   return yield* new CommandFailed({
-    reason: `name the deliveries by their ids, or all of some by ${flags.join(" and ")}`,
+    reason: `give delivery ids, or select deliveries with ${flags.join(" and ")}`,
   })
 })
 
@@ -107,8 +107,8 @@ const printMany = (
 ) => {
   const { changed, skipped, endCursor } = outcome
   const lines = [
-    `${changed} ${what}, ${skipped} left as they were`,
-    ...(endCursor === null ? [] : [`go on behind these with --after ${endCursor}`]),
+    `${changed} ${what}, ${skipped} skipped`,
+    ...(endCursor === null ? [] : [`continue with --after ${endCursor}`]),
   ]
   return print(json, outcome, lines.join("\n"))
 }
@@ -118,49 +118,53 @@ const retry = Command.make(
   {
     ...common,
     ...filter,
-    ids: ids("or --state for all in it."),
+    ids: ids("or use --state to select all in one state."),
     state: state(
       ["failed", "parked", "cancelled", "waiting"],
-      "Deliveries in this state; those of unknown outcome are left.",
+      "Selects the deliveries in this state, except those with an unknown outcome.",
     ),
-    first: most,
+    first: limit,
     after,
   },
   Effect.fnUntraced(function* ({ url, json, ids: named, state, ...rest }) {
     if (yield* isFilter(named, { state }, rest)) {
       const { retryActionDeliveries } = yield* send(url, RETRY_ALL, { ...rest, state: asArgument(state) })
-      return yield* printMany(json, "wait for a run", retryActionDeliveries)
+      return yield* printMany(json, "queued to run", retryActionDeliveries)
     }
     yield* each(json, "deliveries", named, (id) =>
-      Effect.as(send(url, RETRY, { id: Option.some(id) }), { done: true, said: "waits for a run" }),
+      Effect.as(send(url, RETRY, { id: Option.some(id) }), { done: true, said: "queued to run" }),
     )
   }),
-).pipe(
-  Command.withDescription("Lets deliveries run again that are failed, parked or cancelled, with all their attempts."),
-)
+).pipe(Command.withDescription("Retries failed, parked or cancelled deliveries, and resets their attempts."))
 
 const resolve = Command.make(
   "resolve",
   {
     ...common,
     id: Argument.String("id").pipe(
-      Argument.withDescription("The delivery's id; its code is outcome_unknown. Look at its provider first."),
+      Argument.withDescription("The id of a delivery with code outcome_unknown. Check with its provider first."),
     ),
     done: Flag.Boolean("done").pipe(
-      Flag.withDescription("--done: the provider did what was asked; --no-done: it did not, so that the call is sent."),
+      Flag.withDescription("--done: the provider carried out the call; --no-done: it did not, so the call is sent."),
       Flag.optional,
     ),
     result: Flag.String("result").pipe(
-      Flag.withDescription("With --done: what the provider answered, as JSON for the operation's output (null)."),
+      Flag.withDescription(
+        "With --done: the provider's result, as JSON that fits the operation's output (default null).",
+      ),
       Flag.optional,
     ),
   },
   Effect.fnUntraced(function* ({ url, json, id, done, result }) {
     if (Option.isNone(done)) {
-      return yield* new CommandFailed({ reason: "say what came of the call: --done (with its --result) or --no-done" })
+      return yield* new CommandFailed({
+        reason: "give the outcome of the call: --done (with its --result) or --no-done",
+      })
     }
     if (!done.value && Option.isSome(result)) {
-      return yield* new CommandFailed({ reason: "--result goes with --done; what was not done has no result" })
+      return yield* new CommandFailed({
+        reason: "--result requires --done: a call that was not carried out has no result",
+      })
     }
     const parsed = Result.try(() => Option.map(result, (text) => JSON.parse(text) as unknown))
     if (Result.isFailure(parsed)) {
@@ -171,20 +175,20 @@ const resolve = Command.make(
     yield* each(json, "deliveries", [id], () =>
       Effect.as(send(url, RESOLVE, { id: Option.some(id), done, result: parsed.success }), {
         done: true,
-        said: "is resolved, and goes on",
+        said: "resolved, and queued to run",
       }),
     )
   }),
-).pipe(Command.withDescription("Says what came of a call whose outcome is unknown, so that its delivery goes on."))
+).pipe(Command.withDescription("Records the outcome of a call that is unknown, so that its delivery can continue."))
 
 const cancel = Command.make(
   "cancel",
   {
     ...common,
     ...filter,
-    ids: ids("or --action and --state for all of an action in it."),
-    state: state(["waiting", "failed", "parked"], "With --action: its deliveries in this state."),
-    first: most,
+    ids: ids("or use --action and --state to select many."),
+    state: state(["waiting", "failed", "parked"], "With --action: selects its deliveries in this state."),
+    first: limit,
     after,
   },
   Effect.fnUntraced(function* ({ url, json, ids: named, action, state, ...rest }) {
@@ -197,7 +201,7 @@ const cancel = Command.make(
       Effect.as(send(url, CANCEL, { id: Option.some(id) }), { done: true, said: "cancelled" }),
     )
   }),
-).pipe(Command.withDescription("Gives deliveries up that wait, are failed or parked."))
+).pipe(Command.withDescription("Cancels waiting, failed or parked deliveries."))
 
 export const actions = Command.make("actions").pipe(
   Command.withDescription("Lists, retries, resolves and cancels deliveries to the actions of a running program."),

@@ -4,13 +4,13 @@ import type { Database } from "../environment-values.ts"
 import type { Environment } from "../environment.ts"
 import { isLoopback } from "../http/guard.ts"
 
-/** Where the rows are, without what lets one in. */
-const rowsIn = (database: Database): string => {
-  if (database.kind === "memory") return "in memory, gone when it ends"
+/** The database's location, without credentials. */
+const locationOf = (database: Database): string => {
+  if (database.kind === "memory") return "in memory, lost on exit"
   return database.kind === "sqlite" ? database.path : shownAddress(Redacted.value(database.url))
 }
 
-/** What a person sees once the server is up. */
+/** The text printed once the server is up. */
 export const banner = (input: {
   readonly url: string
   readonly environment: Environment
@@ -22,18 +22,18 @@ export const banner = (input: {
     "",
     `  blockwatcher is up: open ${url} in a browser`,
     "",
-    "  Its tabs hold operations to try: what runs, matches and retractions as they come, a monitor to add.",
-    `  The same by a script: curl ${url} -H 'content-type: application/json' -d '{"query":"{ networks { id state } }"}'`,
+    "  Its tabs have examples to try: an overview, live matches and retractions, and adding a monitor.",
+    `  From a script: curl ${url} -H 'content-type: application/json' -d '{"query":"{ networks { id state } }"}'`,
     "",
-    `  rows     ${rowsIn(environment.database)}`,
+    `  data     ${locationOf(environment.database)}`,
     `  seeds    ${environment.seedsDir ?? "none (BLOCKWATCHER_SEEDS_DIR)"}`,
-    ...(devnet === undefined ? [] : [`  devnet   ${devnet.urls.join(", ")}, its token at ${devnet.token}`]),
+    ...(devnet === undefined ? [] : [`  devnet   ${devnet.urls.join(", ")}, token contract ${devnet.token}`]),
     ...(tracing === null ? [] : [`  traces   ${tracing.endpoint.origin}${tracing.endpoint.pathname}`]),
     ...(environment.apiToken === null ? [] : ["  access   by BLOCKWATCHER_API_TOKEN"]),
     ...(environment.apiToken === null && !isLoopback(environment.host)
-      ? [`  access   OPEN: whoever reaches ${environment.host} may change everything; set BLOCKWATCHER_API_TOKEN`]
+      ? [`  access   OPEN: anyone who can reach ${environment.host} can change everything; set BLOCKWATCHER_API_TOKEN`]
       : []),
-    "  to end   Ctrl-C",
+    "  to stopCtrl-C",
     "",
   ]
   return lines.join("\n")

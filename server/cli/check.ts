@@ -11,14 +11,18 @@ export const check = Command.make(
   {},
   Effect.fnUntraced(function* () {
     const environment = yield* readEnvironment(defaults)
-    if (environment.seedsDir === null) return yield* Console.log("The environment is fine; it names no seeds.")
+    if (environment.seedsDir === null) return yield* Console.log("The environment is fine; no seeds directory is set.")
     const { seedsDir } = environment
     const { engineLayer } = yield* loadServer
-    // An engine without rows, whose networks never start: what the database holds is neither needed nor touched.
+    // Uses an empty in-memory database and never starts its networks, so the real database is not touched.
     const engine = engineLayer({ ...environment, database: { kind: "memory" } })(Effect.never)
     const files = yield* SeedTarget.use(({ check: judge }) =>
       Effect.tap(readSeeds(seedsDir, judge), (found) => judge(found)),
     ).pipe(Effect.provide(engine))
     return yield* Console.log(`The environment is fine, and so are ${files.length} seed files in ${seedsDir}.`)
   }),
-).pipe(Command.withDescription("Checks the BLOCKWATCHER_ and OTEL_ variables and the seed files, and starts nothing."))
+).pipe(
+  Command.withDescription(
+    "Validates the BLOCKWATCHER_ and OTEL_ variables and the seed files without starting anything.",
+  ),
+)

@@ -9,7 +9,7 @@ import { CommandFailed } from "./client/command-failed.ts"
 import { loadServer } from "./load-server.ts"
 import { packageRoot } from "./package-root.ts"
 
-/** Rows of an earlier run would be of a chain that is gone, so they are kept in memory unless a database is named. */
+/** Each run has a new chain, which makes earlier data useless, so the database is in memory by default. */
 const defaultsWith = (seeds: string): EnvironmentDefaults => ({
   database: { kind: "memory" },
   seedsDir: join(packageRoot, seeds),
@@ -17,17 +17,18 @@ const defaultsWith = (seeds: string): EnvironmentDefaults => ({
 
 const flags = {
   simulated: Flag.Boolean("simulated").pipe(
-    Flag.withDescription("A chain in memory and three providers that fail and lie, in place of a real node."),
+    Flag.withDescription("Uses an in-memory chain and three unreliable nodes instead of a real node."),
     Flag.withDefault(false),
   ),
   faults: Flag.Literals("faults", ["none", "some", "all"]).pipe(
     Flag.withDescription(
-      "With --simulated: nothing goes wrong; at two providers at most what can be found out (some, the default); or at all of them anything.",
+      "With --simulated. none: no faults; some (default): detectable faults at up to two nodes; all: any fault " +
+        "at any node.",
     ),
     Flag.optional,
   ),
   seed: Flag.Int("seed").pipe(
-    Flag.withDescription("With --simulated: decides what goes wrong and when; chosen and shown unless given."),
+    Flag.withDescription("With --simulated: the random seed for the faults. By default one is chosen and logged."),
     Flag.optional,
   ),
 }
@@ -48,7 +49,7 @@ const startSimulated = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Running, DevnetError, Scope.Scope> {
   const { startSimulatedDevnet } = yield* Effect.promise(() => import("../devnet/simulated/devnet.ts"))
   const running = yield* startSimulatedDevnet(options)
-  yield* Effect.logInfo(`devnet: simulated providers, --faults ${options.faults} --seed ${options.seed}`)
+  yield* Effect.logInfo(`devnet: simulated nodes, --faults ${options.faults} --seed ${options.seed}`)
   return running
 })
 
@@ -69,8 +70,4 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
       Effect.provide(ConfigProvider.layerAdd(offered, { asPrimary: true })),
     )
   }).pipe(Effect.scoped),
-).pipe(
-  Command.withDescription(
-    "Runs the server with a local chain, whose token keeps moving, and the seeds of this package.",
-  ),
-)
+).pipe(Command.withDescription("Runs the server with a local chain, continuous token transfers and the example seeds."))

@@ -20,7 +20,7 @@ import type { Environment } from "../environment.ts"
 import { SeedsRefused, SeedTarget } from "../seeds.ts"
 import { isLoopback } from "../http/guard.ts"
 
-/** What the control plane and the seed files need of a running engine. */
+/** The services that the control plane and the seed files need. */
 export type Engine = Resources | Feed | DeadLetters | Actions | Blockwatcher | SeedTarget
 
 /** Refusals of the engine in the words of seed files. */
@@ -49,7 +49,6 @@ const storageLayer = (database: Database): RuntimeOptions<OpenError>["storage"] 
   return layerSqlite({ path: database.kind === "memory" ? ":memory:" : database.path })
 }
 
-/** What the runtime of an environment is made of. */
 export const runtimeOptions = (environment: Environment): RuntimeOptions<OpenError> => ({
   storage: storageLayer(environment.database),
   pluginDirectories: [...builtInDirectories, ...(environment.pluginsDir === null ? [] : [environment.pluginsDir])],
@@ -62,8 +61,8 @@ export const runtimeOptions = (environment: Environment): RuntimeOptions<OpenErr
 })
 
 /**
- * The engine as the environment describes it, with the built-in plugins and those of the plugins directory. Its networks
- * start once `startAfter` succeeds.
+ * The engine for an environment, with the built-in plugins and those of the plugins directory. Its networks start once
+ * `startAfter` succeeds.
  */
 export const engineLayer =
   (environment: Environment, options = runtimeOptions(environment)) =>

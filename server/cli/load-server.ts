@@ -1,8 +1,8 @@
 import { Effect } from "effect"
 
 /**
- * Loads the engine and the control plane. That takes a second or more, which the help text, a check and a refused
- * environment need not wait for.
+ * Loads the engine and the control plane lazily. That takes a second or more, which should not delay --help or errors
+ * in the environment.
  */
 export const loadServer = Effect.promise(async () => {
   const [{ engineLayer }, { runServer }] = await Promise.all([import("./engine.ts"), import("./run-server.ts")])

@@ -1,4 +1,4 @@
 import { Logger } from "effect"
 
-/** A log for people on a terminal, and one line of `key=value` an entry for everything else. */
+/** Pretty logs on a terminal; otherwise one `key=value` line per entry. */
 export const loggingLayer = Logger.layer([process.stdout.isTTY ? Logger.consolePretty() : Logger.consoleLogFmt])

@@ -4,5 +4,5 @@ import { dirname, join } from "node:path"
 const findRoot = (directory: string): string =>
   existsSync(join(directory, "package.json")) ? directory : findRoot(dirname(directory))
 
-/** The folder of this package: the same from the sources and from what was compiled of them. */
+/** The package's root folder, whether it runs from the sources or from dist/. */
 export const packageRoot = findRoot(import.meta.dirname)

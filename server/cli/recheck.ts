@@ -32,7 +32,7 @@ export const recheck = Command.make(
   {
     ...common,
     network: Flag.String("network").pipe(Flag.withDescription("The network to check.")),
-    last: optionalInt("last", "How many of the blocks read last. Give this or --from."),
+    last: optionalInt("last", "How many of the most recently read blocks to check. Give this or --from."),
     from: optionalInt("from", "The first block."),
     to: optionalInt("to", "With --from: the last block; by default the last one read."),
   },
@@ -44,4 +44,4 @@ export const recheck = Command.make(
     yield* print(json, report, `${summary}\n\n${table(["UNCHECKED", "MONITOR", "REASON"], rows)}`)
     return yield* new CommandFailed({ reason: "some blocks could not be checked completely" })
   }),
-).pipe(Command.withDescription("Has a running server read blocks again, with receipts, and deliver what it missed."))
+).pipe(Command.withDescription("Makes a running server read blocks again, with receipts, and deliver missed matches."))

@@ -14,7 +14,7 @@ export const rewind = Command.make(
   {
     ...common,
     network: Flag.String("network").pipe(Flag.withDescription("The network to rewind.")),
-    to: Flag.Int("to").pipe(Flag.withDescription("The last block whose matches stay.")),
+    to: Flag.Int("to").pipe(Flag.withDescription("The last block whose matches are kept.")),
     moveStart: Flag.Boolean("move-start").pipe(
       Flag.withDescription("Allows a block before the network's start, and moves the start there."),
       Flag.optional,
@@ -25,4 +25,4 @@ export const rewind = Command.make(
     const text = `network ${network} retracts its matches after block ${to}; the next block to read is ${to + 1}`
     yield* print(json, rewindNetwork, text)
   }),
-).pipe(Command.withDescription("Has a running server retract the matches after a block, and read again from there."))
+).pipe(Command.withDescription("Makes a running server retract the matches after a block and read again from there."))

@@ -2,12 +2,12 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Cause, Console, Effect, Exit, Predicate } from "effect"
 import { CliError } from "effect/cli"
 
-/** npm passes on a Ctrl-C that the terminal has sent already: what comes so soon after a signal is the same one. */
+/** npm forwards a Ctrl-C that the terminal has already sent, so signals this close together count as one. */
 const SAME_SIGNAL_MS = 500
 
 /**
- * Runs the program as the process. A failure prints its message, not a stack, and exits with 1; SIGINT and SIGTERM end
- * it in order, with 0; a second one ends it at once.
+ * Runs the program as the process's main effect. A failure prints its message, without a stack, and exits with 1.
+ * SIGINT and SIGTERM shut down gracefully and exit with 0; a second signal exits immediately.
  */
 export const runMain = <E>(program: Effect.Effect<void, E>): void => {
   let first: number | null = null

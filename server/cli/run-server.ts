@@ -6,17 +6,16 @@ import type { TracingEnvironment } from "../tracing/environment.ts"
 import { banner } from "./banner.ts"
 import type { Engine } from "./engine.ts"
 
-/** Requests that are under way when the server ends get so long, of the whole time to drain. */
+/** The share of the drain timeout that in-flight requests get at shutdown. */
 const REQUEST_SHARE = 0.25
-/** What lies between the end of the drain and an exit by force. */
+/** The time between the drain timeout and a forced exit. */
 const GRACE_MS = 2_000
 
 /**
- * Runs the engine, the seed files and the control plane until it is interrupted; then drains. No network runs before the
- * server listens and the seed files are applied, so that a start that is refused leaves everything as it was. Ends the
- * process by force when the drain takes longer than it may.
+ * Runs the engine, the seed files and the control plane until interrupted, then drains. Networks start only after the
+ * server listens and the seeds are applied, so a failed start changes nothing. Forces an exit if the drain times out.
  *
- * @param makeEngine the engine, whose networks wait for its argument
+ * @param makeEngine builds the engine, whose networks wait for `startAfter`
  */
 export const runServer = <E>(
   environment: Environment,
@@ -41,14 +40,14 @@ export const runServer = <E>(
           closeTimeoutMs: environment.drainTimeoutMs * REQUEST_SHARE,
         }).pipe(
           Layer.provideMerge(makeEngine(Deferred.await(ready))),
-          // It ends last: how deliveries end is traced as well.
+          // Closed last, so that the drain is traced too.
           Layer.provide(environment.tracing === null ? Layer.empty : loadTracing(environment.tracing)),
         ),
       ),
     ),
   )
 
-/** What exports traces takes a while to load, which a server without them need not wait for. */
+/** Loaded lazily, so that a server without tracing starts faster. */
 const loadTracing = (environment: TracingEnvironment) =>
   Layer.unwrap(
     Effect.map(
@@ -58,12 +57,12 @@ const loadTracing = (environment: TracingEnvironment) =>
   )
 
 const forceEnd = (afterMs: number) =>
-  Effect.logInfo("ending: finishing what is in flight (once more to end at once)").pipe(
+  Effect.logInfo("shutting down: finishing what is in flight (signal again to exit immediately)").pipe(
     Effect.andThen(
       Effect.sync(() => {
-        // A plain timer, because nothing of the runtime may be needed to end it.
+        // A plain timer, so that the exit does not depend on the Effect runtime.
         setTimeout(() => {
-          console.error(`blockwatcher did not finish within ${afterMs} ms and is ended`)
+          console.error(`blockwatcher did not finish within ${afterMs} ms; forcing an exit`)
           process.exit(1)
         }, afterMs).unref()
       }),

@@ -9,4 +9,4 @@ export const serve = Command.make("serve", {}, () =>
     const { engineLayer, runServer } = yield* loadServer
     return yield* runServer(environment, engineLayer(environment))
   }),
-).pipe(Command.withDescription("Runs the server as the BLOCKWATCHER_ variables say."))
+).pipe(Command.withDescription("Runs the server, configured by the BLOCKWATCHER_ variables."))

@@ -19,7 +19,7 @@ import type {
 import type { SourceError } from "../../core/plugin/error.ts"
 import type { NotOwner, StorageError } from "../../core/storage/error.ts"
 
-/** The errors that the engine's services answer with. */
+/** The errors of the engine's services. */
 export type EngineError =
   | Refused
   | Conflict
@@ -73,7 +73,7 @@ const extensions = (error: EngineError): Record<string, unknown> => {
 export const toGraphQLError = (error: EngineError): GraphQLError =>
   new GraphQLError(error.message, { extensions: extensions(error) })
 
-/** A defect: what clients see of it (a reference into the log, nothing of what happened), and the log entry to write. */
+/** Turns a defect into a log entry, and a client error that reveals only a reference to that entry. */
 export const maskDefect = (
   cause: Cause.Cause<unknown>,
 ): { readonly error: GraphQLError; readonly log: Effect.Effect<void> } => {
@@ -86,7 +86,7 @@ export const maskDefect = (
   }
 }
 
-/** The error that a failed resolver answers with. */
+/** The error that clients see for a failed resolver. */
 export const fromCause = (cause: Cause.Cause<EngineError | GraphQLError>): Effect.Effect<GraphQLError> => {
   const failure = cause.reasons.find(Cause.isFailReason)
   if (failure !== undefined) {
@@ -101,7 +101,7 @@ export const fromCause = (cause: Cause.Cause<EngineError | GraphQLError>): Effec
   return Effect.as(log, error)
 }
 
-/** Whether an error was made for clients: by a resolver, the parser, or validation. */
+/** Whether an error is meant for clients, that is, raised by a resolver, the parser or validation. */
 export const isExpected = (error: unknown): error is GraphQLError =>
   error instanceof Error &&
   error.name === "GraphQLError" &&

@@ -3,16 +3,16 @@ import { invalid } from "./problems.ts"
 
 type Input = { readonly [field: string]: unknown }
 
-/** Input types whose own null fields mean absent; JSON values (`config`, `selector`) are passed as they are. */
+/** Nested inputs in which null means absent. JSON values (`config`, `selector`) are passed on unchanged. */
 const NESTED = new Set(["gate", "retry", "throttle", "aggregate"])
 
 const present = (input: Input): Input =>
   Object.fromEntries(Object.entries(input).filter(([, value]) => value !== null && value !== undefined))
 
-/** Fields of an input that are no part of the resource. */
+/** Input fields that are not part of the definition. */
 const OPTIONS = new Set(["ifRevision", "validateOnly"])
 
-/** The engine's form of a resource input: options apart, null fields left out. */
+/** Converts a resource input to a definition by dropping options and null fields. */
 export const toDefinition = (input: Input): Input =>
   Object.fromEntries(
     Object.entries(present(input))
@@ -20,7 +20,6 @@ export const toDefinition = (input: Input): Input =>
       .map(([field, value]) => [field, NESTED.has(field) ? present(value as Input) : value]),
   )
 
-/** The options that stand in a resource input. */
 export const toPutOptions = (input: {
   readonly ifRevision?: string | null | undefined
   readonly validateOnly?: boolean | null | undefined
@@ -38,13 +37,13 @@ export const pageSize = (first: number | null | undefined): number => {
   throw invalid([{ path: "first", message: `is ${size}; a page holds 1 to ${MAX_PAGE} items` }])
 }
 
-/** A block number that the engine can hold. Throws INVALID for another integer. */
+/** Throws INVALID for a block number that is negative or not a safe integer. */
 export const blockNumber = (path: string, block: bigint): number => {
   if (block >= 0n && block <= BigInt(Number.MAX_SAFE_INTEGER)) return Number(block)
-  throw invalid([{ path, message: `is ${block}; a block number lies between 0 and ${Number.MAX_SAFE_INTEGER}` }])
+  throw invalid([{ path, message: `is ${block}; a block number must be between 0 and ${Number.MAX_SAFE_INTEGER}` }])
 }
 
-/** Leaves out what is null, so that it can be spread over optional fields. */
+/** Drops null fields, so that the result can be spread over optional ones. */
 export const defined = <T extends { readonly [field: string]: unknown }>(
   fields: T,
 ): { readonly [K in keyof T]?: NonNullable<T[K]> } => present(fields) as { [K in keyof T]?: NonNullable<T[K]> }

@@ -8,8 +8,8 @@ const onReject = [
 ]
 
 /**
- * Bounds what one operation may ask for. The deepest useful query has 6 levels and the dearest page (1,000 dead letters
- * with all their fields) costs about 65,000; introspection is not counted.
+ * Limits the size of one operation. The deepest useful query has 6 levels, and the most expensive page (1,000 dead
+ * letters with all fields) costs about 65,000. Introspection is not counted.
  */
 export const limits = () =>
   EnvelopArmorPlugin({
@@ -18,6 +18,6 @@ export const limits = () =>
     maxDirectives: { n: 50, onReject },
     maxTokens: { n: 4000, onReject },
     costLimit: { maxCost: 150_000, flattenFragments: true, onReject },
-    // Anyone may read the schema, so a suggestion gives nothing away and helps whoever mistyped.
+    // The schema is public, so suggestions leak nothing.
     blockFieldSuggestion: { enabled: false },
   })

@@ -14,7 +14,7 @@ export const run = async <A>(
 }
 
 /**
- * Runs a subscription's effect and answers its stream as an async iterable. A failure of the effect rejects the
+ * Runs a subscription's effect and returns its stream as an async iterable. A failure of the effect rejects the
  * subscribe operation; one of the stream ends the subscription with its error. Ending the iteration ends the stream.
  */
 export const subscribe = async <A>(

@@ -61,7 +61,7 @@ builder.scalarType("JSON", {
 })
 
 builder.scalarType("DateTime", {
-  description: "A point in time by RFC 3339, in UTC, with milliseconds: 2026-01-31T12:00:00.000Z.",
+  description: "An RFC 3339 timestamp in UTC, with milliseconds: 2026-01-31T12:00:00.000Z.",
   serialize: (milliseconds) => new Date(milliseconds).toISOString(),
   parseValue: () => {
     throw new GraphQLError("DateTime is only used in results")

@@ -17,12 +17,12 @@ import "./schema/action-delivery.ts"
 import "./schema/action-operations.ts"
 import "./schema/action.ts"
 
-builder.queryType({ description: "What can be read." })
+builder.queryType({ description: "Reads resources, matches, dead letters and actions." })
 builder.mutationType({
-  description: "What can be changed. A change is stored and queued when its mutation answers; `state` shows the rest.",
+  description: "A mutation returns once its change is stored and queued. Watch `state` to see it take effect.",
 })
 builder.subscriptionType({
-  description: "Live streams. Those of the feed can be resumed: remember the last `position` and pass it as `after`.",
+  description: "Live streams. To resume a feed subscription, pass the last `position` you received as `after`.",
 })
 
 /** The executable schema. */

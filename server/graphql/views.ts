@@ -5,8 +5,8 @@ import type { Services } from "./services.ts"
 import { run } from "./run.ts"
 
 /**
- * The resources as one operation sees them, each list read at most once, so that a nested query (the monitors of every
- * network, the sinks of every monitor) costs three reads whatever its size.
+ * Caches the resource lists for one operation, so that a nested query (the monitors of every network, the sinks of
+ * every monitor) costs at most three reads.
  */
 export class Views {
   readonly #services: Context.Context<Services>
@@ -30,7 +30,7 @@ export class Views {
     return (this.#sinks ??= this.#read((resources) => resources.sinks))
   }
 
-  /** Forgets what was read: a mutation is about to change it. */
+  /** Clears the cache before a mutation. */
   forget(): void {
     this.#networks = this.#monitors = this.#sinks = undefined
   }

@@ -29,7 +29,7 @@ export const makeYoga = (services: Context.Context<Services>): Yoga =>
       },
     },
     maxRequestBodySize: MAX_MESSAGE_BYTES,
-    // The server in front serves GraphiQL and health itself, and lets no other site in.
+    // http.ts serves GraphiQL and health checks, and refuses cross-site requests.
     graphiql: false,
     landingPage: false,
     cors: false,

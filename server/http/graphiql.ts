@@ -4,8 +4,8 @@ import { gzip } from "node:zlib"
 import { Effect } from "effect"
 import { GRAPHQL_PATH } from "../graphql/yoga.ts"
 
-const QUERY = `# What runs at present: press the button, or
-# Ctrl-Enter. The next tabs follow what happens
+const QUERY = `# The current state. Press the run button or
+# Ctrl-Enter. The next tabs follow matches
 # live, and add a monitor.
 query Overview {
   networks {
@@ -24,8 +24,8 @@ query Overview {
 }
 `
 
-const SUBSCRIPTION = `# Each match as it is found. To go on where you
-# were, pass the last position: (after: "...").
+const SUBSCRIPTION = `# Each match as it is found. To resume a
+# stream, pass the last position: (after: "...").
 subscription Matches {
   matches {
     position
@@ -34,8 +34,8 @@ subscription Matches {
 }
 `
 
-const RETRACTIONS = `# Each match that is taken back, because the
-# chain dropped the block that it was in.
+const RETRACTIONS = `# Each match that is retracted because a
+# reorganisation orphaned its block.
 subscription Retractions {
   retractions {
     position
@@ -70,7 +70,7 @@ mutation WatchTransfers {
 }
 `
 
-/** The page may load and reach nothing but this server. */
+/** Keeps the page from loading anything from other sites. */
 const CONTENT_SECURITY_POLICY = [
   "default-src 'none'",
   "script-src 'unsafe-inline' 'unsafe-eval' blob:",
@@ -84,7 +84,7 @@ const CONTENT_SECURITY_POLICY = [
   "frame-ancestors 'none'",
 ].join("; ")
 
-/** GraphiQL moves a tab away under the pointer that presses it for the first time, and the click is lost. */
+/** GraphiQL shifts a tab the first time it is pressed, which loses the click. */
 const TABS_STAY = "<style>.graphiql-tab:focus-within{transform:none!important}</style></head>"
 
 const render = async (hasToken: boolean): Promise<{ readonly plain: Buffer; readonly gzipped: Buffer }> => {
@@ -102,11 +102,11 @@ const render = async (hasToken: boolean): Promise<{ readonly plain: Buffer; read
   return { plain, gzipped: await promisify(gzip)(plain) }
 }
 
-/** Whether a request is a browser that opens the page. */
+/** Whether the request comes from a browser that opens the page. */
 export const wantsGraphiql = ({ method, headers }: IncomingMessage): boolean =>
   (method === "GET" || method === "HEAD") && (headers.accept ?? "").includes("text/html")
 
-/** Sends the page. It is made once, at its first use: the module is large and most servers never show it to anyone. */
+/** Serves the page, which is rendered on first use: the module is large and most servers never need it. */
 export const makeGraphiql = (hasToken: boolean) =>
   Effect.map(Effect.cached(Effect.promise(() => render(hasToken))), (page) =>
     Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {

@@ -8,7 +8,6 @@ const hostname = (text: string): string | null => {
   return url === null ? null : url.hostname.replace(/^\[|\]$/g, "").toLowerCase()
 }
 
-/** Whether a bound address or a host name means this machine alone. */
 export const isLoopback = (host: string): boolean =>
   host === "localhost" ||
   host.endsWith(".localhost") ||
@@ -16,16 +15,15 @@ export const isLoopback = (host: string): boolean =>
   host === "::ffff:127.0.0.1" ||
   (isIP(host) === 4 && host.startsWith("127."))
 
-/** What decides which requests are let in. */
 export interface GuardOptions {
   readonly loopback: boolean
-  /** A page of another site cannot know the token, so with one neither host nor origin says anything. */
+  /** Other sites cannot know the token, so it makes the host and origin checks unnecessary. */
   readonly hasToken: boolean
 }
 
 /**
- * Keeps pages of other sites, which a browser on this machine may have open, from using a server that asks for no
- * token: by its `Host` a request to a name that was rebound to loopback is told, by its `Origin` one from another site.
+ * Protects a server without a token from other sites that are open in a local browser. `Host` reveals DNS rebinding,
+ * and `Origin` reveals cross-site requests.
  */
 export const guard = ({ loopback, hasToken }: GuardOptions, headers: IncomingHttpHeaders): Refusal | null => {
   if (hasToken) return null
@@ -52,7 +50,7 @@ export const guard = ({ loopback, hasToken }: GuardOptions, headers: IncomingHtt
   return null
 }
 
-/** Bodies that a page of another site can send without being asked are refused, whatever they hold. */
+/** Only JSON is accepted, because other sites can send forms and plain text without a CORS preflight. */
 export const isJson = (headers: IncomingHttpHeaders): boolean =>
   /^application\/(graphql\+)?json\s*(;|$)/i.test(headers["content-type"] ?? "")
 

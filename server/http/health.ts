@@ -2,25 +2,25 @@ import { Clock, Effect } from "effect"
 import { Actions } from "../../core/actions/actions.ts"
 import type { Health } from "../../core/services/blockwatcher.ts"
 
-/** What the program's actions have not done, as their stores tell. */
+/** The unfinished work of the program's actions. */
 export interface ActionsHealth {
-  /** Those that have deliveries which wait or need someone. */
+  /** The actions that have waiting, failed or parked deliveries. */
   readonly actions: ReadonlyArray<{
     readonly action: string
     readonly waiting: number
-    /** How long ago the oldest of these came; null without any. */
+    /** The age of the oldest waiting delivery; null if there is none. */
     readonly oldestSeconds: number | null
     readonly failed: number
     readonly parked: number
   }>
-  /** Why an event store does not answer at present, or null. */
+  /** Why an event store is unavailable, or null. */
   readonly eventStore: string | null
 }
 
 /** How long a store may take to answer a health check. */
 const WAIT = "1 second"
 
-/** Never fails, and answers in time whatever the stores do. */
+/** Never fails, and returns in time even if a store hangs. */
 export const actionsHealth: Effect.Effect<ActionsHealth, never, Actions> = Effect.gen(function* () {
   const { overview } = yield* Actions
   const views = yield* overview(["waiting", "failed", "parked"])
@@ -42,7 +42,7 @@ export const actionsHealth: Effect.Effect<ActionsHealth, never, Actions> = Effec
   }),
 )
 
-/** Whether everything works: the database answers, and no network is in trouble. */
+/** Ready means that the database responds and no network has an error. */
 export const isReady = ({ networks, storage }: Health): boolean =>
   storage === null && networks.every(({ state, error }) => state !== "FAILED" && error === null)
 

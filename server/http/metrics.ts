@@ -15,7 +15,7 @@ const state = (network: string, name: string) =>
 
 const deadLetters = (network: string) =>
   Metric.gauge("blockwatcher_dead_letters", {
-    description: "Deliveries that used up their retries and are kept.",
+    description: "Stored dead letters.",
     attributes: { network },
   })
 
@@ -25,15 +25,15 @@ const sinkState = (sink: string, name: string) =>
     attributes: { sink, state: name },
   })
 
-const owed = (network: string, sink: string) =>
+const backlog = (network: string, sink: string) =>
   Metric.gauge("blockwatcher_owed_deliveries", {
-    description: "Deliveries that a sink is owed, as of a few seconds ago; no series while it is owed none.",
+    description: "The size of a sink's backlog, as of a few seconds ago; no series while it is empty.",
     attributes: { network, sink },
   })
 
-const owedOldest = (network: string, sink: string) =>
+const backlogAge = (network: string, sink: string) =>
   Metric.gauge("blockwatcher_owed_oldest_seconds", {
-    description: "How long the oldest of these waits.",
+    description: "The age of the oldest delivery in a sink's backlog.",
     attributes: { network, sink },
   })
 
@@ -46,17 +46,17 @@ const orphaned = (network: string, sink: string) =>
 const actionDeliveries = (attributes: { readonly store: string; readonly action: string; readonly state: string }) =>
   Metric.gauge("blockwatcher_action_deliveries", {
     description:
-      "Deliveries to actions that are not over or need someone, counted up to 10000 a series; no series where there are none.",
+      "Waiting, running, failed and parked action deliveries, capped at 10000 per series; no series for zero.",
     attributes,
   })
 
 const actionOldest = (store: string, action: string) =>
   Metric.gauge("blockwatcher_action_oldest_seconds", {
-    description: "How long ago the oldest delivery to an action came that waits.",
+    description: "The age of an action's oldest waiting delivery.",
     attributes: { store, action },
   })
 
-/** In a registry of this one answer: what is gone leaves no series. */
+/** Uses a new registry per scrape, so that deleted resources leave no series. */
 const formatted = <E, R>(update: Effect.Effect<void, E, R>): Effect.Effect<string, E, R> =>
   Effect.andThen(update, PrometheusMetrics.format()).pipe(
     Effect.provideServiceEffect(
@@ -65,7 +65,7 @@ const formatted = <E, R>(update: Effect.Effect<void, E, R>): Effect.Effect<strin
     ),
   )
 
-/** What only the database or a view knows of networks and sinks. */
+/** The network and sink gauges that are read at scrape time. */
 const ofNetworks = Effect.gen(function* () {
   const networks = yield* Effect.flatMap(Resources, (resources) => resources.networks)
   for (const network of networks) {
@@ -73,18 +73,18 @@ const ofNetworks = Effect.gen(function* () {
     yield* Metric.update(deadLetters(network.id), network.deadLetterCount)
   }
   const { health } = yield* Blockwatcher
-  const { sinks, networks: owing } = yield* health
+  const { sinks, networks: networksHealth } = yield* health
   for (const sink of sinks) yield* Metric.update(sinkState(sink.id, sink.state), 1)
-  for (const { id, owes, orphans = [] } of owing) {
+  for (const { id, owes, orphans = [] } of networksHealth) {
     for (const { sink, matches } of orphans) yield* Metric.update(orphaned(id, sink), matches)
     for (const { sink, deliveries, oldestSeconds } of owes) {
-      yield* Metric.update(owed(id, sink), deliveries)
-      yield* Metric.update(owedOldest(id, sink), oldestSeconds)
+      yield* Metric.update(backlog(id, sink), deliveries)
+      yield* Metric.update(backlogAge(id, sink), oldestSeconds)
     }
   }
 })
 
-/** What only the event stores know of actions. */
+/** The action gauges, read from the event stores at scrape time. */
 const ofActions = Effect.gen(function* () {
   const { overview } = yield* Actions
   const now = yield* Clock.currentTimeMillis
@@ -96,7 +96,7 @@ const ofActions = Effect.gen(function* () {
   }
 })
 
-/** Everything that is measured, as Prometheus reads it. The rest is worth the most while a database is away. */
+/** All metrics. If a database is unavailable, its gauges are omitted and the others are still served. */
 export const metricsBody = Effect.map(
   Effect.all([
     PrometheusMetrics.format(),

@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http"
 
-/** An answer that is given before GraphQL is reached, in the shape of a GraphQL error. */
+/** Rejects a request before it reaches GraphQL. Sent in the shape of a GraphQL error. */
 export interface Refusal {
   readonly status: number
   readonly code: string
@@ -22,7 +22,6 @@ export const sendRefusal = (response: ServerResponse, { status, code, message }:
   sendJson(response, status, { errors: [{ message, extensions: { code } }] })
 }
 
-/** Sends a text of the given type. */
 export const sendText = (response: ServerResponse, type: string, body: string): void => {
   response.writeHead(200, { "content-type": type, "content-length": Buffer.byteLength(body) })
   response.end(body)

@@ -4,10 +4,10 @@ import type { Refusal } from "./reply.ts"
 
 const digest = (text: string): Buffer => createHash("sha256").update(text).digest()
 
-/** Checks a presented `authorization` value in a time that says nothing about how much of it was right. */
+/** Checks an `authorization` value in constant time. */
 export type TokenCheck = (authorization: unknown) => boolean
 
-/** The check for a server with this token; a server without one lets everyone in. */
+/** Without a token, every request passes. */
 export const tokenCheck = (token: Redacted.Redacted | null): TokenCheck => {
   if (token === null) return () => true
   const expected = digest(Redacted.value(token))

@@ -10,12 +10,12 @@ import { MAX_MESSAGE_BYTES, type Yoga } from "../graphql/yoga.ts"
 import { guard, type GuardOptions } from "./guard.ts"
 import { type TokenCheck, unauthenticated } from "./token.ts"
 
-/** A peer that answers no ping for so long is gone. */
+/** A peer that has not answered by the next ping is disconnected. */
 const PING_INTERVAL_MS = 12_000
 
 interface Extra {
   readonly request: IncomingMessage
-  /** Whether the token came with the connection; without it each operation must bring it. */
+  /** Whether the connection presented the token. If not, each operation must. */
   authorized: boolean
 }
 
@@ -36,11 +36,11 @@ const authorizationIn = (fields: Record<string, unknown>): unknown => {
 
 /** GraphQL over WebSocket by the graphql-transport-ws protocol. */
 export interface WebSocketEndpoint {
-  /** Takes a connection over that asked for an upgrade. */
+  /** Handles an HTTP upgrade request. */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
-  /** Tells every client that the server goes away, which ends their subscriptions here; clients may reconnect. */
+  /** Closes every connection with "going away", which ends its subscriptions. Clients may reconnect. */
   readonly close: () => void
-  /** Cuts what is still connected. */
+  /** Destroys the remaining connections. */
   readonly terminate: () => void
 }
 
@@ -101,7 +101,7 @@ export const makeWebSocketEndpoint = (options: {
     socket.on("pong", () => {
       answered = true
     })
-    // What the peer did wrong (a message that is too long, bytes that are no frame) has closed the socket already.
+    // A protocol error (an oversized message, an invalid frame) has already closed the socket.
     socket.on("error", (error) => log(Effect.logDebug("a WebSocket connection failed", error.message)))
 
     const closed = operations.opened(

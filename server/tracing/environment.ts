@@ -14,18 +14,18 @@ import {
 
 /** How traces are exported. */
 export interface TracingEnvironment {
-  /** With the path of traces. */
+  /** Includes the path for traces. */
   readonly endpoint: URL
   readonly protocol: Protocol
   readonly compression: "gzip" | "none"
   readonly headers: Redacted.Redacted<Readonly<Record<string, string>>>
-  /** How long the collector has for an answer, in ms. */
+  /** The timeout of a request to the collector. */
   readonly timeoutMs: number
-  /** How long spans wait to be sent together, in ms, and how many at most. */
+  /** How long spans are collected into a batch. */
   readonly delayMs: number
   readonly batchSize: number
   readonly serviceName: string
-  /** What the spans say of this process. */
+  /** The attributes that describe this process. */
   readonly resource: Readonly<Record<string, string>>
   /** The share of the traces that are kept, from 0 to 1. */
   readonly share: number
@@ -45,14 +45,14 @@ const DEFAULT_ENDPOINT = new URL("http://localhost:4318/v1/traces")
 const secret = () => "a value that is not shown"
 
 /**
- * Reads the OTEL_ variables of OpenTelemetry from the ConfigProvider: null unless they say where traces go. What is wrong
- * with them is added to `problems`; what is exported nowhere is not judged.
+ * Reads the OTEL_ variables from the ConfigProvider, adding invalid ones to `problems`. If no exporter is configured,
+ * returns null without validating the rest.
  */
 export const readTracing = Effect.fnUntraced(function* (problems: Array<string>) {
   const read = <A>(name: string, parse: Variable<A>["parse"], byDefault: A, shown?: Variable<A>["shown"]) =>
     readVariable(problems, { name: `OTEL_${name}`, parse, byDefault, ...(shown === undefined ? {} : { shown }) })
 
-  /** That of traces, or that of all signals. */
+  /** The variable for traces overrides the one for all signals. */
   const readOtlp = <A>(name: string, parse: Variable<A>["parse"], byDefault: A, shown?: Variable<A>["shown"]) =>
     Effect.flatMap(read(`EXPORTER_OTLP_${name}`, parse, byDefault, shown), (common) =>
       read(`EXPORTER_OTLP_TRACES_${name}`, parse, common, shown),
@@ -68,7 +68,7 @@ export const readTracing = Effect.fnUntraced(function* (problems: Array<string>)
   if (endpoint === null) return null
 
   const protocols = ["http/protobuf", "http/json"] as const
-  const advice = "; gRPC is not spoken: name the collector's HTTP endpoint, as a rule that of port 4318"
+  const advice = "; gRPC is not supported: use the collector's HTTP endpoint, usually on port 4318"
   const sampler = yield* read("TRACES_SAMPLER", parseWord(SAMPLERS), "parentbased_always_on")
   const ratio = yield* read("TRACES_SAMPLER_ARG", parseShare, 1)
   const resource = yield* read<TracingEnvironment["resource"]>("RESOURCE_ATTRIBUTES", parseAttributes, {})

@@ -3,10 +3,10 @@ import { OtlpExporter, OtlpSerialization, OtlpTracer } from "effect/observabilit
 import { collectorClient } from "./collector.ts"
 import type { TracingEnvironment } from "./environment.ts"
 
-/** How long what is left may take to be sent at the end, in ms: less than the time between a drain and an end by force. */
+/** The timeout of the final flush. Shorter than the grace period before a forced exit. */
 const LAST_MS = 1_500
 
-/** Keeps a share of the traces: it is decided at the root, and holds for all that follows. */
+/** Samples a share of the traces. The root span decides for all its descendants. */
 const sampled = (tracer: Tracer.Tracer, share: number): Tracer.Tracer =>
   share === 1
     ? tracer
@@ -17,7 +17,7 @@ const sampled = (tracer: Tracer.Tracer, share: number): Tracer.Tracer =>
         },
       })
 
-/** The tracer that an environment asks for: it sends spans to an OTLP collector, and waits for it with nothing but the last. */
+/** Exports spans to an OTLP collector in the background. Only the final flush waits for it. */
 export const tracingLayer = (environment: TracingEnvironment): Layer.Layer<never> => {
   const { endpoint, protocol, compression, headers, delayMs, batchSize, serviceName, resource, share } = environment
   const tracer = OtlpTracer.make({
@@ -37,7 +37,7 @@ export const tracingLayer = (environment: TracingEnvironment): Layer.Layer<never
       OtlpExporter.layerFlusher,
       protocol === "http/json" ? OtlpSerialization.layerJson : OtlpSerialization.layerProtobuf,
       collectorClient(environment),
-      // All of it is read and judged already.
+      // The variables have already been read and validated.
       ConfigProvider.layer(ConfigProvider.fromUnknown({})),
     ]),
   )

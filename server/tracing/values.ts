@@ -1,31 +1,29 @@
 import { Redacted, Result } from "effect"
 import type { Parsed } from "../environment-reader.ts"
 
-/** How spans are written for the collector. */
 export type Protocol = "http/protobuf" | "http/json"
 
-/** Where spans are sent; never with what lets one in. */
+/** Parses a collector URL, which must not contain credentials. */
 export const parseEndpoint = (text: string): Parsed<URL> => {
   const url = URL.parse(text)
   if (url === null || (url.protocol !== "http:" && url.protocol !== "https:"))
     return Result.fail("expected the http:// or https:// URL of an OTLP collector, such as http://127.0.0.1:4318")
   return url.username === "" && url.password === ""
     ? Result.succeed(url)
-    : Result.fail("expected a URL without a user and password; give what lets one in by OTEL_EXPORTER_OTLP_HEADERS")
+    : Result.fail("expected a URL without a user and password; pass credentials in OTEL_EXPORTER_OTLP_HEADERS")
 }
 
-/** A URL as an error may show it, whatever it is. */
+/** Hides credentials and parameters for error messages, even in a malformed URL. */
 export const shownUrl = (text: string): string =>
   JSON.stringify(text.replace(/^([^:]*:\/\/)?.*@/s, "$1***@").replace(/\?.*$/s, "?***"))
 
-/** The path of traces behind the collector's own. */
+/** Appends the path for traces to the collector's base URL. */
 export const tracesOf = (base: URL): URL => {
   const url = new URL(base)
   url.pathname = `${url.pathname.replace(/\/$/, "")}/v1/traces`
   return url
 }
 
-/** One of these words. */
 export const parseWord =
   <W extends string>(words: ReadonlyArray<W>, advice = "") =>
   (text: string): Parsed<W> => {
@@ -33,7 +31,7 @@ export const parseWord =
     return word === undefined ? Result.fail(`expected ${words.join(" or ")}${advice}`) : Result.succeed(word)
   }
 
-/** `name=value` pairs with commas between them, percent-encoded where needed; null if it is none. */
+/** Parses comma-separated, percent-encoded `name=value` pairs; null if malformed. */
 const parsePairs = (text: string): ReadonlyMap<string, string> | null => {
   const pairs = new Map<string, string>()
   for (const item of text.split(",")) {
@@ -57,13 +55,13 @@ const decoded = (text: string): string | null => {
 const NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
 const VALUE = /^[\t\x20-\x7e\x80-\xff]*$/
 
-/** Headers that may hold what lets one in. */
+/** The result is redacted because headers may contain credentials. */
 export const parseHeaders = (text: string): Parsed<Redacted.Redacted<Readonly<Record<string, string>>>> => {
   const pairs = parsePairs(text)
   const areHeaders = pairs?.entries().every(([name, value]) => NAME.test(name) && VALUE.test(value)) ?? false
   return pairs === null || !areHeaders
     ? Result.fail(
-        "expected HTTP headers as NAME=VALUE with commas between them; what is special in a value is written as %20",
+        "expected HTTP headers as comma-separated NAME=VALUE pairs; percent-encode special characters, as in %20",
       )
     : Result.succeed(Redacted.make(Object.fromEntries(pairs)))
 }
@@ -71,11 +69,10 @@ export const parseHeaders = (text: string): Parsed<Redacted.Redacted<Readonly<Re
 export const parseAttributes = (text: string): Parsed<Readonly<Record<string, string>>> => {
   const pairs = parsePairs(text)
   return pairs === null
-    ? Result.fail("expected NAME=VALUE with commas between them, such as deployment.environment.name=staging")
+    ? Result.fail("expected comma-separated NAME=VALUE pairs, such as deployment.environment.name=staging")
     : Result.succeed(Object.fromEntries(pairs))
 }
 
-/** A share between 0 and 1. */
 export const parseShare = (text: string): Parsed<number> => {
   const share = /^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN
   return share >= 0 && share <= 1 ? Result.succeed(share) : Result.fail("expected a number from 0 to 1")

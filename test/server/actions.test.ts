@@ -455,7 +455,7 @@ describe("blockwatcher actions", () => {
         lines[1]!,
         /^runtime:1 +20\S+Z +credit +FAILED +deposited +- +1 +attempts_exhausted +the books are closed$/,
       )
-      assert.strictEqual(lines[3], "1 of 4 deliveries; go on with --after runtime:1")
+      assert.strictEqual(lines[3], "1 of 4 deliveries; continue with --after runtime:1")
       const page = JSON.parse(json.stdout)
       assert.deepEqual([page.totalCount, page.deliveries[0].calls[0].operation], [1, "bank.pay"])
       assert.deepEqual([slip.code, slip.stdout], [1, ""])
@@ -478,7 +478,7 @@ describe("blockwatcher actions", () => {
       )
       assert.strictEqual(named.code, 1)
       const said = named.stdout.trimEnd().split("\n")
-      assert.strictEqual(said[0], "runtime:1: waits for a run")
+      assert.strictEqual(said[0], "runtime:1: queued to run")
       assert.match(
         said[1]!,
         /^runtime:4: delivery runtime:4: call bank\.pay was sent.* resolve it, or cancel it \(CONFLICT\)$/,
@@ -500,8 +500,8 @@ describe("blockwatcher actions", () => {
         ],
         { concurrency: "unbounded" },
       )
-      assert.deepEqual([all.code, all.stdout], [0, "1 wait for a run, 0 left as they were\n"])
-      assert.deepEqual([resolved.code, resolved.stdout], [0, "runtime:4: is resolved, and goes on\n"])
+      assert.deepEqual([all.code, all.stdout], [0, "1 queued to run, 0 skipped\n"])
+      assert.deepEqual([resolved.code, resolved.stdout], [0, "runtime:4: resolved, and queued to run\n"])
       assert.deepEqual([one.code, one.stderr], [1, "blockwatcher: it failed for 1 of 1 deliveries\n"])
       yield* until("succeeded", "credit", 2)
       yield* until("succeeded", "pays", 1)
@@ -512,11 +512,14 @@ describe("blockwatcher actions", () => {
     Effect.gen(function* () {
       const { url } = yield* serve()
       const refusals: ReadonlyArray<readonly [ReadonlyArray<string>, RegExp]> = [
-        [["retry"], /name the deliveries by their ids, or all of some by --state/],
-        [["retry", "runtime:1", "--state", "failed", "--action", "x"], /--state and --action go without ids/],
-        [["cancel", "--action", "x"], /name the deliveries by their ids, or all of some by --action and --state/],
-        [["resolve", "runtime:1"], /say what came of the call: --done \(with its --result\) or --no-done/],
-        [["resolve", "runtime:1", "--no-done", "--result", "1"], /--result goes with --done/],
+        [["retry"], /give delivery ids, or select deliveries with --state/],
+        [
+          ["retry", "runtime:1", "--state", "failed", "--action", "x"],
+          /--state and --action cannot be combined with ids/,
+        ],
+        [["cancel", "--action", "x"], /give delivery ids, or select deliveries with --action and --state/],
+        [["resolve", "runtime:1"], /give the outcome of the call: --done \(with its --result\) or --no-done/],
+        [["resolve", "runtime:1", "--no-done", "--result", "1"], /--result requires --done/],
         [["resolve", "runtime:1", "--done", "--result", "{"], /--result is not JSON; quote it/],
       ]
       yield* Effect.forEach(

@@ -196,7 +196,7 @@ describe.concurrent("the blockwatcher command", () => {
     assert.strictEqual(unknown.output.stdout, "")
     assert.match(
       unknown.output.stderr,
-      /^blockwatcher: Unknown subcommand "sevre" .*\n\n.*\n +serve\nRun blockwatcher --help for what there is\.\n$/,
+      /^blockwatcher: Unknown subcommand "sevre" .*\n\n.*\n +serve\nRun blockwatcher --help for usage\.\n$/,
     )
     const flag = start([BIN, "dead-letters", "list", "--netwrk", "a"])
     assert.strictEqual(await flag.ended, 1)

@@ -193,7 +193,7 @@ describe("blockwatcher dead-letters", () => {
         lines[1]!,
         new RegExp(`^${letters[0]!.id} +20\\S+Z +a +all +MATCH +1:1048576 +1 +yes +permanent: no$`),
       )
-      assert.match(lines[4]!, /^2 of 3 dead letters; go on with --after \S+$/)
+      assert.match(lines[4]!, /^2 of 3 dead letters; continue with --after \S+$/)
       const after = lines[4]!.split(" ").at(-1)!
       const second = yield* cli(["list", "--network", "test", "--after", after, "--json", "--url", url], variables)
       const page = JSON.parse(second.stdout)
@@ -221,24 +221,24 @@ describe("blockwatcher dead-letters", () => {
         `nothing: dead letter "nothing" does not exist (NOT_FOUND)`,
         `${letters[1]!.id}: delivered`,
       ])
-      assert.strictEqual(named.stderr, "blockwatcher: it failed for 2 of 3 letters\n")
+      assert.strictEqual(named.stderr, "blockwatcher: it failed for 2 of 3 dead letters\n")
       const discarded = yield* run("discard", letters[2]!.id, "--json")
       assert.deepEqual(JSON.parse(discarded.stdout), [{ id: letters[2]!.id, done: true, said: "discarded" }])
       feed.fork(7, "x", [], [])
       yield* waitForWords(a, ["+2", "-8"])
       const all = yield* run("replay", "--network", "test", "--first", "2")
       assert.strictEqual(all.code, 1)
-      assert.match(all.stdout, /^1 delivered, 1 failed, 0 left as they were\ngo on behind these with --after \S+\n$/)
-      assert.match(all.stderr, /^blockwatcher: 1 letters failed again; the list says why\n$/)
+      assert.match(all.stdout, /^1 delivered, 1 failed, 0 skipped\ncontinue with --after \S+\n$/)
+      assert.match(all.stderr, /^blockwatcher: 1 dead letters failed again; the list says why\n$/)
       const after = all.stdout.trimEnd().split(" ").at(-1)!
       const rest = yield* run("replay", "--network", "test", "--sink", "a", "--after", after)
       assert.strictEqual(rest.code, 0)
       assert.match(
         rest.stdout,
-        /^3 delivered, 0 failed, 1 left as they were\nleft: a letter cannot be replayed: its match was taken back .*\n$/,
+        /^3 delivered, 0 failed, 1 skipped\nskipped: a letter cannot be replayed: its match was taken back .*\n$/,
       )
       const offered = yield* run("offer-retractions", "--network", "test", "--sink", "a")
-      assert.deepEqual([offered.code, offered.stdout], [0, "0 retractions are owed again\n"])
+      assert.deepEqual([offered.code, offered.stdout], [0, "0 retractions are queued again\n"])
       const ended = yield* run("discard", "--network", "test", "--kind", "match", "--ended")
       assert.deepEqual([ended.code, ended.stdout], [0, "1 dead letters are discarded\n"])
       const gone = yield* run("discard", "--network", "test")
@@ -258,8 +258,8 @@ describe("blockwatcher dead-letters", () => {
         [
           1,
           [
-            "0 delivered, 0 failed, 3 left as they were",
-            `left: sink "a" is paused (by an operator); let it go on with resumeSink, then repeat this`,
+            "0 delivered, 0 failed, 3 skipped",
+            `skipped: sink "a" is paused (by an operator); let it go on with resumeSink, then repeat this`,
             "",
           ],
         ],
@@ -275,15 +275,12 @@ describe("blockwatcher dead-letters", () => {
       const offered = yield* run("offer-retractions", "--network", "test", "--sink", "a")
       assert.deepEqual(
         [offered.code, offered.stdout],
-        [
-          0,
-          "1 retractions are owed again; the sink is sent them in their turn, and what fails again is a dead letter again\n",
-        ],
+        [0, "1 retractions are queued again; they are sent in order, and any that fails becomes a dead letter again\n"],
       )
       yield* waitForLetters(runtime, 3)
       const some = yield* run("replay", "--network", "test")
       assert.strictEqual(some.code, 0)
-      assert.match(some.stdout, /^2 delivered, 0 failed, 1 left as they were\nleft: a letter cannot be replayed: /)
+      assert.match(some.stdout, /^2 delivered, 0 failed, 1 skipped\nskipped: a letter cannot be replayed: /)
     }),
   )
 
@@ -292,9 +289,9 @@ describe("blockwatcher dead-letters", () => {
       const { url } = yield* serve(1)
       const list = ["list", "--network", "test"]
       const refusals: ReadonlyArray<readonly [ReadonlyArray<string>, Record<string, string>, RegExp]> = [
-        [[...list, "--url", url], {}, /the server wants a token: set BLOCKWATCHER_API_TOKEN/],
-        [[...list, "--url", url], { BLOCKWATCHER_API_TOKEN: "other-token" }, /the server does not know this token/],
-        [[...list, "--url", new URL("/healthz", url).href], {}, /not as a blockwatcher server does; the URL must be/],
+        [[...list, "--url", url], {}, /the server requires a token: set BLOCKWATCHER_API_TOKEN/],
+        [[...list, "--url", url], { BLOCKWATCHER_API_TOKEN: "other-token" }, /the server rejected this token/],
+        [[...list, "--url", new URL("/healthz", url).href], {}, /without a GraphQL response; use the URL/],
         [
           [...list, "--url", "http://127.0.0.1:1/graphql"],
           {},
@@ -306,8 +303,8 @@ describe("blockwatcher dead-letters", () => {
           { BLOCKWATCHER_PORT: "many", BLOCKWATCHER_HOST: "?" },
           /BLOCKWATCHER_HOST is "\?".*\n.*BLOCKWATCHER_PORT is "many"/,
         ],
-        [["replay"], {}, /name either the letters by their ids, or a network by --network/],
-        [["discard", "x", "--network", "test"], {}, /name either the letters/],
+        [["replay"], {}, /give either dead letter ids or --network/],
+        [["discard", "x", "--network", "test"], {}, /give either dead letter ids or --network/],
         [["discard", "x", "--sink", "a"], {}, /--sink and --monitor go with --network/],
         [["discard", "x", "--ended"], {}, /--kind and --ended go with --network/],
       ]

@@ -104,7 +104,7 @@ describe("the environment", () => {
       'BLOCKWATCHER_FEED_RETENTION is "1e3": expected an integer from 1 to 1000000000',
       "BLOCKWATCHER_API_TOKEN is a value that is not shown: expected printable ASCII characters without spaces, or the variable unset for a server without a token",
       'BLOCKWATCHER_SCRIPTS_DIR is "/nowhere": expected a directory that exists',
-      'BLOCKWATCHER_EGRESS_ALLOW is "10.0.0.0/8,10.0.0.1,x": expected CIDRs with commas between them, such as 10.0.0.0/8,192.168.1.7/32; not one: "10.0.0.1", "x"',
+      'BLOCKWATCHER_EGRESS_ALLOW is "10.0.0.0/8,10.0.0.1,x": expected comma-separated CIDRs, such as 10.0.0.0/8,192.168.1.7/32; invalid: "10.0.0.1", "x"',
       'BLOCKWATCHER_DRAIN_TIMEOUT_MS is "-1": expected an integer from 0 to 3600000',
     ])
   })
@@ -145,8 +145,8 @@ describe("the environment", () => {
       BLOCKWATCHER_PORT: "1",
     })
     assert.deepEqual(warnings.toSorted(), [
-      "BLOCKWATCHER_PROT is set but means nothing; did you mean BLOCKWATCHER_PORT?",
-      "BLOCKWATCHER_SOMETHING_ELSE is set but means nothing",
+      "BLOCKWATCHER_PROT is set but is not a known variable; did you mean BLOCKWATCHER_PORT?",
+      "BLOCKWATCHER_SOMETHING_ELSE is set but is not a known variable",
     ])
   })
 
@@ -213,13 +213,13 @@ describe("the environment", () => {
       'BLOCKWATCHER_PORT is "x": expected an integer from 0 to 65535',
       'OTEL_SDK_DISABLED is "maybe": expected true or false',
       'OTEL_TRACES_EXPORTER is "otlp,console": expected otlp or none',
-      'OTEL_EXPORTER_OTLP_ENDPOINT is "http://***@collector.example:4318?***": expected a URL without a user and password; give what lets one in by OTEL_EXPORTER_OTLP_HEADERS',
+      'OTEL_EXPORTER_OTLP_ENDPOINT is "http://***@collector.example:4318?***": expected a URL without a user and password; pass credentials in OTEL_EXPORTER_OTLP_HEADERS',
       'OTEL_TRACES_SAMPLER is "jaeger_remote": expected always_on or always_off or traceidratio or parentbased_always_on or parentbased_always_off or parentbased_traceidratio',
       'OTEL_TRACES_SAMPLER_ARG is "2": expected a number from 0 to 1',
-      'OTEL_RESOURCE_ATTRIBUTES is "a=%": expected NAME=VALUE with commas between them, such as deployment.environment.name=staging',
-      'OTEL_EXPORTER_OTLP_PROTOCOL is "grpc": expected http/protobuf or http/json; gRPC is not spoken: name the collector\'s HTTP endpoint, as a rule that of port 4318',
-      "OTEL_EXPORTER_OTLP_HEADERS is a value that is not shown: expected HTTP headers as NAME=VALUE with commas between them; what is special in a value is written as %20",
-      "OTEL_EXPORTER_OTLP_TRACES_HEADERS is a value that is not shown: expected HTTP headers as NAME=VALUE with commas between them; what is special in a value is written as %20",
+      'OTEL_RESOURCE_ATTRIBUTES is "a=%": expected comma-separated NAME=VALUE pairs, such as deployment.environment.name=staging',
+      'OTEL_EXPORTER_OTLP_PROTOCOL is "grpc": expected http/protobuf or http/json; gRPC is not supported: use the collector\'s HTTP endpoint, usually on port 4318',
+      "OTEL_EXPORTER_OTLP_HEADERS is a value that is not shown: expected HTTP headers as comma-separated NAME=VALUE pairs; percent-encode special characters, as in %20",
+      "OTEL_EXPORTER_OTLP_TRACES_HEADERS is a value that is not shown: expected HTTP headers as comma-separated NAME=VALUE pairs; percent-encode special characters, as in %20",
       'OTEL_EXPORTER_OTLP_TIMEOUT is "10s": expected an integer from 1 to 600000',
     ])
   })

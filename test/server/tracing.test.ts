@@ -58,7 +58,7 @@ describe("a collector", () => {
       yield* passUntil(() => logged.length === 2, span)
       const where = `${collector.origin}/v1/traces`
       assert.deepStrictEqual(logged, [
-        `Warn traces cannot be sent to ${where}: it answers HTTP 401; those of the meantime are lost`,
+        `Warn traces cannot be sent to ${where}: it answers HTTP 401; they are dropped until it recovers`,
         `Info traces are sent to ${where} again`,
       ])
     }),
@@ -73,7 +73,7 @@ describe("a collector", () => {
       yield* passUntil(() => logged.length > 0)
       assert.isAtMost(collector.requests.length, 4)
       assert.deepStrictEqual(logged, [
-        `Warn traces cannot be sent to ${collector.origin}/v1/traces: it does not take them as fast as they come; those of the meantime are lost`,
+        `Warn traces cannot be sent to ${collector.origin}/v1/traces: the collector cannot keep up; they are dropped until it recovers`,
       ])
       const closing = yield* Effect.forkChild(close)
       yield* TestClock.adjust("2 seconds")

@@ -37,7 +37,6 @@ const Delivery = Schema.Struct({
   settledAt: Schema.NullOr(Schema.String),
 })
 
-/** A delivery as the server shows it. */
 export type Delivery = typeof Delivery.Type
 
 const DELIVERY = `id store action event { id type version tenant network matchId life kind createdAt } state attempts due

@@ -3,13 +3,13 @@ import { Config, Effect, Option, type Redacted, Result } from "effect"
 import { displayed, parseHost, parseInteger, parseToken } from "../../environment-values.ts"
 import { EnvironmentRefused } from "../../environment.ts"
 
-/** Where a running server is asked, and with what token. */
+/** The URL and API token of a running server. */
 export interface Address {
   readonly url: string
   readonly token: Redacted.Redacted | null
 }
 
-/** A server that listens on every address of this machine is reached by its loopback. */
+/** A server that listens on all addresses is reached through loopback. */
 const reachable = (host: string): string => {
   if (host === "0.0.0.0") return "127.0.0.1"
   if (host === "::") return "[::1]"
@@ -43,7 +43,7 @@ export const readAddress = Effect.fnUntraced(function* (url: Option.Option<strin
   }
   const host = (yield* read("HOST", parseHost)) ?? "127.0.0.1"
   const port = (yield* read("PORT", parseInteger(0, 65_535))) ?? 4000
-  if (port === 0) problems.push("BLOCKWATCHER_PORT is 0, so that only the server knows its port: name it by --url")
+  if (port === 0) problems.push("BLOCKWATCHER_PORT is 0, so only the server knows its port: pass --url")
   if (problems.length > 0) return yield* new EnvironmentRefused({ problems })
   return { url: `http://${reachable(host)}:${port}/graphql`, token } satisfies Address
 })

@@ -17,7 +17,7 @@ const Answer = Schema.Struct({
   ),
 })
 
-/** Sends one operation to the server, however long it takes, and answers its data in the shape that is expected. */
+/** Sends one operation, without a timeout, and decodes its data with `shape`. */
 export const ask = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>>(
   { url, token }: Address,
   operation: { readonly query: string; readonly variables: Readonly<Record<string, unknown>> },
@@ -33,7 +33,7 @@ export const ask = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>
     Effect.mapError(
       (error) =>
         new CommandFailed({
-          reason: `no answer from ${url}: ${rootCause(error)}; is the server running there? Start it with \`blockwatcher serve\`, or name another by --url, or by BLOCKWATCHER_HOST and BLOCKWATCHER_PORT`,
+          reason: `no answer from ${url}: ${rootCause(error)}; is the server running there? Start it with \`blockwatcher serve\`, or choose another with --url, or with BLOCKWATCHER_HOST and BLOCKWATCHER_PORT`,
         }),
     ),
   )
@@ -42,7 +42,9 @@ export const ask = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>
     Effect.mapError(
       () =>
         new CommandFailed({
-          reason: `${url} answers with HTTP ${response.status}, and not as a blockwatcher server does; the URL must be that of its GraphQL, such as http://127.0.0.1:4000/graphql`,
+          reason:
+            `${url} returned HTTP ${response.status} without a GraphQL response; use the URL of a blockwatcher ` +
+            "server's GraphQL endpoint, such as http://127.0.0.1:4000/graphql",
         }),
     ),
   )
@@ -50,7 +52,7 @@ export const ask = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>
   if (error !== undefined) {
     const code = error.extensions?.code
     if (code === "UNAUTHENTICATED") {
-      const what = token === null ? "wants a token" : "does not know this token"
+      const what = token === null ? "requires a token" : "rejected this token"
       return yield* new CommandFailed({
         reason: `the server ${what}: set BLOCKWATCHER_API_TOKEN to the one it was started with`,
       })
@@ -59,7 +61,7 @@ export const ask = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>
   }
   return yield* Schema.decodeUnknownEffect(shape)(answer.data).pipe(
     Effect.mapError(
-      () => new CommandFailed({ reason: `${url} answers otherwise than expected; is it a server of this version?` }),
+      () => new CommandFailed({ reason: `${url} returned unexpected data; does the server run the same version?` }),
     ),
   )
 })

@@ -1,6 +1,6 @@
 import { Schema } from "effect"
 
-/** A command did not do what was asked, or not all of it. */
+/** A command failed, completely or in part. */
 export class CommandFailed extends Schema.TaggedError<CommandFailed>()("CommandFailed", { reason: Schema.String }) {
   override get message() {
     return this.reason

@@ -4,18 +4,19 @@ import { readAddress } from "./address.ts"
 import { CommandFailed } from "./command-failed.ts"
 import { oneLine } from "./one-line.ts"
 
-/** The flags of every command that asks a running server. */
+/** The flags of every command that calls a running server. */
 export const common = {
   url: Flag.String("url").pipe(
     Flag.withDescription(
-      "The server's GraphQL; unless given, as BLOCKWATCHER_HOST and BLOCKWATCHER_PORT say (http://127.0.0.1:4000/graphql). Its token is read from BLOCKWATCHER_API_TOKEN.",
+      "The server's GraphQL URL. Defaults to BLOCKWATCHER_HOST and BLOCKWATCHER_PORT " +
+        "(http://127.0.0.1:4000/graphql). The token is read from BLOCKWATCHER_API_TOKEN.",
     ),
     Flag.optional,
   ),
   json: Flag.Boolean("json").pipe(Flag.withDescription("Prints JSON."), Flag.withDefault(false)),
 }
 
-/** An operation of the server: its text, and the shape of what it answers. */
+/** A GraphQL operation and the schema of its result. */
 export interface Operation<S extends Schema.Codec<any, any> = Schema.Codec<any, any>> {
   readonly query: string
   readonly shape: S
@@ -23,14 +24,14 @@ export interface Operation<S extends Schema.Codec<any, any> = Schema.Codec<any, 
 
 export const operation = <S extends Schema.Codec<any, any>>(query: string, shape: S): Operation<S> => ({ query, shape })
 
-/** Asks the server; variables that are not set are left out. */
+/** Sends an operation to the server, omitting unset variables. */
 export const send = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>>(
   url: Option.Option<string>,
   { query, shape }: Operation<S>,
   variables: Readonly<Record<string, Option.Option<unknown>>>,
 ) {
   const address = yield* readAddress(url)
-  // The client takes a while to load, which the help text need not wait for.
+  // Loaded lazily to keep --help fast.
   const { ask } = yield* Effect.promise(() => import("./ask.ts"))
   const set = Object.entries(variables).flatMap(([name, value]) => (Option.isSome(value) ? [[name, value.value]] : []))
   return yield* ask(address, { query, variables: Object.fromEntries(set) }, shape)
@@ -40,10 +41,9 @@ export const print = (json: boolean, value: unknown, text: string) =>
   Console.log(json ? JSON.stringify(value, null, 2) : text)
 
 /**
- * Does the same to each of what is named: what fails for one says nothing of the next. Fails at the end if it did not go well
- * for all.
+ * Runs `act` for every id, continuing after failures. Fails at the end if any of them failed.
  *
- * @param what they are, in the plural
+ * @param what the plural noun for the error message
  */
 export const each = Effect.fnUntraced(function* <E, R>(
   json: boolean,

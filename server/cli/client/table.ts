@@ -1,6 +1,6 @@
 import { oneLine } from "./one-line.ts"
 
-/** Lines with aligned columns under a heading; the last column is as long as it is. */
+/** Aligns columns under a heading. The last column is not padded. */
 export const table = (heading: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<string>>): string => {
   const cells = [heading, ...rows.map((row) => row.map(oneLine))]
   const widths = heading.map((_, column) => Math.max(...cells.map((row) => row[column]!.length)))

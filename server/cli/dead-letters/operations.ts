@@ -16,7 +16,6 @@ const Letter = Schema.Struct({
   whyNot: Schema.NullOr(Schema.String),
 })
 
-/** A dead letter as the server shows it. */
 export type Letter = typeof Letter.Type
 
 const LETTER = `id network sink monitor matchId cursor { primary secondary } kind attempts reason createdAt replayable whyNot`

@@ -9,86 +9,89 @@ import { DeliveryKindType } from "./dead-letter.ts"
 import { PageInfoType } from "./page-info.ts"
 
 export const ActionDeliveryStateType = builder.enumType("ActionDeliveryState", {
-  description: "Where a delivery of an event to an action stands.",
+  description: "The state of an action delivery.",
   values: {
-    WAITING: { value: "waiting", description: "It is run when it is due, at first or again." },
-    RUNNING: { value: "running", description: "A runner has it at present." },
-    SUCCEEDED: { value: "succeeded", description: "It is handled. Kept for the retention, then removed." },
+    WAITING: { value: "waiting", description: "Waits until its first run or a retry is due." },
+    RUNNING: { value: "running", description: "A runner is executing it." },
+    SUCCEEDED: { value: "succeeded", description: "Completed. Removed after the retention period." },
     FAILED: {
       value: "failed",
       description:
-        "It is not tried any more: it used up its attempts, the program has no such action, or its chain of events is too long. Mend what `reason` says, then retry it, or cancel it. Kept for the retention, then removed.",
+        "No longer retried: it used up its attempts, the program has no such action, or its chain of events is " +
+        "too long. Fix the cause in `reason` and retry it, or cancel it. Removed after the retention period.",
     },
     PARKED: {
       value: "parked",
       description:
-        "It rests until someone decides, and is kept until then: `code` says whether to resolve it, to retry it once the program is mended, or to cancel it.",
+        "Kept until an operator acts. Depending on `code`, resolve it, fix the program and retry it, or cancel " +
+        "it.",
     },
-    CANCELLED: { value: "cancelled", description: "Given up by an operator. Kept for the retention, then removed." },
+    CANCELLED: { value: "cancelled", description: "Cancelled by an operator. Removed after the retention period." },
   } as const,
 })
 
 const ProviderCallStateType = builder.enumType("ProviderCallState", {
-  description: "What is known of a call to a provider.",
+  description: "The state of a provider call.",
   values: {
     INTENT: {
       value: "intent",
-      description: "It may have been sent, and nobody knows what came of it: look at the provider, by its key.",
+      description: "The call may have been sent, and its outcome is unknown. Look up its key at the provider.",
     },
-    DONE: { value: "done", description: "Its result is recorded: a rerun gets that, and does not send it again." },
+    DONE: { value: "done", description: "The result is recorded. A rerun uses it instead of sending the call again." },
   } as const,
 })
 
 const ProviderCallType = builder.objectRef<CallView>("ProviderCall").implement({
-  description: "A recorded call of an action to a provider. What was sent and answered is not shown.",
+  description: "A recorded call from an action to a provider. Its input and result are not exposed.",
   fields: (t) => ({
-    place: t.exposeInt("place", { description: "Its place among the calls of the delivery, from 0." }),
+    place: t.exposeInt("place", { description: "Its index among the delivery's calls, from 0." }),
     operation: t.exposeString("operation", { description: "The operation's name." }),
     key: t.exposeString("key", {
-      description: "The idempotency key that it was sent with: the provider may know it by this.",
+      description: "The idempotency key that it was sent with. Use it to find the call at the provider.",
     }),
-    state: t.expose("state", { type: ProviderCallStateType, description: "What is known of it." }),
+    state: t.expose("state", { type: ProviderCallStateType, description: "Whether its result is known." }),
     sentAt: t.expose("sentAt", {
       type: "DateTime",
-      description: "When it was recorded: of an intent just before it was sent, else just before the first attempt.",
+      description: "For an intent, the time just before it was sent; otherwise just before the first attempt.",
     }),
   }),
 })
 
 const ActionEventType = builder.objectRef<DeliveryView>("ActionEvent").implement({
-  description: "An event that actions get: of a monitor's match, or emitted by the program or by an action.",
+  description:
+    "An event for actions: a monitor's match or retraction, or an event emitted by the program or an action.",
   fields: (t) => ({
-    id: t.exposeID("event", { description: "Names it among all events; of a match, its delivery id." }),
+    id: t.exposeID("event", { description: "Unique among all events. For a match, its delivery id." }),
     type: t.exposeString("type", {
       description: "Its type's name; `match:<monitor>` for the matches and retractions of a monitor.",
     }),
     version: t.exposeInt("version", { description: "The version of its type when it was emitted, from 1." }),
     tenant: t.exposeString("tenant", {
       nullable: true,
-      description: "Whom it belongs to: its actions see only what is that tenant's. Null if to nobody.",
+      description: "The tenant it belongs to, if any. Its actions see only that tenant's data.",
     }),
-    network: t.exposeID("network", { nullable: true, description: "The network of the match; null of other events." }),
-    matchId: t.exposeID("matchId", { nullable: true, description: "The match's id; null of other events." }),
+    network: t.exposeID("network", { nullable: true, description: "The network of the match; null for other events." }),
+    matchId: t.exposeID("matchId", { nullable: true, description: "The match's id; null for other events." }),
     life: t.exposeInt("life", {
       nullable: true,
-      description: "From 1: which life of the match it tells of; null of other events.",
+      description: "The match's life, from 1; null for other events.",
     }),
     kind: t.field({
       type: DeliveryKindType,
       nullable: true,
-      description: "Whether it tells of a match or of its retraction; null of other events.",
+      description: "Whether it is a match or a retraction; null for other events.",
       resolve: ({ kind }) => (kind === null ? null : kind === "match" ? "MATCH" : "RETRACTED"),
     }),
     createdAt: t.expose("emittedAt", { type: "DateTime", description: "When it was committed." }),
   }),
 })
 
-/** A delivery in an answer, whose calls are read with those of its neighbours. */
+/** A delivery in a response. The calls of all deliveries in the response are loaded together. */
 export interface ShownDelivery extends DeliveryView {
   readonly calls: () => Promise<ReadonlyMap<string, ReadonlyArray<CallView>>>
 }
 
-/** Reads the calls of all deliveries of an answer at once, if they are asked for. */
+/** Adds a lazy loader that reads the calls of all these deliveries at once. */
 export const shown = (context: WithServices, deliveries: ReadonlyArray<DeliveryView>): ReadonlyArray<ShownDelivery> => {
   let all: ReturnType<ShownDelivery["calls"]> | undefined
   const calls = () =>
@@ -99,11 +102,10 @@ export const shown = (context: WithServices, deliveries: ReadonlyArray<DeliveryV
   return deliveries.map((delivery) => ({ ...delivery, calls }))
 }
 
-/** The same of an answer of one. */
 export const shownOne = (context: WithServices, delivery: DeliveryView): ShownDelivery => shown(context, [delivery])[0]!
 
 export const ActionDeliveryType = builder.objectRef<ShownDelivery>("ActionDelivery").implement({
-  description: "An event on its way to an action that is subscribed to it.",
+  description: "The delivery of an event to an action that subscribes to it.",
   fields: (t) => ({
     id: t.exposeID("id", { description: "Stable: `<store>:<number>`." }),
     store: t.exposeID("store", {
@@ -111,41 +113,46 @@ export const ActionDeliveryType = builder.objectRef<ShownDelivery>("ActionDelive
     }),
     action: t.exposeID("action", { description: "The action's name." }),
     event: t.field({ type: ActionEventType, description: "What it delivers.", resolve: (delivery) => delivery }),
-    state: t.expose("state", { type: ActionDeliveryStateType, description: "Where it stands." }),
-    attempts: t.exposeInt("attempts", { description: "Runs that failed since it came, or since it was retried." }),
+    state: t.expose("state", { type: ActionDeliveryStateType, description: "The current state." }),
+    attempts: t.exposeInt("attempts", { description: "Failed runs since it was created or manually retried." }),
     due: t.expose("due", {
       type: "DateTime",
-      description: "When it may be run at the earliest; of one that waits no more, when that was.",
+      description: "The earliest time of its next run. If it no longer waits, the time when it was last due.",
     }),
     code: t.exposeString("code", {
       nullable: true,
       description:
-        "Why it is not run by itself. FAILED: `attempts_exhausted`, `unknown_action` (the program has no such action, or does not subscribe it any more), `event_chain_limit` (16 events led to each other). PARKED: `outcome_unknown` (resolve it), `payload_unreadable` (the program's type does not read it; it is tried again by a program whose type has a higher version), `call_diverged` (the run did not repeat the recorded calls; mend the action, then retry it).",
+        "Why it does not run automatically. FAILED: `attempts_exhausted`, `unknown_action` (the program has no " +
+        "such action, or no longer subscribes it), `event_chain_limit` (a chain of 16 events, each caused by the " +
+        "previous one). PARKED: `outcome_unknown` (resolve it), `payload_unreadable` (the program's event type " +
+        "cannot decode it; a program with a higher version of the type retries it), `call_diverged` (the run did " +
+        "not repeat the recorded calls; fix the action, then retry it).",
     }),
     reason: t.exposeString("reason", {
       nullable: true,
       description:
-        "The same in words; of one that waits, why its last run failed. Of an unreadable payload it names rules and fields, never values.",
+        "Explains `code`, or why the last run of a waiting delivery failed. For an unreadable payload it names " +
+        "rules and fields, never values.",
     }),
     retryable: t.exposeBoolean("retryable", {
-      description: "Whether `retryActionDelivery` would let it run, as it stands.",
+      description: "Whether `retryActionDelivery` would accept it now.",
     }),
     resolvable: t.exposeBoolean("resolvable", {
       description: "Whether it waits for `resolveActionDelivery`: its code is `outcome_unknown`.",
     }),
     cancellable: t.exposeBoolean("cancellable", {
-      description: "Whether `cancelActionDelivery` would give it up, as it stands.",
+      description: "Whether `cancelActionDelivery` would accept it now.",
     }),
     calls: t.field({
       type: [ProviderCallType],
-      description: "Its recorded calls to providers, in the order of making.",
+      description: "Its recorded provider calls, in order.",
       resolve: async ({ id, calls }) => [...((await calls()).get(id) ?? [])],
     }),
     createdAt: t.expose("createdAt", { type: "DateTime", description: "When it was committed, with its event." }),
     settledAt: t.expose("settledAt", {
       type: "DateTime",
       nullable: true,
-      description: "When it succeeded, failed or was cancelled; null of others.",
+      description: "When it succeeded, failed or was cancelled; otherwise null.",
     }),
   }),
 })
@@ -159,7 +166,7 @@ interface Page {
 const ActionDeliveryEdgeType = builder.objectRef<ShownDelivery>("ActionDeliveryEdge").implement({
   description: "A delivery in a page.",
   fields: (t) => ({
-    cursor: t.exposeString("id", { description: "Pass it as `after` to read on behind this delivery." }),
+    cursor: t.exposeString("id", { description: "Pass it as `after` to continue after this delivery." }),
     node: t.field({ type: ActionDeliveryType, description: "The delivery.", resolve: (delivery) => delivery }),
   }),
 })
@@ -169,7 +176,7 @@ const ActionDeliveryConnectionType = builder.objectRef<Page>("ActionDeliveryConn
   fields: (t) => ({
     edges: t.field({
       type: [ActionDeliveryEdgeType],
-      description: "The oldest first; those of the store `runtime` before those of the program's own.",
+      description: "Oldest first. The store `runtime` comes before the program's own.",
       resolve: ({ deliveries }) => [...deliveries],
     }),
     pageInfo: t.field({
@@ -179,7 +186,8 @@ const ActionDeliveryConnectionType = builder.objectRef<Page>("ActionDeliveryConn
     }),
     totalCount: t.int({
       description:
-        "All deliveries that the filter shows, not those of this page alone. Of an action in one state and store no more than 10000 are counted.",
+        "The number of deliveries that pass the filter, on all pages. Counts up to 10000 per action, state and " +
+        "store.",
       resolve: ({ filter }, _, context) =>
         run(
           context,
@@ -193,17 +201,18 @@ builder.queryFields((t) => ({
   actionDeliveries: t.field({
     type: ActionDeliveryConnectionType,
     description:
-      "Deliveries of events to the program's actions, the oldest first. NOT_FOUND for an action that the program neither has nor keeps deliveries to, and for a store that it does not have; INVALID_POSITION for an `after` that is no cursor of these.",
+      "Deliveries of events to the program's actions, oldest first. NOT_FOUND for an unknown store, or an action " +
+      "that is not declared and has no deliveries. INVALID_POSITION if `after` is not a cursor of this list.",
     args: {
       state: t.arg({ type: ActionDeliveryStateType, required: false, description: "Only deliveries in this state." }),
       action: t.arg.id({ required: false, description: "Only deliveries to this action." }),
-      store: t.arg.id({ required: false, description: "Only deliveries that this store holds." }),
+      store: t.arg.id({ required: false, description: "Only deliveries in this store." }),
       first: t.arg.int({
         required: false,
         defaultValue: 50,
-        description: "The most deliveries in the page, 1 to 1000.",
+        description: "The page size, 1 to 1000.",
       }),
-      after: t.arg.string({ required: false, description: "The `endCursor` of the page before." }),
+      after: t.arg.string({ required: false, description: "The `endCursor` of the previous page." }),
     },
     resolve: (_, { state, action, store, first, after }, context) => {
       const limit = pageSize(first)
@@ -219,7 +228,7 @@ builder.queryFields((t) => ({
   actionDelivery: t.field({
     type: ActionDeliveryType,
     nullable: true,
-    description: "One delivery, or null if there is none of this id (any more).",
+    description: "One delivery, or null if it does not exist or was removed.",
     args: { id: t.arg.id({ description: "The delivery's id." }) },
     resolve: (_, { id }, context) =>
       run(

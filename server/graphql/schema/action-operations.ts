@@ -11,23 +11,24 @@ import { run } from "../run.ts"
 import { ActionDeliveryStateType, ActionDeliveryType, shownOne } from "./action-delivery.ts"
 
 const ActionDeliveriesChangedType = builder.objectRef<ManyOutcome>("ActionDeliveriesChanged").implement({
-  description: "What became of many deliveries.",
+  description: "The result of a bulk retry or cancellation.",
   fields: (t) => ({
     changed: t.exposeInt("changed", { description: "Deliveries that were retried, or cancelled." }),
     skipped: t.exposeInt("skipped", {
       description:
-        "Deliveries that are left as they were: of unknown outcome (resolve them one by one), or changed by something else meanwhile.",
+        "Deliveries that were skipped because their outcome is unknown (resolve them one by one) or they changed " +
+        "concurrently.",
     }),
     endCursor: t.exposeString("next", {
       nullable: true,
-      description: "Pass it as `after` to go on behind these deliveries; null if none is behind them.",
+      description: "Pass it as `after` to continue; null if no deliveries follow.",
     }),
   }),
 })
 
 const MAX_CHANGES = 10_000
 
-/** How many deliveries are changed, and in which states. Throws INVALID with all that is wrong. */
+/** Validates the limit and state of a bulk change. Throws INVALID with all problems. */
 const manyArgs = <State extends DeliveryState>(
   first: number | null | undefined,
   state: DeliveryState | null | undefined,
@@ -64,31 +65,34 @@ builder.mutationFields((t) => {
   const first = t.arg.int({
     required: false,
     defaultValue: 500,
-    description: "The most deliveries that are changed, 1 to 10000.",
+    description: "The maximum number of deliveries to change, 1 to 10000.",
   })
-  const store = t.arg.id({ required: false, description: "Only deliveries that this store holds." })
+  const store = t.arg.id({ required: false, description: "Only deliveries in this store." })
   const after = t.arg.string({
     required: false,
-    description: "Only deliveries behind this one: an `endCursor`, of such a call or of a list.",
+    description: "Continues after this `endCursor`, from an earlier call or a list.",
   })
   return {
     retryActionDelivery: t.field({
       type: ActionDeliveryType,
       description:
-        "Lets a delivery run again that is FAILED, PARKED or CANCELLED, with all the attempts of its action; one that is WAITING at once. What it did to the database it does not do twice, and its recorded calls are not sent again. CONFLICT while it runs, when it has succeeded, and when its outcome is unknown (resolve it).",
+        "Retries a FAILED, PARKED or CANCELLED delivery and resets its attempts, or runs a WAITING one now. Its " +
+        "database writes and recorded calls are not repeated. CONFLICT if it is running, has succeeded, or has " +
+        "an unknown outcome (resolve it instead).",
       args: { id },
       resolve: (_, args, context) => decide(context, (actions) => actions.retry(args.id)),
     }),
     retryActionDeliveries: t.field({
       type: ActionDeliveriesChangedType,
       description:
-        "Lets many deliveries run again, the oldest first. Those of unknown outcome are left as they are. Answers when they wait for their runs.",
+        "Retries many deliveries, oldest first, and skips those with an unknown outcome. Returns once they are " +
+        "queued.",
       args: {
         state: t.arg({
           type: ActionDeliveryStateType,
           required: false,
           description:
-            "Only deliveries in this state: FAILED, PARKED, CANCELLED or WAITING. Those that are FAILED or PARKED unless set.",
+            "Only deliveries in this state: FAILED, PARKED, CANCELLED or WAITING. Defaults to FAILED and PARKED.",
         }),
         action: t.arg.id({ required: false, description: "Only deliveries to this action." }),
         store,
@@ -108,23 +112,29 @@ builder.mutationFields((t) => {
     resolveActionDelivery: t.field({
       type: ActionDeliveryType,
       description:
-        "Says what came of the call of a delivery whose outcome is unknown, after a look at the provider; then it goes on. As done, the run gets `result` in place of the call; as not done, the call is sent. INVALID, with all problems, when the result does not fit the operation's output schema; CONFLICT when there is nothing to resolve (any more).",
+        "Resolves a call whose outcome is unknown, so that its delivery can continue. Check with the provider " +
+        "first. If `done`, the run receives `result`; otherwise the call is sent. INVALID, with all problems, if " +
+        "the result does not fit the operation's output schema. CONFLICT if there is nothing to resolve.",
       args: {
         id,
         done: t.arg.boolean({
           description:
-            "Whether the provider did what was asked. If this is wrong, it is done twice (false) or not at all (true).",
+            "Whether the provider carried out the call. A wrong `false` makes it happen twice; a wrong `true` " +
+            "means it never happens.",
         }),
         result: t.arg({
           type: "JSON",
           required: false,
           description:
-            "With `done: true`: what the provider answered, as JSON that the operation's output schema reads. Null unless set.",
+            "With `done: true`: the provider's result, as JSON that fits the operation's output schema. Defaults " +
+            "to null.",
         }),
       },
       resolve: (_, args, context) => {
         if (!args.done && args.result != null) {
-          throw invalid([{ path: "result", message: "goes with done: true; what was not done has no result" }])
+          throw invalid([
+            { path: "result", message: "requires done: true; a call that was not carried out has no result" },
+          ])
         }
         return decide(context, (actions) =>
           actions.resolve(args.id, args.done ? { done: true, result: args.result ?? null } : { done: false }),
@@ -134,15 +144,16 @@ builder.mutationFields((t) => {
     cancelActionDelivery: t.field({
       type: ActionDeliveryType,
       description:
-        "Gives a delivery up that is WAITING, FAILED or PARKED: what its runs did at providers stays, nothing more is done. It can still be retried while it is kept. CONFLICT in another state.",
+        "Cancels a WAITING, FAILED or PARKED delivery. Earlier provider calls are not undone. It can be retried " +
+        "until it is removed. CONFLICT in any other state.",
       args: { id },
       resolve: (_, args, context) => decide(context, (actions) => actions.cancel(args.id)),
     }),
     cancelActionDeliveries: t.field({
       type: ActionDeliveriesChangedType,
-      description: "Gives up many deliveries to one action, the oldest first.",
+      description: "Cancels many deliveries to one action, oldest first.",
       args: {
-        action: t.arg.id({ description: "The action whose deliveries are given up." }),
+        action: t.arg.id({ description: "The action whose deliveries are cancelled." }),
         state: t.arg({
           type: ActionDeliveryStateType,
           description: "Only deliveries in this state: WAITING, FAILED or PARKED.",

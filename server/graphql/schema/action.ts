@@ -6,15 +6,15 @@ import { run, subscribe } from "../run.ts"
 import { ActionDeliveryStateType, ActionDeliveryType, shownOne } from "./action-delivery.ts"
 
 const ActionSubscriptionType = builder.objectRef<ActionView["subscriptions"][number]>("ActionSubscription").implement({
-  description: "A kind of event that an action gets.",
+  description: "An event type that an action subscribes to.",
   fields: (t) => ({
     type: t.exposeString("type", {
       description: "The type's name; `match:<monitor>` for the matches and retractions of a monitor.",
     }),
-    version: t.exposeInt("version", { description: "The version of the schema that the program reads it by." }),
+    version: t.exposeInt("version", { description: "The schema version that the program decodes it with." }),
     monitor: t.exposeID("monitor", {
       nullable: true,
-      description: "The monitor, which names the sink `actions`; null of events that the program emits.",
+      description: "The monitor, which must list the sink `actions`; null for events that the program emits.",
     }),
   }),
 })
@@ -24,11 +24,11 @@ const ActionDeliveryCountType = builder.objectRef<ActionView["counts"][number]>(
   fields: (t) => ({
     store: t.exposeID("store", { description: "The store that holds them." }),
     state: t.expose("state", { type: ActionDeliveryStateType, description: "The state." }),
-    deliveries: t.exposeInt("deliveries", { description: "How many; no more than 10000 are counted." }),
+    deliveries: t.exposeInt("deliveries", { description: "The count, capped at 10000." }),
   }),
 })
 
-/** An action, and when it was looked at. */
+/** An action, and the time at which it was read. */
 interface Shown extends ActionView {
   readonly now: number
 }
@@ -39,21 +39,22 @@ const ActionType = builder.objectRef<Shown>("Action").implement({
     name: t.exposeID("name", { description: "Stored with each of its deliveries." }),
     declared: t.exposeBoolean("declared", {
       description:
-        "Whether the program has it. If not, deliveries to it fail as `unknown_action`: add it again and retry them, or cancel them.",
+        "Whether the program declares it. If not, its deliveries fail with `unknown_action`: restore the action " +
+        "and retry them, or cancel them.",
     }),
     subscriptions: t.field({
       type: [ActionSubscriptionType],
-      description: "The events that it gets.",
+      description: "The events that it receives.",
       resolve: ({ subscriptions }) => [...subscriptions],
     }),
     counts: t.field({
       type: [ActionDeliveryCountType],
-      description: "Its deliveries by store and state; a state without any is left out.",
+      description: "Its deliveries by store and state. Zero counts are omitted.",
       resolve: ({ counts }) => [...counts],
     }),
     oldestWaitingSeconds: t.float({
       nullable: true,
-      description: "How long ago the oldest of those came that are WAITING, in seconds; null if none is.",
+      description: "The age of the oldest WAITING delivery, in seconds; null if there is none.",
       resolve: ({ counts, now }) => {
         const oldest = counts.flatMap(({ state, oldest }) => (state === "waiting" ? [oldest] : []))
         return oldest.length === 0 ? null : Math.max(0, now - Math.min(...oldest)) / 1000
@@ -65,8 +66,7 @@ const ActionType = builder.objectRef<Shown>("Action").implement({
 builder.queryField("actions", (t) =>
   t.field({
     type: [ActionType],
-    description:
-      "The durable actions of the program, and those that it does not have any more while deliveries to them are kept.",
+    description: "The program's durable actions, including removed ones that still have deliveries.",
     resolve: (_, __, context) =>
       run(
         context,
@@ -87,11 +87,11 @@ const ActionDeliveryChangeType = builder.objectRef<DeliveryChange>("ActionDelive
     action: t.exposeID("action", { description: "The action's name." }),
     event: t.exposeID("event", { description: "The event's id." }),
     state: t.expose("state", { type: ActionDeliveryStateType, description: "The new state." }),
-    code: t.exposeString("code", { nullable: true, description: "Why it is FAILED or PARKED; null of others." }),
+    code: t.exposeString("code", { nullable: true, description: "Why it is FAILED or PARKED; otherwise null." }),
     delivery: t.field({
       type: ActionDeliveryType,
       nullable: true,
-      description: "The delivery as it stands when this is read; it may have gone on.",
+      description: "The delivery now. Its state may have changed again.",
       resolve: ({ id }, _, context) =>
         run(
           context,
@@ -108,11 +108,13 @@ builder.subscriptionField("actionDeliveryChanges", (t) =>
   t.field({
     type: ActionDeliveryChangeType,
     description:
-      "Each change of a delivery's state that this process makes, from now on. Not durable: what other runners of the same database do is not heard, and a slow reader misses the oldest; `actionDeliveries` shows what there is.",
+      "State changes that this process makes from now on. Not durable: changes by other runners on the same " +
+      "database are not included, and a slow reader loses the oldest. Use `actionDeliveries` for the stored " +
+      "state.",
     args: {
       state: t.arg({ type: ActionDeliveryStateType, required: false, description: "Only changes to this state." }),
       action: t.arg.id({ required: false, description: "Only deliveries to this action." }),
-      store: t.arg.id({ required: false, description: "Only deliveries that this store holds." }),
+      store: t.arg.id({ required: false, description: "Only deliveries in this store." }),
     },
     subscribe: (_, { state, action, store }, context) =>
       subscribe(

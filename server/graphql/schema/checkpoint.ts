@@ -4,7 +4,8 @@ import { CursorType } from "./cursor.ts"
 
 export const CheckpointType = builder.objectRef<CheckpointView>("Checkpoint").implement({
   description:
-    "The point up to which a network is finished: everything at or before it was delivered or became a dead letter.",
+    "How far a network has finished: everything at or before this cursor is delivered, a dead letter, or in a " +
+    "durable buffer.",
   fields: (t) => ({
     network: t.exposeID("network", { description: "The network's id." }),
     cursor: t.field({ type: CursorType, description: "The position.", resolve: (checkpoint) => checkpoint.cursor }),

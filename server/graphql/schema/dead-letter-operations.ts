@@ -7,52 +7,61 @@ import { run } from "../run.ts"
 import { DeadLetterType, DeliveryKindType, ENDED, kindFilter } from "./dead-letter.ts"
 
 const DeadLetterReplayType = builder.objectRef<DeadLetterReplay>("DeadLetterReplay").implement({
-  description: "How the replay of a dead letter ended.",
+  description: "The result of replaying a dead letter.",
   fields: (t) => ({
-    delivered: t.exposeBoolean("delivered", { description: "Whether the sink took it: then the letter is gone." }),
+    delivered: t.exposeBoolean("delivered", {
+      description: "Whether it was delivered, which removes the dead letter.",
+    }),
     deadLetter: t.expose("deadLetter", {
       type: DeadLetterType,
       nullable: true,
-      description: "The letter as it is kept when the replay failed, with the new reason and all its attempts.",
+      description: "If the replay failed: the dead letter, with its new reason and total attempts.",
     }),
   }),
 })
 
 const DeadLetterReplaysType = builder.objectRef<ReplayCounts>("DeadLetterReplays").implement({
-  description: "What became of the letters of a bulk replay.",
+  description: "The result of a bulk replay.",
   fields: (t) => ({
-    delivered: t.exposeInt("delivered", { description: "Letters that their sinks took." }),
-    failed: t.exposeInt("failed", { description: "Letters that are kept with a new reason." }),
+    delivered: t.exposeInt("delivered", { description: "Dead letters that were delivered." }),
+    failed: t.exposeInt("failed", {
+      description: "Dead letters that failed again. They are kept with the new reason.",
+    }),
     skipped: t.exposeInt("skipped", {
       description:
-        "Letters that are left as they were: they cannot be replayed, or their sink is down, paused, FAILED or missing, or the network had to make way for something else. All letters to a sink that takes none are counted.",
+        "Dead letters that were not sent: they are not replayable, their sink is down, paused, FAILED or " +
+        "missing, or another operation on the network interrupted the replay. Includes all dead letters of an " +
+        "unavailable sink.",
     }),
     whySkipped: t.exposeStringList("whySkipped", {
-      description: "Why letters are left, and what to do: each reason once.",
+      description: "The distinct reasons for skipping, and what to do about each.",
     }),
     endCursor: t.exposeString("endCursor", {
       nullable: true,
       description:
-        "Pass it as `after` to go on behind these letters, also those that failed; null if none is behind them.",
+        "Pass it as `after` to continue after these dead letters, including the failed ones; null if none follow.",
     }),
   }),
 })
 
 const MAX_REPLAYS = 10_000
 
-/** How many letters a bulk replay sends. Throws INVALID outside 1 to 10,000; null means the default. */
+/** How many dead letters a bulk replay sends. Throws INVALID outside 1 to 10,000; null means the default. */
 const replayCount = (first: number | null | undefined): number => {
   const count = first ?? 500
   if (count >= 1 && count <= MAX_REPLAYS) return count
-  throw invalid([{ path: "first", message: `is ${count}; one call replays 1 to ${MAX_REPLAYS} letters` }])
+  throw invalid([{ path: "first", message: `is ${count}; one call replays 1 to ${MAX_REPLAYS} dead letters` }])
 }
 
 builder.mutationFields((t) => ({
   replayDeadLetter: t.field({
     type: DeadLetterReplayType,
     description:
-      "Sends a dead letter again, as its sink is configured now and with all its retries; answers when that is over, and goes on if nobody waits for it. The receiver gets the same id and bytes, with a `blockwatcher-attempt` of its own. CONFLICT while the sink is paused, FAILED or missing; RETRACTED, NO_REPLAY_RETRACTED or NO_REPLAY_PAYLOAD where the letter's `whyNot` says so.",
-    args: { id: t.arg.id({ description: "The letter's id." }) },
+      "Sends a dead letter again with its sink's current config and full retries, and returns the outcome. The " +
+      "replay continues if the client disconnects. The receiver gets the same id and bytes, with a new " +
+      "`blockwatcher-attempt`. CONFLICT while the sink is paused, FAILED or missing. RETRACTED, " +
+      "NO_REPLAY_RETRACTED or NO_REPLAY_PAYLOAD as shown in `whyNot`.",
+    args: { id: t.arg.id({ description: "The dead letter's id." }) },
     resolve: (_, { id }, context) => {
       context.views.forget()
       return run(
@@ -64,19 +73,20 @@ builder.mutationFields((t) => ({
   replayDeadLetters: t.field({
     type: DeadLetterReplaysType,
     description:
-      "Replays dead letters, the oldest first and one after another in each sink. A sink that is down gets one letter's retries and three more attempts; its other letters are left as they are.",
+      "Replays dead letters, oldest first and one at a time per sink. If a sink is down, its remaining dead " +
+      "letters are skipped after one has used up its retries and three more attempts have failed.",
     args: {
-      network: t.arg.id({ description: "The network whose letters are replayed." }),
-      sink: t.arg.id({ required: false, description: "Only letters to this sink." }),
-      monitor: t.arg.id({ required: false, description: "Only letters of this monitor." }),
+      network: t.arg.id({ description: "The network whose dead letters are replayed." }),
+      sink: t.arg.id({ required: false, description: "Only dead letters for this sink." }),
+      monitor: t.arg.id({ required: false, description: "Only dead letters of this monitor." }),
       first: t.arg.int({
         required: false,
         defaultValue: 500,
-        description: "The most letters that are sent, 1 to 10000; those that cannot be replayed are passed over.",
+        description: "The maximum number to send, 1 to 10000. Dead letters that are not replayable are skipped.",
       }),
       after: t.arg.string({
         required: false,
-        description: "Only letters behind this one: an `endCursor`, of a bulk replay or of a list.",
+        description: "Continues after this `endCursor`, from a bulk replay or a list.",
       }),
     },
     resolve: (_, { network, sink, monitor, first, after }, context) => {
@@ -90,20 +100,21 @@ builder.mutationFields((t) => ({
   }),
   discardDeadLetter: t.boolean({
     description:
-      "Gives a dead letter up unsent. The sink is still told if the chain takes the match back: it may have been heard.",
-    args: { id: t.arg.id({ description: "The letter's id." }) },
+      "Discards a dead letter without sending it. The sink still gets any later retraction, because the match " +
+      "may have reached the receiver.",
+    args: { id: t.arg.id({ description: "The dead letter's id." }) },
     resolve: (_, { id }, context) => {
       context.views.forget()
       return run(context, DeadLetters.use((letters) => letters.discard(id)).pipe(Effect.as(true)))
     },
   }),
   discardDeadLetters: t.int({
-    description: "Gives up all dead letters that the arguments name, unsent; answers how many.",
+    description: "Discards all dead letters that pass the filter, without sending them. Returns how many.",
     args: {
-      network: t.arg.id({ description: "The network whose letters are discarded." }),
-      sink: t.arg.id({ required: false, description: "Only letters to this sink." }),
-      monitor: t.arg.id({ required: false, description: "Only letters of this monitor." }),
-      kind: t.arg({ type: DeliveryKindType, required: false, description: "Only letters of this kind." }),
+      network: t.arg.id({ description: "The network whose dead letters are discarded." }),
+      sink: t.arg.id({ required: false, description: "Only dead letters for this sink." }),
+      monitor: t.arg.id({ required: false, description: "Only dead letters of this monitor." }),
+      kind: t.arg({ type: DeliveryKindType, required: false, description: "Only dead letters of this kind." }),
       ended: t.arg.boolean({ required: false, description: ENDED }),
     },
     resolve: (_, { network, sink, monitor, kind, ended }, context) => {
@@ -118,10 +129,13 @@ builder.mutationFields((t) => ({
   }),
   offerRetractions: t.int({
     description:
-      "Makes the retractions owed again that died at a sink; answers how many. Those that failed with a transient error are also resent automatically. They are sent in their turn, and what fails again is a dead letter again. Those of a match that stands again are left. A paused network sends them when it goes on. CONFLICT while the sink is paused or missing.",
+      "Queues a sink's dead retractions for delivery again, and returns how many. Those that failed with a " +
+      "transient error are also resent automatically. They are sent in order, and any that fails becomes a dead " +
+      "letter again. Retractions of matches that are canonical again are skipped. A paused network sends them " +
+      "when it resumes. CONFLICT while the sink is paused or missing.",
     args: {
-      network: t.arg.id({ description: "The network that the matches are of." }),
-      sink: t.arg.id({ description: "The sink that still owes its receiver the retractions." }),
+      network: t.arg.id({ description: "The network of the retracted matches." }),
+      sink: t.arg.id({ description: "The sink that failed to deliver the retractions." }),
     },
     resolve: (_, { network, sink }, context) => {
       context.views.forget()

@@ -7,14 +7,14 @@ import { CursorType } from "./cursor.ts"
 import { PageInfoType } from "./page-info.ts"
 
 export const DeliveryKindType = builder.enumType("DeliveryKind", {
-  description: "What a delivery tells its receiver.",
+  description: "What a delivery contains.",
   values: {
-    MATCH: { description: "That something matched." },
-    RETRACTED: { description: "That a match is taken back." },
+    MATCH: { description: "A match." },
+    RETRACTED: { description: "The retraction of a match." },
   } as const,
 })
 
-/** The arguments that say which kinds of letters are meant, as the engine takes them. */
+/** Converts the `kind` and `ended` arguments to the engine's filter. */
 export const kindFilter = ({
   kind,
   ended,
@@ -23,14 +23,14 @@ export const kindFilter = ({
   readonly ended?: boolean | null | undefined
 }) => defined({ kind: kind == null ? kind : kind === "MATCH" ? ("match" as const) : ("retracted" as const), ended })
 
-export const ENDED = "Only letters of matches that the chain took back (true), or that still stand (false)."
+export const ENDED = "Only dead letters of matches that were retracted (true) or that still hold (false)."
 
 export const DeadLetterType = builder.objectRef<DeadLetter>("DeadLetter").implement({
-  description: "A delivery that used up its retries, kept until it is replayed or discarded.",
+  description: "A delivery that failed permanently or used up its retries. Kept until it is replayed or discarded.",
   fields: (t) => ({
     id: t.exposeID("id", { description: "Stable." }),
-    network: t.exposeID("network", { description: "The network that the match is of." }),
-    sink: t.exposeID("sink", { description: "The sink that did not take it." }),
+    network: t.exposeID("network", { description: "The match's network." }),
+    sink: t.exposeID("sink", { description: "The sink that it was meant for." }),
     monitor: t.exposeID("monitor", { description: "The monitor that matched." }),
     matchId: t.exposeID("matchId", { description: "The match's id." }),
     cursor: t.field({
@@ -40,29 +40,30 @@ export const DeadLetterType = builder.objectRef<DeadLetter>("DeadLetter").implem
     }),
     kind: t.field({
       type: DeliveryKindType,
-      description: "What the receiver should have heard.",
+      description: "Whether it is a match or a retraction.",
       resolve: (letter) => (letter.kind === "match" ? "MATCH" : "RETRACTED"),
     }),
-    attempts: t.exposeInt("attempts", { description: "How often it was tried." }),
+    attempts: t.exposeInt("attempts", { description: "The number of attempts made." }),
     reason: t.exposeString("reason", { description: "Why the last attempt failed, or why none was made." }),
     createdAt: t.expose("createdAt", {
       type: "DateTime",
-      description: "When it became a dead letter; a replay that fails leaves it.",
+      description: "When it became a dead letter. A failed replay does not change this.",
     }),
     payload: t.field({
       type: "JSON",
       nullable: true,
-      description: "What was to be delivered, as it stands on the wire.",
+      description: "The message, in its wire format.",
       resolve: ({ kind, matchId, payload }) => {
         if (kind === "retracted") return JSON.parse(retractedBody(matchId))
         return payload === null ? null : JSON.parse(matchBody(payload))
       },
     }),
-    replayable: t.exposeBoolean("replayable", { description: "Whether a replay would be attempted at present." }),
+    replayable: t.exposeBoolean("replayable", { description: "Whether a replay would be attempted now." }),
     whyNot: t.exposeString("whyNot", {
       nullable: true,
       description:
-        "The error code that a replay would answer: CONFLICT while the sink is paused, FAILED or missing, or the letter is being replayed.",
+        "The error code that a replay would return. CONFLICT while the sink is paused, FAILED or missing, or a " +
+        "replay is already running.",
     }),
   }),
 })
@@ -70,7 +71,7 @@ export const DeadLetterType = builder.objectRef<DeadLetter>("DeadLetter").implem
 const DeadLetterEdgeType = builder.objectRef<DeadLetterPage["items"][number]>("DeadLetterEdge").implement({
   description: "A dead letter in a page.",
   fields: (t) => ({
-    cursor: t.exposeString("cursor", { description: "Pass it as `after` to read on behind this letter." }),
+    cursor: t.exposeString("cursor", { description: "Pass it as `after` to continue after this dead letter." }),
     node: t.field({ type: DeadLetterType, description: "The dead letter.", resolve: (edge) => edge.node }),
   }),
 })
@@ -80,12 +81,12 @@ const DeadLetterConnectionType = builder.objectRef<DeadLetterPage>("DeadLetterCo
   fields: (t) => ({
     edges: t.field({
       type: [DeadLetterEdgeType],
-      description: "In the order in which they died.",
+      description: "Oldest first.",
       resolve: (page) => [...page.items],
     }),
     pageInfo: t.field({ type: PageInfoType, description: "Where the page ends.", resolve: (page) => page }),
     totalCount: t.exposeInt("totalCount", {
-      description: "All letters that the filter shows, not those of this page alone.",
+      description: "The number of dead letters that pass the filter, on all pages.",
     }),
   }),
 })
@@ -94,15 +95,16 @@ builder.queryField("deadLetters", (t) =>
   t.field({
     type: DeadLetterConnectionType,
     description:
-      "Deliveries that used up their retries, in the order in which they died. NOT_FOUND for a sink or monitor that neither exists nor has letters.",
+      "A network's dead letters, oldest first. NOT_FOUND for a sink or monitor that does not exist and has no " +
+      "dead letters.",
     args: {
-      network: t.arg.id({ description: "The network whose letters are shown." }),
-      sink: t.arg.id({ required: false, description: "Only letters to this sink." }),
-      monitor: t.arg.id({ required: false, description: "Only letters of this monitor." }),
-      kind: t.arg({ type: DeliveryKindType, required: false, description: "Only letters of this kind." }),
+      network: t.arg.id({ description: "The network whose dead letters are shown." }),
+      sink: t.arg.id({ required: false, description: "Only dead letters for this sink." }),
+      monitor: t.arg.id({ required: false, description: "Only dead letters of this monitor." }),
+      kind: t.arg({ type: DeliveryKindType, required: false, description: "Only dead letters of this kind." }),
       ended: t.arg.boolean({ required: false, description: ENDED }),
-      first: t.arg.int({ required: false, defaultValue: 50, description: "The most letters in the page, 1 to 1000." }),
-      after: t.arg.string({ required: false, description: "The `endCursor` of the page before." }),
+      first: t.arg.int({ required: false, defaultValue: 50, description: "The page size, 1 to 1000." }),
+      after: t.arg.string({ required: false, description: "The `endCursor` of the previous page." }),
     },
     resolve: (_, { network, sink, monitor, kind, ended, first, after }, context) => {
       const size = pageSize(first)

@@ -17,8 +17,8 @@ const FeedItemType = builder.interfaceRef<FeedItem>("FeedItem").implement({
   description: "One item of the feed: the durable, ordered log of matches and retractions.",
   resolveType: (item) => item._tag,
   fields: (t) => ({
-    position: t.exposeString("position", { description: "Opaque; pass it as `after` to continue behind this item." }),
-    network: t.exposeID("network", { description: "The network that it is of." }),
+    position: t.exposeString("position", { description: "Opaque; pass it as `after` to continue after this item." }),
+    network: t.exposeID("network", { description: "The item's network." }),
   }),
 })
 
@@ -28,15 +28,15 @@ const MatchEmittedType = builder.objectRef<MatchEmitted>("MatchEmitted").impleme
   fields: (t) => ({
     match: t.field({ type: MatchType, description: "The match.", resolve: (item) => item.match }),
     life: t.exposeInt("life", {
-      description: "From 1. A match that was taken back and came true again has the next one.",
+      description: "Starts at 1, and rises each time a retracted match becomes canonical again.",
     }),
-    emission: t.exposeID("emission", { nullable: true, description: "Common to the members of a gate's digest." }),
-    late: t.exposeBoolean("late", { description: "Whether it was found behind the network's checkpoint." }),
+    emission: t.exposeID("emission", { nullable: true, description: "Shared by matches that passed a gate together." }),
+    late: t.exposeBoolean("late", { description: "Whether it was found in a block that had already been read." }),
   }),
 })
 
 const MatchRetractedType = builder.objectRef<MatchRetracted>("MatchRetracted").implement({
-  description: "A match is taken back: the chain dropped the block that it was in, or an operator rewound the network.",
+  description: "A match was retracted, because a reorganisation orphaned its block or an operator rewound the network.",
   interfaces: [FeedItemType],
   fields: (t) => ({
     monitor: t.exposeID("monitor", { description: "The monitor that had matched." }),
@@ -64,7 +64,8 @@ builder.objectRef<CheckpointAdvanced>("CheckpointAdvanced").implement({
 })
 
 const AFTER =
-  'Null is from now, "0" the oldest item kept, else the `position` of an item of a subscription with the same `network`. STALE_POSITION, with `extensions.oldest`, when items behind it are no longer kept.'
+  'Where to start: null for now, "0" for the oldest retained item, or a `position` from a subscription with the ' +
+  "same `network`. STALE_POSITION, with `extensions.oldest`, if items after it are no longer retained."
 
 const isMatchEmitted = (item: FeedItem): item is MatchEmitted => item._tag === "MatchEmitted"
 const isMatchRetracted = (item: FeedItem): item is MatchRetracted => item._tag === "MatchRetracted"
@@ -91,7 +92,7 @@ builder.subscriptionFields((t) => {
     }),
     retractions: t.field({
       type: MatchRetractedType,
-      description: "Each match that is taken back.",
+      description: "Each retraction, as it happens.",
       args: filter,
       subscribe: (_, { network, monitor, after }, context) =>
         subscribe(
@@ -104,7 +105,7 @@ builder.subscriptionFields((t) => {
     }),
     checkpoints: t.field({
       type: CheckpointType,
-      description: "The present checkpoint of each network first, then each advance; coalesced for a slow reader.",
+      description: "Each network's current checkpoint, then every advance. Coalesced for a slow reader.",
       args: { network: t.arg.id({ required: false, description: "Only the checkpoint of this network." }) },
       subscribe: (_, { network }, context) =>
         subscribe(
@@ -115,7 +116,7 @@ builder.subscriptionFields((t) => {
     }),
     feed: t.field({
       type: FeedItemType,
-      description: "Matches, retractions and checkpoints in one order.",
+      description: "Matches, retractions and checkpoints in one ordered stream.",
       args: filter,
       subscribe: (_, { network, monitor, after }, context) =>
         subscribe(

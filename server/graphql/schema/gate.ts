@@ -2,16 +2,15 @@ import type { Gate } from "../../../core/model/policy.ts"
 import { builder } from "../builder.ts"
 
 const GateTypeType = builder.enumType("GateType", {
-  description: "How a gate decides, on event time and for each value of `by` apart.",
+  description: "How a gate decides. Gates use event time, and treat each value of `by` separately.",
   values: {
     THRESHOLD: {
       value: "threshold",
-      description:
-        "`count` hits that span at most `windowMs` become matches together; counting starts anew behind them.",
+      description: "`count` hits within `windowMs` become matches together. Counting then starts again.",
     },
     MAX_ONCE: {
       value: "max_once",
-      description: "A hit becomes a match; others less than `windowMs` behind it are dropped.",
+      description: "A hit becomes a match, and hits less than `windowMs` after it are dropped.",
     },
   } as const,
 })
@@ -28,7 +27,7 @@ export const GateType = builder.objectRef<Gate>("Gate").implement({
     windowMs: t.exposeInt("windowMs", { description: "The length of the window, in milliseconds of event time." }),
     by: t.exposeString("by", {
       nullable: true,
-      description: "A CEL expression; each of its values has a window of its own. Null: all hits have one.",
+      description: "A CEL expression; each of its values has its own window. Null: all hits share one window.",
     }),
   }),
 })

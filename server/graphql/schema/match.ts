@@ -10,7 +10,7 @@ import { PageInfoType } from "./page-info.ts"
 export const MatchType = builder.objectRef<MatchView>("Match").implement({
   description: "A monitor's hit that passed its gate.",
   fields: (t) => ({
-    id: t.exposeID("id", { description: "The same whenever the same event is matched again." }),
+    id: t.exposeID("id", { description: "Deterministic: matching the same event again gives the same id." }),
     monitor: t.exposeID("monitor", { description: "The monitor that matched." }),
     network: t.exposeID("network", { description: "The network that it was found on." }),
     cursor: t.field({ type: CursorType, description: "Where it was found.", resolve: (match) => match.cursor }),
@@ -29,7 +29,7 @@ export const MatchType = builder.objectRef<MatchView>("Match").implement({
 const MatchEdgeType = builder.objectRef<MatchPage["items"][number]>("MatchEdge").implement({
   description: "A match in a page.",
   fields: (t) => ({
-    cursor: t.exposeString("cursor", { description: "Its feed position: pass it as `after` to read on behind it." }),
+    cursor: t.exposeString("cursor", { description: "Its feed position. Pass it as `after` to continue from there." }),
     node: t.field({ type: MatchType, description: "The match.", resolve: (edge) => edge.match }),
   }),
 })
@@ -40,8 +40,7 @@ const MatchConnectionType = builder.objectRef<MatchPage>("MatchConnection").impl
     edges: t.field({ type: [MatchEdgeType], description: "Oldest first.", resolve: (page) => [...page.items] }),
     pageInfo: t.field({
       type: PageInfoType,
-      description:
-        "Where the page ends. A subscription may follow from the last page's `endCursor`: nothing is missed.",
+      description: "Where the page ends. Subscribe with the last page's `endCursor` to continue without a gap.",
       resolve: (page) => page,
     }),
   }),
@@ -51,12 +50,13 @@ builder.queryFields((t) => ({
   matches: t.field({
     type: MatchConnectionType,
     description:
-      "What the feed still holds and no retraction took back, oldest first. The first page fixes where the last one ends.",
+      "The matches that are still in the feed and not retracted, oldest first. Matches found after the first " +
+      "page was read are not included in later pages.",
     args: {
       network: t.arg.id({ required: false, description: "Only matches of this network." }),
       monitor: t.arg.id({ required: false, description: "Only matches of this monitor." }),
-      first: t.arg.int({ required: false, defaultValue: 50, description: "The most matches in the page, 1 to 1000." }),
-      after: t.arg.string({ required: false, description: "The `endCursor` of the page before." }),
+      first: t.arg.int({ required: false, defaultValue: 50, description: "The page size, 1 to 1000." }),
+      after: t.arg.string({ required: false, description: "The `endCursor` of the previous page." }),
     },
     resolve: (_, { network, monitor, first, after }, context) => {
       const size = pageSize(first)

@@ -13,7 +13,7 @@ import { SinkType } from "./sink.ts"
 MonitorType.implement({
   description: "What to look for on a network, and where its matches go.",
   fields: (t) => ({
-    id: t.exposeID("id", { description: "Its name, chosen by whoever made it." }),
+    id: t.exposeID("id", { description: "Its user-defined name." }),
     network: t.field({
       type: NetworkType,
       description: "The network that it watches.",
@@ -25,7 +25,7 @@ MonitorType.implement({
     }),
     selector: t.expose("selector", {
       type: "JSON",
-      description: "What the source looks for and decodes; its form belongs to the network's plugin.",
+      description: "What the source looks for and decodes; its format depends on the network's plugin.",
     }),
     predicate: t.exposeString("predicate", {
       nullable: true,
@@ -39,24 +39,26 @@ MonitorType.implement({
     }),
     sinks: t.field({
       type: [SinkType],
-      description: "Where matches are delivered. With none they show in `matches` and the feed alone.",
+      description: "Where matches are delivered. Without sinks, they appear only in `matches` and the feed.",
       resolve: async (monitor, _, { views }) => {
         const sinks = await views.sinks
         return monitor.sinks.flatMap((id) => sinks.find((sink) => sink.id === id) ?? [])
       },
     }),
-    enabled: t.exposeBoolean("enabled", { description: "Whether it watches at present." }),
-    revision: t.exposeString("revision", { description: "Changes with every change; see `ifRevision`." }),
+    enabled: t.exposeBoolean("enabled", { description: "Whether the monitor is active." }),
+    revision: t.exposeString("revision", { description: "Changes whenever the definition does; see `ifRevision`." }),
     effectiveFrom: t.field({
       type: CursorType,
       nullable: true,
-      description: "The position behind which this revision took effect. Null until its first events were read.",
+      description: "The cursor after which this revision took effect. Null until its first events are read.",
       resolve: (monitor) => monitor.effectiveFrom,
     }),
     error: t.exposeString("error", {
       nullable: true,
       description:
-        "The last error of its predicate or gate at run time. The event behind it became a dead letter. Or why it does not compile, why none of its events decodes, or what its source looks for before it takes effect.",
+        "The last run-time error of its predicate or gate; the event that caused it became a dead letter. Also " +
+        "reports why the monitor does not compile, why none of its events decodes, or what its source must find " +
+        "before it takes effect.",
     }),
   }),
 })
@@ -72,14 +74,14 @@ builder.queryFields((t) => ({
   monitor: t.field({
     type: MonitorType,
     nullable: true,
-    description: "One monitor, or null if there is none of this id.",
+    description: "One monitor, or null if it does not exist.",
     args: { id: t.arg.id({ description: "The monitor's id." }) },
     resolve: async (_, { id }, { views }) => (await views.monitors).find((monitor) => monitor.id === id),
   }),
 }))
 
 export const MonitorInput = builder.inputType("MonitorInput", {
-  description: "A monitor as it shall be.",
+  description: "The monitor's complete definition.",
   fields: (t) => ({
     id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
     network: t.id({ description: "The network that it watches." }),
@@ -97,15 +99,15 @@ export const MonitorInput = builder.inputType("MonitorInput", {
     gate: t.field({
       type: GateInput,
       required: false,
-      description: "Which of its hits become matches; all unless given.",
+      description: "Which of its hits become matches; all by default.",
     }),
     sinks: t.idList({ description: "Ids of the sinks that matches are delivered to." }),
-    enabled: t.boolean({ required: false, defaultValue: true, description: "Whether it watches." }),
+    enabled: t.boolean({ required: false, defaultValue: true, description: "Whether the monitor is active." }),
     ifRevision: t.string({ required: false, description: "CONFLICT unless the stored monitor has this revision." }),
     validateOnly: t.boolean({
       required: false,
       defaultValue: false,
-      description: "Checks everything and answers what would be stored; stores nothing.",
+      description: "Validates the input and returns the result without storing it.",
     }),
   }),
 })
@@ -113,8 +115,8 @@ export const MonitorInput = builder.inputType("MonitorInput", {
 builder.mutationFields((t) => ({
   putMonitor: t.field({
     type: MonitorType,
-    description: "Makes a monitor, or changes it. A refused input answers INVALID with all its problems.",
-    args: { input: t.arg({ type: MonitorInput, description: "The monitor as it shall be." }) },
+    description: "Creates or replaces a monitor. Invalid input returns INVALID with all its problems.",
+    args: { input: t.arg({ type: MonitorInput, description: "The monitor's complete definition." }) },
     resolve: (_, { input }, context) => {
       context.views.forget()
       return run(
@@ -124,13 +126,13 @@ builder.mutationFields((t) => ({
     },
   }),
   deleteMonitor: t.boolean({
-    description: "Deletes a monitor. CONFLICT while deliveries of its matches are owed, unless `discard`.",
+    description: "Deletes a monitor. CONFLICT while it has undelivered matches, unless `discard` is set.",
     args: {
       id: t.arg.id({ description: "The monitor's id." }),
       discard: t.arg.boolean({
         required: false,
         defaultValue: false,
-        description: "Drops its deliveries that are still owed, and its dead letters.",
+        description: "Also drops its backlog and dead letters.",
       }),
     },
     resolve: (_, { id, discard }, context) => {

@@ -11,35 +11,37 @@ const states = {
   STARTING: { description: "Not reading yet; `error` says what it waits for, if anything." },
   RUNNING: { description: "Reads its source and delivers." },
   DRAINING: { description: "Finishes what is in flight before it stops, pauses or rewinds." },
-  INVALIDATING: { description: "Takes back what a fork of the chain, or an operator, made untrue." },
-  PAUSED: { description: "Rests until it is resumed." },
+  INVALIDATING: { description: "Rolls back after a reorganisation or a rewind." },
+  PAUSED: { description: "Stopped until it is resumed." },
   FAILED: { description: "Cannot run as it is configured; `error` says why." },
   STANDBY: { description: "Another process runs it." },
 } as const satisfies Record<NetworkState, { description: string }>
 
 const NetworkStateType = builder.enumType("NetworkState", {
-  description: "What a network's pipeline does at present.",
+  description: "What a network is doing.",
   values: states,
 })
 
 NetworkType.implement({
   description: "One source plugin with its config, and the pipeline that it feeds.",
   fields: (t) => ({
-    id: t.exposeID("id", { description: "Its name, chosen by whoever made it." }),
+    id: t.exposeID("id", { description: "Its user-defined name." }),
     module: t.exposeString("module", { description: "The source plugin, such as `evm-rpc`." }),
     config: t.expose("config", {
       type: "JSON",
-      description: "The plugin's config. Sensitive fields are masked; a put of the masked value keeps the stored one.",
+      description:
+        "The plugin's config. Sensitive fields are masked; sending a masked value back keeps the stored one.",
     }),
     journalDepth: t.exposeInt("journalDepth", {
       nullable: true,
       description:
-        "How many blocks behind the checkpoint deliveries are remembered, so that they can be retracted. Null: as the server is set.",
+        "How many blocks before the checkpoint deliveries are kept, so that they can still be retracted. Null: " +
+        "the server's setting.",
     }),
-    state: t.expose("state", { type: NetworkStateType, description: "What its pipeline does at present." }),
+    state: t.expose("state", { type: NetworkStateType, description: "The current state." }),
     error: t.exposeString("error", {
       nullable: true,
-      description: "Why it is FAILED, or the last error after which it tries again.",
+      description: "Why it is FAILED, or the last error while it retries.",
     }),
     waitingFor: t.exposeString("waitingFor", {
       nullable: true,
@@ -64,7 +66,7 @@ NetworkType.implement({
     lag: t.expose("lag", {
       type: "BigInt",
       nullable: true,
-      description: "How many blocks the checkpoint is behind the head. Null while either is unknown.",
+      description: "The number of blocks between the checkpoint and the head. Null while either is unknown.",
     }),
     inFlightEvents: t.exposeInt("inFlightEvents", { description: "Events that were read and are not finished." }),
     monitors: t.field({
@@ -74,9 +76,9 @@ NetworkType.implement({
         (await views.monitors).filter((monitor) => monitor.network === network.id),
     }),
     deadLetterCount: t.exposeInt("deadLetterCount", {
-      description: "Deliveries of this network that used up their retries and still wait.",
+      description: "The number of dead letters in this network.",
     }),
-    revision: t.exposeString("revision", { description: "Changes with every change; see `ifRevision`." }),
+    revision: t.exposeString("revision", { description: "Changes whenever the definition does; see `ifRevision`." }),
   }),
 })
 
@@ -89,14 +91,14 @@ builder.queryFields((t) => ({
   network: t.field({
     type: NetworkType,
     nullable: true,
-    description: "One network, or null if there is none of this id.",
+    description: "One network, or null if it does not exist.",
     args: { id: t.arg.id({ description: "The network's id." }) },
     resolve: async (_, { id }, { views }) => (await views.networks).find((network) => network.id === id),
   }),
 }))
 
 const NetworkInput = builder.inputType("NetworkInput", {
-  description: "A network as it shall be.",
+  description: "The network's complete definition.",
   fields: (t) => ({
     id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
     module: t.string({ description: "The source plugin, such as `evm-rpc`; `plugins` lists them." }),
@@ -107,13 +109,14 @@ const NetworkInput = builder.inputType("NetworkInput", {
     journalDepth: t.int({
       required: false,
       description:
-        "How many blocks behind the checkpoint deliveries are remembered, so that they can be retracted. Unless set, as the server is set.",
+        "How many blocks before the checkpoint deliveries are kept, so that they can still be retracted. " +
+        "Defaults to the server's setting.",
     }),
     ifRevision: t.string({ required: false, description: "CONFLICT unless the stored network has this revision." }),
     validateOnly: t.boolean({
       required: false,
       defaultValue: false,
-      description: "Checks everything and answers what would be stored; stores nothing.",
+      description: "Validates the input and returns the result without storing it.",
     }),
   }),
 })
@@ -121,8 +124,8 @@ const NetworkInput = builder.inputType("NetworkInput", {
 builder.mutationFields((t) => ({
   putNetwork: t.field({
     type: NetworkType,
-    description: "Makes a network, or changes it. A refused input answers INVALID with all its problems.",
-    args: { input: t.arg({ type: NetworkInput, description: "The network as it shall be." }) },
+    description: "Creates or replaces a network. Invalid input returns INVALID with all its problems.",
+    args: { input: t.arg({ type: NetworkInput, description: "The network's complete definition." }) },
     resolve: (_, { input }, context) => {
       context.views.forget()
       return run(
@@ -133,7 +136,7 @@ builder.mutationFields((t) => ({
   }),
   pauseNetwork: t.field({
     type: NetworkType,
-    description: "Lets a network rest, also over restarts: its source and sinks stop, what is owed stays owed.",
+    description: "Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog.",
     args: { id: t.arg.id({ description: "The network's id." }) },
     resolve: (_, { id }, context) => {
       context.views.forget()
@@ -145,7 +148,7 @@ builder.mutationFields((t) => ({
   }),
   resumeNetwork: t.field({
     type: NetworkType,
-    description: "Lets a paused network go on, and tries a FAILED one and its FAILED sinks again.",
+    description: "Resumes a paused network. Also restarts a FAILED network and its FAILED sinks.",
     args: { id: t.arg.id({ description: "The network's id." }) },
     resolve: (_, { id }, context) => {
       context.views.forget()
@@ -158,10 +161,12 @@ builder.mutationFields((t) => ({
   rewindNetwork: t.field({
     type: NetworkType,
     description:
-      "Takes back everything behind a position, as if the chain had: retracts what the journal holds, then goes on from there (or stays paused). CONFLICT after the checkpoint. CONFLICT before the start too, unless `moveStart` is set or its node lost its chain.",
+      "Rolls back everything after a cursor, like a reorganisation: retracts the matches in the journal, then " +
+      "reads again from there (or stays paused). CONFLICT for a cursor after the checkpoint. Also CONFLICT " +
+      "before the start, unless `moveStart` is set or the node has lost its chain.",
     args: {
       id: t.arg.id({ description: "The network's id." }),
-      to: t.arg({ type: CursorInput, description: "The last position that stays." }),
+      to: t.arg({ type: CursorInput, description: "The last cursor whose matches are kept." }),
       moveStart: t.arg.boolean({
         required: false,
         defaultValue: false,
@@ -178,13 +183,15 @@ builder.mutationFields((t) => ({
     },
   }),
   deleteNetwork: t.boolean({
-    description: "Deletes a network. CONFLICT while monitors name it, or while it owes deliveries unless `discard`.",
+    description:
+      "Deletes a network. CONFLICT while monitors use it. Also CONFLICT while it has a backlog, unless `discard` " +
+      "is set.",
     args: {
       id: t.arg.id({ description: "The network's id." }),
       discard: t.arg.boolean({
         required: false,
         defaultValue: false,
-        description: "Drops the deliveries that it still owes, and its dead letters.",
+        description: "Also drops its backlog and dead letters.",
       }),
     },
     resolve: (_, { id, discard }, context) => {

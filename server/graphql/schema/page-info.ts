@@ -11,7 +11,7 @@ export const PageInfoType = builder.objectRef<PageInfoShape>("PageInfo").impleme
     hasNextPage: t.exposeBoolean("hasNextPage", { description: "Whether more items follow." }),
     endCursor: t.exposeString("endCursor", {
       nullable: true,
-      description: "Pass it as `after` to read on behind this page.",
+      description: "Pass it as `after` to continue after this page.",
     }),
   }),
 })

@@ -4,21 +4,21 @@ import { builder } from "../builder.ts"
 import { run } from "../run.ts"
 
 const PluginType = builder.objectRef<PluginReport>("Plugin").implement({
-  description: "A plugin that was found: loaded, or the reason why it was not.",
+  description: "A plugin that was found, whether or not it loaded.",
   fields: (t) => ({
-    name: t.exposeString("name", { description: "What `module` of a network or sink names it by." }),
+    name: t.exposeString("name", { description: "The name to use as `module` in a network or sink." }),
     kind: t.exposeString("kind", { description: "`source`, `sink`, or `unknown` when it did not load." }),
     source: t.exposeString("source", { description: "The file or folder that it came from." }),
     error: t.exposeString("error", { nullable: true, description: "Why it did not load." }),
     eventTime: t.exposeBoolean("eventTime", {
       nullable: true,
-      description: "Of a source: whether its events have a time; gates are refused where they have none.",
+      description: "For a source: whether its events have a time. Gates require one.",
     }),
     resumable: t.exposeBoolean("resumable", {
       nullable: true,
       description:
-        "Of a source: whether it goes on where it stopped. If not, its cursors count arrivals: what comes while nobody " +
-        "looks is not seen, the same thing seen again has another id, and a rewind is refused.",
+        "For a source: whether it can resume where it stopped. If not, its cursors count arrivals: events during " +
+        "downtime are missed, an event seen twice gets two ids, and rewinds are refused.",
     }),
   }),
 })
@@ -26,7 +26,7 @@ const PluginType = builder.objectRef<PluginReport>("Plugin").implement({
 builder.queryField("plugins", (t) =>
   t.field({
     type: [PluginType],
-    description: "All plugins that were found, those that did not load among them.",
+    description: "All plugins that were found, including those that failed to load.",
     resolve: async (_, __, context) => [
       ...(await run(
         context,

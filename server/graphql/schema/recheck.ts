@@ -37,10 +37,14 @@ builder.mutationFields((t) => ({
   recheckNetwork: t.field({
     type: RecheckReportType,
     description:
-      "Reads blocks again, audits their logs against the receipts, and delivers late the matches that were missed. Repeats and retracts nothing. Answers when it is done. CONFLICT unless the network runs.",
+      "Reads blocks again, audits their logs against the receipts, and delivers missed matches as late matches. " +
+      "Nothing is repeated or retracted. Returns when it is done. CONFLICT unless the network is running.",
     args: {
       id: t.arg.id({ description: "The network's id." }),
-      last: t.arg.int({ required: false, description: "How many of the blocks read last. Give this or `from`." }),
+      last: t.arg.int({
+        required: false,
+        description: "How many of the most recently read blocks to check. Give this or `from`.",
+      }),
       from: t.arg({ type: "BigInt", required: false, description: "The first block." }),
       to: t.arg({ type: "BigInt", required: false, description: "The last block; by default the last one read." }),
     },

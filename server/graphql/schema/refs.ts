@@ -1,6 +1,6 @@
 import type { MonitorView, NetworkView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 
-/** Types that name each other; each is implemented in its own file. */
+/** Types that refer to each other; each is implemented in its own file. */
 export const NetworkType = builder.objectRef<NetworkView>("Network")
 export const MonitorType = builder.objectRef<MonitorView>("Monitor")

@@ -9,56 +9,57 @@ const states = {
   RUNNING: { description: "Delivers." },
   PAUSED: {
     description:
-      "Rests until `resumeSink`; `error` says why. Its matches become dead letters, or wait in a durable buffer.",
+      "Stopped until `resumeSink`; `error` says why. Its matches become dead letters, or wait in a durable buffer.",
   },
   FAILED: { description: "Cannot be built from its config; `error` says why. Networks wait for it." },
 } as const satisfies Record<SinkState, { description: string }>
 
-const SinkStateType = builder.enumType("SinkState", { description: "What a sink does at present.", values: states })
+const SinkStateType = builder.enumType("SinkState", { description: "What a sink is doing.", values: states })
 
 const BufferTypeType = builder.enumType("BufferType", {
-  description: "Where deliveries wait that the receiver does not take at present.",
+  description: "Where deliveries wait until the receiver accepts them.",
   values: {
     MEMORY: { description: "A bounded queue: when it is full the network waits." },
     DURABLE: {
-      description: "Rows in the database: the network goes on, and transient failures are tried without end.",
+      description: "The database: the network continues, and transient failures are retried indefinitely.",
     },
   } as const,
 })
 
 const RetryType = builder.objectRef<Retry>("Retry").implement({
-  description: "How often, and how far apart, a delivery is tried. Delays are random below a bound that doubles.",
+  description: "The retry policy. Each delay is random, up to a limit that doubles with every attempt.",
   fields: (t) => ({
     maxAttempts: t.exposeInt("maxAttempts", {
-      description: "Attempts in all, before a delivery becomes a dead letter.",
+      description: "Total attempts before a delivery becomes a dead letter.",
     }),
     initialBackoffMs: t.exposeInt("initialBackoffMs", {
-      description: "The bound of the first delay, in milliseconds.",
+      description: "The limit of the first delay, in milliseconds.",
     }),
-    maxBackoffMs: t.exposeInt("maxBackoffMs", { description: "The bound that no delay exceeds, in milliseconds." }),
+    maxBackoffMs: t.exposeInt("maxBackoffMs", { description: "The maximum delay, in milliseconds." }),
   }),
 })
 
 const RetryInput = builder.inputType("RetryInput", {
-  description: "How often, and how far apart, a delivery is tried. What is left out has its default.",
+  description: "The retry policy. Omitted fields use their defaults.",
   fields: (t) => ({
-    maxAttempts: t.int({ required: false, description: "Attempts in all. Default 8." }),
+    maxAttempts: t.int({ required: false, description: "Total attempts. Default 8." }),
     initialBackoffMs: t.int({
       required: false,
-      description: "The bound of the first delay, in milliseconds. Default 200.",
+      description: "The limit of the first delay, in milliseconds. Default 200.",
     }),
     maxBackoffMs: t.int({
       required: false,
-      description: "The bound that no delay exceeds, in milliseconds. Default 30000.",
+      description: "The maximum delay, in milliseconds. Default 30000.",
     }),
   }),
 })
 
 const ThrottleType = builder.objectRef<Throttle>("Throttle").implement({
   description:
-    "The most deliveries that each network makes through a sink in a window of time. What exceeds it is a dead letter at once, or waits in a durable buffer; retractions are exempt.",
+    "Limits a sink's deliveries per network and time window. Excess matches become dead letters immediately, or " +
+    "wait in a durable buffer. Retractions are exempt.",
   fields: (t) => ({
-    maxDeliveries: t.exposeInt("maxDeliveries", { description: "How many." }),
+    maxDeliveries: t.exposeInt("maxDeliveries", { description: "The maximum per window." }),
     windowMs: t.exposeInt("windowMs", {
       description: "The length of the window, in milliseconds; it opens with the first delivery.",
     }),
@@ -67,9 +68,10 @@ const ThrottleType = builder.objectRef<Throttle>("Throttle").implement({
 
 const ThrottleInput = builder.inputType("ThrottleInput", {
   description:
-    "The most deliveries that each network makes through a sink in a window of time. What exceeds it is a dead letter at once.",
+    "Limits a sink's deliveries per network and time window. Excess matches become dead letters immediately, or " +
+    "wait in a durable buffer.",
   fields: (t) => ({
-    maxDeliveries: t.int({ required: false, description: "How many. Default 60." }),
+    maxDeliveries: t.int({ required: false, description: "The maximum per window. Default 60." }),
     windowMs: t.int({ required: false, description: "The length of the window, in milliseconds. Default 60000." }),
   }),
 })
@@ -78,10 +80,10 @@ const AggregateType = builder.objectRef<Aggregate>("Aggregate").implement({
   description: "Collects matches and delivers them together as a digest.",
   fields: (t) => ({
     windowMs: t.exposeInt("windowMs", {
-      description: "The longest that a match waits for others, in milliseconds; the checkpoint waits with it.",
+      description: "How long a match waits for others at most, in milliseconds. This also delays the checkpoint.",
     }),
     maxBatch: t.exposeInt("maxBatch", {
-      description: "The most matches in one digest: so many are delivered at once.",
+      description: "The maximum number of matches in a digest. A full digest is sent immediately.",
     }),
   }),
 })
@@ -91,44 +93,48 @@ const AggregateInput = builder.inputType("AggregateInput", {
   fields: (t) => ({
     windowMs: t.int({
       required: false,
-      description: "The longest that a match waits for others, in milliseconds. Default 30000, at most a day.",
+      description: "How long a match waits for others at most, in milliseconds. Default 30000, at most a day.",
     }),
-    maxBatch: t.int({ required: false, description: "The most matches in one digest. Default 100, at most 10000." }),
+    maxBatch: t.int({
+      required: false,
+      description: "The maximum number of matches in a digest. Default 100, at most 10000.",
+    }),
   }),
 })
 
 export const SinkType = builder.objectRef<SinkView>("Sink").implement({
   description: "Where matches are delivered: a sink plugin with its config and its delivery policies.",
   fields: (t) => ({
-    id: t.exposeID("id", { description: "Its name, chosen by whoever made it." }),
+    id: t.exposeID("id", { description: "Its user-defined name." }),
     module: t.exposeString("module", { description: "The sink plugin, such as `webhook`." }),
     config: t.expose("config", {
       type: "JSON",
-      description: "The plugin's config. Sensitive fields are masked; a put of the masked value keeps the stored one.",
+      description:
+        "The plugin's config. Sensitive fields are masked; sending a masked value back keeps the stored one.",
     }),
     retry: t.field({ type: RetryType, description: "How deliveries are retried.", resolve: (sink) => sink.retry }),
     throttle: t.field({
       type: ThrottleType,
       nullable: true,
-      description: "The most deliveries in a window of time; null is no limit.",
+      description: "The rate limit; null if there is none.",
       resolve: (sink) => sink.throttle,
     }),
     aggregate: t.field({
       type: AggregateType,
       nullable: true,
-      description: "How matches are collected into digests; null delivers each alone.",
+      description: "How matches are collected into digests; null delivers them one by one.",
       resolve: (sink) => sink.aggregate,
     }),
     concurrency: t.exposeInt("concurrency", {
-      description: "Deliveries of a network at a time. Above 1, order between matches is given up.",
+      description: "Concurrent deliveries per network. Above 1, matches may arrive out of order.",
     }),
     buffer: t.expose("buffer", { type: BufferTypeType, description: "Where deliveries wait." }),
-    state: t.expose("state", { type: SinkStateType, description: "What it does at present." }),
+    state: t.expose("state", { type: SinkStateType, description: "The current state." }),
     error: t.exposeString("error", {
       nullable: true,
       description: "Why it is FAILED or PAUSED.",
     }),
-    revision: t.exposeString("revision", { description: "Changes with every change; see `ifRevision`." }),
+    revision: t.exposeString("revision", { description: "Changes whenever the definition does; see `ifRevision`." }),
   }),
 })
 
@@ -141,14 +147,14 @@ builder.queryFields((t) => ({
   sink: t.field({
     type: SinkType,
     nullable: true,
-    description: "One sink, or null if there is none of this id.",
+    description: "One sink, or null if it does not exist.",
     args: { id: t.arg.id({ description: "The sink's id." }) },
     resolve: async (_, { id }, { views }) => (await views.sinks).find((sink) => sink.id === id),
   }),
 }))
 
 const SinkInput = builder.inputType("SinkInput", {
-  description: "A sink as it shall be.",
+  description: "The sink's complete definition.",
   fields: (t) => ({
     id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
     module: t.string({ description: "The sink plugin, such as `webhook`; `plugins` lists them." }),
@@ -160,13 +166,13 @@ const SinkInput = builder.inputType("SinkInput", {
     throttle: t.field({
       type: ThrottleInput,
       required: false,
-      description: "The most deliveries in a window of time.",
+      description: "Limits the deliveries per time window.",
     }),
     aggregate: t.field({ type: AggregateInput, required: false, description: "Collects matches into digests." }),
     concurrency: t.int({
       required: false,
       defaultValue: 1,
-      description: "Deliveries of a network at a time, at most 100.",
+      description: "Concurrent deliveries per network, at most 100.",
     }),
     buffer: t.field({
       type: BufferTypeType,
@@ -178,7 +184,7 @@ const SinkInput = builder.inputType("SinkInput", {
     validateOnly: t.boolean({
       required: false,
       defaultValue: false,
-      description: "Checks everything and answers what would be stored; stores nothing.",
+      description: "Validates the input and returns the result without storing it.",
     }),
   }),
 })
@@ -186,8 +192,8 @@ const SinkInput = builder.inputType("SinkInput", {
 builder.mutationFields((t) => ({
   putSink: t.field({
     type: SinkType,
-    description: "Makes a sink, or changes it. A refused input answers INVALID with all its problems.",
-    args: { input: t.arg({ type: SinkInput, description: "The sink as it shall be." }) },
+    description: "Creates or replaces a sink. Invalid input returns INVALID with all its problems.",
+    args: { input: t.arg({ type: SinkInput, description: "The sink's complete definition." }) },
     resolve: (_, { input }, context) => {
       context.views.forget()
       return run(
@@ -199,7 +205,8 @@ builder.mutationFields((t) => ({
   pauseSink: t.field({
     type: SinkType,
     description:
-      "Lets a sink rest, for all networks, until `resumeSink`: its matches become dead letters that can be replayed, or wait in a durable buffer. A put does not end it.",
+      "Pauses a sink on all networks until `resumeSink`. Its matches become replayable dead letters, or wait in " +
+      "a durable buffer. `putSink` does not resume it.",
     args: { id: t.arg.id({ description: "The sink's id." }) },
     resolve: (_, { id }, context) => {
       context.views.forget()
@@ -212,7 +219,8 @@ builder.mutationFields((t) => ({
   resumeSink: t.field({
     type: SinkType,
     description:
-      "Lets a sink go on, whether it was paused by hand or because its receiver answered that it is gone. Starts a FAILED sink again.",
+      "Resumes a sink that was paused manually or because its receiver reported that it is gone. Also restarts a " +
+      "FAILED sink.",
     args: { id: t.arg.id({ description: "The sink's id." }) },
     resolve: (_, { id }, context) => {
       context.views.forget()
@@ -224,13 +232,14 @@ builder.mutationFields((t) => ({
   }),
   deleteSink: t.boolean({
     description:
-      "Deletes a sink. CONFLICT while monitors name it, or while deliveries to it are owed unless `discard`.",
+      "Deletes a sink. CONFLICT while monitors use it. Also CONFLICT while it has a backlog, unless `discard` is " +
+      "set.",
     args: {
       id: t.arg.id({ description: "The sink's id." }),
       discard: t.arg.boolean({
         required: false,
         defaultValue: false,
-        description: "Drops the deliveries that it is still owed, and its dead letters.",
+        description: "Also drops its backlog and dead letters.",
       }),
     },
     resolve: (_, { id, discard }, context) => {
