@@ -9,5 +9,5 @@ const sorted = (value: unknown): unknown => {
   )
 }
 
-/** JSON that is the same whatever the order of keys. */
+/** JSON with sorted keys, so that equal values give equal text. */
 export const canonicalJson = (value: unknown): string => JSON.stringify(sorted(value))

@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 
 /**
- * A position in a source's feed: `primary` first, then `secondary`.
+ * An event's position, ordered by `primary`, then `secondary`.
  *
  * On EVM chains `primary` is the block number; `secondary` 0 is the block itself, `1 + i` transaction `i`, and
  * `2^20 + i` log `i`. Both are safe integers, so that they compare without allocation.
@@ -11,7 +11,7 @@ export interface Cursor {
   readonly secondary: number
 }
 
-/** The greatest secondary: a cursor with it stands behind everything of its primary. */
+/** The largest secondary. A cursor with it comes after every event of its primary. */
 export const MAX_SECONDARY = 2_147_483_647
 
 export const Cursor = Schema.Struct({
@@ -19,20 +19,20 @@ export const Cursor = Schema.Struct({
   secondary: Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: MAX_SECONDARY })),
 })
 
-/** Negative, zero or positive as `a` stands before, at or behind `b`. */
+/** Negative, zero or positive if `a` is before, equal to or after `b`. */
 export const compareCursors = (a: Cursor, b: Cursor): number => a.primary - b.primary || a.secondary - b.secondary
 
 export const isAfter = (a: Cursor, b: Cursor): boolean => compareCursors(a, b) > 0
 
 export const minCursor = (a: Cursor, b: Cursor): Cursor => (compareCursors(a, b) <= 0 ? a : b)
 
-/** The cursor behind everything of `primary`. */
+/** The cursor after every event of `primary`. */
 export const endOf = (primary: number): Cursor => ({ primary, secondary: MAX_SECONDARY })
 
-/** The cursor right before everything of `primary`: the end of the primary before it, −1 for the first. */
+/** The cursor just before `primary`: the end of the previous primary, which is −1 for primary 0. */
 export const startOf = (primary: number): Cursor => endOf(primary - 1)
 
-/** The first primary of which something lies behind the cursor. */
+/** The first primary that can have events after the cursor. */
 export const nextOf = ({ primary, secondary }: Cursor): number => (secondary === MAX_SECONDARY ? primary + 1 : primary)
 
 export const formatCursor = (cursor: Cursor): string =>

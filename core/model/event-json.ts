@@ -14,9 +14,9 @@ import {
 type Render = (value: FieldValue | undefined) => Json
 
 /**
- * Compiles a shape to the function that makes an event's JSON of its fields: keys in the declared order, absent optional
- * fields null, fields that the shape does not name left out. The function throws `FieldMismatch` when a field does not
- * hold what the shape says. (JavaScript puts keys that are array indexes, `"0"`, before all others.)
+ * Compiles a function that renders an event's fields as JSON. Keys keep their declared order (except that JavaScript
+ * puts integer keys first), absent optional fields are null, and undeclared fields are omitted. The function throws
+ * `FieldMismatch` if a field does not fit the shape.
  */
 export const eventRenderer = (shape: EventShape): ((fields: Fields) => JsonObject) => {
   const render = recordRenderer(shape.fields, "", shape.address)

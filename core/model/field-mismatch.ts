@@ -1,8 +1,8 @@
 import type { FieldType } from "./fields.ts"
 
 /**
- * A field of an event does not hold what its shape says: an error of the source plugin, or a log that does not decode.
- * Names the path and the kinds, never the value.
+ * An event field does not fit its shape: a bug in the source plugin, or a log that does not decode. The message gives
+ * the path and the kinds, not the event's data.
  */
 export class FieldMismatch extends Error {
   override readonly name = "FieldMismatch"

@@ -21,16 +21,16 @@ export type FieldType =
 
 export type ScalarKind = "bool" | "int" | "number" | "double" | "string" | "bytes" | "address"
 
-/** A record; `positional` ones are hashed by position, so that a renamed argument is the same match. */
+/** A record. `positional` records are hashed by position, so renaming an argument keeps the match id. */
 export interface RecordType {
   readonly kind: "record"
   readonly fields: { readonly [name: string]: FieldType }
   readonly positional?: boolean
   readonly optional?: boolean
   /**
-   * For values that have one of several forms (the arguments of one of several events): the forms by name. A value names
-   * its own by its `FORM`, and has the JSON and the hash that it would have if that form were the only one. `fields` are
-   * then what predicates may read: what several forms hold in one type, optional where a form lacks it.
+   * The variants of a value that has several, such as the arguments of one of several events. A value names its form
+   * under the key `FORM`, and is rendered and hashed as if that were the only form. `fields` then lists what predicates
+   * may read: the fields whose type agrees across forms, optional if a form lacks them.
    */
   readonly forms?: { readonly [form: string]: RecordType }
 }
@@ -38,7 +38,7 @@ export interface RecordType {
 /** The key under which a value names its form, for records with `forms`. */
 export const FORM: unique symbol = Symbol.for("blockwatcher/form")
 
-/** What was made for the form that a value names; undefined if there is none of that name. */
+/** Looks up the entry for a value's form; undefined if there is none. */
 export const ofForm = <A>(forms: ReadonlyMap<string, A>, value: object): A | undefined => {
   const form = (value as { readonly [FORM]?: string })[FORM]
   return form === undefined ? undefined : forms.get(form)
@@ -56,15 +56,15 @@ export type FieldValue =
 
 export type Fields = { readonly [name: string]: FieldValue }
 
-/** How a plugin writes and reads its addresses. The canonical form is what events hold and ids hash. */
+/** How a plugin parses and formats addresses. Events and match ids use the canonical form. */
 export interface AddressFormat {
-  /** The canonical form of what a person wrote, or null if it is no address. */
+  /** Converts user input to the canonical form; null if it is not an address. */
   readonly parse: (text: string) => string | null
-  /** What is shown in JSON for a canonical address (on EVM: with its checksum). */
+  /** Formats a canonical address for JSON (on EVM: with its checksum). */
   readonly format: (canonical: string) => string
 }
 
-/** What a selector yields. `identity` lists the paths (`block.hash`, `args`) that make an event the one that it is. */
+/** What a selector yields. `identity` lists the paths (`block.hash`, `args`) that identify an event. */
 export interface EventShape {
   readonly fields: RecordType
   readonly identity: ReadonlyArray<string>

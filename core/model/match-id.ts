@@ -39,16 +39,16 @@ const tag = {
   record: 10,
 } as const
 
-/** What a match's id is bound to beside the event. */
+/** The inputs of a match id other than the event. */
 export interface MatchIdScope {
   readonly network: string
   readonly monitor: string
 }
 
 /**
- * Compiles a shape to the function that derives the id of a match, 64 hex digits: the hash of network, monitor, cursor,
- * index and the identity fields. The function throws `FieldMismatch` when an identity field does not hold what the
- * shape says; compiling throws when an identity path names no field.
+ * Compiles a function that derives a match id: 64 hex digits, the hash of network, monitor, cursor, index and identity
+ * fields. The function throws `FieldMismatch` if an identity field does not fit the shape. Compiling throws if an
+ * identity path does not exist.
  */
 export const matchIdDeriver = (
   shape: EventShape,
@@ -82,7 +82,7 @@ export const matchIdEncoder = (
   }
 }
 
-/** Encoding is synchronous and leaves nothing behind, so one buffer serves all. */
+/** Encoding is synchronous and keeps no state, so all encoders share one buffer. */
 class Output {
   #buffer = Buffer.allocUnsafeSlow(1024)
   #length = 0
@@ -122,7 +122,7 @@ class Output {
     this.#length = start + size
   }
 
-  /** The same bytes as `int`, without the detour over a bigint. */
+  /** Writes the same bytes as `int`, without converting to a bigint. */
   number(value: number): void {
     let magnitude = Math.abs(value)
     let size = 0
@@ -152,7 +152,7 @@ class Output {
     this.#length = this.#buffer.writeDoubleBE(value === 0 ? 0 : value, this.#length)
   }
 
-  /** Writes the bytes of `0x…`; false, with half of it written, if it is no hex. */
+  /** Writes the bytes of `0x…`. Returns false for invalid hex, possibly after a partial write. */
   hexBytes(text: string): boolean {
     if (text.length % 2 !== 0 || !text.startsWith("0x")) return false
     this.byte(tag.bytes)
@@ -181,7 +181,7 @@ const scratch = new Output()
 
 type Write = (out: Output, value: FieldValue | undefined) => void
 
-/** Writes what stands at a dotted path; null when a record on the way is absent. */
+/** Writes the value at a dotted path, or null if a parent record is absent. */
 const pathWriter = (root: RecordType, path: string): Write => {
   const names = path.split(".")
   let type: FieldType = root
@@ -264,7 +264,7 @@ const listWriter =
 const recordWriter = (type: RecordType, path: string): Write =>
   type.forms === undefined ? plainWriter(type, path) : formWriter(type.forms, path)
 
-/** The form itself is not written: what a selector lists beside it does not change the id. */
+/** The form's name is not written, so adding forms to a selector does not change ids. */
 const formWriter = (forms: NonNullable<RecordType["forms"]>, path: string): Write => {
   const writes = new Map(Object.entries(forms).map(([form, type]) => [form, plainWriter(type, path)]))
   return (out, value) => {
@@ -296,7 +296,7 @@ const plainWriter = (type: RecordType, path: string): Write => {
 
 const isIndex = (name: string): boolean => /^(0|[1-9]\d*)$/.test(name)
 
-/** JavaScript puts keys that are array indexes before all others, so a position among others cannot be told. */
+/** JavaScript puts integer keys first, which loses their position among other keys. */
 const refuseLostOrder = (names: ReadonlyArray<string>, path: string): void => {
   const index = names.find(isIndex)
   if (index !== undefined && !names.every(isIndex))

@@ -7,7 +7,7 @@ const msUpTo = (maximum: number, length: string) =>
     Schema.isBetween({ minimum: 1, maximum }, { expected: `an integer between 1 and ${maximum} (${length} in ms)` }),
   )
 
-/** Attempts in all, and delays in ms; the first is not above the cap. */
+/** Total attempts, and the first and maximum backoff. */
 export const Retry = Schema.Struct({
   maxAttempts: positiveInt.pipe(orElse(8)),
   initialBackoffMs: positiveInt.pipe(orElse(200)),
@@ -26,8 +26,8 @@ export type Retry = typeof Retry.Type
 export const defaultRetry: Retry = { maxAttempts: 8, initialBackoffMs: 200, maxBackoffMs: 30_000 }
 
 /**
- * The most deliveries of matches that a network may make through a sink in a window of `windowMs` ms, which opens with the
- * first of them. What is refused is a dead letter.
+ * Limits a sink's match deliveries per network and window. A window opens with its first delivery. Excess matches
+ * become dead letters, or wait in a durable buffer.
  */
 export const Throttle = Schema.Struct({
   maxDeliveries: positiveInt.pipe(orElse(60)),
@@ -36,8 +36,8 @@ export const Throttle = Schema.Struct({
 export type Throttle = typeof Throttle.Type
 
 /**
- * Gathers matches into one digest: until `maxBatch` are there (at most 10,000), or `windowMs` ms (at most a day) have passed
- * since the first. The bounds limit what an open batch may hold in memory and how long the checkpoint waits for it.
+ * Collects matches into a digest until it has `maxBatch` of them or `windowMs` have passed since the first. The upper
+ * bounds limit an open digest's memory and how long it delays the checkpoint.
  */
 export const Aggregate = Schema.Struct({
   windowMs: msUpTo(86_400_000, "one day").pipe(orElse(30_000)),
@@ -45,14 +45,15 @@ export const Aggregate = Schema.Struct({
 })
 export type Aggregate = typeof Aggregate.Type
 
-/** A hit that is held is a row, so a window costs what falls into it. Whole days that fit into the 32 bits of GraphQL. */
+/** Every held hit is a row, so a window's cost grows with its hits. 24 days fit into GraphQL's 32-bit Int. */
 const gateWindow = msUpTo(2_073_600_000, "24 days")
 const by = Schema.NullOr(Schema.String).pipe(orElse<string | null>(null))
 
 /**
- * Decides on event time which hits of a monitor become matches, for each value of the CEL expression `by` apart.
- * `threshold`: `count` hits (at most 1,000) whose times span at most `windowMs` ms become one digest, and counting starts
- * anew; they are minted in one transaction, which the bound keeps below 100 ms. `max_once`: the first hit becomes a match, those within `windowMs` ms of it are left out.
+ * Decides which hits become matches, by event time and separately for each value of the CEL expression `by`.
+ * - `threshold`: `count` hits within `windowMs` become one digest, then counting restarts. They are minted in one
+ *   transaction, which the limit of 1,000 keeps below 100 ms.
+ * - `max_once`: the first hit becomes a match, and hits within `windowMs` of it are dropped.
  */
 export const Gate = Schema.Union([
   Schema.Struct({ type: Schema.Literal("threshold"), count: between(1, 1_000), windowMs: gateWindow, by }),
@@ -62,12 +63,12 @@ export const Gate = Schema.Union([
     by,
     count: Schema.optionalKey(
       Schema.Never.annotate({
-        message: "is not for max_once, which lets one hit through a window; leave it out, or make the type threshold",
+        message: "is not for max_once, which lets one hit through per window; leave it out, or make the type threshold",
       }),
     ),
   }),
 ])
 export type Gate = typeof Gate.Type
 
-/** The most deliveries of one network that a sink may be asked to take at once. */
+/** The limit of a sink's concurrent deliveries per network. */
 export const MAX_CONCURRENCY = 100

@@ -2,21 +2,20 @@ import { Schema } from "effect"
 import { Aggregate, Gate, MAX_CONCURRENCY, Retry, Throttle } from "./policy.ts"
 import { between, orElse, positiveInt } from "./schemas.ts"
 
-/** Letters, digits, `-`, `_` and `.`, at most 128, starting with a letter or digit. */
 export const ResourceId = Schema.String.check(
   Schema.isPattern(/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/, {
     expected: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit",
   }),
 )
 
-/** Plugin-owned JSON: core keeps it as it is, the plugin's Schema reads it. */
+/** JSON that core stores unchanged and the plugin's Schema decodes. */
 const PluginJson = Schema.Record(Schema.String, Schema.Unknown)
 
 export const NetworkDefinition = Schema.Struct({
   id: ResourceId,
   module: Schema.NonEmptyString,
   config: PluginJson,
-  /** How far behind the checkpoint its journal reaches, in primaries (blocks); null: as the runtime's settings say. */
+  /** How many primaries (blocks) before the checkpoint the journal covers; null uses the runtime's setting. */
   journalDepth: Schema.NullOr(positiveInt).pipe(orElse<number | null>(null)),
 })
 export type NetworkDefinition = typeof NetworkDefinition.Type

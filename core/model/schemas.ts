@@ -6,7 +6,7 @@ const MAX = 2_147_483_647
 export const between = (minimum: number, maximum: number) => Schema.Int.check(Schema.isBetween({ minimum, maximum }))
 export const positiveInt = between(1, MAX)
 
-/** Accepts an absent key as `value` (in the JSON form). */
+/** Defaults an absent key to `value`, given in its encoded form. */
 export const orElse =
   <E>(value: E) =>
   <S extends Schema.Codec<any, E>>(schema: S) =>

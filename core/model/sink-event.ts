@@ -9,7 +9,7 @@ export interface Match {
   readonly event: JsonObject
 }
 
-/** What a sink receives: a closed set. `Retracted` takes a match back, `Digest` holds several matches. */
+/** What a sink receives: a match, the retraction of a match, or a digest of several matches. */
 export type SinkEvent =
   | ({ readonly type: "match" } & Match)
   | { readonly type: "retracted"; readonly match_id: string }
@@ -33,6 +33,6 @@ export const digestBody = (payloads: ReadonlyArray<string>): string =>
 export const deliveryId = (matchId: string, life: number, kind: "match" | "retracted"): string =>
   `${matchId}${life === 1 ? "" : `-${life}`}${kind === "retracted" ? "-r" : ""}`
 
-/** Identifies the delivery of a digest: the same for the same members in the same lives, whatever else they were part of. */
+/** The delivery id of a digest. It depends only on the members and their lives. */
 export const digestId = (members: ReadonlyArray<{ readonly matchId: string; readonly life: number }>): string =>
   hash("sha256", members.map(({ matchId, life }) => deliveryId(matchId, life, "match")).join(" "), "hex")

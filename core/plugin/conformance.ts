@@ -1,6 +1,4 @@
-/*
- * The contract of plugins as checks that run in any test runner.
- */
+/** Checks of the plugin contract that run in any test runner. */
 
 export { type ConformanceCheck, type ConformanceEnvironment, ConformanceFailure } from "./conformance/check.ts"
 export { type SinkConformance, sinkConformance } from "./conformance/sink.ts"

@@ -6,9 +6,8 @@ import { isSensitive, maskString } from "./mask.ts"
 import { SecretReference } from "./secrets.ts"
 
 /**
- * Decodes JSON that a person wrote: a plugin's config or selector, a resource definition. Keys that the schema does not
- * name are refused. Fails with all problems at once, in words for that person; what stands at the `sensitive` paths is
- * never part of them.
+ * Decodes user-written JSON: a plugin's config or selector, or a resource definition. Refuses unknown keys and reports
+ * all problems at once, in plain words. Values at `sensitive` paths never appear in a message.
  */
 export const decodeConfig = <A>(
   schema: Schema.Codec<A, any>,
@@ -26,7 +25,7 @@ export const decodeConfig = <A>(
   )
 }
 
-/** `Schema.Struct({})` itself takes every value but null. */
+/** `Schema.Struct({})` needs its own check, because it accepts every value except null. */
 const takesNoKeys = (ast: SchemaAST.AST): boolean =>
   ast._tag === "Objects" && ast.propertySignatures.length === 0 && ast.indexSignatures.length === 0
 
@@ -37,14 +36,14 @@ const explainEmpty = (place: Place): ReadonlyArray<Found> => {
     : [{ path: [], message: mustBe(place) }]
 }
 
-/** Where the walk over an issue stands. */
+/** The current position while walking a schema issue. */
 interface Place {
   readonly input: unknown
   readonly sensitive: ReadonlyArray<string>
   readonly path: ReadonlyArray<string>
-  /** The schema of the value at `path`; behind a pointer, of what holds it. */
+  /** The schema of the value at `path`. Directly after a pointer, the schema of its parent. */
   readonly ast: SchemaAST.AST
-  /** A schema on the way says that the value is secret. */
+  /** An enclosing schema marks the value as secret. */
   readonly hidden: boolean
 }
 
@@ -94,7 +93,7 @@ const explainFilter = (issue: SchemaIssue.Filter, place: Place): ReadonlyArray<F
   return [{ path, message: described ? mustBe(place) : `is not accepted: ${found(place)}` }]
 }
 
-/** The problems of the member that was probably meant, the one that got furthest; else what the union accepts. */
+/** Reports the problems of the union member that fits best, or else what the union accepts. */
 const explainUnion = (issue: SchemaIssue.AnyOf, place: Place): ReadonlyArray<Found> => {
   const { path } = place
   const words = worded(place, issue.ast.annotations)
@@ -113,7 +112,7 @@ const explainUnion = (issue: SchemaIssue.AnyOf, place: Place): ReadonlyArray<Fou
   return [{ path: at.path, message: valueAt(at) === undefined ? missing(accepted) : mustBe(at, accepted) }]
 }
 
-/** The problem in the words that a schema brings itself. */
+/** The problem with the schema's own message, if it has one. */
 const worded = ({ path }: Place, annotations: object | undefined): Found | undefined => {
   const message = annotated(annotations, "message")
   return message === undefined ? undefined : { path, message, own: true }
@@ -133,7 +132,7 @@ const expectedAt = (ast: SchemaAST.AST, key: string): string => {
   return type === undefined ? "given" : expected(type)
 }
 
-/** What the input holds, as far as it may be shown. */
+/** Describes the input value without revealing secrets. */
 const found = (place: Place): string => {
   const value = valueAt(place)
   if (Array.isArray(value)) return value.length === 0 ? "an empty list" : "a list"
@@ -157,7 +156,7 @@ const valueAt = ({ input, path }: Place): unknown => {
   return value
 }
 
-/** Whether a schema takes a secret or a reference to one: where a reference belongs, people paste the secret itself. */
+/** Whether a schema holds a secret. References count too, because users paste the secret itself by mistake. */
 const isSecret = (ast: SchemaAST.AST): boolean => {
   if (ast._tag === "Union") return ast.types.some(isSecret)
   const representation = ast.annotations?.["representation"] as { readonly id?: unknown } | undefined
@@ -172,7 +171,7 @@ const annotated = (annotations: object | undefined, key: "message" | "expected")
   return typeof value === "string" ? value : undefined
 }
 
-/** One problem for each path and message: several checks of one value describe it in the same words. */
+/** Removes duplicates: several checks of one value can give the same message. */
 const distinct = (problems: ReadonlyArray<Found>): ReadonlyArray<Problem> => [
   ...new Map(
     problems.map(({ path, message }) => [`${path.join("\0")}\0${message}`, { path: path.join("."), message }]),

@@ -1,6 +1,6 @@
 import type { SchemaAST } from "effect"
 
-/** Says in words what a schema accepts: `an integer between 1 and 100`, `"safe" or "finalized"`. */
+/** Describes what a schema accepts: `an integer between 1 and 100`, `"safe" or "finalized"`. */
 export const expected = (ast: SchemaAST.AST): string => {
   const own = ast.annotations?.["expected"] ?? ast.annotations?.["description"]
   const noun = typeof own === "string" ? own : nounOf(ast)
@@ -41,7 +41,7 @@ const flatten = (check: SchemaAST.Check<any>): ReadonlyArray<SchemaAST.Check<any
     ? [check]
     : check.checks.flatMap(flatten)
 
-/** Puts what a check adds behind the noun, or takes its words instead of the noun where they stand alone. */
+/** Appends a check's description to the noun, or replaces the noun if the description is complete. */
 const narrow = (text: string, check: SchemaAST.Check<any>): string => {
   const words = check.annotations?.["expected"]
   if (typeof words !== "string" || words === "a finite number") return text
@@ -57,7 +57,7 @@ const unionExpected = (ast: SchemaAST.Union): string => {
     : `an object whose ${tag.key} is ${alternatives(tag.values)}`
 }
 
-/** The types of a union and of the plain unions in it; absence is no alternative to write. */
+/** Flattens nested plain unions. Omits `undefined`, which cannot be written in JSON. */
 const members = (ast: SchemaAST.Union): ReadonlyArray<SchemaAST.AST> =>
   ast.types
     .filter(({ _tag }) => _tag !== "Undefined")
@@ -65,7 +65,7 @@ const members = (ast: SchemaAST.Union): ReadonlyArray<SchemaAST.AST> =>
       type._tag === "Union" && discriminator(type) === undefined && type.checks === undefined ? members(type) : [type],
     )
 
-/** The key by which the members of a union of objects differ, and what it may hold (as JSON). */
+/** The key that distinguishes the members of a union of objects, and its possible values as JSON. */
 export const discriminator = (
   ast: SchemaAST.Union,
 ): { readonly key: string; readonly values: ReadonlyArray<string> } | undefined => {

@@ -1,7 +1,7 @@
 import type { SchemaAST } from "effect"
 import { alternatives, expected } from "./decode-expected.ts"
 
-/** Says why an object may not have a key: what it was probably meant to be, or which keys there are. */
+/** The message for an unknown key, with a suggestion or the list of known keys. */
 export const unknownKey = (key: string, ast: SchemaAST.AST): string => {
   if (ast._tag !== "Objects") return "is not accepted here"
   const known = ast.propertySignatures.map(({ name }) => String(name))
@@ -15,7 +15,7 @@ export const unknownKey = (key: string, ast: SchemaAST.AST): string => {
     : `is not a known key; did you mean ${JSON.stringify(meant)}?`
 }
 
-/** The known key that differs from `key` by spelling alone, or by few letters. */
+/** The known key that differs from `key` only in case, separators or up to two letters. */
 const nearest = (key: string, known: ReadonlyArray<string>): string | undefined => {
   const [best] = known
     .map((name) => ({ name, distance: editDistance(letters(key), letters(name)) }))

@@ -7,26 +7,26 @@ import { undiciTransport } from "./egress/undici.ts"
 
 export { HttpFailure, type HttpRequest, type HttpResponse, type OpenSocket, type SocketRequest }
 
-/** Where the runtime may dial. Public addresses are always allowed. */
+/** The addresses that the runtime may connect to. Public addresses are always allowed. */
 export interface EgressPolicy {
   readonly loopback: boolean
-  /** CIDRs beside the public addresses. */
+  /** CIDRs to allow in addition to public addresses. */
   readonly allow: ReadonlyArray<string>
 }
 
-/** Entries of an egress policy that are no CIDRs. */
+/** An egress policy has entries that are not CIDRs. */
 export class EgressPolicyInvalid extends Schema.TaggedError<EgressPolicyInvalid>()("EgressPolicyInvalid", {
   entries: Schema.Array(Schema.String),
 }) {
   override get message() {
     const shown = this.entries.map((entry) => JSON.stringify(entry)).join(", ")
-    return `egress policy: ${shown} ${this.entries.length === 1 ? "is no CIDR" : "are no CIDRs"}; write ranges such as 10.0.0.0/8, 192.168.1.5/32 or fd00::/8`
+    return `egress policy: ${shown} ${this.entries.length === 1 ? "is not a CIDR" : "are not CIDRs"}; write ranges such as 10.0.0.0/8, 192.168.1.5/32 or fd00::/8`
   }
 }
 
 /**
- * The one way out: HTTP over keep-alive connections, and WebSockets. Every dialled address is checked against the egress
- * policy. Redirects are not followed, and a failure names no more of the URL than its origin.
+ * All outgoing traffic: HTTP with keep-alive, and WebSockets. Every address is checked against the egress policy.
+ * Redirects are not followed, and failures show only the URL's origin.
  */
 export class Egress extends Context.Service<
   Egress,

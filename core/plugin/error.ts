@@ -1,13 +1,13 @@
 import { Schema } from "effect"
 import { Problem } from "../model/problem.ts"
 
-/** A plugin cannot be built from its config: a missing secret, a wrong address. A retry does not mend it. */
+/** A plugin cannot be built from its config, for example because a secret is missing. Retrying does not help. */
 export class PluginRefused extends Schema.TaggedError<PluginRefused>()("PluginRefused", {
   reason: Schema.String,
-  /** The same for each field, where it is known; a `path` is that in the config. */
+  /** The problems per field, if known. Paths are relative to the config. */
   problems: Schema.optionalKey(Schema.Array(Problem)),
 }) {
-  /** A refusal for problems of fields. */
+  /** Builds a refusal from field problems. */
   static of(problems: ReadonlyArray<Problem>): PluginRefused {
     const reason = problems.map(({ path, message }) => (path === "" ? message : `${path}: ${message}`)).join("; ")
     return new PluginRefused({ reason, problems })
@@ -18,7 +18,7 @@ export class PluginRefused extends Schema.TaggedError<PluginRefused>()("PluginRe
   }
 }
 
-/** The source cannot read its feed right now; the network shows `reason` as its `error` and tries again for ever. */
+/** The source cannot read right now. The network shows `reason` as its `error` and retries indefinitely. */
 export class SourceUnavailable extends Schema.TaggedError<SourceUnavailable>()("SourceUnavailable", {
   reason: Schema.String,
 }) {
@@ -27,7 +27,7 @@ export class SourceUnavailable extends Schema.TaggedError<SourceUnavailable>()("
   }
 }
 
-/** The source can never work as it is configured (another chain id): the network is FAILED until something changes. */
+/** The source cannot work with this config (a wrong chain id, say). The network is FAILED until changed or resumed. */
 export class SourceRefused extends Schema.TaggedError<SourceRefused>()("SourceRefused", { reason: Schema.String }) {
   override get message() {
     return this.reason
@@ -36,14 +36,14 @@ export class SourceRefused extends Schema.TaggedError<SourceRefused>()("SourceRe
 
 export type SourceError = SourceUnavailable | SourceRefused
 
-/** A delivery failed in a way that another attempt may mend: a time-out, a lost connection, a 5xx answer. */
+/** A delivery failed, but a retry may succeed: a timeout, a lost connection, a 5xx response. */
 export class Transient extends Schema.TaggedError<Transient>()("Transient", { reason: Schema.String }) {
   override get message() {
     return this.reason
   }
 }
 
-/** The receiver asks for fewer deliveries; `retryAfterMs`, if it said so, is the least wait before the next attempt. */
+/** The receiver is rate limiting. `retryAfterMs`, if known, is the minimum wait before the next attempt. */
 export class RateLimited extends Schema.TaggedError<RateLimited>()("RateLimited", {
   reason: Schema.String,
   retryAfterMs: Schema.NullOr(Schema.Number),
@@ -53,7 +53,7 @@ export class RateLimited extends Schema.TaggedError<RateLimited>()("RateLimited"
   }
 }
 
-/** No further attempt of this delivery can succeed. `gone`: the receiver wants nothing more at all (HTTP 410). */
+/** Retrying this delivery cannot succeed. `gone` means that the receiver wants no more deliveries (HTTP 410). */
 export class Permanent extends Schema.TaggedError<Permanent>()("Permanent", {
   reason: Schema.String,
   gone: Schema.optionalKey(Schema.Boolean),
@@ -63,7 +63,7 @@ export class Permanent extends Schema.TaggedError<Permanent>()("Permanent", {
   }
 }
 
-/** The event is too large for the receiver: a digest is split, a single match is permanent. */
+/** The event is too large for the receiver. A digest is split; a single match fails permanently. */
 export class TooLarge extends Schema.TaggedError<TooLarge>()("TooLarge", { reason: Schema.String }) {
   override get message() {
     return this.reason

@@ -1,6 +1,4 @@
-/*
- * All that a plugin is written against: import it as `blockwatcher/plugin`.
- */
+/** The plugin API. Import it as `blockwatcher/plugin`. */
 
 export {
   type ConformanceCheck,

@@ -5,8 +5,8 @@ import type { Plugin } from "./sink.ts"
 export const remedy = "it must be what SourcePlugin.make({...}) or SinkPlugin.make({...}) returns"
 
 /**
- * The plugin that `value` is, or everything that is wrong with it; `subject` says where it stands (`the default
- * export`). Checks by shape, so that a plugin made with another copy of this package passes.
+ * Returns `value` as a plugin, or everything that is wrong with it. `subject` names the value in messages (`the default
+ * export`). The check is structural, so a plugin built with another copy of this package passes.
  */
 export const checkPlugin = (value: unknown, subject: string): Plugin | { readonly reason: string } => {
   if (typeof value !== "object" || value === null)

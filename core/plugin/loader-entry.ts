@@ -3,7 +3,7 @@ import { basename, dirname, extname, join } from "node:path"
 
 /** A file or folder of a plugin directory that should hold a plugin. */
 export interface PluginEntry {
-  /** The path as the person who put it there knows it. */
+  /** The path as the user sees it, with symbolic links unresolved. */
   readonly path: string
   /** Its name without the extension. */
   readonly name: string
@@ -15,8 +15,8 @@ const modules = new Set([".ts", ".js", ".mjs"])
 const otherModules = new Set([".mts", ".cts", ".cjs", ".tsx", ".jsx"])
 
 /**
- * The plugins of a directory, in the order of their names. Names that begin with `.` or `_`, `node_modules`, declaration
- * files and files that are no modules are left out. Throws when the directory cannot be read.
+ * Lists a directory's plugins, sorted by name. Skips names that start with `.` or `_`, `node_modules`, declaration
+ * files and files that are not modules. Throws if the directory cannot be read.
  */
 export const listEntries = (directory: string): ReadonlyArray<PluginEntry> =>
   readdirSync(directory)
@@ -60,12 +60,12 @@ const folderModule = (folder: string): PluginEntry["module"] => {
     ? {
         reason:
           `the folder has no ${indexes.join(", ")} and no package.json with "exports" or "main"; ` +
-          "a folder that is no plugin may have a name that begins with '_'",
+          "if it is not a plugin, begin its name with '_'",
       }
     : { file: realpathSync(index), folder }
 }
 
-/** The file that a package.json names, nothing if it names none. */
+/** The entry file that a package.json declares, if any. */
 const packageEntry = (folder: string): string | undefined | { readonly reason: string } => {
   const file = join(folder, "package.json")
   if (!existsSync(file)) return undefined

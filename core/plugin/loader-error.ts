@@ -2,7 +2,7 @@ import { execFile } from "node:child_process"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import { Effect } from "effect"
 
-/** Says what an `import()` threw, with the file and line in the plugin where that can be told. */
+/** Describes what an `import()` threw, with the plugin's file and line if they are known. */
 export const describeImportError = Effect.fnUntraced(function* (
   error: unknown,
   folder: string,
@@ -14,7 +14,7 @@ export const describeImportError = Effect.fnUntraced(function* (
   return `${error.name}: ${error.message}${place === undefined ? "" : ` (${place})`}`
 })
 
-/** A syntax error names its place in the first line of its stack, every other error in its frames. */
+/** A syntax error has its location in the first line of its stack; other errors have it in their frames. */
 const placeIn = (error: Error, folder: string): string | undefined => {
   const lines = (error.stack ?? "").split("\n")
   const heading = /^(?:file:\/\/)?(\/.*|[A-Za-z]:\\.*):(\d+)$/.exec(lines[0] ?? "")
@@ -27,7 +27,7 @@ const placeIn = (error: Error, folder: string): string | undefined => {
   return undefined
 }
 
-/** For JavaScript that does not parse, node tells the place only on the standard error of a process of its own. */
+/** Node reports the location of a JavaScript syntax error only on stderr, so this runs `node --check`. */
 const placeOfSyntaxError = (files: ReadonlyArray<string>): Effect.Effect<string | undefined> =>
   Effect.gen(function* () {
     for (const file of files) {

@@ -2,15 +2,15 @@ import { existsSync } from "node:fs"
 import { registerHooks } from "node:module"
 import { builtInDirectories } from "./loader-builtin.ts"
 
-/*
- * The process's one resolve hook for plugin folders. The loader requires this file, so that node itself loads it once
- * per process even where a test runner or bundler rewrites imports: its `import()` and `import.meta.resolve` are node's.
+/**
+ * The process-wide resolve hook for plugin folders. The loader uses `require` for this file, so Node loads it once and
+ * natively, even if a test runner or bundler rewrites `import()` and `import.meta.resolve` elsewhere.
  */
 
 /** File URLs, ending in `/`, of the real folders that hold plugins. */
 const folders = new Set<string>()
 
-/** What was resolved from within plugin folders: the files in which a syntax error may stand. */
+/** The files resolved inside plugin folders: the candidates when locating a syntax error. */
 const resolved = new Set<string>()
 
 const ours = /^(effect|@effect\/[^/]+|viem|blockwatcher)(\/|$)/
@@ -23,7 +23,7 @@ const isInPluginFolder = (url: string): boolean => {
   return false
 }
 
-/** The package's own modules, found beside this file: a checkout and a host without `exports` have them as well. */
+/** Resolves this package's modules relative to this file, which also works in a checkout and without `exports`. */
 const resolveOwn = (specifier: string): string => {
   if (specifier === "blockwatcher") return new URL(`../index${extension}`, import.meta.url).href
   if (specifier === "blockwatcher/plugin") return new URL(`./index${extension}`, import.meta.url).href
@@ -34,12 +34,11 @@ const resolveOwn = (specifier: string): string => {
       if (existsSync(url)) return url.href
     }
   throw new Error(
-    `a plugin cannot import "${specifier}": "blockwatcher/plugin" has what plugins use, ` +
-      `beside "blockwatcher" and "blockwatcher/plugins/<name of a built-in plugin>"`,
+    `a plugin cannot import "${specifier}": use "blockwatcher/plugin", "blockwatcher" or "blockwatcher/plugins/<name of a built-in plugin>"`,
   )
 }
 
-/** The runtime's own copy, or undefined where the host has none: then the plugin's own is taken. */
+/** The host's copy of a package. If undefined, the plugin's own copy is used. */
 const resolveHosted = (specifier: string): string | undefined => {
   try {
     return import.meta.resolve(specifier)
@@ -51,7 +50,7 @@ const resolveHosted = (specifier: string): string | undefined => {
 registerHooks({
   resolve: (specifier, context, next) => {
     const parent = context.parentURL
-    // Resolving from here passes through this hook again, and a plugin folder may hold this very package.
+    // Resolving from this file re-enters the hook, and a plugin folder may contain this package.
     const fromPlugin = parent !== undefined && parent !== import.meta.url && isInPluginFolder(parent)
     const name = fromPlugin ? ours.exec(specifier)?.[1] : undefined
     if (name !== undefined) {
@@ -61,7 +60,7 @@ registerHooks({
     const result = next(specifier, context)
     if (!isInPluginFolder(result.url)) return result
     resolved.add(result.url)
-    // A folder without a package.json says nothing about its files; this spares it node's guess and its warning.
+    // Without a package.json, Node would guess the module type and print a warning.
     return result.url.endsWith(".ts") ? { ...result, format: "module-typescript" } : result
   },
 })

@@ -7,11 +7,11 @@ import { listEntries, type PluginEntry } from "./loader-entry.ts"
 import { describeImportError } from "./loader-error.ts"
 import type { Plugin } from "./sink.ts"
 
-/** What became of one file or folder of a plugin directory. */
+/** The result of loading one file or folder of a plugin directory. */
 export interface LoadedEntry {
   /** The file or folder. */
   readonly source: string
-  /** The plugin's name; the file's name where there is no plugin. */
+  /** The plugin's name, or the file's name if loading failed. */
   readonly name: string
   /** The plugin, or why there is none. */
   readonly plugin: Plugin | { readonly reason: string }
@@ -22,8 +22,8 @@ const native = createRequire(import.meta.url)(
 ) as typeof import("./loader-native.ts")
 
 /**
- * Imports every plugin of a directory (a path or file URL), at most `timeLimit` each. Never fails: what does not load is
- * an entry with a reason. A module is imported once in a process: a changed file shows after a restart.
+ * Imports every plugin in a directory (a path or file URL), with `timeLimit` for each. Never fails: a plugin that does
+ * not load yields an entry with a reason. Modules are cached, so a changed file needs a restart.
  */
 export const loadDirectory = Effect.fn("loadDirectory")(function* (directory: string | URL, timeLimit: Duration.Input) {
   const path = directory instanceof URL ? fileURLToPath(directory) : directory
@@ -38,7 +38,7 @@ export const loadDirectory = Effect.fn("loadDirectory")(function* (directory: st
   return yield* Effect.forEach(entries, (entry) => oneAtATime.withPermit(loadEntry(entry, timeLimit)))
 })
 
-/** A `require` of a module that another import is just loading fails, so imports of the whole process take turns. */
+/** Imports are serialised, because `require` fails for a module that another import is still loading. */
 const oneAtATime = Semaphore.makeUnsafe(1)
 
 const loadEntry = Effect.fnUntraced(function* (entry: PluginEntry, timeLimit: Duration.Input) {

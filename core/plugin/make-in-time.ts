@@ -4,7 +4,7 @@ import { PluginRefused } from "./error.ts"
 /** How long a plugin may take to be built, in ms. */
 const LIMIT_MS = 10_000
 
-/** Builds a plugin: one that breaks or takes too long is refused like one that refuses. */
+/** Builds a plugin, turning defects and timeouts into `PluginRefused`. */
 export const makeInTime = <A, R>(make: Effect.Effect<A, PluginRefused, R>): Effect.Effect<A, PluginRefused, R> =>
   make.pipe(
     Effect.timeoutOrElse({
@@ -14,6 +14,6 @@ export const makeInTime = <A, R>(make: Effect.Effect<A, PluginRefused, R>): Effe
     Effect.catchDefect((defect) => {
       const error = Cause.squash(Cause.die(defect))
       const message = error instanceof Error ? error.message : String(error)
-      return new PluginRefused({ reason: `the plugin broke while it was built: ${message}` })
+      return new PluginRefused({ reason: `the plugin crashed while it was being built: ${message}` })
     }),
   )

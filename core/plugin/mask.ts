@@ -6,7 +6,7 @@ type Path = ReadonlyArray<string>
 
 const MASK = "***"
 
-/** What is shown of a sensitive string: references and URLs that hold only an origin as they are, else no secret part. */
+/** Masks a sensitive string. References stay visible, and so does the origin of a URL. */
 export const maskString = (value: string): string => {
   if (isSecretReference(value)) return value
   const url = URL.parse(value)
@@ -27,22 +27,22 @@ const maskValue = (value: unknown): unknown => {
 
 const segments = (patterns: ReadonlyArray<string>): ReadonlyArray<Path> => patterns.map((pattern) => pattern.split("."))
 
-/** The patterns that go on below `key`. */
+/** The rest of each pattern whose first segment matches `key`. */
 const below = (patterns: ReadonlyArray<Path>, key: string): ReadonlyArray<Path> =>
   patterns.filter(([head]) => head === "*" || head === key).map(([, ...rest]) => rest)
 
 const endsHere = (patterns: ReadonlyArray<Path>): boolean => patterns.some((pattern) => pattern.length === 0)
 
 /**
- * Whether a value at `path` may hold something sensitive: the path is named by a pattern (`url`, `urls.*`,
- * `headers.*`), lies below one that is, or holds one.
+ * Whether the value at `path` may be sensitive: the path matches a pattern (`url`, `urls.*`, `headers.*`), or is a
+ * descendant or ancestor of one that does.
  */
 export const isSensitive = (path: ReadonlyArray<string>, patterns: ReadonlyArray<string>): boolean =>
   segments(patterns).some((pattern) =>
     path.every((key, i) => i >= pattern.length || pattern[i] === "*" || pattern[i] === key),
   )
 
-/** A copy of a config in which what stands at the sensitive paths is masked. */
+/** Copies a config, masking the values at the sensitive paths. */
 export const maskConfig = <Config>(config: Config, sensitive: ReadonlyArray<string>): Config =>
   mask(config, segments(sensitive)) as Config
 
@@ -54,9 +54,9 @@ const mask = (value: unknown, patterns: ReadonlyArray<Path>): unknown => {
 }
 
 /**
- * Puts the stored values back where an input holds their masks, so that what was shown can be sent back. In a list the
- * entry of the same index is taken, else one of the same mask that no other index took. A mask that stands for nothing
- * stored is a problem; all are reported.
+ * Replaces masks in an input with the stored values, so that clients can send back what they were shown. In a list,
+ * uses the entry at the same index, or else an unused entry with the same mask. Reports every mask that has no stored
+ * value.
  */
 export const unmaskConfig = <Config>(
   input: Config,
@@ -96,7 +96,7 @@ const unmaskValue = (input: unknown, stored: unknown, path: Path, problems: Arra
   if (isMask(input))
     problems.push({
       path: path.join("."),
-      message: `${JSON.stringify(input)} is what is shown instead of a stored value, and none is stored here; write the value itself`,
+      message: `${JSON.stringify(input)} is a mask for a stored value, and none is stored here; write the value itself`,
     })
   return input
 }

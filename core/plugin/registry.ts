@@ -4,16 +4,16 @@ import { loadDirectory, type LoadedEntry } from "./loader.ts"
 import type { Plugin, SinkPlugin } from "./sink.ts"
 import type { SourcePlugin } from "./source.ts"
 
-/** A plugin as it was found: loaded, or why it was not. */
+/** A plugin that was found, whether or not it loaded. */
 export interface PluginReport {
   readonly name: string
   readonly kind: "source" | "sink" | "unknown"
   /** The file or folder that it came from, `embedded` for one that the host program passed. */
   readonly source: string
   readonly error: string | null
-  /** Of a source: whether its events have a time, as gates need it. Null otherwise. */
+  /** For a source: whether its events have a time, which gates require. Otherwise null. */
   readonly eventTime: boolean | null
-  /** Of a source: whether it goes on where it stopped, and back when it is rewound. Null otherwise. */
+  /** For a source: whether it can resume where it stopped and be rewound. Otherwise null. */
   readonly resumable: boolean | null
 }
 
@@ -33,13 +33,12 @@ export class Plugins extends Context.Service<
   }
 >()("blockwatcher/Plugins") {
   /**
-   * Loads all plugins. Of two with one kind and name the first stays. Never fails: what was not loaded is logged here,
-   * once, and stands in `reports`.
+   * Loads all plugins. If two have the same kind and name, the first is used. Never fails: a plugin that does not load
+   * is logged once and listed in `reports`.
    */
   static readonly layer = (origins: PluginOrigins): Layer.Layer<Plugins> => Layer.effect(Plugins, loadAll(origins))
 }
 
-/** An import is cut off then. */
 const IMPORT_LIMIT = "10 seconds"
 
 const loadAll = Effect.fnUntraced(function* ({ plugins, directories }: PluginOrigins) {
@@ -60,7 +59,7 @@ const embedded = (plugin: Plugin): LoadedEntry => {
   return { source: "embedded", name: typeof name === "string" ? name : "embedded", plugin: checked }
 }
 
-/** Sorts plugins by kind and name, and reports on each in the given order. */
+/** Indexes plugins by kind and name, and reports on each in the given order. */
 const register = (entries: ReadonlyArray<LoadedEntry>): Plugins["Service"] => {
   const taken = new Map<string, { readonly plugin: Plugin; readonly source: string }>()
   const reports = entries.map(({ name, source, plugin }): PluginReport => {
@@ -73,7 +72,7 @@ const register = (entries: ReadonlyArray<LoadedEntry>): Plugins["Service"] => {
     const error =
       first === undefined
         ? null
-        : `there is a ${plugin.kind} plugin of the name ${plugin.name} already (${first.source}); choose another name`
+        : `a ${plugin.kind} plugin named ${plugin.name} already exists (${first.source}); choose another name`
     const { eventTime, resumable } = plugin.kind === "source" ? plugin : { eventTime: null, resumable: null }
     return { name, kind: plugin.kind, source, error, eventTime, resumable }
   })

@@ -1,4 +1,3 @@
-/** What stands in place of a secret. */
 const MASK = "***"
 
 // Control characters, and those that reorder text or break lines, would let a receiver forge lines in a log.
@@ -6,8 +5,8 @@ const MASK = "***"
 const UNPRINTABLE = /[\u0000-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069]+/g
 
 /**
- * A short piece of what somebody else wrote, fit for a reason: one line, without control characters and without any of
- * `secrets`. `keep` says which end of a longer text is shown, `limit` counts UTF-16 units.
+ * Shortens external text for use in an error reason: one line, without control characters or any of `secrets`. `keep`
+ * chooses which end to keep, and `limit` counts UTF-16 units.
  */
 export const excerpt = (
   text: string,
@@ -16,7 +15,7 @@ export const excerpt = (
   const masked = options.secrets
     .map((secret) => secret.replace(UNPRINTABLE, " ").trim())
     .filter((secret) => secret !== "")
-    // A secret that is part of another one must not leave the rest of it behind.
+    // Longest first, so that a secret that contains another is masked completely.
     .toSorted((a, b) => b.length - a.length)
     .reduce((line, secret) => line.replaceAll(secret, MASK), text.replace(UNPRINTABLE, " "))
     .trim()

@@ -2,12 +2,12 @@ import { Effect, Redacted } from "effect"
 import type { Problem } from "../model/problem.ts"
 import { isSecretReference, Secrets } from "./secrets.ts"
 
-/** A config field's value, and whether it came from a reference; or why there is none, which names no value. */
+/** A config field's value and whether it came from a reference, or a problem that does not reveal the value. */
 export type ResolvedField = { readonly value: string; readonly isSecret: boolean } | { readonly problem: Problem }
 
 /**
- * The value of a config field that holds a plain value or a secret reference. `check` says what is wrong with a resolved
- * value, or null. A problem does not fail, so that all problems of a config can be reported together.
+ * Resolves a config field that holds a plain value or a secret reference. `check` returns what is wrong with a resolved
+ * secret, or null. Problems are returned, not raised, so that all of a config's can be reported together.
  */
 export const resolveField = Effect.fnUntraced(function* (
   field: string,
@@ -28,6 +28,6 @@ export const resolveField = Effect.fnUntraced(function* (
   )
 })
 
-/** The problems among fields, in their order, for `PluginRefused.of`. */
+/** Collects the fields' problems in order, for `PluginRefused.of`. */
 export const fieldProblems = (fields: ReadonlyArray<ResolvedField>): ReadonlyArray<Problem> =>
   fields.flatMap((field) => ("problem" in field ? [field.problem] : []))

@@ -20,14 +20,14 @@ const isReference = Schema.is(SecretReference)
 /** True for what `resolve` accepts, so that a config field may hold a plain value or a reference. */
 export const isSecretReference = (text: string): boolean => isReference(text)
 
-/** True for a text that was meant as a reference and is none: it must not be used as a plain value. */
+/** True for a malformed reference, which must not be used as a plain value. */
 export const isBrokenReference = (text: string): boolean => /^(env|file):/.test(text) && !isReference(text)
 
 const unavailable = (reference: string, reason: string) => Effect.fail(new SecretUnavailable({ reference, reason }))
 
 /**
- * Resolves secret references when a plugin is built: `env:` through the ConfigProvider that the layer was built with (by
- * default the environment), `file:` from the disk without one newline at its end.
+ * Resolves secret references when a plugin is built. `env:` uses the layer's ConfigProvider (by default the
+ * environment). `file:` reads the file and strips one trailing newline.
  */
 export class Secrets extends Context.Service<
   Secrets,
@@ -69,7 +69,7 @@ export class Secrets extends Context.Service<
         if (!isReference(reference)) {
           return yield* new SecretUnavailable({
             reference: "(not shown)",
-            reason: "it is no reference; write env:NAME or file:PATH",
+            reason: "it is not a reference; write env:NAME or file:PATH",
           })
         }
         const rest = reference.slice(reference.indexOf(":") + 1)

@@ -4,7 +4,7 @@ import type { Egress } from "./egress.ts"
 import type { DeliveryError, PluginRefused } from "./error.ts"
 import type { Secrets } from "./secrets.ts"
 
-/** What stands around an event that is being delivered. */
+/** The metadata and wire body of the event being delivered. */
 export interface Delivery {
   /** The stable id of this delivery, the same on every attempt; receivers deduplicate on it. */
   readonly id: string
@@ -12,16 +12,16 @@ export interface Delivery {
   readonly body: string
   /** 1 for the first attempt. */
   readonly attempt: number
-  /** Set on a replay by hand, so that the receiver can tell it from a repeat. */
+  /** Set for a manual replay, so that the receiver can distinguish it from a duplicate. */
   readonly nonce: string | null
 }
 
 export interface Sink {
-  /** Delivers one event, or fails with the class of the failure. Retries, dead letters and metrics belong to core. */
+  /** Makes one attempt, and classifies a failure by its error type. Core handles retries, dead letters and metrics. */
   readonly deliver: (event: SinkEvent, delivery: Delivery) => Effect.Effect<void, DeliveryError>
-  /** The longest that one attempt can take, in ms; core ends it then as `Transient`. */
+  /** The timeout of one attempt. Core then interrupts it and counts it as `Transient`. */
   readonly timeoutMs: number
-  /** Set when digests will not be sent as they should: why, and what to do. Core warns when the sink is to get any. */
+  /** Set this if digests would not be sent correctly: why, and what to do. Core warns if the sink can get digests. */
   readonly noDigests?: string
 }
 
@@ -31,11 +31,11 @@ export interface SinkPlugin<Config = any> {
   readonly config: Schema.Codec<Config, any>
   /** Paths in the config that are masked when shown: `url`, `headers.*`. */
   readonly sensitive: ReadonlyArray<string>
-  /** Builds the sink. Validates everything that can be judged now; sends nothing. */
+  /** Builds the sink. Validate as much as possible here, but send nothing. */
   readonly make: (config: Config) => Effect.Effect<Sink, PluginRefused, Scope.Scope | Egress | Secrets>
 }
 
-/** Defines a sink plugin; the default export of its file. */
+/** Defines a sink plugin. Make the result the file's default export. */
 export const SinkPlugin = {
   make: <Config>(
     definition: Pick<SinkPlugin<Config>, "name" | "config" | "make"> & Partial<Pick<SinkPlugin<Config>, "sensitive">>,

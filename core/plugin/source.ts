@@ -6,13 +6,13 @@ import type { Egress } from "./egress.ts"
 import type { PluginRefused, SourceError } from "./error.ts"
 import type { Secrets } from "./secrets.ts"
 
-/** What a source needs to verify a resume: the hash of one primary (on EVM: of the block of that number). */
+/** The hash of one primary (on EVM: a block hash). A source uses it to detect a reorganisation when it resumes. */
 export interface Anchor {
   readonly primary: number
   readonly hash: string
 }
 
-/** What a record says, and what it belongs to. */
+/** Identifies a record: a value in the set of values under a key. */
 export interface RecordId {
   /** Up to 200 characters. */
   readonly key: string
@@ -21,8 +21,8 @@ export interface RecordId {
 }
 
 /**
- * Something that a source found and must know after a restart. A value is kept once for each key: recorded again, it moves
- * to the new cursor. What lies behind a point that is taken back is forgotten.
+ * A fact that a source needs again after a restart. Each key and value pair is stored once; recording it again moves it
+ * to the new cursor. A rollback deletes the records after its cursor.
  */
 export interface SourceRecord extends RecordId {
   readonly cursor: Cursor
@@ -31,24 +31,27 @@ export interface SourceRecord extends RecordId {
 /** One thing that happened, seen through one selector shape. */
 export interface SourceEvent {
   readonly cursor: Cursor
-  /** Tells apart several events of one cursor and shape; 0 where there is one. */
+  /** Distinguishes events with the same cursor and shape; 0 if there is only one. */
   readonly index: number
-  /** Ids of the interests that it concerns, all of one shape. Share the array between events where you can. */
+  /** The ids of the interests that select it, all with the same shape. Share the array between events if you can. */
   readonly interests: ReadonlyArray<string>
-  /** Event time in ms since 1970, or null where the feed has none. */
+  /** Event time in ms since 1970, or null if the source has none. */
   readonly time: number | null
   /**
-   * The decoded fields, as the shape of the interests describes them. Called at most a few times and only for an event
-   * that may match; it may decode then. A throw means that this event does not decode: it is counted and skipped.
+   * Returns the decoded fields, in the shape of the interests. It may decode lazily: it is called only a few times, and
+   * only if the event may match. If it throws, the event is counted as undecodable and skipped.
    */
   readonly fields: () => Fields
 }
 
 /**
- * Everything of a closed piece of the feed. `events` are in cursor order and lie behind the `upTo` of the batch before
- * and not behind this `upTo`. `interests` is the version that the piece was fetched for. `resume` are the hashes to
- * record with it, `records` (none behind `upTo`) and `forget` what else of the source's is to be kept from then on, or no
- * longer; what is in both is kept. At most some thousands of each.
+ * Everything after the previous batch's `upTo`, up to and including this `upTo`.
+ * - `events` are in cursor order.
+ * - `interests` is the version of the interests that the batch was fetched for.
+ * - `resume` lists the anchors to store with it.
+ * - `records` (none after `upTo`) are stored and those in `forget` are deleted. A record in both is kept.
+ *
+ * Keep each list to a few thousand entries.
  */
 export interface SourceBatch {
   readonly events: ReadonlyArray<SourceEvent>
@@ -58,11 +61,11 @@ export interface SourceBatch {
   readonly records?: ReadonlyArray<SourceRecord>
   readonly forget?: ReadonlyArray<RecordId>
   /**
-   * Interests of the version that the piece was not fetched for, by their ids, and what the source must know first. They
-   * take effect with the first batch that does not name them.
+   * The ids of interests in this version that the batch does not cover yet, each with what the source must find out
+   * first. An interest takes effect with the first batch that no longer lists it.
    */
   readonly pending?: ReadonlyMap<string, string>
-  /** What is known about whether selectors fit the feed. Pass the same array again until it or the interests change. */
+  /** Whether the selectors decode their events. Pass the same array again until it or the interests change. */
   readonly decoding?: ReadonlyArray<Decoding>
 }
 
@@ -71,19 +74,19 @@ export interface Decoding {
   readonly interest: string
   /** The part of the selector, such as the signature of an event. */
   readonly subject: string
-  /** Why an event did not decode, shown as the monitor's `error`; null if one did, which clears the error for good. */
+  /** Why an event did not decode, shown as the monitor's `error`; null if one did, which clears the error permanently. */
   readonly problem: string | null
 }
 
 /**
- * What was found at or behind the feed's present position. `resume` holds the hash of the primary of each event and record;
- * one is taken only if that hash is the recorded one, or gets recorded with it. What lies ahead is left out. `records` are
- * kept together with the first of the events, so that no restart knows of these alone.
+ * Events and records found at or before the last emitted cursor; anything after it is ignored. `resume` must hold the
+ * hash of each one's primary. An item is accepted only if that hash equals the stored anchor, or is stored with it.
+ * `records` are committed with the first events, so a restart never finds the events without them.
  */
 export interface LateBatch {
   readonly events: ReadonlyArray<SourceEvent>
   /**
-   * Recognises an event by its JSON, for feeds where a second read may give it another cursor and so another id. Set it only
+   * Recognises an event by its JSON, for sources where a second read may change its cursor and so its id. Set it only
    * if `events` are all events of their primaries.
    */
   readonly fingerprint?: (event: JsonObject) => string
@@ -97,62 +100,62 @@ export interface Interest<Selector> {
   readonly selector: Selector
 }
 
-/** The monitors' selectors, in one version. A higher version replaces it whole. */
+/** One version of the monitors' selectors. A higher version replaces it completely. */
 export interface InterestSet<Selector> {
   readonly version: number
   readonly interests: ReadonlyArray<Interest<Selector>>
 }
 
-/** Where a run goes on, and what earlier ones recorded. */
+/** Where a run resumes, and what earlier runs stored. */
 export interface Resume {
   readonly cursor: Cursor
-  /** The recorded hashes at or before it, newest first. */
+  /** The stored anchors at or before `cursor`, newest first. */
   readonly anchors: ReadonlyArray<Anchor>
-  /** What lies up to so many primaries behind the feed's position can still be taken back: hashes are worth keeping that far. */
+  /** How many primaries before the current cursor can still be rolled back. Keep anchors that far back. */
   readonly depth: number
   /** In no particular order. */
   readonly records: ReadonlyArray<SourceRecord>
-  /** Where the network began: nothing before it was ever handed over. Null if that is not known any more. */
+  /** Where the network started: nothing before it was ever emitted. Null if no longer known. */
   readonly start: Cursor | null
 }
 
 /** What a running source is given. */
 export interface SourceRun<Selector> {
-  /** The position to go on behind, and what was recorded at or before it. */
+  /** The run must emit everything after `resume.cursor`. */
   readonly resume: Resume
-  /** The present interests; read them again for each piece that is fetched. */
+  /** The current interests. Read them again for each batch that you fetch. */
   readonly interests: Effect.Effect<InterestSet<Selector>>
-  /** Hands over the next piece of the feed; waits while the pipeline is full. */
+  /** Emits the next batch. Waits while the pipeline is full. */
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
-  /** Hands over what an earlier piece should have held; waits while the pipeline is full. */
+  /** Emits events that an earlier batch missed. Waits while the pipeline is full. */
   readonly late: (batch: LateBatch) => Effect.Effect<void>
-  /** Tells the newest position that the feed is known to have. */
+  /** Reports the newest cursor that is known to exist. */
   readonly head: (cursor: Cursor) => Effect.Effect<void>
-  /** Tells why the source does not advance at present (shown as the network's `error`), or null when it does again. */
+  /** Reports why the source is not advancing (shown as the network's `error`), or null once it recovers. */
   readonly trouble: (reason: string | null) => Effect.Effect<void>
   /** Reports a normal wait, such as for confirmations (shown as the network's `waitingFor`), or null when there is none. */
   readonly waiting?: (reason: string | null) => Effect.Effect<void>
   /**
-   * Reports that the feed may have lost everything after `to`, without proof. Returns the command that rewinds the network
+   * Reports that the chain may have lost everything after `to`, without proof. Returns the command that rewinds the network
    * there, for use in a message. Until the next head or batch, that rewind is accepted even before the network's start.
    */
   readonly offerRewind?: (to: Cursor) => Effect.Effect<string>
 }
 
-/** How a run ended without an error: the feed is over, or everything behind `from` lies on a dead fork. */
+/** How a run ended without an error: the stream is complete, or everything after `from` is orphaned. */
 export type SourceOutcome =
   | { readonly _tag: "Completed" }
   | { readonly _tag: "Invalidated"; readonly from: Cursor; readonly cause: string }
 
 /** Where the config says that a network starts. */
 export interface ConfiguredStart {
-  /** The setting as text, up to 1,000 characters. Another text means that the operator changed it. */
+  /** The setting as text, up to 1,000 characters. A different text means that the operator changed it. */
   readonly setting: string
   /** The cursor that it names; null if that depends on when it is resolved. */
   readonly cursor: Cursor | null
 }
 
-/** The primaries `from` to `to`, both included, which were emitted before, and what is recorded about the feed. */
+/** The already emitted primaries `from` to `to`, inclusive, with the stored anchors and records. */
 export interface RecheckRequest<Selector> extends Pick<Resume, "anchors" | "records"> {
   readonly from: number
   readonly to: number
@@ -170,17 +173,20 @@ export interface RecheckedPiece {
 
 export interface Source<Selector> {
   /**
-   * Checks that the feed is the configured one and resolves where a network without a checkpoint begins: the cursor
-   * right before the first thing that it shall see.
+   * Checks that the chain or stream is the configured one, and returns where a network without a checkpoint starts: the
+   * cursor just before the first event that it should see.
    */
   readonly start: Effect.Effect<Cursor, SourceError>
-  /** With it, a changed start is resolved again while nothing was read, and shown as the network's `warning` afterwards. */
+  /** If set, a changed start takes effect as long as nothing has been read. After that, it causes a `warning`. */
   readonly configuredStart?: ConfiguredStart
-  /** Runs until it is interrupted, the feed ends or a fork cuts into what was emitted. Verifies `resume` first. */
+  /**
+   * Runs until it is interrupted, the stream ends, or a reorganisation affects what was emitted. It must verify
+   * `resume` first.
+   */
   readonly run: (run: SourceRun<Selector>) => Effect.Effect<SourceOutcome, SourceError, Scope.Scope>
   /**
-   * Reads the primaries `from` to `to`, both included, as batches in order. Emits nothing to the pipeline. `start` is where
-   * the network began, if it has.
+   * Reads the primaries `from` to `to`, inclusive, as ordered batches, without emitting to the pipeline. `start` is
+   * where the network started, if it has.
    */
   readonly scan: (range: {
     readonly from: number
@@ -207,24 +213,24 @@ export interface SourcePlugin<Config = any, Selector = any> {
   readonly sensitive: ReadonlyArray<string>
   /** Top-level config fields that cannot change while the network has a checkpoint. */
   readonly fixed: ReadonlyArray<string>
-  /** How addresses are read and shown; without it, an address is any string. */
+  /** How addresses are parsed and formatted. By default, any string is an address. */
   readonly address: AddressFormat
-  /** Whether its events have a time, as gates need it; they have unless this is false. */
+  /** Whether its events have a time, which gates require. Default true. */
   readonly eventTime: boolean
   /**
-   * Whether a cursor is a position of the feed that can be read again; it is unless this is false. If it is not, what was
-   * missed while nobody looked is not seen, ids differ from run to run, and rewinds, tests and backtests are refused.
+   * Whether the source can read again from a cursor. Default true. If false, events during downtime are missed, ids
+   * differ between runs, and rewinds and monitor tests are refused.
    */
   readonly resumable: boolean
-  /** Checks a selector that its Schema accepted, and says what it yields. Pure. */
+  /** Validates a decoded selector and describes its events. Must be pure. */
   readonly describe: (selector: Selector) => SelectorDescription | { readonly problems: ReadonlyArray<Problem> }
-  /** Builds the source. Validates and opens what it needs; emits nothing and changes nothing outside. */
+  /** Builds the source. Validate and acquire resources here, but emit nothing and change nothing external. */
   readonly make: (config: Config) => Effect.Effect<Source<Selector>, PluginRefused, Scope.Scope | Egress | Secrets>
 }
 
 const plainAddress: AddressFormat = { parse: (text) => text, format: (canonical) => canonical }
 
-/** Defines a source plugin; the default export of its file. */
+/** Defines a source plugin. Make the result the file's default export. */
 export const SourcePlugin = {
   make: <Config, Selector>(
     definition: Pick<SourcePlugin<Config, Selector>, "name" | "config" | "selector" | "describe" | "make"> &

@@ -98,7 +98,7 @@ export const memberAccess = (compiler: Compiler, node: NodeOf<"." | "[]">, scope
 
 type Lookup = { readonly type: CelType; readonly code: Code }
 
-/** A path whose value is null when it, or a record on the way to it, is absent. */
+/** Compiles a path that yields null if the field or a parent record is absent. */
 const lookup = (compiler: Compiler, node: Node, scope: Scope): Lookup => {
   if (node.op === "id" && variable(scope, node.args) === undefined) {
     const { type } = compiler.compile(node, scope)
@@ -114,7 +114,7 @@ const lookup = (compiler: Compiler, node: Node, scope: Scope): Lookup => {
   return { type: type ?? UNKNOWN, code: (fields) => from(fields)?.[key] ?? null }
 }
 
-/** `has(path)`: whether an optional field is there. False as well when a record on the way is absent. */
+/** `has(path)`: whether an optional field and all its parent records are present. */
 export const presence = (compiler: Compiler, call: Node, args: ReadonlyArray<Node>, scope: Scope): Expression => {
   const path = args[0]
   if (path === undefined || args.length > 1 || (path.op !== "id" && selection(path) === null)) {

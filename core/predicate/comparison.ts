@@ -24,11 +24,11 @@ const holdsRecord = (type: CelType): boolean =>
 
 const advice = (left: CelType, right: CelType): string => {
   const has = (kind: CelType["kind"]): boolean => left.kind === kind || right.kind === kind
-  if (has("address")) return "an address is compared by ==, != and in, with another address or a literal one"
+  if (has("address")) return "compare an address with another address or an address literal, using ==, != or in"
   if (has("record")) return "compare its fields"
-  if (has("list")) return "a list is compared with a list of the same type; x in list tells whether it holds x"
+  if (has("list")) return "a list is compared with a list of the same type; x in list tests whether it contains x"
   if (has("bool")) return "a bool is compared by == and != with a bool"
-  return "both sides have one type, or are numbers"
+  return "both sides must have the same type, or be numbers"
 }
 
 const refuseTypes = (compiler: Compiler, node: NodeOf<Relation | "==" | "!=">, a: CelType, b: CelType): Expression =>
@@ -38,7 +38,7 @@ const refuseTypes = (compiler: Compiler, node: NodeOf<Relation | "==" | "!=">, a
       `${node.op} cannot compare them; ${advice(a, b)}`,
   )
 
-/** A double beyond 2^53 is rarely the integer that its text says, so it is not compared with an exact one. */
+/** A double above 2^53 rarely equals the integer that was written, so comparing it with an int is refused. */
 const isInexact = (integer: Expression, double: Expression): boolean =>
   integer.type.kind === "int" && typeof double.constant === "number" && Math.abs(double.constant) > 2 ** 53
 
@@ -118,7 +118,7 @@ export const membership = (compiler: Compiler, node: NodeOf<"in">, scope: Scope)
   if (list.type.kind !== "list") {
     const other =
       list.type.kind === "record"
-        ? "; has(record.field) tells whether a field is there"
+        ? "; has(record.field) tests whether a field is present"
         : "; text.contains(part) searches"
     const hint = list.type.kind === "record" || isText(list.type) ? other : ""
     return compiler.refuse(

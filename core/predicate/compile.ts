@@ -11,7 +11,7 @@ import { arithmetic, choice, logic, negation, not } from "./operators.ts"
 import { type Node, problemAt } from "./syntax.ts"
 import { type CelType, type Purpose, aTypeNamed } from "./types.ts"
 
-/** A checked expression that is ready to run; `budget` is to be reset before each run. */
+/** A compiled expression. Reset `budget` before each run. */
 export interface Program {
   readonly code: Code
   readonly budget: Budget
@@ -63,7 +63,7 @@ const expressionOf = (compiler: Compiler, node: Node, scope: Scope, expected: Ce
   }
 }
 
-/** Checks a tree against the fields of an event; answers with code or with every problem, in their order. */
+/** Type-checks a tree against an event's fields. Returns the code, or all problems in source order. */
 export const compileTree = (
   root: Node,
   shape: EventShape,

@@ -28,7 +28,7 @@ const OPERATIONS = {
   "%": (a: bigint, b: bigint, where: string) => a % nonZero(b, where),
 }
 
-/** Exact arithmetic. Division cuts towards zero and the remainder has the sign of the dividend. */
+/** Exact arithmetic. Division truncates towards zero and the remainder has the sign of the dividend. */
 export const integerArithmetic = (
   op: keyof typeof OPERATIONS,
   left: Code<Int>,
@@ -39,7 +39,6 @@ export const integerArithmetic = (
   return (fields) => bounded(apply(toBigInt(left(fields)), toBigInt(right(fields)), where), where)
 }
 
-/** Exact negation. */
 export const negated =
   (operand: Code<Int>): Code<bigint> =>
   (fields) =>
@@ -49,11 +48,11 @@ export const negated =
 export const integerOfText = (text: string): bigint => {
   const value = text.length <= MAX_DIGITS + 1 && /^-?[0-9]+$/.test(text) ? BigInt(text) : BOUND
   if (isWithinBounds(value)) return value
-  throw new PredicateFailure(`int(): the text is no decimal integer of at most ${MAX_INT_BITS} bits`)
+  throw new PredicateFailure(`int(): the text is not a decimal integer of at most ${MAX_INT_BITS} bits`)
 }
 
-/** `int(double)`: cuts towards zero. */
+/** `int(double)`: truncates towards zero. */
 export const integerOfDouble = (value: number): bigint => {
-  if (!Number.isFinite(value)) throw new PredicateFailure(`int(): ${value} is no integer`)
+  if (!Number.isFinite(value)) throw new PredicateFailure(`int(): ${value} is not an integer`)
   return bounded(BigInt(Math.trunc(value)), "int()")
 }

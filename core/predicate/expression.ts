@@ -7,10 +7,10 @@ import { type CelType, UNKNOWN } from "./types.ts"
 /** Computes an expression's value for an event. */
 export type Code<A = unknown> = (fields: Fields) => A
 
-/** An integer as it runs: a bigint, or a safe integer where the source holds one. JavaScript compares the two exactly. */
+/** A run-time integer: a bigint, or a safe integer from the source. JavaScript compares the two exactly. */
 export type Int = bigint | number
 
-/** A checked expression. `constant` holds the value of one that depends on no event. */
+/** A checked expression. `constant` is its value if that does not depend on the event. */
 export interface Expression {
   readonly type: CelType
   readonly code: Code
@@ -26,7 +26,7 @@ export interface Compiler {
   readonly budget: Budget
   /** `expected` is the type of what a literal is compared with; it turns string literals into addresses and bytes. */
   readonly compile: (node: Node, scope: Scope, expected?: CelType) => Expression
-  /** Records a problem at a node and stands in for its expression. */
+  /** Records a problem at a node and returns a placeholder expression. */
   readonly refuse: (node: Node, message: string) => Expression
   /** How many nodes were compiled so far. */
   readonly nodes: () => number
@@ -35,7 +35,7 @@ export interface Compiler {
 /** An expression that depends on no event. */
 export const constant = (type: CelType, value: unknown): Expression => ({ type, code: () => value, constant: value })
 
-/** Stands in for an expression that needs a value which cannot exist (an element of `[]`). */
+/** A placeholder for an expression that cannot have a value, such as an element of `[]`. */
 export const impossible: Expression = {
   type: UNKNOWN,
   code: () => {

@@ -3,7 +3,7 @@ export class PredicateFailure extends Error {
   override readonly name = "PredicateFailure"
 }
 
-/** A bound on the work of one evaluation was reached. Unlike other failures, `||`, `&&`, `all` and `exists` never absorb it. */
+/** An evaluation reached a limit. Unlike other failures, `||`, `&&`, `all` and `exists` never absorb it. */
 export class LimitReached extends PredicateFailure {}
 
 /** Whether the other operand of `||` or `&&` may still decide after this error. */

@@ -53,7 +53,7 @@ const slice = (text: string, from: Int, to: Int = text.length): string => {
 
 const doubleOfText = (text: string): number => {
   if (/^[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:e[+-]?[0-9]+)?$/i.test(text)) return Number(text)
-  throw new PredicateFailure("double(): the text is no number")
+  throw new PredicateFailure("double(): the text is not a number")
 }
 
 const ascii = (pattern: RegExp, change: (part: string) => string) => (text: string) => text.replaceAll(pattern, change)

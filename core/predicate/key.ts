@@ -4,19 +4,19 @@ import type { Problem } from "../model/problem.ts"
 import { compileProgram, syntaxProblems } from "./program.ts"
 import type { Purpose } from "./types.ts"
 
-/** A key expression that was accepted. */
+/** A gate's compiled `by` expression. */
 export interface CompiledKey {
   /**
-   * The key of an event: the same text for equal values, and for them alone. Integers are decimal and exact, addresses and
-   * bytes in their canonical form. Throws `PredicateFailure`.
+   * The key of an event. Two keys are equal exactly if the values are. Integers are exact decimals; addresses and bytes
+   * use their canonical form. Throws `PredicateFailure`.
    */
   readonly keyOf: (fields: Fields) => string
 }
 
-/** Keys stand in an index and are compared byte by byte: they are short and hold what any database can. */
+/** Keys are indexed and compared bytewise, so they must be short and valid in every database. */
 const LONGEST_KEY = 127
 
-/** A text as a key, or its SHA-512, which no text that stands for itself is as long as. */
+/** The text itself, or its SHA-512. The hash is longer than any plain key, so the two cannot collide. */
 const keyOfText = (text: string): string =>
   text.length <= LONGEST_KEY && text.isWellFormed() && !text.includes("\0")
     ? text
@@ -31,12 +31,12 @@ const PURPOSE: Purpose = {
   accepted: "a string, an address, bytes, a bool or an int, as in args.from",
 }
 
-/** What is wrong with the syntax of a key expression, whatever its events are. */
+/** Checks only the syntax of a key expression, which needs no event shape. */
 export const keySyntax = (source: string): ReadonlyArray<Problem> => syntaxProblems(source, PURPOSE)
 
 /**
- * Compiles a CEL expression by whose value hits are told apart, or answers with every problem and its line and column. Its
- * value has one type for all events.
+ * Compiles the CEL expression that groups a gate's hits, or returns every problem with its line and column. Its value
+ * has the same type for all events.
  */
 export const compileKey = (
   source: string,

@@ -38,7 +38,7 @@ export const listLiteral = (compiler: Compiler, node: NodeOf<"list">, scope: Sco
   return { type, code: (fields) => codes.map((code) => code(fields)) }
 }
 
-/** What the parts of a comprehension share: the list, the setter of its variable, and the price of a turn. */
+/** What the parts of a comprehension share: the list, the setter of its variable, and the cost per iteration. */
 interface Loop {
   readonly compiler: Compiler
   readonly list: Code<List>
@@ -101,10 +101,9 @@ const COMPREHENSIONS: { readonly [name: string]: ReadonlyArray<number> } = {
 /** Whether a method is a comprehension: `list.all(x, …)`, `exists`, `exists_one`, `filter` and `map`. */
 export const isComprehension = (method: string): boolean => Object.hasOwn(COMPREHENSIONS, method)
 
-/** The names of all comprehensions. */
 export const comprehensionNames: ReadonlyArray<string> = Object.keys(COMPREHENSIONS)
 
-/** A comprehension. Its variable hides a field of the same name. */
+/** A comprehension. Its variable shadows a field of the same name. */
 export const comprehension = (compiler: Compiler, node: NodeOf<"rcall">, scope: Scope): Expression => {
   const [method, listNode, [variable, ...parts]] = node.args
   const { type, code: list } = compiler.compile(listNode, scope)
@@ -112,7 +111,7 @@ export const comprehension = (compiler: Compiler, node: NodeOf<"rcall">, scope: 
     return compiler.refuse(node, `${method}() takes a variable and an expression, as in list.${method}(x, x > 0)`)
   }
   if (type.kind !== "list" && type.kind !== "unknown") {
-    return compiler.refuse(node, `${method}() goes through a list; ${excerpt(listNode)} is ${aTypeNamed(type)}`)
+    return compiler.refuse(node, `${method}() takes a list; ${excerpt(listNode)} is ${aTypeNamed(type)}`)
   }
   const items = type.kind === "list" ? type.items : UNKNOWN
   const read = reader(items, `an element of ${excerpt(listNode)}`)

@@ -26,7 +26,7 @@ const textLiteral = (compiler: Compiler, node: Node, text: string, expected: Cel
     case "address": {
       const address = compiler.shape.address.parse(text)
       return address === null
-        ? compiler.refuse(node, `${excerpt(node)} is no address, but it is compared with one`)
+        ? compiler.refuse(node, `${excerpt(node)} is not an address, but it is compared with one`)
         : constant(expected, address)
     }
     case "bytes": {
@@ -35,7 +35,7 @@ const textLiteral = (compiler: Compiler, node: Node, text: string, expected: Cel
         ? constant(expected, hex)
         : compiler.refuse(
             node,
-            `${excerpt(node)} is compared with bytes; these are written as "0x" and two hex digits a byte`,
+            `${excerpt(node)} is compared with bytes; these are written as "0x" and two hex digits per byte`,
           )
     }
     default:
@@ -43,7 +43,6 @@ const textLiteral = (compiler: Compiler, node: Node, text: string, expected: Cel
   }
 }
 
-/** A literal. */
 export const literal = (compiler: Compiler, node: NodeOf<"value">, expected: CelType | undefined): Expression => {
   const value: unknown = node.args
   switch (typeof value) {
@@ -61,14 +60,14 @@ export const literal = (compiler: Compiler, node: NodeOf<"value">, expected: Cel
       break
   }
   if (value === null) {
-    return compiler.refuse(node, "null is no value here; has(args.x) tells whether an optional field is there")
+    return compiler.refuse(node, "null is not supported; has(args.x) tests whether an optional field is present")
   }
   return value instanceof Uint8Array
     ? compiler.refuse(node, `${excerpt(node)} is a bytes literal; bytes are written as a 0x hex string`)
     : compiler.refuse(node, `${excerpt(node)} is unsigned; integers have no size here, write it without the u`)
 }
 
-/** A piece of hex that bytes are searched for (`startsWith("0xa9059cbb")`), in lower case as events hold it. */
+/** A hex fragment to search for in bytes (`startsWith("0xa9059cbb")`), lower-cased like the values in events. */
 export const hexPart = (compiler: Compiler, node: NodeOf<"value">): Expression => {
   const hex = String(node.args).toLowerCase()
   return HEX_PART.test(hex)

@@ -76,7 +76,7 @@ export const arithmetic = (compiler: Compiler, node: NodeOf<Arithmetic>, scope: 
     { "+": "two ints, doubles, strings or lists", "%": "two ints" }[op as string] ?? "two ints or doubles"
   return compiler.refuse(
     node,
-    `${op} stands between ${aTypeNamed(left.type)} and ${aTypeNamed(right.type)}; it takes ${accepted}; ` +
+    `${op} is applied to ${aTypeNamed(left.type)} and ${aTypeNamed(right.type)}; it takes ${accepted}; ` +
       "int(x) and double(x) convert numbers",
   )
 }
@@ -99,7 +99,7 @@ export const negation = (compiler: Compiler, node: NodeOf<"-_">, scope: Scope): 
   }
 }
 
-/** The code of a condition; anything but a bool is refused. `user` says what asks for it. */
+/** Compiles a condition, which must be a bool. `user` names the operator or function for the error message. */
 export const condition = (compiler: Compiler, node: Node, scope: Scope, user: string): Code<boolean> => {
   const { type, code } = compiler.compile(node, scope)
   if (type.kind !== "bool" && type.kind !== "unknown") {
@@ -142,7 +142,7 @@ const decide =
     return !decisive
   }
 
-/** The same for two operands, which most predicates have, without the loop. */
+/** A fast path of `decide` for the common case of two operands. */
 const decideOfTwo =
   (budget: Budget, decisive: boolean, left: Code<boolean>, right: Code<boolean>): Code<boolean> =>
   (fields) => {
@@ -158,7 +158,7 @@ const decideOfTwo =
     return last
   }
 
-/** `&&` and `||`. An operand that fails is forgotten when another one decides. */
+/** `&&` and `||`. A failing operand is ignored if another one decides the result. */
 export const logic = (compiler: Compiler, node: NodeOf<"&&" | "||">, scope: Scope): Expression => {
   const operands = operandsOf(node).map((operand) => condition(compiler, operand, scope, node.op))
   const decisive = node.op === "||"
@@ -179,7 +179,7 @@ export const choice = (compiler: Compiler, node: NodeOf<"?:">, scope: Scope, exp
   if (type === null) {
     return compiler.refuse(
       node.args[2],
-      `both results of ?: have one type; here they are ${aTypeNamed(yes.type)} and ${aTypeNamed(no.type)}`,
+      `both results of ?: must have the same type; here they are ${aTypeNamed(yes.type)} and ${aTypeNamed(no.type)}`,
     )
   }
   return { type, code: (fields) => (test(fields) ? yes.code(fields) : no.code(fields)) }

@@ -5,7 +5,6 @@ import type { Purpose } from "./types.ts"
 
 export { PredicateFailure } from "./failure.ts"
 
-/** A predicate that was accepted. */
 export interface CompiledPredicate {
   /** Whether the event satisfies the predicate. Throws `PredicateFailure`. */
   readonly evaluate: (fields: Fields) => boolean
@@ -18,10 +17,10 @@ const PURPOSE: Purpose = {
   accepted: "a bool, as in args.value > 100",
 }
 
-/** What is wrong with the syntax of a predicate, whatever its events are. */
+/** Checks only the syntax of a predicate, which needs no event shape. */
 export const predicateSyntax = (source: string): ReadonlyArray<Problem> => syntaxProblems(source, PURPOSE)
 
-/** Compiles a CEL predicate for the events of a selector, or answers with every problem and its line and column. */
+/** Compiles a CEL predicate for the events of a selector, or returns every problem with its line and column. */
 export const compilePredicate = (
   source: string,
   shape: EventShape,

@@ -11,20 +11,19 @@ const failureOf = (error: unknown): PredicateFailure => {
   return new PredicateFailure(`a field of the event could not be read: ${reason}`, { cause: error })
 }
 
-/** What is wrong with the syntax of an expression. */
 export const syntaxProblems = (source: string, purpose: Purpose): ReadonlyArray<Problem> => {
   const tree = parse(source, purpose)
   return "problem" in tree ? [tree.problem] : []
 }
 
 /**
- * Compiles a CEL expression for the events of a selector, or answers with every problem and its line and column. Running it
- * throws `PredicateFailure`.
+ * Compiles a CEL expression for a selector's events, or returns every problem with its line and column. The compiled
+ * function throws `PredicateFailure`.
  *
- * The library parses; types are checked and code is made here, so that integers are exact, addresses are compared in
- * their canonical form, only the fields that the expression names are read, and each evaluation ends within its bounds.
+ * The library only parses. Type checking and code generation happen here, so that integers are exact, addresses are
+ * compared in canonical form, only the fields in use are read, and every evaluation is bounded.
  *
- * @param finish makes what is answered of the expression's value, whose type was accepted
+ * @param finish converts the expression's type-checked value to the result
  */
 export const compileProgram = <A>(
   source: string,

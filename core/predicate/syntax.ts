@@ -16,9 +16,9 @@ const HINTS: ReadonlyArray<readonly [RegExp, string]> = [
   [/maxDepth/, `it is nested deeper than ${MAX_NESTING} levels`],
   [/maxListElements|maxMapEntries/, `a list has more than ${MAX_LIST} elements`],
   [/maxCallArguments/, "a call has too many arguments"],
-  [/character: =$/, "'=' is no operator; equality is written =="],
-  [/character: &$/, "'&' is no operator; 'and' is written &&"],
-  [/character: \|$/, "'|' is no operator; 'or' is written ||"],
+  [/character: =$/, "'=' is not an operator; equality is written =="],
+  [/character: &$/, "'&' is not an operator; 'and' is written &&"],
+  [/character: \|$/, "'|' is not an operator; 'or' is written ||"],
   [/^Expected IDENTIFIER, got IN$/, 'a field name is expected; a field named like a keyword is written args["in"]'],
 ]
 
@@ -35,7 +35,7 @@ export const position = (source: string, offset: number): string => {
   return `line ${line}, column ${offset - before.lastIndexOf("\n")}`
 }
 
-/** Where a node stands, for messages. */
+/** A node's line and column, for messages. */
 export const positionOf = (node: Node): string => position(node.input, node.pos)
 
 /** A problem at a place in the source. */
@@ -52,7 +52,7 @@ export const excerpt = (node: Node): string => {
   return text.length > EXCERPT ? `${text.slice(0, EXCERPT)}…` : text
 }
 
-/** The tree of an expression, or why it has none. Nothing is type-checked here. */
+/** Parses an expression without type-checking it. */
 export const parse = (
   source: string,
   { name, instead }: Pick<Purpose, "name" | "instead">,

@@ -1,8 +1,8 @@
 import type { FieldType, RecordType } from "../model/fields.ts"
 
 /**
- * The type of an expression. `bytes` is a string whose values are lower-case 0x hex; `unknown` is the element of `[]`
- * and whatever was already refused, so that one mistake is one problem.
+ * The type of an expression. `bytes` is a string of lower-case 0x hex. `unknown` is the element type of `[]`, and the
+ * type of anything already refused, so that one mistake is reported only once.
  */
 export type CelType =
   | { readonly kind: "bool" | "int" | "double" | "string" | "bytes" | "address" | "unknown" }
@@ -39,10 +39,10 @@ export const nameOf = (type: CelType): string =>
 export const aTypeNamed = (type: CelType): string =>
   `${type.kind === "int" || type.kind === "address" ? "an" : "a"} ${nameOf(type)}`
 
-/** Whether strings are expected or held: `bytes` are strings in every respect but their literals. */
+/** `bytes` behave like strings, except for how their literals are parsed. */
 export const isText = (type: CelType): boolean => type.kind === "string" || type.kind === "bytes"
 
-/** The type that holds the values of both, or null if there is none. */
+/** The common type of both, or null if there is none. */
 export const join = (a: CelType, b: CelType): CelType | null => {
   if (b.kind === "unknown") return a
   if (a.kind === "unknown") return b

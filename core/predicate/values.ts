@@ -3,17 +3,17 @@ import type { Int } from "./expression.ts"
 import { type Budget, stepsOfList } from "./limits.ts"
 import { type CelType, nameOf } from "./types.ts"
 
-/** Returns a value of its type as it is; fails on an absent one, and on one that the shape does not allow. */
+/** Returns a value unchanged, or throws if it is absent or has the wrong type. */
 export type Reader = (value: unknown) => unknown
 
 const mismatch = (value: unknown, type: CelType, what: string): never => {
   if (value === null || value === undefined) {
-    throw new PredicateFailure(`${what} is absent in this event; has() tells whether an optional field is there`)
+    throw new PredicateFailure(`${what} is absent in this event; has() tests whether an optional field is present`)
   }
   throw new PredicateFailure(`${what} is declared as ${nameOf(type)}, but the source gave a ${typeof value}`)
 }
 
-/** The reader of a type; `what` names the place that is read in messages. */
+/** `what` names the value in error messages. */
 export const reader = (type: CelType, what: string): Reader => {
   switch (type.kind) {
     case "int":

@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { sinkConformance, sourceConformance } from "../../core/plugin/conformance.ts"
-import { nothingOutside } from "../../core/plugin/conformance/check.ts"
+import { denyAll } from "../../core/plugin/conformance/check.ts"
 import { Plugins } from "../../core/plugin/registry.ts"
 import type { Sink } from "../../core/plugin/sink.ts"
 
@@ -51,7 +51,7 @@ afterAll(() => rmSync(root, { recursive: true }))
 const config = (name: string) => ({ path: join(root, name) })
 
 const withSink = <A>(path: string, use: (sink: Sink) => Effect.Effect<A, unknown>) =>
-  file.make({ path }).pipe(Effect.flatMap(use), Effect.scoped, Effect.provide(nothingOutside))
+  file.make({ path }).pipe(Effect.flatMap(use), Effect.scoped, Effect.provide(denyAll))
 
 const deliver = (sink: Sink, id: string) =>
   sink.deliver(

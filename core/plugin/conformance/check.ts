@@ -14,20 +14,20 @@ export class ConformanceFailure extends Schema.TaggedError<ConformanceFailure>()
 }
 
 /**
- * One rule of the contract: run `effect` as a test called `name`, in any test runner. It succeeds, or fails with
- * `ConformanceFailure`; a defect is the plugin's. It needs real time.
+ * One rule of the contract. Run `effect` as a test called `name`, with the real clock. It succeeds or fails with
+ * `ConformanceFailure`; a defect comes from the plugin.
  */
 export interface ConformanceCheck {
   readonly name: string
   readonly effect: Effect.Effect<void, ConformanceFailure>
 }
 
-/** What the plugin is given while it is checked. Without it every request and every secret is refused. */
+/** The services that the plugin gets during checks. By default, every request and secret is refused. */
 export type ConformanceEnvironment = Layer.Layer<Egress | Secrets, unknown>
 
 const notGiven = new HttpFailure({ kind: "denied", reason: "the suite was given no environment" })
 
-export const nothingOutside: ConformanceEnvironment = Layer.merge(
+export const denyAll: ConformanceEnvironment = Layer.merge(
   Layer.succeed(Egress, { request: () => Effect.fail(notGiven), openSocket: () => Effect.fail(notGiven) }),
   Layer.succeed(Secrets, {
     resolve: (reference) =>
@@ -35,10 +35,10 @@ export const nothingOutside: ConformanceEnvironment = Layer.merge(
   }),
 )
 
-/** A check may take this long in all. */
+/** The timeout of one check. */
 const LIMIT = "30 seconds"
 
-/** Makes a check of a scoped effect; a failure of the plugin itself becomes the check's. */
+/** Builds a check from a scoped effect. A failure of the plugin fails the check. */
 export const check = (
   name: string,
   environment: ConformanceEnvironment,
@@ -75,7 +75,7 @@ export const accepted = <A>(
     Effect.mapError((problems) => broken(`${what} is refused: ${list(problems)}`)),
   )
 
-/** Fails for each JSON that is taken though it must be refused, and for problems without a message. */
+/** Fails if any of the inputs is accepted, or is refused without a message. */
 export const refused = Effect.fnUntraced(function* (
   what: string,
   inputs: ReadonlyArray<unknown>,
@@ -83,7 +83,7 @@ export const refused = Effect.fnUntraced(function* (
 ) {
   for (const json of inputs) {
     const problems = yield* problemsOf(json)
-    yield* must(problems.length > 0, `${what} is taken though it must be refused: ${JSON.stringify(json)}`)
+    yield* must(problems.length > 0, `${what} is accepted though it must be refused: ${JSON.stringify(json)}`)
     yield* must(
       problems.every(({ message }) => message.trim() !== ""),
       `${what} is refused without saying why: ${JSON.stringify(json)}`,
@@ -111,6 +111,6 @@ export const promptly = <A, E, R>(what: string, effect: Effect.Effect<A, E, R>) 
     Effect.timeoutOrElse({ duration: PROMPT, orElse: () => Effect.fail(broken(`${what} took more than ${PROMPT}`)) }),
   )
 
-/** Interrupts a fiber, and fails if it goes on for long. */
+/** Interrupts a fiber, and fails unless it stops promptly. */
 export const interruptPromptly = (fiber: Fiber.Fiber<unknown, unknown>) =>
   promptly("ending after an interruption", Fiber.interrupt(fiber))

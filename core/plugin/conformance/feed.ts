@@ -6,16 +6,16 @@ import { matchIdDeriver } from "../../model/match-id.ts"
 import { broken, type ConformanceFailure, list, must } from "./check.ts"
 import type { InterestSet, SourceBatch, SourceEvent, SourcePlugin } from "../source.ts"
 
-/** An event as core sees it: its place, the ids of its matches, and its JSON. */
+/** An event as core sees it: its cursor, the ids of its matches, and its JSON. */
 export interface SeenEvent {
   readonly cursor: Cursor
-  /** All that must be the same whenever the event is read. */
+  /** Everything that must be equal each time the event is read. */
   readonly key: string
 }
 
 export type Shapes = ReadonlyMap<string, EventShape>
 
-/** What the interests of a set yield; fails if a selector is refused or names an identity that it does not yield. */
+/** The shape of each interest. Fails if a selector is refused or its identity names a missing field. */
 export const shapesOf = Effect.fnUntraced(function* (plugin: SourcePlugin, set: InterestSet<unknown>) {
   const shapes = new Map<string, EventShape>()
   for (const { id, selector } of set.interests) {
@@ -33,7 +33,7 @@ export const shapesOf = Effect.fnUntraced(function* (plugin: SourcePlugin, set: 
   return shapes as Shapes
 })
 
-/** Checks that batches follow one another and hold only what lies in their piece; gives their events. */
+/** Checks that batches are consecutive and that their events are in range. Returns the events. */
 export const eventsOf = Effect.fnUntraced(function* (
   batches: ReadonlyArray<SourceBatch>,
   after: Cursor,
@@ -48,19 +48,16 @@ export const eventsOf = Effect.fnUntraced(function* (
     for (const event of events) {
       const at = formatCursor(event.cursor)
       yield* must(isAfter(event.cursor, end), `${piece} holds an event at ${at}, at or before its beginning`)
-      yield* must(!isAfter(event.cursor, upTo), `${piece} holds an event at ${at}, behind its end`)
+      yield* must(!isAfter(event.cursor, upTo), `${piece} holds an event at ${at}, after its end`)
       yield* must(compareCursors(event.cursor, last) >= 0, `${piece} holds the event at ${at} out of order`)
       last = event.cursor
       seen.push(yield* see(event, shapes))
     }
     const beyond = resume.find(({ primary }) => primary > upTo.primary)
-    yield* must(beyond === undefined, `${piece} records a hash of ${beyond?.primary}, behind its end`)
+    yield* must(beyond === undefined, `${piece} records a hash of ${beyond?.primary}, after its end`)
     end = upTo
   }
-  yield* must(
-    new Set(seen.map(({ key }) => key)).size === seen.length,
-    "two events cannot be told apart: index must differ",
-  )
+  yield* must(new Set(seen.map(({ key }) => key)).size === seen.length, "two events are identical: index must differ")
   return seen
 })
 
@@ -82,7 +79,7 @@ export const see = (event: SourceEvent, shapes: Shapes): Effect.Effect<SeenEvent
     catch: (error) => broken(`the event at ${formatCursor(event.cursor)}: ${(error as Error).message}`),
   })
 
-/** Fails with the first difference of two readings of the same piece. */
+/** Fails at the first difference between two reads of the same range. */
 export const sameEvents = Effect.fnUntraced(function* (
   what: string,
   expected: ReadonlyArray<SeenEvent>,

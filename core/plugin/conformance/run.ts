@@ -6,20 +6,20 @@ import type { InterestSet, LateBatch, Resume, Source, SourceBatch } from "../sou
 /** The depth of the journal. */
 const DEPTH = 1024
 
-/** What a run handed over. */
+/** What a run emitted. */
 export interface Recorded {
   readonly batches: ReadonlyArray<SourceBatch>
   readonly late: ReadonlyArray<LateBatch>
 }
 
-/** What a run is given of earlier ones. */
+/** The state that a run inherits from earlier runs. */
 interface Resumed extends Pick<Resume, "anchors" | "records" | "start"> {
   readonly after: Cursor
 }
 
 /**
- * Runs a source behind `after` until it emitted all up to `until`, then interrupts it. The pipeline is slow and refuses
- * a second `emit` beside one that waits; each reading of the interests is a new version.
+ * Runs a source from `after` until it has emitted everything up to `until`, then interrupts it. The fake pipeline is
+ * slow and rejects concurrent calls of `emit`. Each read of the interests returns a new version.
  */
 export const record = Effect.fnUntraced(function* <Selector>(
   source: Source<Selector>,
@@ -33,7 +33,7 @@ export const record = Effect.fnUntraced(function* <Selector>(
   let busy = false
   const wrong = (reason: string) => Deferred.fail(done, broken(reason))
   const versionFault = (batch: number): string | undefined => {
-    if (batch > version) return `a batch names version ${batch} of the interests, which was never handed out`
+    if (batch > version) return `a batch names version ${batch} of the interests, which was never issued`
     const before = batches.at(-1)?.interests ?? 1
     return batch < before ? `a batch names version ${batch} of the interests after one of version ${before}` : undefined
   }
@@ -59,7 +59,9 @@ export const record = Effect.fnUntraced(function* <Selector>(
         }),
         late: (batch) => Effect.sync(() => void late.push(batch)),
         head: (cursor) =>
-          Number.isSafeInteger(cursor.primary) ? Effect.void : wrong(`head tells ${formatCursor(cursor)}, no position`),
+          Number.isSafeInteger(cursor.primary)
+            ? Effect.void
+            : wrong(`head reported ${formatCursor(cursor)}, which is not a valid cursor`),
         trouble: () => Effect.void,
       }),
     ).pipe(
@@ -77,7 +79,7 @@ export const record = Effect.fnUntraced(function* <Selector>(
   return { batches, late } satisfies Recorded
 })
 
-/** Runs a source into a pipeline that is full, and checks that it waits there and lets itself be interrupted. */
+/** Checks that a source waits while the pipeline is full, and can be interrupted there. */
 export const waitsWhileFull = Effect.fnUntraced(function* <Selector>(
   source: Source<Selector>,
   set: InterestSet<Selector>,

@@ -16,7 +16,7 @@ import {
   describe,
   interruptPromptly,
   must,
-  nothingOutside,
+  denyAll,
   problemsWith,
   promptly,
   refused,
@@ -28,25 +28,25 @@ import type { Delivery, SinkPlugin } from "../sink.ts"
 export interface SinkConformance {
   readonly plugin: SinkPlugin
   readonly environment?: ConformanceEnvironment
-  /** JSON of a config whose receiver takes everything. */
+  /** The JSON of a config whose receiver accepts everything. */
   readonly config: unknown
   /** Configs that the schema or `make` must refuse. */
   readonly refusedConfigs: ReadonlyArray<unknown>
-  /** Configs whose receivers fail in a known way, each with the class that a delivery must fail with. */
+  /** Configs whose receivers fail in a known way, each with the error that `deliver` must fail with. */
   readonly failures: ReadonlyArray<{
     readonly name: string
     readonly config: unknown
     readonly expected: DeliveryError["_tag"]
   }>
-  /** A config whose receiver never answers, where there can be one: a delivery to it must be interruptible. */
+  /** A config whose receiver never responds, if that is possible. Deliveries to it must be interruptible. */
   readonly stalled?: unknown
-  /** Secrets of the configs above: none of them may stand in the reason of a failure. */
+  /** The secrets in these configs. No failure reason may contain them. */
   readonly secrets?: ReadonlyArray<string>
 }
 
 /** The contract of sinks, as checks for any test runner. */
 export const sinkConformance = (options: SinkConformance): ReadonlyArray<ConformanceCheck> => {
-  const { plugin, environment = nothingOutside, config, refusedConfigs, failures, stalled, secrets = [] } = options
+  const { plugin, environment = denyAll, config, refusedConfigs, failures, stalled, secrets = [] } = options
 
   const build = (json: unknown) =>
     accepted("the config", plugin.config, json, plugin.sensitive).pipe(Effect.flatMap((value) => plugin.make(value)))
@@ -94,7 +94,7 @@ export const sinkConformance = (options: SinkConformance): ReadonlyArray<Conform
         })
         const sink = yield* build(config).pipe(Effect.provide(counted))
         const sent = yield* Ref.get(requests)
-        yield* must(sent === 0, `make sent ${sent} requests; a sink sends in deliver alone`)
+        yield* must(sent === 0, `make sent ${sent} requests; only deliver may send`)
         yield* must(
           Number.isInteger(sink.timeoutMs) && sink.timeoutMs > 0,
           `timeoutMs must be a positive number of whole ms, not ${sink.timeoutMs}`,

@@ -7,7 +7,7 @@ import {
   type ConformanceCheck,
   type ConformanceEnvironment,
   must,
-  nothingOutside,
+  denyAll,
   problemsWith,
   promptly,
   refused,
@@ -19,7 +19,7 @@ import type { InterestSet, Source, SourcePlugin } from "../source.ts"
 export interface SourceConformance {
   readonly plugin: SourcePlugin
   readonly environment?: ConformanceEnvironment
-  /** JSON of a config with which the feed can be read. */
+  /** The JSON of a working config. */
   readonly config: unknown
   /** Configs that the schema or `make` must refuse. */
   readonly refusedConfigs: ReadonlyArray<unknown>
@@ -27,13 +27,15 @@ export interface SourceConformance {
   readonly selectors: ReadonlyArray<unknown>
   /** Selectors that the schema or `describe` must refuse. */
   readonly refusedSelectors: ReadonlyArray<unknown>
-  /** Primaries, both included, that stay as they are and that a run reaches: at least two, with an event in each half. */
+  /**
+   * An inclusive range of at least two primaries that never change and that a run reaches. Each half needs an event.
+   */
   readonly range: { readonly from: number; readonly to: number }
 }
 
 /** The contract of sources, as checks for any test runner. */
 export const sourceConformance = (options: SourceConformance): ReadonlyArray<ConformanceCheck> => {
-  const { plugin, environment = nothingOutside, config, refusedConfigs, selectors, refusedSelectors, range } = options
+  const { plugin, environment = denyAll, config, refusedConfigs, selectors, refusedSelectors, range } = options
   const before = startOf(range.from)
   const end = endOf(range.to)
 
@@ -119,7 +121,7 @@ export const sourceConformance = (options: SourceConformance): ReadonlyArray<Con
         const second = yield* source.start
         yield* must(
           Number.isSafeInteger(first.primary) && Number.isSafeInteger(first.secondary) && first.secondary >= 0,
-          `start is ${formatCursor(first)}, no position`,
+          `start is ${formatCursor(first)}, which is not a valid cursor`,
         )
         yield* must(!isAfter(first, second), `start was ${formatCursor(first)}, then ${formatCursor(second)}`)
       }),
@@ -130,7 +132,7 @@ export const sourceConformance = (options: SourceConformance): ReadonlyArray<Con
       Effect.gen(function* () {
         const { source, set, shapes } = yield* prepare
         const events = yield* scan(source, set, shapes)
-        yield* must(events.length > 0, "the range holds no event: the suite needs some to judge by")
+        yield* must(events.length > 0, "the range holds no event: the suite needs at least one")
       }),
     ),
     check(
@@ -188,7 +190,7 @@ export const sourceConformance = (options: SourceConformance): ReadonlyArray<Con
         const { source, set, shapes } = yield* prepare
         const events: ReadonlyArray<SeenEvent> = yield* scan(source, set, shapes)
         const middle = events[Math.floor((events.length - 1) / 2)]
-        if (middle === undefined) return yield* broken("the range holds no event: the suite needs some to judge by")
+        if (middle === undefined) return yield* broken("the range holds no event: the suite needs at least one")
         const first = yield* record(source, set, { after: before, anchors: [], records: [], start: before, until: end })
         const anchors = first.batches
           .flatMap(({ resume }) => resume)
@@ -199,7 +201,7 @@ export const sourceConformance = (options: SourceConformance): ReadonlyArray<Con
           .filter(({ cursor }) => !isAfter(cursor, middle.cursor))
         const rest = yield* record(source, set, { after: middle.cursor, anchors, records, start: before, until: end })
         yield* sameEvents(
-          `what lies behind ${formatCursor(middle.cursor)} and a run behind it differ`,
+          `the events after ${formatCursor(middle.cursor)} and a run resumed there differ`,
           events.filter(({ cursor }) => isAfter(cursor, middle.cursor)),
           yield* ranEvents(rest, middle.cursor, shapes),
         )

@@ -6,7 +6,7 @@ type Range = readonly [Address, number]
 /**
  * Every range that is not the public internet: private, shared, link-local, translated, documentation, multicast and
  * reserved addresses. IPv6 is public only inside 2000::/3, which the last three ranges leave out. An IPv4-mapped IPv6
- * address stands for its IPv4 address; a NAT64 one does not, since what it reaches depends on the network.
+ * address counts as its IPv4 address; a NAT64 one does not, since what it reaches depends on the network.
  */
 const NOT_PUBLIC = [
   "0.0.0.0/8",
@@ -35,7 +35,7 @@ const NOT_PUBLIC = [
 
 const LOOPBACK = ["127.0.0.0/8", "::1/128"]
 
-// An obsolete form of IPv6 that ipaddr.js takes for the IPv4 address in it, which is not what would be dialled.
+// An obsolete IPv6 form. ipaddr.js treats it as the embedded IPv4 address, but a connection would go elsewhere.
 const IPV4_COMPATIBLE = /^::\d+\.\d+\.\d+\.\d+$/
 
 const parseRange = (cidr: string): Range => ipaddr.parseCIDR(cidr)
@@ -53,8 +53,8 @@ export const isCidr = (text: string): boolean =>
   ipaddr.IPv4.isValidCIDRFourPartDecimal(text) || ipaddr.IPv6.isValidCIDR(text)
 
 /**
- * Says whether an address may be dialled, as a policy wants it: public ones always, loopback and other ranges if the
- * policy names them. `allow` holds valid CIDRs. What is no address may not be dialled.
+ * Whether the policy allows an address: public ones always, loopback and other ranges only if listed. Invalid addresses
+ * are denied. `allow` must contain valid CIDRs.
  */
 export const addressFilter = (policy: { readonly loopback: boolean; readonly allow: ReadonlyArray<string> }) => {
   const isAllowed = contains(policy.allow.map(parseRange))

@@ -10,12 +10,12 @@ export type Lookup = (
   callback: (error: NodeJS.ErrnoException | null, addresses: Array<LookupAddress>) => void,
 ) => void
 
-/** The policy forbids what would be dialled. `message` names the host or its addresses. */
+/** The policy denies the destination. `message` is the host or its addresses. */
 class Denied extends Error {}
 
 const CONNECT_TIMEOUT_MS = 10_000
 
-/** Connects only where `mayDial` holds. Node looks no literal up, so that a literal is checked before it. */
+/** Connects only to addresses that `mayDial` allows. IP literals are checked first, because Node skips their lookup. */
 export const guardedConnector = (
   mayDial: (address: string) => boolean,
   lookup: Lookup = systemLookup,
@@ -43,7 +43,7 @@ export const guardedConnector = (
 
 const explanations: Readonly<Record<string, string>> = {
   ENOTFOUND: "the name does not resolve",
-  EAI_AGAIN: "the name cannot be resolved at present",
+  EAI_AGAIN: "the name cannot be resolved right now",
   ECONNREFUSED: "connection refused",
   ECONNRESET: "the connection was reset",
   EPIPE: "the connection was closed while the request was sent",
@@ -59,7 +59,7 @@ const explanations: Readonly<Record<string, string>> = {
   UND_ERR_INVALID_ARG: "a header or the method is not valid in HTTP",
 }
 
-/** Tells a person what went wrong from the error's code alone: messages may repeat parts of the request. */
+/** Describes an error by its code only, because its message may quote the request. */
 export const failureOf = (origin: string, error: NodeJS.ErrnoException): HttpFailure => {
   if (error instanceof Denied) {
     return new HttpFailure({

@@ -1,8 +1,8 @@
 import { Schema } from "effect"
 
 /**
- * A request that got no complete response: `denied` by the egress policy, not in time, broken on the way, or larger
- * than `maxBytes`. `reason` is for a person; of the URL it names the origin alone.
+ * A request got no complete response: the egress policy denied it, it timed out, the transport failed, or the response
+ * exceeded `maxBytes`. `reason` is human-readable and shows only the URL's origin.
  */
 export class HttpFailure extends Schema.TaggedError<HttpFailure>()("HttpFailure", {
   kind: Schema.Literals(["denied", "timeout", "transport", "too-large"]),
@@ -13,7 +13,7 @@ export class HttpFailure extends Schema.TaggedError<HttpFailure>()("HttpFailure"
   }
 }
 
-/** One request, with the bounds of its answer. */
+/** A request, with limits for its response. */
 export interface HttpRequest {
   readonly method: "GET" | "POST"
   readonly url: URL
@@ -27,11 +27,11 @@ export interface HttpRequest {
   readonly overflow: "fail" | "truncate"
 }
 
-/** A complete answer, or its beginning where the request asked for no more. */
+/** A complete response, or its beginning with `overflow: "truncate"`. */
 export interface HttpResponse {
   readonly status: number
   /** Names in lower case. */
   readonly headers: Readonly<Record<string, string>>
-  /** Belongs to the receiver. */
+  /** The caller owns this buffer. */
   readonly body: Uint8Array
 }

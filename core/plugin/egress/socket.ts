@@ -4,7 +4,7 @@ import { Cause, Effect, Queue, type Scope } from "effect"
 import { failureOf } from "./dial.ts"
 import { HttpFailure } from "./http.ts"
 
-/** A WebSocket to open, with its bounds. */
+/** A WebSocket to open, with its limits. */
 export interface SocketRequest {
   /** `ws://` or `wss://`. */
   readonly url: URL
@@ -13,30 +13,30 @@ export interface SocketRequest {
   readonly timeoutMs: number
   /** A longer message ends the connection. */
   readonly maxBytes: number
-  /** When nothing came for so many ms a ping is sent; when nothing comes for as long again the connection is over. */
+  /** After this long without data, a ping is sent. After twice as long, the connection fails. */
   readonly idleMs: number
-  /** Messages that may wait to be received; a connection that brings more is over. 256 unless told. */
+  /** The connection fails if more messages than this are waiting to be received. Default 256. */
   readonly maxWaiting?: number
 }
 
 /** An open WebSocket. It closes with its scope. */
 export interface OpenSocket {
   readonly send: (text: string) => Effect.Effect<void>
-  /** The next text message; fails once the connection is over. */
+  /** The next text message; fails once the connection has closed. */
   readonly receive: Effect.Effect<string, HttpFailure>
 }
 
 const MAX_WAITING = 256
 
-/** A handler that also tells the status of the answer. */
-const tellingStatus = (
+/** Wraps a handler to observe the response status. */
+const observingStatus = (
   handler: Dispatcher.DispatchHandler,
-  tell: (status: number) => void,
+  onStatus: (status: number) => void,
 ): Dispatcher.DispatchHandler => ({
   onRequestStart: (...start) => handler.onRequestStart?.(...start),
   onRequestUpgrade: (...upgrade) => handler.onRequestUpgrade?.(...upgrade),
   onResponseStart: (...start) => {
-    tell(start[1])
+    onStatus(start[1])
     return handler.onResponseStart?.(...start)
   },
   onResponseData: (...data) => handler.onResponseData?.(...data),
@@ -44,7 +44,7 @@ const tellingStatus = (
   onResponseError: (...error) => handler.onResponseError?.(...error),
 })
 
-/** One connection, over an agent of its own: so that closing leaves nothing open, whatever the other side does. */
+/** One connection with its own agent, so that closing it releases everything even if the peer does not respond. */
 class Connection {
   readonly messages: Queue.Queue<string, HttpFailure>
   readonly opened = Promise.withResolvers<HttpFailure | null>()
@@ -73,7 +73,7 @@ class Connection {
       (dispatch) => (options, handler) =>
         dispatch(
           options,
-          tellingStatus(handler, (status) => {
+          observingStatus(handler, (status) => {
             this.#status = status
           }),
         ),
@@ -82,12 +82,11 @@ class Connection {
     this.#socket.addEventListener("open", () => this.opened.resolve(null))
     this.#socket.addEventListener("message", ({ data }) => {
       if (typeof data === "string" && !Queue.offerUnsafe(this.messages, data))
-        this.end(this.failure("transport", "messages came faster than they were taken"))
+        this.end(this.failure("transport", "messages arrived faster than they were read"))
     })
     this.#socket.addEventListener("close", () => this.end(this.#reason()))
   }
 
-  /** Bytes that came so far. */
   get bytesRead(): number {
     return this.#raw?.bytesRead ?? 0
   }
@@ -104,14 +103,14 @@ class Connection {
     ping(this.#socket)
   }
 
-  /** Ends the connection at once, for the reason that is given first. */
+  /** Ends the connection immediately. The first failure is the one reported. */
   end(failure: HttpFailure): void {
     this.opened.resolve(failure)
     Queue.failCauseUnsafe(this.messages, Cause.fail(failure))
     this.#raw?.destroy()
   }
 
-  /** Says good-bye and closes, without a wait for the other side. */
+  /** Sends a close frame without waiting for the peer's reply. */
   async close(): Promise<void> {
     this.#socket.close()
     this.#raw?.destroy()
@@ -122,11 +121,11 @@ class Connection {
     if (this.#dialFailure !== undefined) return this.#dialFailure
     return this.#status === undefined
       ? this.failure("transport", "the connection was closed")
-      : this.failure("transport", `the server answered HTTP ${this.#status} in place of a WebSocket`)
+      : this.failure("transport", `the server answered HTTP ${this.#status} instead of opening a WebSocket`)
   }
 }
 
-/** Pings a connection on which nothing comes, and ends it when nothing comes then either. */
+/** Pings an idle connection, and ends it if it stays idle. */
 const watchIdle = Effect.fnUntraced(function* (connection: Connection, idleMs: number) {
   let seen = connection.bytesRead
   let pinged = false
@@ -134,7 +133,7 @@ const watchIdle = Effect.fnUntraced(function* (connection: Connection, idleMs: n
     yield* Effect.sleep(idleMs)
     const idle = connection.bytesRead === seen
     seen = connection.bytesRead
-    if (idle && pinged) return connection.end(connection.failure("timeout", `nothing came for ${2 * idleMs} ms`))
+    if (idle && pinged) return connection.end(connection.failure("timeout", `no data received for ${2 * idleMs} ms`))
     pinged = idle
     if (idle) connection.ping()
   }

@@ -22,7 +22,7 @@ const decode = (text: string): string => {
   }
 }
 
-/** The user and password of a URL as a header; a header that the request carries itself wins. */
+/** Sends a URL's user and password as basic auth, unless the request has its own `authorization` header. */
 const withCredentials = (url: URL, headers: Readonly<Record<string, string>>): Readonly<Record<string, string>> =>
   url.username === "" && url.password === ""
     ? headers
@@ -51,7 +51,7 @@ class Exchange implements Dispatcher.DispatchHandler {
     }, request.timeoutMs)
   }
 
-  /** Ends the exchange without a result; one that waits for its connection is never sent. */
+  /** Ends the exchange without a result. A request that is still waiting for a connection is never sent. */
   abort() {
     this.#settle(undefined)
     this.#controller?.abort(new Error("aborted"))
@@ -115,7 +115,7 @@ class Exchange implements Dispatcher.DispatchHandler {
     if (this.#settled) return
     this.#settled = true
     clearTimeout(this.#timer)
-    // Resumed at once, the fiber would send its next request while this connection still counts as busy.
+    // If resumed now, the fiber would send its next request while this connection still counts as busy.
     if (effect !== undefined) queueMicrotask(() => this.#resume(effect))
   }
 }

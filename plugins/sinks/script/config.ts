@@ -19,9 +19,9 @@ const Argument = Schema.String.check(
 )
 
 const variableProblem = (name: string, value: string): string | null => {
-  if (!VARIABLE.test(name)) return "this is no name of a variable; use letters, digits and '_'"
+  if (!VARIABLE.test(name)) return "this is not a valid variable name; use letters, digits and '_'"
   if (name.startsWith("BLOCKWATCHER_")) return "blockwatcher sets variables with this prefix itself; use another name"
-  if (isBrokenReference(value)) return "this is no valid reference; write env:NAME or file:PATH"
+  if (isBrokenReference(value)) return "this is not a valid reference; write env:NAME or file:PATH"
   return holdsNul(value) ? "a variable may not hold the character NUL" : null
 }
 
@@ -35,8 +35,8 @@ const Variables = Schema.Record(Schema.String, Schema.String).check(
 )
 
 /**
- * `path` of an executable file, relative to the scripts directory; `args` for it; `timeout_ms` for one run; `env`,
- * further variables, whose values may be secret references.
+ * `path` is an executable file, relative to the scripts directory, and `args` are its arguments. `timeout_ms` limits
+ * one run. `env` adds variables, whose values may be secret references.
  */
 export const ScriptConfig = Schema.Struct({
   path: ScriptPath,

@@ -1,8 +1,8 @@
 import { Context } from "effect"
 
 /**
- * The directory that script sinks may run files of, as an absolute path; null refuses script sinks. Whoever hosts the
- * plugin provides it, so that no config can name a program outside.
+ * The absolute path of the directory whose files script sinks may run; null disables script sinks. The host provides
+ * it, so that a config cannot run any other program.
  */
 export const ScriptsDirectory = Context.Reference<string | null>("blockwatcher/ScriptsDirectory", {
   defaultValue: () => null,

@@ -15,26 +15,28 @@ const REFUSED = 65
 
 const EXCERPT_LENGTH = 200
 
-/** Time for finding the script and for its last output, beside the time that it may run. */
+/** Extra time on top of `timeout_ms`, for locating the script and reading its last output. */
 const MARGIN_MS = 1_000
 
 const DEFAULT_PATH = "/usr/local/bin:/usr/bin:/bin"
 
-/** What the end of a run means: null for success, else the class of the failure. */
-const outcomeOf = (path: string, timeoutMs: number, end: RunEnd, said: string): DeliveryError | null => {
-  const tell = (what: string) => `script ${path}: ${what}${said === "" ? "" : `: ${said}`}`
+/** Classifies how a run ended: null for success, otherwise the delivery error. */
+const outcomeOf = (path: string, timeoutMs: number, end: RunEnd, output: string): DeliveryError | null => {
+  const explain = (what: string) => `script ${path}: ${what}${output === "" ? "" : `: ${output}`}`
   switch (end.kind) {
     case "exited": {
       if (end.code === 0) return null
-      const reason = tell(`exit code ${end.code}`)
+      const reason = explain(`exit code ${end.code}`)
       return end.code === REFUSED ? new Permanent({ reason }) : new Transient({ reason })
     }
     case "signalled":
-      return new Transient({ reason: tell(`ended by ${end.signal}`) })
+      return new Transient({ reason: explain(`ended by ${end.signal}`) })
     case "timed-out":
-      return new Transient({ reason: tell(`killed, it had not ended within ${timeoutMs} ms`) })
+      return new Transient({ reason: explain(`killed, it had not ended within ${timeoutMs} ms`) })
     case "not-started":
-      return new Transient({ reason: tell(`could not be started (${end.code}); does it begin with #! and a program?`) })
+      return new Transient({
+        reason: explain(`could not be started (${end.code}); does it begin with #! and a program?`),
+      })
   }
 }
 
@@ -56,12 +58,12 @@ const resolveVariables = Effect.fnUntraced(function* (variables: ScriptConfig["e
 })
 
 /**
- * Runs an executable file for each event, with the canonical JSON as one line on its standard input. Exit code 0 means
- * delivered, 65 that the event is refused for good; any other end of it, and no end in time, is tried again.
+ * Runs an executable file for each event, with the canonical JSON as one line on stdin. Exit code 0 means delivered,
+ * and 65 is a permanent failure. Any other exit, or a timeout, is retried.
  *
- * The script sees PATH, the config's `env`, BLOCKWATCHER_DELIVERY_ID (the same on every attempt) and, on a replay by
- * hand, BLOCKWATCHER_ATTEMPT. What it writes to stdout is dropped, the end of its stderr stands in the reason of a failure,
- * and processes that it leaves behind in its group are killed.
+ * The script gets PATH, the config's `env`, BLOCKWATCHER_DELIVERY_ID (the same on every attempt) and, for a manual
+ * replay, BLOCKWATCHER_ATTEMPT. Its stdout is discarded, and the end of its stderr is added to a failure's reason.
+ * Processes that remain in its group are killed.
  */
 export default SinkPlugin.make({
   name: "script",
@@ -92,7 +94,7 @@ export default SinkPlugin.make({
     return {
       timeoutMs: config.timeout_ms + MARGIN_MS,
       deliver: Effect.fnUntraced(function* (_event, delivery) {
-        // A link may have been changed since the sink was made.
+        // A symbolic link may have changed since the sink was built.
         const { file, directory } = yield* locate(scripts, config.path).pipe(
           Effect.mapError((problem) => new Transient({ reason: `script: ${problem}` })),
         )
@@ -109,9 +111,9 @@ export default SinkPlugin.make({
           input: `${delivery.body}\n`,
           timeoutMs: config.timeout_ms,
         })
-        const said =
+        const output =
           end.kind === "not-started" ? "" : excerpt(end.stderr, { secrets: hidden, limit: EXCERPT_LENGTH, keep: "end" })
-        const failure = outcomeOf(config.path, config.timeout_ms, end, said)
+        const failure = outcomeOf(config.path, config.timeout_ms, end, output)
         if (failure !== null) return yield* failure
       }),
     }

@@ -1,13 +1,12 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { Effect } from "effect"
 
-/** A run of a program: where, with what, and how long. */
 export interface Run {
   readonly file: string
   readonly args: ReadonlyArray<string>
   readonly directory: string
   readonly env: Readonly<Record<string, string>>
-  /** Written to its standard input, which is closed then. */
+  /** Written to stdin, which is then closed. */
   readonly input: string
   readonly timeoutMs: number
 }
@@ -21,12 +20,12 @@ export type RunEnd =
 
 const KEPT_STDERR_BYTES = 4_096
 
-/** How long the last bytes of stderr are waited for when a process that left the group still holds it open. */
+/** How long to wait for the rest of stderr if a process that left the group keeps it open. */
 const DRAIN_MS = 250
 
 const notStarted = (error: NodeJS.ErrnoException): RunEnd => ({ kind: "not-started", code: error.code ?? error.name })
 
-/** Some errors of a start are thrown (arguments that are too long), others come as an event. */
+/** `spawn` throws some errors (arguments that are too long) and emits others as events. */
 const start = (options: Run) => {
   try {
     return spawn(options.file, options.args, {
@@ -45,7 +44,7 @@ const killGroup = (child: ChildProcess) => {
   try {
     process.kill(-child.pid, "SIGKILL")
   } catch {
-    // Nobody is left in the group, which is what was wanted.
+    // The group is already empty.
   }
 }
 
@@ -58,8 +57,8 @@ const keepTail = (child: ChildProcess): (() => string) => {
 }
 
 /**
- * Runs a program in a process group of its own and waits for its end. The group is killed when the time is up, when the
- * effect is interrupted, and when the program exits and leaves others behind. Its standard output goes nowhere.
+ * Runs a program in its own process group and waits for it to exit. The group is killed on timeout, on interruption and
+ * when the program exits. Stdout is discarded.
  */
 export const run = (options: Run): Effect.Effect<RunEnd> =>
   Effect.callback((resume) => {

@@ -2,14 +2,14 @@ import { Effect, Schema } from "effect"
 import { SecretReference } from "../../../core/plugin/secrets.ts"
 import { headerProblem } from "./headers.ts"
 
-/** The URL if it is one that a request can be sent to. */
+/** Parses an absolute http or https URL; null for anything else. */
 export const parseHttpUrl = (text: string): URL | null => {
   const url = URL.parse(text)
   return url !== null && (url.protocol === "http:" || url.protocol === "https:") ? url : null
 }
 
 const HttpUrl = Schema.String.check(
-  Schema.makeFilter((text) => parseHttpUrl(text) !== null || "this is no absolute http:// or https:// URL"),
+  Schema.makeFilter((text) => parseHttpUrl(text) !== null || "this is not an absolute http:// or https:// URL"),
 )
 
 const Headers = Schema.Record(Schema.String, Schema.String).check(
@@ -24,8 +24,8 @@ const Headers = Schema.Record(Schema.String, Schema.String).check(
 const MAX_TIMEOUT_MS = 600_000
 
 /**
- * `url` or `url_secret`, not both; `headers`, whose values may be secret references; `timeout_ms` for one attempt;
- * `body_template` in place of the canonical JSON; `signing_secrets`, references to Standard Webhooks secrets.
+ * Set either `url` or `url_secret`. Header values may be secret references. `timeout_ms` limits one attempt.
+ * `body_template` replaces the canonical JSON. `signing_secrets` are references to Standard Webhooks secrets.
  */
 export const WebhookConfig = Schema.Struct({
   url: Schema.optionalKey(HttpUrl),

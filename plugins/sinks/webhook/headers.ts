@@ -1,6 +1,6 @@
 import { isBrokenReference } from "../../../core/plugin/secrets.ts"
 
-/** Headers that identify, sign or frame a delivery; a sink's own headers may not change what they say. */
+/** Headers that identify, sign or frame a delivery. A config cannot override them. */
 const RESERVED = new Set([
   "idempotency-key",
   "webhook-id",
@@ -27,8 +27,8 @@ export const isHeaderValue = (value: string): boolean => VALUE.test(value)
 
 /** Why a header of a config is refused, or null. */
 export const headerProblem = (name: string, value: string): string | null => {
-  if (!NAME.test(name)) return "this is no valid header name; use letters, digits and '-'"
+  if (!NAME.test(name)) return "this is not a valid header name; use letters, digits and '-'"
   if (RESERVED.has(name.toLowerCase())) return "blockwatcher sets this header itself; remove it"
-  if (isBrokenReference(value)) return "this is no valid reference; write env:NAME or file:PATH"
+  if (isBrokenReference(value)) return "this is not a valid reference; write env:NAME or file:PATH"
   return isHeaderValue(value) ? null : "the value holds characters that HTTP does not allow, such as a line break"
 }

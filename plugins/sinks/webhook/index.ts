@@ -14,7 +14,7 @@ import { compileTemplate, noDigestsOf } from "./template.ts"
 const MAX_RESPONSE_BYTES = 65_536
 const EXCERPT_LENGTH = 200
 
-/** Time for rendering, signing and classing, beside the time that the request may take. */
+/** Extra time on top of `timeout_ms`, for rendering, signing and classifying the response. */
 const MARGIN_MS = 1_000
 
 const problemsOf = (result: Result.Result<unknown, PluginRefused>): ReadonlyArray<Problem> =>
@@ -83,12 +83,12 @@ export default SinkPlugin.make({
           })
           .pipe(Effect.mapError(outcomeOfFailure))
         yield* Effect.annotateCurrentSpan("http.response.status_code", response.status)
-        const said = excerpt(Buffer.from(response.body).toString(), {
+        const output = excerpt(Buffer.from(response.body).toString(), {
           secrets: hidden,
           limit: EXCERPT_LENGTH,
           keep: "start",
         })
-        const reason = `HTTP ${response.status} from ${url.origin}${said === "" ? "" : `: ${said}`}`
+        const reason = `HTTP ${response.status} from ${url.origin}${output === "" ? "" : `: ${output}`}`
         const failure = outcomeOf(response, reason, yield* Clock.currentTimeMillis)
         if (failure !== null) return yield* failure
       }),

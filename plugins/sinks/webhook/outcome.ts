@@ -14,7 +14,7 @@ export const retryAfterMs = (header: string | undefined, now: number): number | 
 
 const TRANSIENT_BELOW_500 = new Set([408, 409, 425])
 
-/** What an answer means for the delivery: null for success, else the class of its failure, with `reason`. */
+/** Classifies a response: null for success, otherwise the delivery error. */
 export const outcomeOf = (response: HttpResponse, reason: string, now: number): DeliveryError | null => {
   const { status } = response
   if (status >= 200 && status < 300) return null
@@ -25,6 +25,6 @@ export const outcomeOf = (response: HttpResponse, reason: string, now: number): 
   return status === 413 ? new TooLarge({ reason }) : new Permanent({ reason })
 }
 
-/** What it means that there was no complete answer: what the policy forbids stays forbidden, all else may pass. */
+/** Classifies a request without a complete response. Only a denial by the egress policy is permanent. */
 export const outcomeOfFailure = ({ kind, reason }: HttpFailure): DeliveryError =>
   kind === "denied" ? new Permanent({ reason }) : new Transient({ reason })

@@ -19,7 +19,7 @@ const decoded = (text: string): string => {
   }
 }
 
-/** What of a URL a receiver could repeat in its answer and nobody else may read. */
+/** The parts of a URL that must be masked if a receiver echoes them. */
 const urlSecrets = (url: URL): ReadonlyArray<string> => {
   const parts = [...url.pathname.split("/"), ...url.search.split(/[?&=]/), url.username, url.password]
   return [url.pathname + url.search, url.pathname, url.search, ...parts]
@@ -27,7 +27,7 @@ const urlSecrets = (url: URL): ReadonlyArray<string> => {
     .filter(isLong)
 }
 
-/** A webhook's config with its references resolved. `hidden` must not stand in anything that is shown. */
+/** A webhook's config with its references resolved. The strings in `hidden` must never be shown. */
 export interface ResolvedConfig {
   readonly url: URL
   /** Names in lower case. */
@@ -36,10 +36,10 @@ export interface ResolvedConfig {
   readonly hidden: ReadonlyArray<string>
 }
 
-/** Resolves all references of a config; all problems are refused together. */
+/** Resolves all references of a config, and reports all problems together. */
 export const resolveConfig = Effect.fnUntraced(function* (config: WebhookConfig) {
   const url = yield* resolveField("url_secret", config.url_secret ?? config.url ?? "", (value) =>
-    parseHttpUrl(value) === null ? "it holds no absolute http:// or https:// URL" : null,
+    parseHttpUrl(value) === null ? "it is not an absolute http:// or https:// URL" : null,
   )
   const headers = yield* Effect.forEach(Object.entries(config.headers), ([name, value]) =>
     resolveField(`headers.${name}`, value, (secret) =>
@@ -48,7 +48,7 @@ export const resolveConfig = Effect.fnUntraced(function* (config: WebhookConfig)
   )
   const signing = yield* Effect.forEach(config.signing_secrets, (reference, index) =>
     resolveField(`signing_secrets.${index}`, reference, (value) =>
-      signingKey(value) === null ? "it is no Standard Webhooks secret; write whsec_ and base64" : null,
+      signingKey(value) === null ? "it is not a Standard Webhooks secret; write whsec_ and base64" : null,
     ),
   )
   const problems = fieldProblems([url, ...headers.map(({ field }) => field), ...signing])

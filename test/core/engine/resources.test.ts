@@ -200,7 +200,7 @@ describe("bad input is refused with all problems and their paths, and changes no
         [
           "must be an integer between 1 and 2147483647, not 0",
           "must be an integer between 1 and 86400000 (one day in ms), not 90000000",
-          "is not for max_once, which lets one hit through a window; leave it out, or make the type threshold",
+          "is not for max_once, which lets one hit through per window; leave it out, or make the type threshold",
         ],
       )
     }),

@@ -6,7 +6,7 @@ import {
   sinkConformance,
   sourceConformance,
 } from "../../../core/plugin/conformance.ts"
-import { nothingOutside } from "../../../core/plugin/conformance/check.ts"
+import { denyAll } from "../../../core/plugin/conformance/check.ts"
 import { Egress } from "../../../core/plugin/egress.ts"
 import { Permanent, PluginRefused, SourceUnavailable, Transient } from "../../../core/plugin/error.ts"
 import { type Sink, SinkPlugin } from "../../../core/plugin/sink.ts"
@@ -131,7 +131,7 @@ describe("sourceConformance", () => {
     [
       "an event behind the end of its batch",
       counter((b) => ({ ...b, upTo: { primary: b.upTo.primary, secondary: 0 } })),
-      /behind its end/,
+      /after its end/,
     ],
     [
       "an event that the batch before should have held",
@@ -247,7 +247,7 @@ const checkSink = (plugin: SinkPlugin, secrets: ReadonlyArray<string> = []) =>
   failing(
     sinkConformance({
       plugin,
-      environment: Layer.fresh(nothingOutside),
+      environment: Layer.fresh(denyAll),
       config: { to: "good", key: "k3y" },
       refusedConfigs: [{ to: "nowhere", key: "" }],
       failures: [{ name: "the receiver is down", config: { to: "down", key: "k3y" }, expected: "Transient" }],

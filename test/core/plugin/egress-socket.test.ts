@@ -121,7 +121,7 @@ describe("a WebSocket through Egress", () => {
 
       const dead = yield* served((socket) => socket.pause())
       const deaf = yield* open(dead.url, { idleMs: 20 })
-      assert.match((yield* Effect.flip(deaf.receive)).reason, /nothing came for 40 ms/)
+      assert.match((yield* Effect.flip(deaf.receive)).reason, /no data received for 40 ms/)
     }).pipe(Effect.scoped, Effect.provide(local)),
   )
 
@@ -130,7 +130,7 @@ describe("a WebSocket through Egress", () => {
       const receiver = yield* startReceiver()
       receiver.always(respond(401))
       const refused = yield* Effect.flip(open(`ws://127.0.0.1:${receiver.port}/secret`))
-      assert.match(refused.reason, /HTTP 401 in place of a WebSocket/)
+      assert.match(refused.reason, /HTTP 401 instead of opening a WebSocket/)
       assert.notInclude(refused.reason, "secret")
       receiver.always(respond(302, { headers: { location: `http://127.0.0.1:${receiver.port}/other` } }))
       assert.match((yield* Effect.flip(open(`ws://127.0.0.1:${receiver.port}/`))).reason, /HTTP 302/)

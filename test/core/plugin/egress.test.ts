@@ -321,7 +321,7 @@ describe("Egress", () => {
           Layer.build(Egress.layer({ loopback: true, allow: ["10.0.0.0/8", "10.0.0.1", "intranet"] })),
         )
         assert.deepStrictEqual(error.entries, ["10.0.0.1", "intranet"])
-        assert.match(error.message, /"10.0.0.1", "intranet" are no CIDRs; write ranges such as/)
+        assert.match(error.message, /"10.0.0.1", "intranet" are not CIDRs; write ranges such as/)
       }),
     )
   })

@@ -171,7 +171,7 @@ import { Egress } from "blockwatcher/plugin"
       assert.strictEqual(reason("throws.ts"), `Error: no licence (${root}/throws.ts:2)`)
       assert.strictEqual(reason("text.ts"), `the import threw "a text", not an Error`)
       assert.match(reason("missing.ts"), /Cannot find package 'not-there' imported from .*missing\.ts/)
-      assert.match(reason("server.ts"), /cannot import "blockwatcher\/server": "blockwatcher\/plugin" has what/)
+      assert.match(reason("server.ts"), /cannot import "blockwatcher\/server": use "blockwatcher\/plugin"/)
       assert.match(reason("empty.ts"), /no default export; it must be what SourcePlugin\.make/)
       assert.match(reason("function.ts"), /the default export is a function/)
       assert.match(reason("kind.ts"), /no kind "source" or "sink"/)

@@ -21,9 +21,9 @@ describe("addresses", () => {
 
   it("each literal that is no address is a problem at its place", () => {
     assert.deepStrictEqual(problemsOf('args.to == "0x12" || args.from in ["bob", "alice.eth"]'), [
-      'line 1, column 12: "0x12" is no address, but it is compared with one',
-      'line 1, column 36: "bob" is no address, but it is compared with one',
-      'line 1, column 43: "alice.eth" is no address, but it is compared with one',
+      'line 1, column 12: "0x12" is not an address, but it is compared with one',
+      'line 1, column 36: "bob" is not an address, but it is compared with one',
+      'line 1, column 43: "alice.eth" is not an address, but it is compared with one',
     ])
   })
 

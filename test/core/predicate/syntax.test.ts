@@ -53,9 +53,9 @@ describe("the tree that the parser gives", () => {
 
 describe("a predicate that cannot be parsed", () => {
   it.for([
-    ["args.value = 5", "line 1, column 12: '=' is no operator; equality is written =="],
-    ["args.ok & args.ok", "line 1, column 9: '&' is no operator; 'and' is written &&"],
-    ["args.ok |\nargs.ok", "line 1, column 9: '|' is no operator; 'or' is written ||"],
+    ["args.value = 5", "line 1, column 12: '=' is not an operator; equality is written =="],
+    ["args.ok & args.ok", "line 1, column 9: '&' is not an operator; 'and' is written &&"],
+    ["args.ok |\nargs.ok", "line 1, column 9: '|' is not an operator; 'or' is written ||"],
     ["args.ok &&\n  (", "line 2, column 4: the syntax is wrong: Unexpected token: the end of the predicate"],
     ["args.in == 1", 'line 1, column 6: a field name is expected; a field named like a keyword is written args["in"]'],
     ["name == 'a", "line 1, column 9: the syntax is wrong: Unterminated string"],

@@ -298,9 +298,9 @@ describe("a script's config", () => {
     }
     assert.deepStrictEqual(configProblems(script, config), [
       "args.0: an argument may not hold the character NUL",
-      "env.A-B: this is no name of a variable; use letters, digits and '_'",
+      "env.A-B: this is not a valid variable name; use letters, digits and '_'",
       "env.BLOCKWATCHER_DELIVERY_ID: blockwatcher sets variables with this prefix itself; use another name",
-      "env.A: this is no valid reference; write env:NAME or file:PATH",
+      "env.A: this is not a valid reference; write env:NAME or file:PATH",
       "env.B: a variable may not hold the character NUL",
     ])
   })

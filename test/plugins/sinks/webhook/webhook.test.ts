@@ -359,8 +359,8 @@ describe("a webhook's config", () => {
       config: { url, url_secret: "env:A" },
       problems: ["url_secret: url is given as well; keep one of the two"],
     },
-    { config: { url: "ftp://example.org" }, problems: ["url: this is no absolute http:// or https:// URL"] },
-    { config: { url: "/hook" }, problems: ["url: this is no absolute http:// or https:// URL"] },
+    { config: { url: "ftp://example.org" }, problems: ["url: this is not an absolute http:// or https:// URL"] },
+    { config: { url: "/hook" }, problems: ["url: this is not an absolute http:// or https:// URL"] },
     {
       config: {
         url,
@@ -383,9 +383,9 @@ describe("a webhook's config", () => {
         "headers.Host: blockwatcher sets this header itself; remove it",
         "headers.content-length: blockwatcher sets this header itself; remove it",
         "headers.transfer-encoding: blockwatcher sets this header itself; remove it",
-        "headers.a b: this is no valid header name; use letters, digits and '-'",
+        "headers.a b: this is not a valid header name; use letters, digits and '-'",
         "headers.x-a: the value holds characters that HTTP does not allow, such as a line break",
-        "headers.x-c: this is no valid reference; write env:NAME or file:PATH",
+        "headers.x-c: this is not a valid reference; write env:NAME or file:PATH",
       ],
     },
   ])("refuses $config with all its problems", ({ config, problems }) => {
@@ -415,10 +415,10 @@ describe("a webhook's config", () => {
         )
         assert.strictEqual(
           error.message,
-          "url_secret: env:URL: it holds no absolute http:// or https:// URL; " +
+          "url_secret: env:URL: it is not an absolute http:// or https:// URL; " +
             "headers.x-a: env:LINES: it holds characters that a header may not hold, such as a line break; " +
             "headers.x-b: secret env:MISSING: MISSING is not set, or empty; set it where blockwatcher starts; " +
-            "signing_secrets.0: env:NOT_BASE64: it is no Standard Webhooks secret; write whsec_ and base64; " +
+            "signing_secrets.0: env:NOT_BASE64: it is not a Standard Webhooks secret; write whsec_ and base64; " +
             "body_template: line 1: syntax error: unexpected `}`",
         )
         const paths = "problems" in error ? error.problems?.map(({ path }) => path) : []
