@@ -5,16 +5,16 @@ import { type Growth, LiveHead } from "./live-head.ts"
 import { CHAIN_ID, type ChainSize, makeChain, TOKEN, TRANSFER } from "./made-chain.ts"
 
 /**
- * Serves a made chain over JSON-RPC in a process of its own, which ends with its parent: `fork` it with the size as
- * JSON, it sends its `{ url }`. Logs go out as slices of one buffer, so that the server costs next to nothing. GET
- * answers the counts since the last DELETE. A chain that grows (`live`) mines when `/mine?listeners=N` is asked for, which
- * answers the times; `/hook` is the webhook for its matches.
+ * Serves a generated chain over JSON-RPC from a child process that exits with its parent. `fork` it with a `ServeTask`
+ * as JSON, and it sends back `{ url }`. Logs are slices of one buffer, so the server uses almost no CPU. GET returns
+ * the request counts since the last DELETE. For a `live` chain, `/mine?listeners=N` mines and returns the timings, and
+ * `/hook` is the webhook for its matches.
  */
 
-/** What was asked of the server. */
+/** The requests that the server received. */
 export interface ChainStats {
   readonly http: number
-  /** Calls by method, those of a batch one by one. */
+  /** Calls by method. Each call in a batch counts. */
   readonly calls: Readonly<Record<string, number>>
 }
 
@@ -24,10 +24,9 @@ interface Call {
   readonly params: ReadonlyArray<any>
 }
 
-/** A chain to be served. */
 export interface ServeTask extends ChainSize {
   readonly live?: Growth
-  /** Every answer is sent so late, in ms; at once unless told. */
+  /** Delays every response. Default 0. */
   readonly latencyMs?: number
 }
 

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs"
 export interface Measured {
   readonly logs: number
   readonly ms: number
-  /** CPU time of the process over the same stretch, all threads, in ms. */
+  /** CPU time of the process over the same period, all threads, in ms. */
   readonly cpuMs: number
 }
 
@@ -19,10 +19,10 @@ const statusBytes = (field: string): number => {
   return Number(kib) * 1024
 }
 
-/** The resident set at present, in bytes. */
+/** The current resident set size. */
 export const residentBytes = (): number => statusBytes("VmRSS")
 
-/** Starts a clock; answers the reader of what passed since. */
+/** Starts a clock, and returns a function that reads the elapsed time. */
 export const startClock = (): ((logs: number) => Measured) => {
   const started = performance.now()
   const cpu = process.cpuUsage()
@@ -33,7 +33,7 @@ export const startClock = (): ((logs: number) => Measured) => {
   }
 }
 
-/** Runs a contender with the task that its process was given, and reports to the parent, or prints without one. */
+/** Runs a contender on the task in its arguments. Sends the result to the parent process, or prints it. */
 export const contend = async <Task, A extends object>(run: (task: Task) => Promise<A>): Promise<void> => {
   const result: Reported<A> = {
     ...(await run(JSON.parse(process.argv[2] ?? "{}") as Task)),

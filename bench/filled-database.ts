@@ -1,6 +1,6 @@
 import type { Native } from "../core/storage/sqlite/native.ts"
 
-/** A database with many rows, and how to name them: row `n` has the keys, the primary and the position `n`. */
+/** Describes a filled database. Row `n` uses `n` as its keys, primary and position. */
 export interface Filled {
   readonly network: string
   readonly sink: string
@@ -18,7 +18,10 @@ const monitor = (n: number) => `monitor-${n % 10}`
 
 const id = (n: number) => n.toString(16).padStart(64, "0")
 
-/** Fills an empty database with one delivery and one hit a match: the newest are owed, some are dead, the rest is delivered. */
+/**
+ * Fills an empty database with one delivery and one hit per match. The newest are undelivered, some are dead and the
+ * rest are delivered.
+ */
 export const fill = (native: Native, rows: number): Filled => {
   const match = native.prepare(`INSERT INTO matches
     (pk, id, life, network, monitor, revision, primary_pos, secondary_pos, event_time, position, late, ended, payload)

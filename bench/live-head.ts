@@ -3,26 +3,26 @@ import type { Duplex } from "node:stream"
 import { WebSocket, WebSocketServer } from "ws"
 import { CHAIN_ID, type MadeChain } from "./made-chain.ts"
 
-/** A chain that grows: it begins at the block `from` and has all its blocks in the end. */
+/** A chain that grows from block `from` to its full length. */
 export interface Growth {
   readonly from: number
   /** Time between blocks. */
   readonly everyMs: number
 }
 
-/** Times of the blocks that were mined, in ms behind the moment of mining. */
+/** Latencies per block, in ms after it was mined. */
 export interface LiveTimes {
-  /** When a subscriber in the node's own process heard of each block. */
+  /** When a subscriber in the node's own process was notified of each block. */
   readonly notified: ReadonlyArray<number>
-  /** When each block's match was at the webhook. */
+  /** When each block's match reached the webhook. */
   readonly delivered: ReadonlyArray<number>
   readonly tookMs: number
 }
 
-/** Ends the wait for deliveries that do not come. */
+/** The timeout for missing deliveries. */
 const LONGEST_WAIT_MS = 30_000
 
-/** The head of a chain that grows, its WebSocket, and the webhook at which matches arrive: all on one clock. */
+/** A growing chain's head, WebSocket and webhook. They share a process, and therefore a clock. */
 export class LiveHead {
   readonly #chain: MadeChain
   readonly #growth: Growth
@@ -78,11 +78,11 @@ export class LiveHead {
     }
     await Promise.race([this.#arrived.promise, this.#pause(LONGEST_WAIT_MS)])
     own.terminate()
-    const behind = (times: ReadonlyMap<number, number>) =>
+    const latencies = (times: ReadonlyMap<number, number>) =>
       [...this.#minedAt].map(([number, at]) => (times.get(number) ?? Number.POSITIVE_INFINITY) - at)
     return {
-      notified: behind(this.#notified),
-      delivered: behind(this.#delivered),
+      notified: latencies(this.#notified),
+      delivered: latencies(this.#delivered),
       tookMs: performance.now() - began,
     }
   }

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto"
 import { keccak256 } from "viem"
 
-/** How large a made chain is. Blocks are numbered from 1 behind an empty block 0. */
+/** The size of a generated chain. Blocks are numbered from 1, after an empty block 0. */
 export interface ChainSize {
   readonly blocks: number
   readonly logsPerBlock: number
@@ -11,14 +11,14 @@ export const CHAIN_ID = 31337
 export const TOKEN = "0x5fbdb2315678afecb367f032d93f642f64180aa3"
 export const TRANSFER = "0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef"
 
-/** One log in so many moves at least this value; all others move less. */
+/** One in `every` logs transfers `value`; all others transfer less. */
 export const RARE = { every: 10_000, value: 10n ** 24n } as const
 
 const GENESIS_TIME = 1_700_000_000
 const SECONDS_A_BLOCK = 12
 const ACCOUNTS = 1000
 
-/** A chain as a node would answer it: the JSON of its headers, and that of all logs in one piece. */
+/** A chain as pre-rendered JSON: its headers, and all logs in one buffer. */
 export interface MadeChain extends ChainSize {
   /** The JSON of a block without transactions, or null beyond the head. */
   readonly header: (number: number) => string | null
@@ -32,7 +32,7 @@ const word = (digits: string): string => digits.padStart(64, "0")
 const hashOf = (what: string): string => `0x${createHash("sha256").update(what).digest("hex")}`
 const blockHash = (number: number): string => hashOf(`block ${number}`)
 
-/** Collects the bloom of a block; the bits of a value are computed once a chain. */
+/** Returns a function that computes a block's bloom, caching the bits of each value. */
 const makeBlooms = () => {
   const known = new Map<string, ReadonlyArray<number>>()
   const bitsOf = (value: string): ReadonlyArray<number> => {
@@ -51,7 +51,7 @@ const makeBlooms = () => {
   }
 }
 
-/** Makes the whole chain: transfers of one ERC-20 token, the same ones every time. */
+/** Generates a deterministic chain of transfers of one ERC-20 token. */
 export const makeChain = ({ blocks, logsPerBlock }: ChainSize): MadeChain => {
   const bloom = makeBlooms()
   const accounts = Array.from({ length: ACCOUNTS }, (_, i) => `0x${word(hashOf(`account ${i}`).slice(26))}`)

@@ -17,18 +17,18 @@ import { runContender, type ServedChain, serveChain } from "./processes.ts"
 import { reportFollowing, reportLive } from "./report-live.ts"
 import { type Round, report, reportActions, reportLetters, reportStatements } from "./report.ts"
 
-/*
- * Compares the pipeline with its floors: `npm run bench`. Every contender runs once a round, each in a process of its
- * own, against nodes in further processes; what is shown are the medians of the rounds. See docs/performance.md.
+/**
+ * `npm run bench` compares the pipeline with its baselines. Each contender runs once per round in its own process,
+ * against nodes in other processes. The report shows the medians. See docs/performance.md.
  */
 
 const ROUNDS = Number(process.argv[2] ?? 5)
 const RANGE = 500
-/** The range for which requests are bounded. */
+/** The range size at which the request target is checked. */
 const WIDE_RANGE = 1000
 const LONG = { blocks: 40_000, logsPerBlock: 10 }
 const SHORT = { blocks: 4_000, logsPerBlock: 10 }
-/** Served by a node that answers late, in ranges that it does not let grow. */
+/** Served by a slow node, in ranges of a fixed size. */
 const LATE = { blocks: 20_000, logsPerBlock: 1, latencyMs: 50 }
 const LATE_RANGE = 100
 const WARM_UP = { blocks: 3_000, logsPerBlock: 10 }
@@ -159,9 +159,9 @@ try {
   }
   console.log(report(rounds, LONG.blocks))
   console.error(`statements at ${SIZES.join(" and ")} delivery rows`)
-  console.log(reportStatements("9   µs a statement, by delivery rows", (await statements()).statements, SIZES))
+  console.log(reportStatements("9   µs per statement, by delivery rows", (await statements()).statements, SIZES))
   const onPostgres = (await statementsOnPostgres()).statements
-  console.log(reportStatements("9p  the same on PostgreSQL, many rows a statement", onPostgres, SIZES))
+  console.log(reportStatements("9p  the same on PostgreSQL, many rows per statement", onPostgres, SIZES))
   console.error(`dead letters: ${LETTERS.join(" and ")}`)
   console.log(reportLetters((await letters()).times, LETTERS))
   console.error("deliveries to actions")

@@ -3,11 +3,10 @@ import { once } from "node:events"
 import type { ChainStats, ServeTask } from "./chain.ts"
 import type { ChainSize } from "./made-chain.ts"
 
-/** A served made chain. */
 export interface ServedChain extends ChainSize {
   readonly url: string
   readonly stats: () => Promise<ChainStats>
-  /** Starts the counts anew. */
+  /** Resets the request counts. */
   readonly reset: () => Promise<void>
   readonly stop: () => void
 }

@@ -2,10 +2,10 @@ import type { Cost, Following } from "./contenders/following.ts"
 import type { LiveRun } from "./contenders/live.ts"
 import { atMost, row } from "./report.ts"
 
-/** Bounds in ms: above the node's own notification with a WebSocket, and above the poll interval without. */
+/** Targets for the added latency: over the node's notification with a WebSocket, and over the poll interval without. */
 const MEDIAN_MS = 20
 const WORST_MS = 150
-/** HTTP requests for a new block beside one poll each interval. */
+/** The target for HTTP requests per new block, not counting one poll per interval. */
 const REQUESTS = 2
 
 const quantile = (times: ReadonlyArray<number>, part: number): number =>
@@ -21,7 +21,7 @@ const requestRow = (name: string, { stats, delivered, tookMs }: LiveRun, pollMs:
   return `${row(name, (stats.http / blocks).toFixed(2), Math.max(0, each).toFixed(2))}   ${atMost(each, REQUESTS)}   ${calls.join(", ")}`
 }
 
-/** Renders how long a block's match takes to the webhook, and the requests for it, with a WebSocket and without. */
+/** Renders the latency from block to webhook and the requests per block, with and without a WebSocket. */
 export const reportLive = (announced: LiveRun, polled: LiveRun, pollMs: number): string => {
   const above = announced.delivered.map((ms, i) => ms - announced.notified[i]!)
   return [
@@ -32,7 +32,7 @@ export const reportLive = (announced: LiveRun, polled: LiveRun, pollMs: number):
     `${timesRow("    above the notification", above)}   ${atMost(quantile(above, 0.5), MEDIAN_MS)}, ${atMost(quantile(above, 0.99), WORST_MS)}`,
     `${timesRow("    without", polled.delivered)}   99 % ${atMost(quantile(polled.delivered, 0.99), pollMs + WORST_MS)}`,
     "",
-    `${row("12  HTTP requests for a new block", "all", "but a poll")}   calls by method`,
+    `${row("12  HTTP requests for a new block", "all", "excl. polls")}   calls by method`,
     requestRow("    with ws_url", announced, pollMs),
     requestRow("    without", polled, pollMs),
   ].join("\n")

@@ -33,7 +33,7 @@ type Pick = (round: Round) => Run
 const NAME = 54
 const COLUMN = 12
 
-/** Whether a bound holds, in words. */
+/** Says whether a target is met. */
 export const atMost = (value: number, most: number): string => `at most ${most}: ${value <= most ? "met" : "missed"}`
 
 const median = (values: ReadonlyArray<number>): number => values.toSorted((a, b) => a - b)[values.length >> 1]!
@@ -45,11 +45,11 @@ const mib = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`
 export const row = (name: string, ...columns: ReadonlyArray<string>): string =>
   name.padEnd(NAME) + columns.map((column) => column.padStart(COLUMN)).join("")
 
-/** Logs a second. */
+/** Logs per second. */
 const speed = (rounds: Rounds, pick: Pick): number =>
   median(rounds.map((round) => (pick(round).logs * 1000) / pick(round).ms))
 
-/** CPU time a log, in µs. */
+/** CPU time per log, in µs. */
 const work = (rounds: Rounds, pick: Pick): number =>
   median(rounds.map((round) => (pick(round).cpuMs * 1000) / pick(round).logs))
 
@@ -61,7 +61,7 @@ const speedRow = (rounds: Rounds, name: string, pick: Pick): string =>
     mib(median(rounds.map((round) => pick(round).peakRss))),
   )
 
-/** Medians of the ratios of each round, whose runs shared the machine's mood more than those of different rounds. */
+/** Takes the median of per-round ratios, because the runs of one round see similar machine load. */
 const ratioRow = (rounds: Rounds, name: string, a: Pick, b: Pick, target: number | null): string => {
   const ratio = median(rounds.map((round) => speed([round], a) / speed([round], b)))
   const effort = median(rounds.map((round) => work([round], b) / work([round], a)))
@@ -69,7 +69,7 @@ const ratioRow = (rounds: Rounds, name: string, a: Pick, b: Pick, target: number
   return row(name, ratio.toFixed(2), effort.toFixed(2)) + verdict
 }
 
-/** HTTP requests for 1,000 blocks, at most. */
+/** The target for HTTP requests per 1,000 blocks. */
 const REQUESTS = 3
 
 const requestRow = (name: string, { stats }: Watched, blocks: number, most: number | null = null): string => {
@@ -92,12 +92,12 @@ export const report = (rounds: Rounds, blocks: number): string => {
     speedRow(rounds, "3c  the same in a process that just started", (round) => round.cold),
     speedRow(rounds, "4   pipeline, every log is matched and delivered", (round) => round.all),
     speedRow(rounds, "5   raw grouped inserts of the rows of 4", (round) => round.inserts),
-    speedRow(rounds, "7a  one range at a time, of a node that answers late", (round) => round.oneByOne),
+    speedRow(rounds, "7a  one range at a time, from a slow node", (round) => round.oneByOne),
     speedRow(rounds, "7b  pipeline over the same node", (round) => round.ahead),
     speedRow(rounds, "8a  a network alone", (round) => round.alone),
-    speedRow(rounds, "8b  the same beside a stalled network", (round) => round.beside),
-    speedRow(rounds, "11a 10 monitors that no log concerns", (round) => round.few),
-    speedRow(rounds, "11b 10,000 monitors that no log concerns", (round) => round.many),
+    speedRow(rounds, "8b  the same next to a stalled network", (round) => round.beside),
+    speedRow(rounds, "11a 10 monitors that match no log", (round) => round.few),
+    speedRow(rounds, "11b 10,000 monitors that match no log", (round) => round.many),
     "",
     row("ratios", "speed", "CPU"),
     ratioRow(
@@ -181,26 +181,26 @@ export const reportStatements = (
 ): string =>
   [
     "",
-    row(title, ...sizes.map(count), "ratio") + "   looks up by",
+    row(title, ...sizes.map(count), "ratio") + "   indexes used",
     ...statements.map((statement) => `${timesRow(statement)}   ${statement.plan}`),
     worstRow(statements, sizes),
   ].join("\n")
 
-/** Renders the times of a page of dead letters with their count, by how many there are. */
+/** Renders the time to read and count a page of dead letters, for each size. */
 export const reportLetters = (times: ReadonlyArray<LetterTimes>, sizes: ReadonlyArray<number>): string =>
   [
     "",
-    row("10  µs a page of 50, by dead letters", ...sizes.map(count), "ratio"),
+    row("10  µs per page of 50, by dead letters", ...sizes.map(count), "ratio"),
     ...times.map(timesRow),
     worstRow(times, sizes),
   ].join("\n")
 
 const speedOf = ({ logs, ms }: Measured): number => (logs * 1000) / ms
 
-/** The least that deliveries to an action may reach of those that are written by hand. */
+/** The target for an action's throughput, relative to raw SQL. */
 const ACTIONS = 0.3
 
-/** Renders the speeds of deliveries to an action, beside the same rows written by hand. */
+/** Renders an action's throughput next to that of raw SQL. */
 export const reportActions = ({ sqlite, postgres }: ActionSpeeds): string => {
   const runRow = (name: string, { action, byHand }: ActionRun) => {
     const ratio = speedOf(action) / speedOf(byHand)

@@ -9,7 +9,7 @@ const EVENT = "event Transfer(address indexed from, address indexed to, uint256 
 /** A predicate that holds for one of ten logs. */
 export const TENTH = "args.value % 10 == 0"
 
-/** A predicate that the made chain seldom fulfils. */
+/** A predicate that rarely holds on the generated chain. */
 export const RARELY = `args.value >= ${RARE.value}`
 
 export const network = (id: string, url: string, range: number) => ({
@@ -26,10 +26,10 @@ export const monitor = (network: string, sink: string, predicate?: string, addre
   ...(predicate === undefined ? {} : { predicate }),
 })
 
-/** The address of a monitor that no log of a made chain concerns. */
+/** An address without logs on the generated chain. */
 const strangerOf = (nth: number): string => `0x${(2 ** 40 + nth).toString(16).padStart(40, "0")}`
 
-/** So many monitors of so many addresses each, none of which has logs. */
+/** `count` monitors with `addresses` addresses each, none of which has logs. */
 export const strangers = (network: string, sink: string, count: number, addresses: number) =>
   Array.from({ length: count }, (_, i) => ({
     id: `${network}-stranger-${i}`,
@@ -42,7 +42,7 @@ export const strangers = (network: string, sink: string, count: number, addresse
     sinks: [sink],
   }))
 
-/** Starts a runtime on a database file; its networks rest until they get a monitor, and until `startAfter` is over. */
+/** Starts a runtime on a database file. A network starts once it has a monitor and `startAfter` has completed. */
 export const startRuntime = Effect.fnUntraced(function* (
   path: string,
   networks: ReadonlyArray<object>,
@@ -56,7 +56,7 @@ export const startRuntime = Effect.fnUntraced(function* (
       plugins: [evmRpc, webhook],
       resources: { networks, sinks, monitors },
       startAfter,
-      // Nothing is pruned: the rows are read back afterwards, to be inserted by hand.
+      // Nothing is pruned, because the `inserts` contender copies the rows afterwards.
       settings: { drainTimeoutMs: 100, journalDepth: 1_000_000 },
     }),
   ).pipe(Effect.provideService(References.MinimumLogLevel, "Error"))

@@ -8,15 +8,14 @@ import { postgres } from "../../test/support/postgres.ts"
 import { contend, type Measured, startClock } from "../contender.ts"
 
 /**
- * Runs deliveries to an action that writes one row, and writes the same rows by hand, one transaction a delivery: on SQLite
- * in files of its own, and on a PostgreSQL of its own.
+ * Compares an action that writes one row with raw SQL that writes the same rows, one transaction per delivery. Uses
+ * temporary SQLite files and a temporary PostgreSQL server.
  */
 export interface ActionsTask {
   readonly folder: string
   readonly deliveries: number
 }
 
-/** Speeds in deliveries, by database. */
 export interface ActionSpeeds {
   readonly sqlite: ActionRun
   readonly postgres: ActionRun
@@ -65,7 +64,7 @@ const start = (database: Database, concurrency: number): Effect.Effect<Actions["
   return Effect.map(Layer.build(layer), Context.get(Actions))
 }
 
-/** Emits the events while nothing runs. */
+/** Emits the events without running any action. */
 const fill = (database: Database, deliveries: number) =>
   Effect.scoped(
     Effect.gen(function* () {
@@ -86,7 +85,7 @@ const runAll = (database: Database, deliveries: number) =>
     }),
   )
 
-/** How often it is looked whether all have run, in ms. */
+/** How often to check whether all deliveries have run. */
 const POLL_MS = 50
 
 const END = `update blockwatcher_action_deliveries set state = 'succeeded', settled_at = `

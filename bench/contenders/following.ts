@@ -44,7 +44,7 @@ export interface Following {
 const REORGANISATIONS = { count: 25, depth: 3, matchesPerBlock: 5 }
 const STEADY = { warmUpMs: 12_000, measuredMs: 144_000, nodes: 2 }
 
-/** Blocks reach a node up to this part of the block interval after their slot. */
+/** Blocks reach a node up to this fraction of the block interval after their slot. */
 const JITTER = 0.15
 
 interface Arrival {

@@ -5,8 +5,8 @@ import { deliveryColumns, matchColumns } from "../../core/storage/sqlite/queries
 import { type Native, rows, type Value } from "../../core/storage/sqlite/native.ts"
 
 /**
- * The floor of storing: the rows that a run of the pipeline left in one database, inserted into the same tables with the
- * same indexes of a new one, one statement a row and a hundred matches a transaction.
+ * The baseline for storage: copies the rows of a pipeline run into a new database with the same tables and indexes,
+ * with one statement per row and 100 matches per transaction.
  */
 export interface InsertsTask {
   /** The database with the rows. */

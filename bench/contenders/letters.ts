@@ -4,13 +4,13 @@ import type { LetterFilter } from "../../core/storage/dead-letter.ts"
 import { type NewMatch, Storage } from "../../core/storage/storage.ts"
 import { contend } from "../contender.ts"
 
-/** Times what an operator asks of dead letters, when there are few and when there are many. */
+/** Times dead-letter queries with few and with many dead letters. */
 export interface LettersTask {
   /** A database file and the number of its dead letters, for each size. */
   readonly databases: ReadonlyArray<{ readonly path: string; readonly letters: number }>
 }
 
-/** One question: µs for each size. */
+/** One query: µs for each size. */
 export interface LetterTimes {
   readonly name: string
   readonly micros: ReadonlyArray<number>
@@ -27,8 +27,8 @@ const questions: Readonly<Record<string, Omit<LetterFilter, "network">>> = {
   "of a monitor": { monitor: "monitor-3" },
   "of a kind": { kind: "match" },
   "of retractions": { kind: "retracted" },
-  "of matches that ended": { kind: "match", ended: true },
-  "of matches that stand": { ended: false },
+  "of retracted matches": { kind: "match", ended: true },
+  "of canonical matches": { ended: false },
   "of a sink and a monitor": { sink: "sink-1", monitor: "monitor-3" },
 }
 
@@ -60,7 +60,7 @@ const fill = Effect.fnUntraced(function* (letters: number) {
     const outcomes = rows.map(({ seq }) => ({ seq, state: "dead", attempts: 8, reason: "transient: down" }) as const)
     yield* storage.settle(owner, { outcomes, offered: [] })
   }
-  // A fork takes the newer half back, and its retractions die too.
+  // A reorganisation retracts the newer half, and the retractions become dead letters too.
   yield* storage.invalidate(owner, { from: { primary: letters / 2, secondary: 0 }, cause: "a fork" })
   while (!(yield* storage.retract(owner, GROUP)).done) continue
   for (const sink of yield* storage.owedSinks("net")) {
@@ -70,7 +70,7 @@ const fill = Effect.fnUntraced(function* (letters: number) {
   }
 })
 
-/** A page in the middle of the list, and how many there are in all. */
+/** Times reading a page from the middle of the list, plus the total count. */
 const ask = Effect.fnUntraced(function* (storage: Storage["Service"], filter: LetterFilter, after: number) {
   const started = performance.now()
   for (let i = 0; i < CALLS; i++) {

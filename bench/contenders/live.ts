@@ -5,7 +5,7 @@ import type { Growth, LiveTimes } from "../live-head.ts"
 import { CHAIN_ID } from "../made-chain.ts"
 import { monitor, startRuntime, TENTH } from "../runtime.ts"
 
-/** Follows a chain that grows, with one match a block that goes to a webhook, and measures how long each takes. */
+/** Follows a growing chain with one match per block, and measures each match's latency to the webhook. */
 export interface LiveTask {
   readonly url: string
   readonly database: string
@@ -15,7 +15,7 @@ export interface LiveTask {
   readonly announced: boolean
 }
 
-/** What following a chain measured, and what the node was asked for meanwhile. */
+/** The latencies, and the requests that the node received meanwhile. */
 export interface LiveRun extends LiveTimes {
   readonly stats: ChainStats
 }

@@ -4,8 +4,8 @@ import type { ChainSize } from "../made-chain.ts"
 import { monitor, network, RARELY, startRuntime } from "../runtime.ts"
 
 /**
- * The whole way from the node to the durable checkpoint, in an SQLite file. The clock starts when the monitor is put,
- * which is what starts the source of a runtime that is up, and ends when the stored checkpoint is at the head.
+ * Measures the whole path from the node to the stored checkpoint, on an SQLite file. The clock starts with
+ * `putMonitor`, which starts the source, and stops when the checkpoint reaches the head.
  */
 export interface PipelineTask extends ChainSize {
   readonly url: string
@@ -13,7 +13,7 @@ export interface PipelineTask extends ChainSize {
   readonly database: string
   /** Which logs match. With `quiet` the monitor watches an address that has none. */
   readonly matching: "rarely" | "all" | "quiet"
-  /** Another chain that is watched first, off the clock, so that the code that is measured is compiled already. */
+  /** A chain that is read first, untimed, to warm up the JIT. */
   readonly warmUp?: ChainSize & { readonly url: string }
 }
 

@@ -3,8 +3,8 @@ import { contend, startClock } from "../contender.ts"
 import { TRANSFER, TOKEN, type ChainSize } from "../made-chain.ts"
 
 /**
- * The floor: the whole chain's logs over one keep-alive connection, range after range. The bodies are collected and
- * dropped, or parsed by one `JSON.parse` each and dropped. Its code is fixed, since ratios are made with it.
+ * The baseline for reading: fetches all logs over one keep-alive connection, one range at a time, and optionally runs
+ * `JSON.parse` on each body. Do not change this code, because the reported ratios depend on it.
  */
 export interface SocketTask extends ChainSize {
   readonly url: string
@@ -48,7 +48,7 @@ await contend(async ({ url, blocks, logsPerBlock, range, parse }: SocketTask) =>
     if (parse) parsed += JSON.parse(body.toString("utf8")).result.length
   }
   const measured = read(blocks * logsPerBlock)
-  if (parse && parsed !== measured.logs) throw new Error(`${parsed} logs came where ${measured.logs} were asked for`)
+  if (parse && parsed !== measured.logs) throw new Error(`received ${parsed} logs, expected ${measured.logs}`)
   agent.destroy()
   return measured
 })

@@ -4,18 +4,18 @@ import type { ChainSize } from "../made-chain.ts"
 import { monitor, network, RARELY, startRuntime } from "../runtime.ts"
 
 /**
- * A network with a predicate that rarely holds, alone or beside one that stands still: every log of that one matches, and
- * its sink takes two seconds for each.
+ * Measures a network with rare matches, alone or next to a stalled one. In the stalled network every log matches, and
+ * the sink takes two seconds per match.
  */
 export interface StalledTask extends ChainSize {
   readonly url: string
   readonly range: number
   readonly database: string
-  /** The node of the network that stands still; null to run alone. */
+  /** The stalled network's node; null to run alone. */
   readonly beside: string | null
 }
 
-/** The network that stands still: resident sets in bytes, with a few seconds between them. */
+/** The resident set size in bytes, measured twice during the stall, a few seconds apart. */
 export interface Stall {
   readonly rssAtStart: number
   readonly rssAtEnd: number
@@ -35,7 +35,7 @@ const watch = Effect.fnUntraced(function* (task: StalledTask) {
   ])
   const stall = Effect.gen(function* () {
     yield* runtime.putMonitor(monitor("stalled", "slow"))
-    // Full is what does not grow any more; the sink meanwhile takes away at most one event.
+    // The pipeline is full once it stops growing. The sink removes at most one event per interval.
     let before = -1
     let inFlight = 0
     while (inFlight === 0 || inFlight > before) {

@@ -9,9 +9,8 @@ import { letterKinds } from "../../core/storage/tuples/dead-letter.ts"
 import type { StatementTimes } from "./statements.ts"
 
 /**
- * Times each hot statement of PostgreSQL in a small and in a large database, over a connection to a server of its own. The
- * rows that a statement meets are those that the pipeline works on: the newest ones, and the oldest for pruning. Writes are
- * taken back.
+ * Times each hot PostgreSQL statement in a small and a large database, on a temporary server. Statements touch the rows
+ * that the pipeline would: the newest, or the oldest for pruning. Writes are rolled back.
  */
 export interface PostgresStatementsTask {
   /** The numbers of delivery rows. */
@@ -27,8 +26,8 @@ const BATCH = 16
 const OWED = 350
 
 /**
- * Fills a part of an empty database: row `n` has the keys, the primary and the position `n`, one delivery a match. The newest
- * are owed, some are dead, the rest is delivered; one in ten is a member of an emission.
+ * Inserts rows `first` to `last`, with one delivery per match. Row `n` uses `n` as its keys, primary and position. The
+ * newest are undelivered, some are dead and the rest are delivered. One in ten belongs to an emission.
  */
 const fill = (first: number, last: number, rows: number): ReadonlyArray<string> => [
   `INSERT INTO matches (pk, id, life, network, monitor, revision, primary_pos, secondary_pos, event_time, position, late,
@@ -53,7 +52,7 @@ const fill = (first: number, last: number, rows: number): ReadonlyArray<string> 
 
 const STEP = 25_000
 
-/** Makes a database with so many rows; answers its address. */
+/** Creates a database with `rows` rows and returns its URL. */
 const filled = Effect.fnUntraced(function* (server: Postgres, rows: number) {
   const url = Redacted.make(yield* Effect.promise(() => server.database(`rows_${rows}`)))
   const session = yield* connection(yield* open(url)).session
@@ -74,7 +73,7 @@ const all = <A extends string | number | null>(value: A): ReadonlyArray<A> => fr
 const old = (i: number) => from(1 + i * BATCH)
 const monitor = (i: number) => `monitor-${i % 10}`
 
-/** The hot statements with their parameters: `i` counts the calls, so that each meets other rows. */
+/** The hot statements with their parameters: `i` counts the calls, so that each touches different rows. */
 const statementsOf = (newest: number): Readonly<Record<string, readonly [string, Parameters]>> => {
   const owed = (i: number) => from(newest - OWED + 1 + i * BATCH)
   const recent = (i: number) => newest - OWED - (i + 1) * BATCH
@@ -234,7 +233,7 @@ const measure = Effect.fnUntraced(function* ({ sizes }: PostgresStatementsTask) 
   for (const [name, [text]] of Object.entries(statementsOf(sizes[0]!))) {
     const rounds: Array<ReadonlyArray<number>> = []
     for (let round = 0; round <= ROUNDS; round++) {
-      // Sizes by turns, so that they share the machine's mood; the first round warms up.
+      // Alternate the sizes, so that machine load affects them equally. The first round is a warm-up.
       const micros: Array<number> = []
       for (const { session, rows } of opened) {
         micros.push(yield* timeOnce(session, text, statementsOf(rows)[name]![1]))

@@ -6,15 +6,15 @@ import { contend } from "../contender.ts"
 import { fill, type Filled } from "../filled-database.ts"
 
 /**
- * Times each hot statement in a small and in a large database. The rows that a statement meets are those that the
- * pipeline works on: the newest ones, and the oldest for pruning. Writes are taken back.
+ * Times each hot SQLite statement in a small and a large database. Statements touch the rows that the pipeline would:
+ * the newest, or the oldest for pruning. Writes are rolled back.
  */
 export interface StatementsTask {
   /** A database file and the number of its delivery rows, for each size. */
   readonly databases: ReadonlyArray<{ readonly path: string; readonly rows: number }>
 }
 
-/** One statement: µs a call for each size, and what the planner looks it up by. */
+/** One statement: µs per call for each size, and the indexes in its query plan. */
 export interface StatementTimes {
   readonly name: string
   readonly micros: ReadonlyArray<number>
@@ -26,7 +26,7 @@ type Parameters = (i: number) => ReadonlyArray<Value>
 const CALLS = 200
 const ROUNDS = 7
 
-/** The hot statements with their parameters: `i` counts the calls, so that each meets another row. */
+/** The hot statements with their parameters: `i` counts the calls, so that each touches a different row. */
 const statementsOf = ({
   network,
   sink,
@@ -151,7 +151,7 @@ const measure = Effect.fnUntraced(function* ({ databases }: StatementsTask) {
   }
   const statements: Array<StatementTimes> = []
   for (const [name, [text]] of Object.entries(statementsOf(opened[0]!.filled))) {
-    // Sizes by turns, so that they share the machine's mood.
+    // Alternate the sizes, so that machine load affects them equally.
     const rounds = Array.from({ length: ROUNDS }, () =>
       opened.map(({ native, filled }) => timeOnce(native, text, statementsOf(filled)[name]![1])),
     )

@@ -4,8 +4,8 @@ import type { ChainSize } from "../made-chain.ts"
 import { network, startRuntime, strangers } from "../runtime.ts"
 
 /**
- * A network whose monitors no log concerns. They watch so many addresses that nodes are not asked by address: every log
- * comes, and finds nobody. The clock starts when the network may, with everything compiled that is compiled when written.
+ * Measures a network whose monitors match no log. They watch too many addresses for a filter at the node, so every log
+ * is fetched and discarded. The clock starts when the network does, after the monitors are compiled.
  */
 export interface StrangersTask extends ChainSize {
   readonly url: string

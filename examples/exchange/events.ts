@@ -5,12 +5,12 @@ const Movement = Schema.Struct({
   /** The ledger entry. */
   entry: Schema.String,
   customer: Schema.String,
-  /** Negative when a deposit is taken back. In JSON it is text, with every digit. */
+  /** Negative for a reversal. Encoded as a decimal string in JSON. */
   amount: Schema.BigInt,
 })
 
 /** An account was credited. */
 export const DepositCredited = EventType.make({ name: "deposit-credited", version: 1, schema: Movement })
 
-/** A credit was taken back, because the chain took the deposit back. */
+/** A credit was reversed because its deposit was retracted. */
 export const DepositReversed = EventType.make({ name: "deposit-reversed", version: 1, schema: Movement })

@@ -7,7 +7,7 @@ import { settle } from "./actions/settle.ts"
 import { resources, type Watched } from "./resources.ts"
 import { tables } from "./tables/tables.ts"
 
-/** The exchange. Its tables stand in the database of the runtime, so that what an action writes commits with its event. */
+/** The exchange. Its tables are in the runtime's database, so an action's writes commit together with its event. */
 export const exchange = <E>(storage: Layer.Layer<Storage, E>, watched: Watched) =>
   Blockwatcher.layer({
     storage,

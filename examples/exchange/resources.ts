@@ -6,7 +6,7 @@ export interface Watched {
   readonly token: string
   /** The first block that is watched. */
   readonly start: number | "latest"
-  /** How deep a deposit lies before it is credited: a number of blocks, `"safe"` or `"finalized"`. */
+  /** The confirmations before a deposit is credited: a number of blocks, `"safe"` or `"finalized"`. */
   readonly confirmations: number | "safe" | "finalized"
 }
 

@@ -6,8 +6,8 @@ import { Effect, type Scope } from "effect"
 const PROGRAM = join(import.meta.dirname, "bank/server.ts")
 
 /**
- * Runs the bank as a process beside this one, until the scope closes; answers where it listens. It hears nothing of a Ctrl-C,
- * so that calls that are under way get their answers.
+ * Runs the bank as a child process until the scope closes, and returns its URL. It is detached, so Ctrl-C does not
+ * reach it and in-flight calls can finish.
  */
 export const runBank = (file: string): Effect.Effect<string, Error, Scope.Scope> =>
   Effect.acquireRelease(
@@ -26,7 +26,7 @@ export const runBank = (file: string): Effect.Effect<string, Error, Scope.Scope>
             const url = /^bank: open (\S+)$/.exec(line)?.[1]
             if (url !== undefined) return url
           }
-          throw new Error("the bank ended before it was open")
+          throw new Error("the bank exited before it was listening")
         },
         catch: (error) => (error instanceof Error ? error : new Error(String(error))),
       }),

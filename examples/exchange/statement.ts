@@ -10,7 +10,7 @@ const shown = (amount: bigint): string => {
   return `${amount < 0n ? "-" : ""}${(digits / UNIT).toLocaleString("en")}.${`${digits % UNIT}`.padStart(6, "0")}`
 }
 
-/** What everybody has, in one line. */
+/** The balances and delivery counts, in one line. */
 export const statement = Effect.gen(function* () {
   const { orm } = yield* EventStore
   const { counts } = yield* Actions
@@ -23,9 +23,9 @@ export const statement = Effect.gen(function* () {
     states.filter(({ state }) => wanted.includes(state)).reduce((sum, { deliveries }) => sum + deliveries, 0)
   return [
     ...accounts.map(({ customer, balance }) => `${customer} ${shown(balance)}`),
-    `${reversals} taken back`,
+    `${reversals} reversed`,
     `${letters} letters`,
     `${inState("waiting", "running")} to do`,
-    `${inState("parked", "failed")} to look at`,
+    `${inState("parked", "failed")} need attention`,
   ].join(" | ")
 })

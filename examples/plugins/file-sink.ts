@@ -8,17 +8,17 @@ import { Permanent, PluginRefused, SinkPlugin, Transient } from "blockwatcher/pl
  *
  *   { "id": "archive", "module": "file", "config": { "path": "/var/lib/blockwatcher/matches.jsonl" } }
  *
- * A crash between the write and its record repeats a delivery: readers drop lines whose `id` they have seen.
+ * A crash just after the write repeats the delivery, so readers must skip lines whose `id` they have seen.
  */
 
 const Config = Schema.Struct({ path: Schema.NonEmptyString })
 
-/** What passes by itself or is mended outside without anybody touching the config: a full or failing disk. */
-const passing = new Set(["ENOSPC", "EDQUOT", "EIO", "EMFILE", "ENFILE", "EBUSY", "EAGAIN", "ENOENT"])
+/** Errors that can go away without a config change, such as a full disk. */
+const transientCodes = new Set(["ENOSPC", "EDQUOT", "EIO", "EMFILE", "ENFILE", "EBUSY", "EAGAIN", "ENOENT"])
 
 const failure = (error: unknown) => {
   const { code, message } = error as NodeJS.ErrnoException
-  return passing.has(code ?? "") ? new Transient({ reason: message }) : new Permanent({ reason: message })
+  return transientCodes.has(code ?? "") ? new Transient({ reason: message }) : new Permanent({ reason: message })
 }
 
 const append = (path: string, line: string): Effect.Effect<void, Transient | Permanent> =>
@@ -29,7 +29,7 @@ const append = (path: string, line: string): Effect.Effect<void, Transient | Per
         try: async () => {
           const { size } = await file.stat()
           const last = await file.read({ buffer: Buffer.alloc(1), position: Math.max(0, size - 1) })
-          // A crash or a full disk can leave half a line; it must not swallow this one.
+          // A crash or a full disk can leave half a line, so start a new one.
           const torn = last.bytesRead === 1 && last.buffer[0] !== 0x0a
           await file.appendFile(torn ? `\n${line}` : line)
           await file.sync()
@@ -43,14 +43,14 @@ export default SinkPlugin.make({
   name: "file",
   config: Config,
   make: Effect.fnUntraced(function* ({ path }) {
-    // Everything that can be judged now is judged here; nothing is created or written.
+    // Validate as much as possible here, but create and write nothing.
     if (!isAbsolute(path)) return yield* new PluginRefused({ reason: `path must be absolute, not ${path}` })
-    const turn = yield* Semaphore.make(1)
+    const lock = yield* Semaphore.make(1)
     return {
       timeoutMs: 10_000,
       // `body` is the event as JSON, the same bytes on every attempt.
       deliver: (_event, { id, body }) =>
-        turn.withPermit(append(path, `{"id":${JSON.stringify(id)},"event":${body}}\n`)),
+        lock.withPermit(append(path, `{"id":${JSON.stringify(id)},"event":${body}}\n`)),
     }
   }),
 })

@@ -3,7 +3,7 @@ import { endOf, type InterestSet, type SourceBatch, type SourceEvent, SourcePlug
 
 /*
  * A clock as a source: tick number n happens n intervals after 1970. Nothing is fetched, and every tick can be read
- * again at any time, so this is the smallest source that keeps the whole contract.
+ * again at any time, so this is the smallest source that fulfils the whole contract.
  *
  *   { "id": "clock", "module": "ticker", "config": { "interval_ms": 1000 } }
  *   { "id": "each-minute", "network": "clock", "selector": { "every": 60 }, "sinks": ["alerts"] }
@@ -13,11 +13,11 @@ const positive = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 86_400
 
 const Config = Schema.Struct({ interval_ms: positive })
 
-/** Ticks whose number `every` divides. */
+/** Selects the ticks whose number is a multiple of `every`. */
 const Selector = Schema.Struct({ every: positive })
 type Selector = typeof Selector.Type
 
-/** The ticks of one batch; a quiet night is caught up in pieces of this size. */
+/** The maximum number of ticks per batch when catching up. */
 const BATCH = 500
 
 export default SourcePlugin.make({
@@ -26,7 +26,7 @@ export default SourcePlugin.make({
   selector: Selector,
   describe: () => ({
     fields: { kind: "record", fields: { tick: { kind: "number" }, time: { kind: "number" } } },
-    // Fields that make an event what it is; a match's id is derived from them. The time follows from the number.
+    // The fields that identify an event, and so determine the match id. `time` follows from `tick`.
     identity: ["tick"],
   }),
   make: ({ interval_ms }) => {
@@ -35,13 +35,13 @@ export default SourcePlugin.make({
       return { cursor: { primary: tick, secondary: 0 }, index: 0, interests, time, fields: () => ({ tick, time }) }
     }
 
-    /** Everything of the ticks `from` to `to`, both included. */
+    /** The batch for the ticks `from` to `to`, inclusive. */
     const read = (from: number, to: number, { version, interests }: InterestSet<Selector>): SourceBatch => {
       const events = Array.from({ length: to - from + 1 }, (_, i) => from + i).flatMap((tick) => {
         const concerned = interests.filter(({ selector }) => tick % selector.every === 0).map(({ id }) => id)
         return concerned.length === 0 ? [] : [eventOf(tick, concerned)]
       })
-      // A feed that can fork records hashes in `resume`; time does not fork.
+      // A source that can fork lists its anchors in `resume`. A clock needs none.
       return { events, upTo: endOf(to), resume: [], interests: version }
     }
 
@@ -51,7 +51,7 @@ export default SourcePlugin.make({
       // A network without a checkpoint sees the next tick first.
       start: Effect.map(now, endOf),
       run: Effect.fnUntraced(function* ({ resume, interests, emit, head }) {
-        // Tick n has the cursor {n, 0}: a cursor of this primary, whatever its secondary, stands at or behind it.
+        // Tick n has the cursor {n, 0}, so any cursor with primary n already covers it.
         let next = resume.cursor.primary + 1
         while (true) {
           const newest = yield* now
@@ -62,7 +62,7 @@ export default SourcePlugin.make({
             continue
           }
           const to = Math.min(newest, next + BATCH - 1)
-          // The interests are read for each piece, so that a new monitor takes effect with the next one.
+          // Read the interests for each batch, so that a new monitor takes effect with the next one.
           yield* emit(read(next, to, yield* interests))
           next = to + 1
         }

@@ -12,7 +12,7 @@ export interface Anvil {
 }
 
 export interface AnvilOptions {
-  /** 0 takes a free one. */
+  /** 0 picks a free port. */
   readonly port: number
   /** Further arguments, such as `--block-time 1`. */
   readonly args: ReadonlyArray<string>
@@ -24,7 +24,7 @@ const KEPT_OUTPUT = 2_000
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "arm64" }
 
-/** The native program; the package's own command would stay between as a second process. */
+/** The native binary. The package's wrapper command would add a second process. */
 const program = Effect.try({
   try: () => {
     const resolve = createRequire(createRequire(import.meta.url).resolve("@foundry-rs/anvil/package.json")).resolve
@@ -38,7 +38,7 @@ const program = Effect.try({
     }),
 })
 
-/** Kills the node when this process is gone, however it went: its end of the pipe closes then. */
+/** Kills the node when this process dies for any reason, by waiting for a pipe to close. */
 const guard = (pid: number): ChildProcess | null => {
   if (process.platform === "win32") return null
   const watcher = spawn("/bin/sh", ["-c", 'read -r _; kill -9 "$0"', String(pid)], {
@@ -81,7 +81,7 @@ const launch = (file: string, { port, args }: AnvilOptions) =>
       if (taken === undefined || child.pid === undefined) return
       clearTimeout(timer)
       child.off("exit", onExit)
-      // What it prints from now on is let through unread: it must not wait for a full pipe.
+      // Discard further output, so that anvil never blocks on a full pipe.
       child.stdout.off("data", onOutput).resume()
       const anvil = { url: `http://127.0.0.1:${taken}`, wsUrl: `ws://127.0.0.1:${taken}`, pid: child.pid }
       resume(Effect.succeed({ child, watcher: guard(child.pid), anvil }))
@@ -95,7 +95,7 @@ const launch = (file: string, { port, args }: AnvilOptions) =>
 
 const stop = ({ child, watcher }: Running) =>
   Effect.callback<void>((resume) => {
-    // The watcher goes first, so that it cannot kill by a number that means another process by then.
+    // Stop the watcher first, so that it cannot kill another process that reuses the pid.
     watcher?.kill("SIGKILL")
     if (child.exitCode !== null || child.signalCode !== null) return resume(Effect.void)
     child.once("exit", () => resume(Effect.void))

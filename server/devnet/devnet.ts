@@ -7,7 +7,7 @@ import { deployToken, TOKEN_ADDRESS } from "./token.ts"
 import { keepMoving } from "./traffic.ts"
 import { makeWallet } from "./wallet.ts"
 
-/** A local chain with a token that keeps moving. */
+/** A local chain with continuous token transfers. */
 export interface Devnet extends Anvil {
   readonly chainId: 31337
   readonly token: Address
@@ -20,10 +20,10 @@ const HOLDERS = 5
 // States are pruned so that a devnet that runs for days neither grows nor leaves files behind.
 const ARGS = ["--chain-id", String(CHAIN_ID), "--block-time", "1", "--prune-history", "1000"]
 
-/** Long enough to look at a match first, and short enough to see it taken back within two minutes. */
+/** Long enough to inspect a match first, and short enough to see a retraction within two minutes. */
 const REORG_PERIOD: ReorgPeriod = { least: 60_000, most: 90_000 }
 
-/** Starts a devnet as `startDevnet` does, whose reorganisations come this often. */
+/** Like `startDevnet`, with a custom time between reorganisations. */
 export const startDevnetThatReorganises: (period: ReorgPeriod) => Effect.Effect<Devnet, DevnetError, Scope.Scope> =
   Effect.fn("devnet.start")(function* (period) {
     const anvil = yield* startAnvil({ port: USUAL_PORT, args: ARGS }).pipe(
@@ -40,8 +40,8 @@ export const startDevnetThatReorganises: (period: ReorgPeriod) => Effect.Effect<
   })
 
 /**
- * Starts a local devnet that ends with the scope: a block a second, a token at a fixed address, transfers and approvals
- * of varied sizes between five accounts, and now and then a reorganisation of the newest blocks. It listens on port 8545
- * of 127.0.0.1, or on a free one where that is taken.
+ * Starts a local devnet that stops with the scope. It has one block per second, a token at a fixed address, transfers
+ * and approvals between five accounts, and occasional reorganisations. It listens on 127.0.0.1:8545, or on a free port
+ * if that one is in use.
  */
 export const startDevnet: Effect.Effect<Devnet, DevnetError, Scope.Scope> = startDevnetThatReorganises(REORG_PERIOD)

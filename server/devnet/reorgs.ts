@@ -9,7 +9,7 @@ export interface ReorgPeriod {
   readonly most: number
 }
 
-/** A transaction of a block that takes the place of another one; the node signs it and counts its nonce. */
+/** A transaction for a replacement block. The node signs it and assigns its nonce. */
 interface Call {
   readonly from: Address
   readonly to: Address
@@ -19,7 +19,7 @@ interface Call {
 /** A call, and which of the new blocks holds it, counted from 0. */
 type Placed = readonly [call: Call, offset: number]
 
-// The deepest comes first, so that the first one already takes back a large transfer.
+// The deepest comes first, so that the first reorganisation already retracts a large transfer.
 const DEPTHS = [3, 1, 2] as const
 
 const MINUTE = 60
@@ -41,7 +41,7 @@ interface SetTime {
   readonly ReturnType: number
 }
 
-/** What the blocks from `first` on held, in their order. */
+/** The transactions of `depth` blocks from `first`, in order. */
 const callsFrom = Effect.fnUntraced(function* (wallet: Wallet, first: bigint, depth: number) {
   const calls: Array<Placed> = []
   for (let offset = 0; offset < depth; offset++) {
@@ -53,7 +53,7 @@ const callsFrom = Effect.fnUntraced(function* (wallet: Wallet, first: bigint, de
   return calls
 })
 
-/** Replaces the newest blocks by others: about half of their transactions are mined again, and others join them. */
+/** Replaces the newest blocks. About half of their transactions are mined again, along with new ones. */
 const reorganise = Effect.fnUntraced(function* (
   wallet: Wallet,
   holders: ReadonlyArray<Address>,
@@ -71,7 +71,7 @@ const reorganise = Effect.fnUntraced(function* (
     const moves = yield* movesOf(yield* Random.nextIntBetween(0, MINUTE), holders)
     others.push(...moves.map((move): Placed => [callOf(move), offset]))
   }
-  // What waits to be mined was numbered behind transactions that may be gone, and would never fit.
+  // Pending transactions could never be mined if the transactions with the nonces before theirs are orphaned.
   yield* wallet.attempt((client) => client.request<DropAll>({ method: "anvil_dropAllTransactions" }))
   yield* wallet.attempt((client) =>
     client.request<Reorg>({ method: "anvil_reorg", params: [depth, [...again, ...others]] }),
@@ -84,8 +84,8 @@ const reorganise = Effect.fnUntraced(function* (
 })
 
 /**
- * Reorganises the newest one to three blocks now and then, for ever, and none up to `above`. One that fails is logged,
- * and the next one comes in its time.
+ * Periodically replaces the newest one to three blocks, but only those after `above`. A failed reorganisation is logged
+ * and skipped.
  */
 export const keepReorganising = Effect.fnUntraced(function* (
   wallet: Wallet,
@@ -96,7 +96,7 @@ export const keepReorganising = Effect.fnUntraced(function* (
   for (let count = 0; ; count++) {
     yield* Effect.sleep(yield* Random.nextIntBetween(least, most))
     yield* reorganise(wallet, holders, DEPTHS[count % DEPTHS.length]!, above).pipe(
-      Effect.catchTag("DevnetError", ({ message }) => Effect.logWarning(`${message}; the reorganisation is left out`)),
+      Effect.catchTag("DevnetError", ({ message }) => Effect.logWarning(`${message}; the reorganisation is skipped`)),
     )
   }
 })

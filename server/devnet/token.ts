@@ -4,7 +4,7 @@ import artifact from "./contract/Token.json" with { type: "json" }
 import { DevnetError } from "./error.ts"
 import type { Wallet } from "./wallet.ts"
 
-/** Where the token stands: the first contract of the node's first account is always created there. */
+/** The address of the first contract that the node's first account creates. */
 export const TOKEN_ADDRESS: Address = "0x5FbDB2315678afecb367f032d93F642f64180aa3"
 
 export const TOKEN_ABI = artifact.abi as Abi
@@ -12,7 +12,7 @@ export const TOKEN_ABI = artifact.abi as Abi
 /** What each holder gets, in units of 10^-6. */
 const SHARE = 10n ** 18n
 
-/** Deploys the token as the first transaction of a fresh node, divides its supply among the holders, and answers its block. */
+/** Deploys the token as a fresh node's first transaction and funds the holders. Returns the block number. */
 export const deployToken = Effect.fnUntraced(function* (
   wallet: Wallet,
   deployer: Address,

@@ -3,7 +3,7 @@ import { type Address, encodeFunctionData, type Hex } from "viem"
 import { TOKEN_ABI, TOKEN_ADDRESS } from "./token.ts"
 import type { Wallet } from "./wallet.ts"
 
-/** One transaction: `to` receives, or may spend. */
+/** A transfer to `to`, or an approval for it. */
 export interface Move {
   readonly kind: "transfer" | "approve"
   readonly from: Address
@@ -20,7 +20,7 @@ const TO_SELF_EVERY = 5
 
 const somewhereIn = (least: number, most: number) => Effect.map(Random.nextIntBetween(least, most), BigInt)
 
-/** What happens in a second: a small transfer always, and a large one, an approval and one to self now and then. */
+/** One second of traffic: a small transfer, and sometimes a large one, an approval or a self-transfer. */
 export const movesOf = Effect.fnUntraced(function* (second: number, holders: ReadonlyArray<Address>) {
   const [from, to, other] = yield* Random.shuffle(holders)
   if (from === undefined || to === undefined || other === undefined) return []
@@ -33,7 +33,7 @@ export const movesOf = Effect.fnUntraced(function* (second: number, holders: Rea
   return moves
 })
 
-/** What a move's sender sends, to the token. */
+/** The token call for a move. */
 export const callOf = ({ kind, from, to, value }: Move): { from: Address; to: Address; data: Hex } => ({
   from,
   to: TOKEN_ADDRESS,
@@ -45,16 +45,16 @@ const send = (wallet: Wallet, move: Move) => {
   return wallet.attempt((client) => client.sendTransaction({ account: from, to, data }))
 }
 
-/** Sends moves each second, for ever. A second in which the node does not answer is left out; the first one is logged. */
+/** Sends moves every second, forever. Skips seconds in which the node fails, and logs once per outage. */
 export const keepMoving = (wallet: Wallet, holders: ReadonlyArray<Address>): Effect.Effect<never> =>
   Effect.gen(function* () {
-    let isWell = true
+    let isHealthy = true
     for (let second = 0; ; second++) {
       const moves = yield* movesOf(second, holders)
-      isWell = yield* Effect.forEach(moves, (move) => send(wallet, move), { discard: true }).pipe(
+      isHealthy = yield* Effect.forEach(moves, (move) => send(wallet, move), { discard: true }).pipe(
         Effect.as(true),
         Effect.catchTag("DevnetError", (error) =>
-          isWell ? Effect.as(Effect.logWarning(error.message), false) : Effect.succeed(false),
+          isHealthy ? Effect.as(Effect.logWarning(error.message), false) : Effect.succeed(false),
         ),
       )
       yield* Effect.sleep("1 second")

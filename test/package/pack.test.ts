@@ -195,7 +195,7 @@ describe("the published package", () => {
     const program = start(project, "env", "BLOCKWATCHER_PORT=0", command, "devnet", "--simulated", "--seed", "7")
     await program.until(/--faults some --seed 7/)
     await program.until(/\\"type\\":\\"match\\"/)
-    await program.until(/devnet: what is wrong now: /)
+    await program.until(/devnet: active faults: /)
     program.child.kill("SIGTERM")
     expect(await program.exit).toBe(0)
   })

@@ -5,8 +5,8 @@ import { DepositCredited } from "../events.ts"
 import { Entry } from "../tables/entities.ts"
 
 /**
- * Lets the bank send the customer a letter. It takes no key, and nobody wants two letters: it is asked at most once, and
- * where its answer is lost, a person looks.
+ * Asks the bank to send the customer a letter. That call has no idempotency key, so it is made at most once. If the
+ * response is lost, an operator must resolve the delivery.
  */
 export const confirm = Action.make({
   name: "confirm",

@@ -4,12 +4,12 @@ import { CUSTOMERS } from "../customers.ts"
 import { DepositCredited, DepositReversed } from "../events.ts"
 import { Account, Deposit, Entry } from "../tables/entities.ts"
 
-/** The part of a match's event that is of interest here. */
+/** The fields of the event that this action uses. */
 const Transfer = Schema.Struct({ args: Schema.Struct({ to: Schema.String, value: Schema.BigInt }) })
 
 /**
- * Makes an account agree with the chain. Matches and retractions come in any order, and perhaps again: what counts is
- * whether the deposit stands now, and whether the account has it.
+ * Brings an account in line with the chain. Matches and retractions can arrive out of order or twice, so the action
+ * compares current state: is the deposit canonical, and is it credited?
  */
 export const credit = Action.make({
   name: "credit",
@@ -19,7 +19,7 @@ export const credit = Action.make({
       const { matchId, payload } = event
       const customer = CUSTOMERS.get(payload.args.to.toLowerCase())
       const state = yield* matches.state(matchId)
-      // A match that is not kept any more was settled long ago.
+      // A pruned match was settled long ago.
       if (customer === undefined || state === null) return
       const found = yield* Effect.tryPromise(() => em.findOne(Deposit, matchId))
       if ((found?.credited ?? false) === state.canonical) return

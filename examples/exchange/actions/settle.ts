@@ -5,8 +5,8 @@ import { DepositCredited, DepositReversed } from "../events.ts"
 import { Entry } from "../tables/entities.ts"
 
 /**
- * Books each movement at the bank. The call carries a key, so that the bank ignores a repeat. It depends on the event
- * alone: a run that is repeated must make the calls that the one before it made.
+ * Books each movement at the bank, which deduplicates on the call's key. The call depends only on the event, because a
+ * rerun must make the same calls as the run before it.
  */
 export const settle = Action.make({
   name: "settle",

@@ -1,13 +1,13 @@
 import { DatabaseSync } from "node:sqlite"
 
-/** What the bank is asked for; the amount is text, with every digit. */
+/** A request to the bank. The amount is a decimal string, so no digits are lost. */
 export interface Order {
   readonly reference: string
   readonly customer: string
   readonly amount: string
 }
 
-/** A booking that was made: once, however often it was asked for. */
+/** A booking. It is made once; `asked` counts the requests for it. */
 export interface Booking extends Order {
   readonly receipt: number
   readonly key: string
@@ -19,7 +19,7 @@ export interface Letter extends Order {
   readonly number: number
 }
 
-/** The bank's book, in a file of its own: what was done is on the disk before it is answered. */
+/** The bank's ledger, in its own file. Every write is on disk before the bank responds. */
 export const openBook = (path: string) => {
   const database = new DatabaseSync(path)
   database.exec(`
@@ -35,16 +35,15 @@ export const openBook = (path: string) => {
   )
   const send = database.prepare(`insert into letters (reference, customer, amount) values (?, ?, ?) returning number`)
   return {
-    /** Books what no order of this key has booked; answers its receipt, or null when the key is another order's. */
+    /** Books an order once per key and returns its receipt; null if the key belongs to a different order. */
     book: (key: string, { reference, customer, amount }: Order): number | null => {
       const before = asked.get(key) as Booking | undefined
       if (before === undefined) return Number(book.get(key, reference, customer, amount)!["receipt"])
       const isSame = before.reference === reference && before.customer === customer && before.amount === amount
       return isSame ? before.receipt : null
     },
-    /** Sends a letter, each time; answers its number. */
+    /** Sends a letter on every call, and returns its number. */
     send: ({ reference, customer, amount }: Order): number => Number(send.get(reference, customer, amount)!["number"]),
-    /** Everything that was done. */
     all: () => ({
       bookings: database.prepare("select * from bookings order by receipt").all() as unknown as ReadonlyArray<Booking>,
       letters: database.prepare("select * from letters order by number").all() as unknown as ReadonlyArray<Letter>,

@@ -1,14 +1,14 @@
 import { NothingDone } from "blockwatcher"
 import { Context, Effect, Layer, Schema } from "effect"
 
-/** A movement of an account, as the bank is told of it. */
+/** An account movement, as sent to the bank. */
 export const Order = Schema.Struct({ reference: Schema.String, customer: Schema.String, amount: Schema.BigInt })
 export type Order = typeof Order.Type
 
 export const Booked = Schema.Struct({ receipt: Schema.Int })
 export const Sent = Schema.Struct({ number: Schema.Int })
 
-/** The bank did not answer as it should; whether it did what it was asked for is not known. */
+/** The bank gave no valid response, so it may or may not have carried out the request. */
 export class BankFailed extends Schema.TaggedError<BankFailed>()("BankFailed", { reason: Schema.String }) {
   override get message() {
     return `the bank failed: ${this.reason}`
@@ -17,7 +17,7 @@ export class BankFailed extends Schema.TaggedError<BankFailed>()("BankFailed", {
 
 type Headers = Readonly<Record<string, string>>
 
-/** The bank, as the exchange reaches it. */
+/** The exchange's client for the bank. */
 export class Bank extends Context.Service<
   Bank,
   {
@@ -47,7 +47,7 @@ const post = Effect.fn("bank")(function* <A, I>(
         signal,
       }),
     catch: (error) =>
-      isRefused(error) ? new NothingDone({ reason: "nobody listens" }) : new BankFailed({ reason: String(error) }),
+      isRefused(error) ? new NothingDone({ reason: "connection refused" }) : new BankFailed({ reason: String(error) }),
   })
   if (response.status >= 400 && response.status < 500) {
     return yield* new NothingDone({ reason: `it answered ${response.status}` })
@@ -62,7 +62,7 @@ const post = Effect.fn("bank")(function* <A, I>(
   )
 })
 
-/** Whether no connection came about, so that the bank heard of nothing. */
+/** Whether the connection was refused, which proves that the bank received nothing. */
 const isRefused = (error: unknown): boolean =>
   error instanceof Error &&
   typeof error.cause === "object" &&

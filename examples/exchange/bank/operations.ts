@@ -1,7 +1,7 @@
 import { Provider } from "blockwatcher"
 import { Bank, Booked, Order, Sent } from "./client.ts"
 
-/** Books a movement of an account. The bank knows a repeat by its key. */
+/** Books an account movement. The bank deduplicates on the key. */
 export const book = Provider.operation({
   name: "bank.book",
   repeat: "keyed",
@@ -10,7 +10,7 @@ export const book = Provider.operation({
   call: (order, { key, headers }) => Bank.use((bank) => bank.book(order, { ...headers, "idempotency-key": key })),
 })
 
-/** Sends the customer a letter. Each time it is asked, one is sent. */
+/** Sends the customer a letter. Every call sends another one. */
 export const sendLetter = Provider.operation({
   name: "bank.send-letter",
   repeat: "never",

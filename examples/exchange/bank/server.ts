@@ -5,7 +5,7 @@ import { parseArgs } from "node:util"
 import { openBook, type Order } from "./book.ts"
 
 /*
- * The bank: a program of its own, as it would be another company's.
+ * The bank: a separate process that stands in for another company's service.
  *
  *   POST /bookings   with an idempotency-key: books once for each key
  *   POST /letters    takes no key: sends a letter each time
@@ -16,7 +16,7 @@ const { values } = parseArgs({
   options: {
     file: { type: "string", default: "bank.db" },
     port: { type: "string", default: "0" },
-    /** Between what it does and its answer, in ms. */
+    /** The delay between carrying out a request and responding, in ms. */
     latency: { type: "string", default: "20" },
   },
 })
@@ -48,7 +48,7 @@ const server = createServer((request, response) => {
   })().catch(() => response.destroy())
 })
 
-// Whoever started it is gone.
+// Exit with the parent process.
 process.once("disconnect", () => process.exit())
 
 server.listen(Number(values.port), "127.0.0.1", () => {

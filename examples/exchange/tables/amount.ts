@@ -1,6 +1,6 @@
 import { Type } from "@mikro-orm/core"
 
-/** Whole units of a token. Kept as text, for a uint256 fits into no integer of SQLite and no number of JavaScript. */
+/** An amount in a token's smallest unit. Stored as text, because a uint256 overflows SQLite and JavaScript numbers. */
 export class Amount extends Type<bigint, string> {
   override convertToDatabaseValue(amount: bigint): string {
     return amount.toString()

@@ -1,6 +1,6 @@
 import { Migration } from "@mikro-orm/migrations"
 
-/** Makes the tables, the same on SQLite and PostgreSQL. */
+/** Creates the tables. The same SQL works on SQLite and PostgreSQL. */
 export class CreateTables extends Migration {
   override up(): void {
     this.addSql(`create table exchange_accounts (

@@ -1,9 +1,9 @@
 import { defineEntity, p } from "@mikro-orm/core"
 import { Amount } from "./amount.ts"
 
-/*
- * The exchange's own tables. What an action changes has a version, by which it sees that another run was faster; then it
- * runs again on what is there now.
+/**
+ * The exchange's tables. Rows that actions change have a version for optimistic locking: after a conflict, the action
+ * runs again on the current data.
  */
 
 /** A customer's account. */
@@ -17,7 +17,7 @@ export const Account = defineEntity({
   },
 })
 
-/** What became of a deposit: filed under the id of its match, which stays the same however often the chain takes it back. */
+/** A deposit's state, keyed by its match id, which stays the same if the match is retracted and returns. */
 export const Deposit = defineEntity({
   name: "Deposit",
   tableName: "exchange_deposits",
@@ -25,7 +25,7 @@ export const Deposit = defineEntity({
     matchId: p.text().primary(),
     customer: p.text(),
     amount: p.type(Amount),
-    /** Whether the account has it at present. */
+    /** Whether it is currently part of the balance. */
     credited: p.boolean(),
     /** The life of the match that it was last credited in. */
     life: p.integer(),
@@ -33,18 +33,18 @@ export const Deposit = defineEntity({
   },
 })
 
-/** A movement of an account. None is ever changed but for what the bank answered; a reversal is one of its own. */
+/** An account movement. Only the bank's numbers are filled in later; a reversal is a separate entry. */
 export const Entry = defineEntity({
   name: "Entry",
   tableName: "exchange_entries",
   properties: {
     id: p.text().primary(),
     customer: p.text(),
-    /** Negative when a deposit is taken back. */
+    /** Negative for a reversal. */
     amount: p.type(Amount),
     /** The bank's number for it, once it is booked there. */
     receipt: p.integer().nullable(),
-    /** The number of the letter that tells the customer of it. */
+    /** The number of the confirmation letter. */
     letter: p.integer().nullable(),
     version: p.integer().version(),
   },

@@ -3,7 +3,7 @@ import { Migrator } from "@mikro-orm/migrations"
 import { CreateTables } from "./create-tables.ts"
 import { Account, Deposit, Entry } from "./entities.ts"
 
-/** The exchange's part of the database, brought up to date when it starts. */
+/** The exchange's entities and migrations, which run at start-up. */
 export const tables = {
   entities: [Account, Deposit, Entry],
   extensions: [Migrator],

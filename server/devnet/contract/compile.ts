@@ -27,7 +27,7 @@ interface Compiler {
   readonly compile: (input: string) => string
 }
 
-/** Compiles the token; throws what the compiler says when it does not compile. */
+/** Compiles the token, or throws the compiler's errors. */
 export const compileToken = (): Artifact => {
   const solc: Compiler = createRequire(import.meta.url)("solc")
   const content = readFileSync(new URL(SOURCE, import.meta.url), "utf8")

@@ -16,11 +16,11 @@ import type { Random } from "./random.ts"
 
 /** A kind of fault that a plan can choose. */
 export interface FaultKind {
-  /** Its size is chosen by `random`. */
+  /** Builds the fault with random parameters. */
   readonly make: (random: Random) => NodeFault
   /**
-   * Whether what is watched comes out right all the same, as long as another node is well: the fault shows in the answers
-   * themselves, in the blooms of blocks near the head, or beside what others answer. What cannot show is a hidden lie.
+   * Whether the fault is detectable, so that results stay correct as long as another node is healthy. It can show in
+   * the responses themselves, in the blooms of recent blocks, or by comparison with other nodes.
    */
   readonly isFound: boolean
 }

@@ -3,7 +3,7 @@ import { bloomOf } from "./bloom.ts"
 import { isFromPool, TransactionPool, type TransactionSpec } from "./pool.ts"
 import { ChainView, type LogSpec, type SimulatedBlock } from "./view.ts"
 
-/** What new blocks hold: the same in each, or what is told for a block's number. */
+/** The contents of new blocks: one list for all of them, or a function of the block number. */
 type Each<Spec> = ReadonlyArray<Spec> | ((block: number) => ReadonlyArray<Spec>)
 type LogsOf = Each<LogSpec>
 type TransactionsOf = Each<TransactionSpec>
@@ -24,15 +24,15 @@ export interface ChainOptions {
   readonly zeroBlooms?: boolean
   /** Makes the hashes of chains differ. */
   readonly seed?: string
-  /** Seconds since 1970 of a new block; a block each 12 seconds unless told. */
+  /** A new block's time in seconds since 1970. By default, blocks are 12 seconds apart. */
   readonly timestampOf?: (number: number) => number
-  /** Blocks that are kept, so that a chain can grow for ever; all unless told. */
+  /** How many blocks to keep, which bounds memory. Default: all. */
   readonly keep?: number
   /** Heights that get no block. Mining continues past them, so the head is always a block. */
   readonly skips?: (number: number) => boolean
 }
 
-/** A chain in memory. The same calls make the same blocks. */
+/** A deterministic in-memory chain. */
 export class SimulatedChain extends ChainView {
   /** Fills blooms with zeros, as some nodes do. */
   readonly zeroBlooms: boolean
@@ -51,8 +51,8 @@ export class SimulatedChain extends ChainView {
   }
 
   /**
-   * Adds blocks; `logs` and `transactions` are those of each of them. A log whose transaction is not among them is of one
-   * to its address.
+   * Mines blocks that each contain `logs` and `transactions`. A log without a transaction at its index gets one that is
+   * sent to the log's address.
    */
   mine(count: number, logs: LogsOf = [], transactions: TransactionsOf = []): this {
     for (let i = 0; i < count || this.head.isSkipped; i++) {
@@ -73,9 +73,9 @@ export class SimulatedChain extends ChainView {
   }
 
   /**
-   * Replaces the newest `depth` blocks by others; `length` of them, `depth` unless told. `same` mines the logs of the
-   * replaced blocks again, at their heights. What came from the pool and is not mined again goes back there. Answers the
-   * blocks that are gone, for `restore`.
+   * Replaces the newest `depth` blocks with `length` new ones (default `depth`). `logs: "same"` mines the old logs
+   * again at the same heights. Pool transactions that are not mined again return to the pool. Returns the orphaned
+   * blocks, for `restore`.
    */
   reorg(
     depth: number,
@@ -94,7 +94,7 @@ export class SimulatedChain extends ChainView {
     return gone
   }
 
-  /** Makes a branch that was reorganised away canonical again. */
+  /** Makes an orphaned branch canonical again. */
   restore(branch: ReadonlyArray<SimulatedBlock>): ReadonlyArray<SimulatedBlock> {
     const gone = this.blocks.splice(branch[0]!.number)
     this.blocks.push(...branch)
@@ -103,12 +103,12 @@ export class SimulatedChain extends ChainView {
     return gone
   }
 
-  /** The fork as it stands now, for `switchTo`, or for a node that shall stay behind. What is mined later is not in it. */
+  /** A snapshot of the current fork, for `switchTo` or for a lagging node. */
   fork(): ChainView {
     return new ChainView(this.chainId, this.blocks, this.all, this)
   }
 
-  /** Makes a fork canonical, block for block as it was. What is mined from now on stands on it, and is new. */
+  /** Makes a snapshot canonical again. Blocks that are then mined on top of it get new hashes. */
   switchTo(fork: ChainView): this {
     const first = fork.fromGenesis.findIndex((block) => block !== undefined && !this.isCanonical(block))
     const gone = this.blocks.splice(0, this.blocks.length, ...fork.fromGenesis)
@@ -135,7 +135,7 @@ export class SimulatedChain extends ChainView {
     this.#forget(number - this.#keep)
   }
 
-  /** Blocks were put in place of `gone`: the pool has what no block holds now. */
+  /** Updates the pool after `gone` was replaced: drops mined transactions and restores orphaned ones. */
   #settlePool(gone: ReadonlyArray<SimulatedBlock>): void {
     const present = this.blocks.slice(gone[0]?.number ?? this.blocks.length)
     const mined = new Set(present.flatMap(({ transactions }) => transactions.map(({ hash }) => hash)))
@@ -145,7 +145,7 @@ export class SimulatedChain extends ChainView {
   }
 
   #forget(number: number): void {
-    // Blocks were added in the order of their numbers, but for the few of a reorganisation.
+    // The map is ordered by block number, except for the few blocks of a reorganisation.
     for (const [hash, block] of this.all) {
       if (block.number > number) return
       this.all.delete(hash)

@@ -11,11 +11,11 @@ import { Random } from "./random.ts"
 import { HOLDERS, logOf } from "./token-logs.ts"
 import type { LogSpec } from "./view.ts"
 
-/** How much goes wrong: nothing; at two providers at most what can be found out; at all of them anything. */
+/** No faults; detectable faults at up to two nodes; any fault at any node. */
 export const FAULT_LEVELS = ["none", "some", "all"] as const
 export type FaultLevel = (typeof FAULT_LEVELS)[number]
 
-/** A chain in memory, and the providers that serve it. */
+/** A chain in memory, and the nodes that serve it. */
 export interface SimulatedDevnet {
   readonly chainId: 31337
   readonly urls: ReadonlyArray<string>
@@ -25,15 +25,15 @@ export interface SimulatedDevnet {
 export interface SimulatedOptions {
   readonly faults: FaultLevel
   readonly seed: number
-  /** Ms between two blocks; a second unless told. */
+  /** The time between blocks. Default 1000. */
   readonly blockMs?: number
 }
 
 const CHAIN_ID = 31_337 as const
 const USUAL_PORT = 8545
-const PROVIDERS = 3
+const NODES = 3
 
-/** Blocks that are kept: those of some hours, so that a devnet that runs for days does not grow. */
+/** A few hours of blocks, which bounds the memory of a long-running devnet. */
 const KEPT_BLOCKS = 10_000
 
 /** Blocks that the chain begins with. */
@@ -43,7 +43,7 @@ const FIRST_BLOCKS = 100
 const REORG_EVERY = [30, 90] as const
 const REORG_DEPTH = [1, 3] as const
 
-/** Blocks that a fault lasts. */
+/** How many blocks a fault lasts. */
 const FAULT_LASTS = [10, 45] as const
 
 const [SAFE_DEPTH, FINALIZED_DEPTH] = [8, 16]
@@ -52,7 +52,7 @@ const startNode = (chain: SimulatedChain, port: number): Effect.Effect<Simulated
   Effect.acquireRelease(
     Effect.tryPromise({
       try: () => SimulatedNode.start(chain, port),
-      catch: (error) => new DevnetError({ reason: `a simulated provider cannot listen: ${String(error)}` }),
+      catch: (error) => new DevnetError({ reason: `a simulated node cannot listen: ${String(error)}` }),
     }),
     (node) => Effect.promise(() => node.stop()),
   )
@@ -67,18 +67,18 @@ const mischiefOf = (nodes: ReadonlyArray<SimulatedNode>, { faults, seed }: Simul
   })
 }
 
-/** What has changed, and what is wrong since. */
-const tellChanges = (changes: ReadonlyArray<Change>, mischief: Mischief) =>
+/** Logs the changes, then the active faults. */
+const logChanges = (changes: ReadonlyArray<Change>, mischief: Mischief) =>
   Effect.gen(function* () {
     for (const { node, fault, began } of changes)
       yield* Effect.logInfo(
-        `devnet: provider ${node.port} ${began ? `now ${fault.says}` : "is well again"} (${fault.name})`,
+        `devnet: node ${node.port} ${began ? `now ${fault.says}` : "is healthy again"} (${fault.name})`,
       )
     const wrong = mischief.active.map(({ node, fault }) => `${node.port} ${fault.name}`).join(", ")
-    yield* Effect.logInfo(`devnet: ${wrong === "" ? "all providers are well" : `what is wrong now: ${wrong}`}`)
+    yield* Effect.logInfo(`devnet: ${wrong === "" ? "all nodes are healthy" : `active faults: ${wrong}`}`)
   })
 
-/** A block's logs: what moves the token in that second. */
+/** The logs of the token traffic in one second. */
 const logsOf = (second: number) => Effect.map(movesOf(second, HOLDERS), (moves) => moves.map(logOf))
 
 /** Adds a block, and marks those that are safe and finalized now. */
@@ -88,7 +88,7 @@ const mine = Effect.fnUntraced(function* (chain: SimulatedChain) {
   chain.finalized = Math.max(0, chain.head.number - FINALIZED_DEPTH)
 })
 
-/** Replaces the newest blocks by others, which hold about half of what was there and something else. */
+/** Replaces the newest blocks, keeping about half of their logs and adding new ones. */
 const reorganise = Effect.fnUntraced(function* (chain: SimulatedChain, depth: number) {
   const first = chain.head.number - depth + 1
   const blocks: Array<ReadonlyArray<LogSpec>> = []
@@ -103,7 +103,7 @@ const reorganise = Effect.fnUntraced(function* (chain: SimulatedChain, depth: nu
   )
 })
 
-/** Mines for ever, with a fork now and then, and with each block perhaps a change of what is wrong. */
+/** Mines forever, with occasional reorganisations. Faults can start or end with each block. */
 const keepMining = Effect.fnUntraced(function* (
   chain: SimulatedChain,
   mischief: Mischief | null,
@@ -119,15 +119,14 @@ const keepMining = Effect.fnUntraced(function* (
     }
     yield* mine(chain)
     const changes = mischief?.step() ?? []
-    if (mischief !== null && changes.length > 0) yield* tellChanges(changes, mischief)
+    if (mischief !== null && changes.length > 0) yield* logChanges(changes, mischief)
   }
 })
 
 /**
- * Starts a chain in memory, with the token, the traffic and the reorganisations of the devnet, and three providers that
- * serve it over HTTP and WebSocket and fail or lie for a while as the seed decides. What is wrong is logged whenever it
- * changes. It ends with the scope. The first provider listens on port 8545 of 127.0.0.1, or on a free one where that is
- * taken.
+ * Starts an in-memory chain with the devnet's token, traffic and reorganisations, until the scope closes. Three nodes
+ * serve it over HTTP and WebSocket. The seed determines their faults, and every change is logged. The first node
+ * listens on 127.0.0.1:8545, or on a free port if that one is in use.
  */
 export const startSimulatedDevnet: (
   options: SimulatedOptions,
@@ -142,7 +141,7 @@ export const startSimulatedDevnet: (
   const seeded = EffectRandom.withSeed(options.seed)
   yield* seeded(Effect.repeat(mine(chain), { times: FIRST_BLOCKS - 1 }))
   const first = yield* startNode(chain, USUAL_PORT).pipe(Effect.catchTag("DevnetError", () => startNode(chain, 0)))
-  const others = yield* Effect.replicateEffect(startNode(chain, 0), PROVIDERS - 1)
+  const others = yield* Effect.replicateEffect(startNode(chain, 0), NODES - 1)
   const nodes = [first, ...others]
   yield* Effect.forkScoped(seeded(keepMining(chain, mischiefOf(nodes, options), options)))
   return { chainId: CHAIN_ID, urls: nodes.map(({ url }) => url), token: TOKEN_ADDRESS } satisfies SimulatedDevnet

@@ -6,13 +6,13 @@ export interface RpcCall {
   readonly params: ReadonlyArray<any>
 }
 
-/** What comes in place of a response: another one over HTTP, a connection that is closed, or nothing for ever. */
+/** Replaces the normal response: a custom HTTP response, a closed connection, or no response at all. */
 export type Refusal =
   | { readonly http: { readonly status: number; readonly body: string; readonly headers?: Record<string, string> } }
   | "drop"
   | "hang"
 
-/** One answer as it is written. */
+/** One JSON-RPC response object. */
 export interface Item {
   readonly jsonrpc: "2.0"
   readonly id: unknown
@@ -33,36 +33,36 @@ export interface Outlet {
   readonly close: () => void
 }
 
-/** A way in which a node fails or lies. Those of a node are applied one after the other. */
+/** A way in which a node fails or returns wrong data. A node's faults are applied in order. */
 export interface NodeFault {
   /** As in the catalog. */
   readonly name: string
-  /** What the node does, behind its name: "omits some logs". */
+  /** A description for the log that follows the node's name: "omits some logs". */
   readonly says: string
-  /** What the node shows of its chain. */
+  /** Changes the node's view of the chain. */
   readonly view?: (view: View) => View
-  /** What it answers to a call, in place of the answer or made of it. */
+  /** Replaces or changes the response to one call. */
   readonly answer?: (call: RpcCall, view: View, answer: () => MethodAnswer) => MethodAnswer
-  /** What it writes in place of the answers to a request. */
+  /** Changes the list of responses to one request. */
   readonly items?: (items: ReadonlyArray<Item>) => ReadonlyArray<unknown>
-  /** What it does in place of sending the body that it has written; undefined to send it. */
+  /** Replaces the serialised response; undefined sends it unchanged. */
   readonly respond?: (calls: ReadonlyArray<RpcCall>, body: string) => Refusal | undefined
-  /** So long it waits before each response. */
+  /** Delays each response. */
   readonly delayMs?: number
-  /** What it does with those who ask for a WebSocket: it answers HTTP 403, or nothing for ever. */
+  /** Refuses WebSocket upgrades with HTTP 403, or never responds to them. */
   readonly upgrade?: "refuse" | "hang"
-  /** What becomes of a notification. */
+  /** Intercepts a notification. */
   readonly push?: (notification: Notification, outlet: Outlet) => void
 }
 
-/** The view through all the faults. */
+/** Applies all faults to a view. */
 export const viewThrough = (faults: Iterable<NodeFault>, view: View): View => {
   let seen = view
   for (const fault of faults) seen = fault.view?.(seen) ?? seen
   return seen
 }
 
-/** The answer through all the faults. */
+/** Applies all faults to a call's response. */
 export const answerThrough = (
   faults: Iterable<NodeFault>,
   call: RpcCall,
@@ -77,7 +77,7 @@ export const answerThrough = (
   return given()
 }
 
-/** The way of notifications through all the faults. */
+/** Applies all faults to outgoing notifications. */
 export const outletThrough = (faults: Iterable<NodeFault>, outlet: Outlet): Outlet => {
   let out = outlet
   for (const { push } of faults) {

@@ -2,7 +2,6 @@ import { createHash } from "node:crypto"
 import type { PendingTransaction, TransactionSpec } from "./pool.ts"
 import type { ChainView, LogSpec, SimulatedBlock } from "./view.ts"
 
-/** An error that a method answers. */
 export interface MethodError {
   readonly code: number
   readonly message: string
@@ -14,7 +13,7 @@ export type MethodAnswer = { readonly result: unknown } | { readonly error: Meth
 /** How much of its chain a node shows. */
 export interface View {
   readonly chain: ChainView
-  /** Blocks by which the node is behind. */
+  /** The number of blocks by which the node lags. */
   readonly lag: number
   /** Whether logs carry `blockTimestamp`. */
   readonly blockTimestamps: boolean
@@ -23,11 +22,11 @@ export interface View {
 
 export const hex = (number: number | bigint): string => `0x${number.toString(16)}`
 
-/** The hash of a transaction of a block, by its place. */
+/** The hash of a transaction of a block, by its index. */
 export const transactionHash = (block: SimulatedBlock, index: number): string =>
   block.transactions[index]?.hash ?? `0x${createHash("sha256").update(`${block.hash} ${index}`).digest("hex")}`
 
-/** A log as nodes answer it. */
+/** A log in JSON-RPC format. */
 export const rawLog = (
   block: SimulatedBlock,
   log: LogSpec,
@@ -46,10 +45,10 @@ export const rawLog = (
   removed: false,
 })
 
-/** Who sends what is not told otherwise. */
+/** The default sender. */
 export const SENDER = `0x${"5e".repeat(20)}`
 
-/** The transactions of a block: those that it was told, and those of logs behind them. */
+/** A block's explicit transactions, followed by one for each remaining log. */
 const transactionsOf = ({ logs, transactions }: SimulatedBlock): ReadonlyArray<TransactionSpec> => [
   ...transactions,
   ...logs.slice(transactions.length).map(({ address }) => ({ to: address })),
@@ -75,7 +74,7 @@ const rawTransaction = (block: SimulatedBlock, spec: TransactionSpec, index: num
   ...bodyOf(spec),
 })
 
-/** A transaction of the pool as nodes answer it. */
+/** A pending transaction in JSON-RPC format. */
 export const rawPending = (pending: PendingTransaction) => ({
   blockHash: null,
   blockNumber: null,
@@ -84,7 +83,7 @@ export const rawPending = (pending: PendingTransaction) => ({
   ...bodyOf(pending),
 })
 
-/** A block as nodes answer it, with its transactions or their hashes. */
+/** A block in JSON-RPC format, with its transactions or their hashes. */
 export const rawBlock = (block: SimulatedBlock, full: boolean): Readonly<Record<string, unknown>> => ({
   number: hex(block.number),
   hash: block.hash,
@@ -139,7 +138,7 @@ const matches = (filter: Filter, log: LogSpec): boolean =>
 
 const failure = (code: number, message: string): MethodAnswer => ({ error: { code, message } })
 
-/** The logs of a block that a filter lets through, as nodes answer them. */
+/** A block's logs that match a filter, in JSON-RPC format. */
 export const logsOf = (view: Pick<View, "blockTimestamps">, block: SimulatedBlock, filter: Filter) =>
   block.logs.flatMap((log, index) => (matches(filter, log) ? [rawLog(block, log, index, view)] : []))
 
@@ -161,7 +160,7 @@ const poolContent = (chain: ChainView): MethodAnswer => {
   return result({ pending, queued: {} })
 }
 
-/** Answers a call from the chain, as a node that behaves well does. */
+/** Handles a call as a healthy node would. */
 export const answer = (view: View, method: string, params: ReadonlyArray<any>): MethodAnswer => {
   const { chain } = view
   const head = headOf(view)

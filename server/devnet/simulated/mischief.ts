@@ -6,9 +6,9 @@ import type { Random } from "./random.ts"
 export interface MischiefOptions {
   readonly random: Random
   readonly kinds: ReadonlyArray<FaultKind>
-  /** Nodes that may be wrong at a time. */
+  /** The maximum number of faulty nodes at a time. */
   readonly most: number
-  /** Steps that a fault lasts, at least and at most. */
+  /** The minimum and maximum duration of a fault, in steps. */
   readonly lasts: readonly [least: number, most: number]
 }
 
@@ -26,10 +26,10 @@ interface Active {
   readonly until: number
 }
 
-/** The chance, in each step in which one more node may be wrong, that one gets a fault. */
+/** The probability per step that another node gets a fault, if the limit allows it. */
 const CHANCE = 0.25
 
-/** Gives nodes faults for a while, one each, and never the same kind to two at a time. A seed decides all of it. */
+/** Injects temporary faults, determined by a seed. A node has at most one, and no two nodes have the same kind. */
 export class Mischief {
   readonly #nodes: ReadonlyArray<SimulatedNode>
   readonly #options: MischiefOptions
@@ -41,28 +41,27 @@ export class Mischief {
     this.#options = options
   }
 
-  /** What is wrong now. */
   get active(): ReadonlyArray<Pick<Active, "node" | "fault">> {
     return this.#active
   }
 
-  /** Ends what has lasted long enough, and may begin something. */
+  /** Ends expired faults, and may start a new one. */
   step(): ReadonlyArray<Change> {
     const { random, kinds, most, lasts } = this.#options
     this.#step++
     const changes = this.#end(this.#active.filter(({ until }) => until <= this.#step))
     if (this.#active.length >= most || !random.chance(CHANCE)) return changes
-    const well = this.#nodes.filter((node) => this.#active.every((active) => active.node !== node))
+    const healthy = this.#nodes.filter((node) => this.#active.every((active) => active.node !== node))
     const unused = kinds.filter((kind) => this.#active.every((active) => active.kind !== kind))
-    if (well.length === 0 || unused.length === 0) return changes
-    const [node, kind] = [random.pick(well), random.pick(unused)]
+    if (healthy.length === 0 || unused.length === 0) return changes
+    const [node, kind] = [random.pick(healthy), random.pick(unused)]
     const fault = kind.make(random)
     this.#active = [...this.#active, { node, kind, fault, until: this.#step + random.between(...lasts) }]
     node.misbehave(fault)
     return [...changes, { node, fault, began: true }]
   }
 
-  /** Ends everything. */
+  /** Ends all faults. */
   heal(): ReadonlyArray<Change> {
     return this.#end(this.#active)
   }

@@ -8,7 +8,7 @@ import { PendingFilters } from "./pending-filters.ts"
 import { NodeSockets } from "./sockets.ts"
 import type { ChainView } from "./view.ts"
 
-/** What a node does in place of its answer: another answer to the call, or something else with the whole request. */
+/** Replaces the response to one call, or to the whole request. */
 export type Fault = MethodAnswer | Refusal
 
 export type FaultHook = (method: string, params: ReadonlyArray<any>) => Fault | undefined
@@ -19,7 +19,7 @@ interface Request extends RpcCall {
 
 type Response = Refusal | { readonly body: string }
 
-/** Answers what the chain does not know; undefined for the rest. */
+/** Handles transport-specific methods, such as subscriptions; undefined for all others. */
 type Own = (call: RpcCall) => MethodAnswer | undefined
 
 /** A request's body, or null if its client went away before it was complete. */
@@ -33,29 +33,29 @@ const readBody = async (request: IncomingMessage): Promise<string | null> => {
   return Buffer.concat(chunks).toString("utf8")
 }
 
-/** A JSON-RPC node over HTTP and WebSocket that serves a simulated chain; its behaviour is changed while it runs. */
+/** A JSON-RPC node over HTTP and WebSocket that serves a simulated chain; its behaviour can be changed while it runs. */
 export class SimulatedNode {
   readonly #server: Server
   readonly #filters: PendingFilters
   #chain: ChainView
   #unwatch: () => void = () => {}
   readonly #unwatchPool: () => void
-  /** Blocks by which it is behind its chain. */
+  /** The number of blocks by which it lags. */
   lag = 0
   latencyMs = 0
   blockTimestamps = true
   /** Whether it knows `safe` and `finalized`. */
   tags = true
-  /** Whether it takes several calls in one request. */
+  /** Whether it accepts batches. */
   batches = true
-  /** Decides about one call after the other, before `faults`. */
+  /** Called for each call, before `faults` apply. */
   fault: FaultHook = () => undefined
-  /** What is wrong with it now; see `misbehave`. */
+  /** The active faults; see `misbehave`. */
   readonly faults = new Set<NodeFault>()
   readonly sockets: NodeSockets
   /** Calls by method. */
   readonly counts = new Map<string, number>()
-  /** HTTP requests: those of a batch are one. */
+  /** HTTP requests. A batch counts as one. */
   requests = 0
   readonly url: string
   #paused: PromiseWithResolvers<void> | null = null
@@ -74,7 +74,7 @@ export class SimulatedNode {
       },
       answerText,
     })
-    this.#unwatchPool = chain.pool.watch((transaction) => this.sockets.transactionCame(transaction))
+    this.#unwatchPool = chain.pool.watch((transaction) => this.sockets.transactionAdded(transaction))
     this.chain = chain
     server.on("request", (request, response) => void this.#serve(request, response))
   }
@@ -86,7 +86,7 @@ export class SimulatedNode {
     return new SimulatedNode(server, chain)
   }
 
-  /** What it serves; a fork in place of the chain lets it stay behind until the chain is put back. */
+  /** The chain that it serves. Assign a snapshot to freeze the node, and the chain to unfreeze it. */
   get chain(): ChainView {
     return this.#chain
   }
@@ -97,17 +97,17 @@ export class SimulatedNode {
     this.#unwatch = chain.watch(() => this.sockets.chainChanged())
   }
 
-  /** Begins to fail or lie, by what the chain is now; what is answered ends it. */
+  /** Starts the faults, and returns a function that ends them. */
   misbehave(...faults: ReadonlyArray<NodeFault>): () => void {
     for (const fault of faults) this.faults.add(fault)
-    // What depends on where the chain was when it began is decided here.
+    // Some faults capture the chain's state on first use, so trigger that now.
     void this.shown
     return () => {
       for (const fault of faults) this.faults.delete(fault)
     }
   }
 
-  /** What it shows of its chain, faults and all. */
+  /** Its view of the chain, with faults applied. */
   get shown(): View {
     return viewThrough(this.faults, this)
   }
@@ -125,18 +125,18 @@ export class SimulatedNode {
     await closed
   }
 
-  /** Takes requests and leaves them without an answer until `resume`. */
+  /** Holds all requests until `resume`. */
   pause(): void {
     this.#paused ??= Promise.withResolvers()
   }
 
-  /** Answers what waits, by what the chain is now, and whatever comes. */
+  /** Responds to the held requests from the current chain, and stops holding new ones. */
   resume(): void {
     this.#paused?.resolve()
     this.#paused = null
   }
 
-  /** Forgets every filter, as a node does that starts anew. */
+  /** Forgets every filter, as a restarted node does. */
   forgetFilters(): void {
     this.#filters.clear()
   }
@@ -154,7 +154,7 @@ export class SimulatedNode {
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    // A client that is killed goes away at any moment.
+    // A killed client can disconnect at any moment.
     response.on("error", () => {})
     const text = await readBody(request)
     if (text === null) return
@@ -174,7 +174,7 @@ export class SimulatedNode {
     response.end(answered.body)
   }
 
-  /** What a socket is answered: there is no HTTP around it, so what only HTTP can say is a closed connection. */
+  /** Responds to a WebSocket message. An HTTP-level refusal becomes a closed connection. */
   async #answerText(text: string, own: Own): Promise<string | "drop" | "hang"> {
     const answered = await this.#respondInTime(text, own)
     if (typeof answered === "string") return answered
@@ -203,7 +203,7 @@ export class SimulatedNode {
     }
     let written: ReadonlyArray<unknown> = items
     for (const { items: write } of this.faults) if (write !== undefined) written = write(written as ReadonlyArray<Item>)
-    // the order of a batch's answers is free
+    // JSON-RPC allows a batch's responses in any order, so reverse them to test clients.
     const text = JSON.stringify(Array.isArray(body) ? written.toReversed() : written[0])
     for (const { respond } of this.faults) {
       const refusal = respond?.(calls, text)

@@ -1,10 +1,10 @@
 import type { MethodAnswer } from "./methods.ts"
 import type { TransactionPool } from "./pool.ts"
 
-/** A filter that nobody asks is forgotten when so many newer ones exist. */
+/** Above this limit, the oldest filter is dropped. */
 const MAX_FILTERS = 100
 
-/** The filters of a node for pending transactions: each answers the hashes that came since it was asked last. */
+/** A node's pending-transaction filters. Each returns the hashes that arrived since it was last polled. */
 export class PendingFilters {
   readonly #fresh = new Map<string, Array<string>>()
   readonly #unwatch: () => void
@@ -16,7 +16,7 @@ export class PendingFilters {
     })
   }
 
-  /** Undefined for what concerns no filter. */
+  /** Undefined for methods that are not about filters. */
   answer(method: string, [id]: ReadonlyArray<unknown>): MethodAnswer | undefined {
     if (method === "eth_newPendingTransactionFilter") return { result: this.#add() }
     if (method === "eth_uninstallFilter") return { result: this.#fresh.delete(String(id)) }

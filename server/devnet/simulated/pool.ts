@@ -1,17 +1,17 @@
 import { createHash } from "node:crypto"
 
-/** A transaction that a block of the simulated chain shall hold; log `i` of the block is of its transaction `i`. */
+/** A transaction to include in a simulated block. Log `i` of the block belongs to transaction `i`. */
 export interface TransactionSpec {
   readonly from?: string
   /** Null creates a contract. */
   readonly to: string | null
   readonly value?: bigint | number
   readonly input?: string
-  /** Null for a receipt that does not tell it. */
+  /** Null omits the status from the receipt. */
   readonly status?: "success" | "reverted" | null
   /** The address of the contract that it creates. */
   readonly creates?: string
-  /** Derived from its block and place unless told: one that waited in the pool keeps its hash. */
+  /** By default derived from its block and index. A transaction from the pool keeps its hash. */
   readonly hash?: string
   readonly nonce?: number
 }
@@ -25,15 +25,15 @@ export interface PendingTransaction extends TransactionSpec {
 
 type Listener = (transaction: PendingTransaction) => void
 
-/** The transactions of a chain that no block holds yet. The same calls make the same hashes. */
+/** A chain's unmined transactions. Their hashes are deterministic. */
 export class TransactionPool {
   readonly #pending = new Map<string, PendingTransaction>()
   readonly #listeners = new Set<Listener>()
   readonly #nonces = new Map<string, number>()
 
   /**
-   * Adds a transaction, whose nonce is the sender's next one unless told. One with the nonce of another that waits takes
-   * its place, as a wallet speeds up or cancels.
+   * Adds a transaction, by default with the sender's next nonce. It replaces a pending transaction with the same nonce,
+   * as when a wallet speeds one up or cancels it.
    */
   add(spec: TransactionSpec & { readonly from: string; readonly nonce?: number }): PendingTransaction {
     const nonce = spec.nonce ?? this.#nonces.get(spec.from) ?? 0
@@ -48,25 +48,25 @@ export class TransactionPool {
     return added
   }
 
-  /** Takes one out that will never be mined; false if it does not wait. */
+  /** Removes a transaction; false if it was not pending. */
   drop(hash: string): boolean {
     return this.#pending.delete(hash)
   }
 
-  /** Takes the oldest ones out, for a block. */
+  /** Removes and returns the oldest transactions, for a block. */
   take(count = Number.POSITIVE_INFINITY): ReadonlyArray<PendingTransaction> {
     const taken = this.pending.slice(0, count)
     for (const { hash } of taken) this.#pending.delete(hash)
     return taken
   }
 
-  /** Takes back what a block held that is gone. */
+  /** Restores a transaction of an orphaned block, unless it was replaced. */
   putBack(transaction: PendingTransaction): void {
     const isReplaced = this.pending.some(({ from, nonce }) => from === transaction.from && nonce === transaction.nonce)
     if (!isReplaced) this.#put(transaction)
   }
 
-  /** What waits, oldest first. */
+  /** Oldest first. */
   get pending(): ReadonlyArray<PendingTransaction> {
     return [...this.#pending.values()]
   }
@@ -75,7 +75,7 @@ export class TransactionPool {
     return this.#pending.get(hash)
   }
 
-  /** Tells each transaction that comes; what is answered ends it. */
+  /** Calls `listener` for each new transaction. Returns a function that unsubscribes. */
   watch(listener: Listener): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)

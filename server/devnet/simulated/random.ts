@@ -1,8 +1,8 @@
-/** Random choices that a seed decides. */
+/** A seeded random number generator. */
 export class Random {
   #state: number
 
-  /** `stream` keeps the choices of different parts of one run apart. */
+  /** `stream` gives each part of a run an independent sequence. */
   constructor(seed: number, stream: string) {
     this.#state = hashOf(`${seed} ${stream}`)
   }
@@ -18,7 +18,7 @@ export class Random {
     return least + Math.floor(this.next() * (most - least + 1))
   }
 
-  /** True in so many of 1 cases. */
+  /** True with probability `share`. */
   chance(share: number): boolean {
     return this.next() < share
   }
@@ -37,7 +37,7 @@ export class Random {
   }
 }
 
-/** A number in [0, 1) that the text alone decides: for choices whose order of asking is not fixed. */
+/** A number in [0, 1) that depends only on the text, for choices that are made in no fixed order. */
 export const shareOf = (text: string): number => hashOf(text) / 2 ** 32
 
 const hashOf = (text: string): number => {

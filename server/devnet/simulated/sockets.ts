@@ -11,7 +11,7 @@ export interface SocketNode {
   readonly faults: ReadonlySet<NodeFault>
   /** What the node shows of its chain now. */
   readonly shown: View
-  /** Answers a text as over HTTP; `own` answers what only sockets have. */
+  /** Responds to a message as over HTTP. `own` handles the methods that only WebSockets have. */
   readonly answerText: (
     text: string,
     own: (call: RpcCall) => MethodAnswer | undefined,
@@ -34,14 +34,14 @@ export class NodeSockets {
   readonly #subscriptions = new Map<string, Subscription>()
   readonly #timers = new Set<NodeJS.Timeout>()
   readonly #hanging = new Set<Duplex>()
-  /** Connections that were asked for. */
+  /** The number of connection attempts. */
   tried = 0
   #nextId = 1
-  #told: SimulatedBlock
+  #announced: SimulatedBlock
 
   constructor(http: Server, node: SocketNode) {
     this.#node = node
-    this.#told = this.#head()
+    this.#announced = this.#head()
     http.on("upgrade", (request, socket, head) => this.#upgrade(request, socket, head))
   }
 
@@ -55,37 +55,37 @@ export class NodeSockets {
     return this.#subscriptions.size
   }
 
-  /** The chain has changed: tells what is new, and which logs are gone. */
+  /** Notifies subscribers of new blocks and logs, and of removed logs. */
   chainChanged(): void {
     const head = this.#head()
-    const told = this.#told
-    if (head === told) return
-    this.#told = head
+    const announced = this.#announced
+    if (head === announced) return
+    this.#announced = head
     if (this.#subscriptions.size === 0) return
     const { chain } = this.#node.shown
-    const { gone, added } = difference(chain, told, head)
-    for (const block of gone) this.#tellLogs(block, true)
+    const { gone, added } = difference(chain, announced, head)
+    for (const block of gone) this.#notifyLogs(block, true)
     for (const block of added) {
       this.announce(block)
-      this.#tellLogs(block, false)
+      this.#notifyLogs(block, false)
     }
   }
 
-  /** Tells of any block as the newest one. */
+  /** Announces any block as the head. */
   announce(block: SimulatedBlock): void {
-    this.#tell("newHeads", () => [rawBlock(block, false)])
+    this.#notify("newHeads", () => [rawBlock(block, false)])
   }
 
-  /** Sends a text as it is to whoever has subscribed. */
+  /** Sends raw text to every subscriber. */
   send(text: string): void {
     for (const socket of new Set([...this.#subscriptions.values()].map(({ socket }) => socket))) socket.send(text)
   }
 
-  transactionCame(transaction: PendingTransaction): void {
-    this.#tell("newPendingTransactions", (full) => [full === true ? rawPending(transaction) : transaction.hash])
+  transactionAdded(transaction: PendingTransaction): void {
+    this.#notify("newPendingTransactions", (full) => [full === true ? rawPending(transaction) : transaction.hash])
   }
 
-  /** Closes every connection, as a node does that goes away; clients may come again. */
+  /** Drops every connection. Clients may reconnect. */
   drop(): void {
     for (const socket of this.#server.clients) socket.terminate()
   }
@@ -137,13 +137,13 @@ export class NodeSockets {
     return { result: id }
   }
 
-  #tellLogs(block: SimulatedBlock, removed: boolean): void {
-    this.#tell("logs", (filter) =>
+  #notifyLogs(block: SimulatedBlock, removed: boolean): void {
+    this.#notify("logs", (filter) =>
       logsOf(this.#node.shown, block, (filter ?? {}) as Filter).map((log) => ({ ...log, removed })),
     )
   }
 
-  #tell(kind: Subscription["kind"], resultsFor: (options: unknown) => ReadonlyArray<unknown>): void {
+  #notify(kind: Subscription["kind"], resultsFor: (options: unknown) => ReadonlyArray<unknown>): void {
     for (const { id, socket, kind: wanted, options } of this.#subscriptions.values()) {
       if (wanted !== kind) continue
       const outlet = outletThrough(this.#node.faults, {
@@ -168,14 +168,14 @@ export class NodeSockets {
   }
 }
 
-/** The blocks of the old head that are gone, newest first, and those that came with the new one, oldest first. */
+/** The orphaned blocks, newest first, and the added blocks, oldest first. */
 const difference = (chain: ChainView, old: SimulatedBlock, head: SimulatedBlock) => {
   const gone: Array<SimulatedBlock> = []
   const added: Array<SimulatedBlock> = []
   let below: SimulatedBlock | undefined = old
   while (below !== undefined && !chain.isCanonical(below)) {
     gone.push(below)
-    // A node that was on a fork of its own invention knows nothing of it any more.
+    // Blocks of an invented fork cannot be found by hash once that fault has ended.
     below = chain.byHash(below.parentHash) ?? chain.at(below.number - 1)
   }
   for (let number = (below?.number ?? -1) + 1; number <= head.number; number++) {

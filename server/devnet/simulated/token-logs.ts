@@ -3,7 +3,7 @@ import { TOKEN_ABI, TOKEN_ADDRESS } from "../token.ts"
 import type { Move } from "../traffic.ts"
 import type { LogSpec } from "./view.ts"
 
-/** Those that the simulated token moves between. */
+/** The accounts that hold the simulated token. */
 export const HOLDERS: ReadonlyArray<Address> = [1, 2, 3, 4, 5].map(
   (holder) => `0x${String(holder).repeat(40)}` as const,
 )

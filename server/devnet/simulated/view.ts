@@ -1,11 +1,11 @@
 import type { TransactionPool, TransactionSpec } from "./pool.ts"
 
-/** A log that a block of the simulated chain shall hold. */
+/** A log to include in a simulated block. */
 export interface LogSpec {
   readonly address: string
   readonly topics: ReadonlyArray<string>
   readonly data: string
-  /** Without one, as some chains have them. */
+  /** Null for a log without a transaction, as some chains have. */
   readonly transaction?: null
 }
 
@@ -22,7 +22,7 @@ export interface SimulatedBlock {
   readonly isSkipped?: true
 }
 
-/** A log and where it stands. */
+/** A log and its position. */
 export interface PlacedLog {
   readonly block: number
   readonly hash: string
@@ -30,13 +30,13 @@ export interface PlacedLog {
   readonly log: LogSpec
 }
 
-/** A chain as it is read: one fork, from its first block to its head. */
+/** A read-only view of one fork, from its first block to its head. */
 export class ChainView {
   readonly chainId: number
   protected readonly blocks: Array<SimulatedBlock>
   /** The blocks of every fork. */
   protected readonly all: Map<string, SimulatedBlock>
-  /** The transactions that wait; every fork of a chain has the same. */
+  /** The pending transactions, shared by all forks. */
   readonly pool: TransactionPool
   readonly #listeners = new Set<() => void>()
   safe: number | null
@@ -60,7 +60,7 @@ export class ChainView {
     this.finalized = finalized
   }
 
-  /** Tells whenever the blocks have changed; what is answered ends it. */
+  /** Calls `listener` whenever the blocks change. Returns a function that unsubscribes. */
   watch(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
@@ -78,7 +78,7 @@ export class ChainView {
     return this.blocks[number]
   }
 
-  /** Its blocks, by their numbers. */
+  /** Indexed by block number. */
   get fromGenesis(): ReadonlyArray<SimulatedBlock> {
     return this.blocks
   }
@@ -92,7 +92,7 @@ export class ChainView {
     return this.blocks[block.number] === block
   }
 
-  /** The fork that has these blocks, which follow each other, in place of its newest. */
+  /** A fork in which these consecutive blocks replace the newest ones. */
   replacedBy(blocks: ReadonlyArray<SimulatedBlock>): ChainView {
     const first = blocks[0]?.number ?? this.blocks.length
     const all = new Map(this.all)
@@ -100,7 +100,7 @@ export class ChainView {
     return new ChainView(this.chainId, [...this.blocks.slice(0, first), ...blocks], all, this)
   }
 
-  /** The logs of this fork's blocks `from` to `to` in the chain's order: what a perfect watcher has seen. */
+  /** The logs of blocks `from` to `to` in chain order: what a correct watcher must see. */
   canonicalLogs(from = 0, to = this.head.number): ReadonlyArray<PlacedLog> {
     return this.blocks
       .slice(from, to + 1)

@@ -120,7 +120,7 @@ describe("a devnet's reorganisations", () => {
         Effect.sync(() => failures),
         (left) => left < -3,
       )
-      assert.deepStrictEqual(lines, Array(2).fill("devnet: it is away; the reorganisation is left out"))
+      assert.deepStrictEqual(lines, Array(2).fill("devnet: it is away; the reorganisation is skipped"))
       yield* wallet.attempt((node) => node.request<any>({ method: "anvil_mine", params: ["0x1"] }))
       yield* until(
         Effect.sync(() => lines.slice(2)),

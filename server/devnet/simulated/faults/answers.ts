@@ -3,7 +3,7 @@ import type { NodeFault } from "../fault.ts"
 type Raw = Readonly<Record<string, unknown>>
 type Answered = NonNullable<NodeFault["answer"]>
 
-/** Changes the logs that `eth_getLogs` answers. */
+/** Changes the logs that `eth_getLogs` returns. */
 export const onLogs =
   (change: (logs: ReadonlyArray<Raw>, filter: any) => ReadonlyArray<unknown>): Answered =>
   ({ method, params }, _, answer) => {
@@ -13,7 +13,7 @@ export const onLogs =
       : given
   }
 
-/** Changes each block that is answered. */
+/** Changes each returned block. */
 export const onBlocks =
   (change: (block: Raw) => Raw): Answered =>
   ({ method }, _, answer) => {
@@ -23,7 +23,7 @@ export const onBlocks =
       : given
   }
 
-/** Changes whatever is answered, all the way down. */
+/** Changes every object in a result, recursively. */
 export const onObjects =
   (change: (object: Raw) => Raw): Answered =>
   (_, __, answer) => {

@@ -47,7 +47,7 @@ export const batchLimit = (max: number, style: RefusalStyle): NodeFault => ({
   respond: (calls, body) => (calls.length > max ? refuse(style, body, max) : undefined),
 })
 
-/** Allows so many calls in any second. With `countsRefused`, refused calls use up the limit too. */
+/** Allows `perSecond` calls in any second. With `countsRefused`, refused calls use up the limit too. */
 export const callRateLimit = (
   perSecond: number,
   style: RefusalStyle & { readonly countsRefused?: boolean },
@@ -56,7 +56,7 @@ export const callRateLimit = (
   let times: Array<number> = []
   return {
     name: "call-rate-limit",
-    says: `answers more than ${perSecond} calls a second with ${style.form}`,
+    says: `answers more than ${perSecond} calls per second with ${style.form}`,
     respond: ({ length }, body) => {
       const time = now()
       times = times.filter((earlier) => earlier > time - 1000)

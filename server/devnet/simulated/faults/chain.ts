@@ -5,45 +5,44 @@ import { shareOf } from "../random.ts"
 import type { ChainView, SimulatedBlock } from "../view.ts"
 import { asksForHead, onBlocks } from "./answers.ts"
 
-/** Is so many blocks behind. */
 export const staysBehind = (blocks = 25): NodeFault => ({
   name: "stays-behind",
-  says: `is ${blocks} blocks behind`,
+  says: `lags by ${blocks} blocks`,
   view: (view) => ({ ...pick(view), lag: view.lag + blocks }),
 })
 
 const pick = ({ chain, lag, blockTimestamps, tags }: View): View => ({ chain, lag, blockTimestamps, tags })
 
-/** Shows the chain for ever as it was when this was first asked. */
+/** Freezes the chain as it was at the first request. */
 export const standsStill = (): NodeFault => {
   let then: ChainView | undefined
   return {
     name: "stands-still",
-    says: "stands still at an old head",
+    says: "is stuck at an old head",
     view: (view) => ({ ...pick(view), chain: (then ??= view.chain.replacedBy([])) }),
   }
 }
 
-/** Several machines behind one address: one tells the head, and one that is behind answers the rest. */
+/** A load balancer: one machine reports the head, and a lagging one serves all other calls. */
 export const twoMachines = (blocks = 25): NodeFault => ({
   name: "two-machines",
-  says: `tells its head, and answers everything else from a machine ${blocks} blocks behind`,
+  says: `reports its head, but serves other calls from a machine that lags by ${blocks} blocks`,
   answer: (call, view, given) =>
     asksForHead(call) ? given() : answer({ ...pick(view), lag: view.lag + blocks }, call.method, call.params),
 })
 
 export const headJumps = (by = 3): NodeFault => ({
   name: "head-jumps",
-  says: `shows every ${by}rd block as it comes, and those before it together with it`,
+  says: `advances its head ${by} blocks at a time`,
   view: (view) => ({ ...pick(view), lag: view.lag + (headOf(view) % by) }),
 })
 
-/** Every other answer about the head is an old one: heads come twice, late, and lower than before. */
+/** Every other head is stale, so heads repeat, arrive late and go down. */
 export const headFlickers = (blocks = 2): NodeFault => {
   let asked = 0
   return {
     name: "head-flickers",
-    says: "tells its newest block and an older one in turn",
+    says: "alternates between its newest block and an older one",
     answer: (call, view, given) =>
       asksForHead(call) && asked++ % 2 === 1
         ? answer({ ...pick(view), lag: view.lag + blocks }, call.method, call.params)
@@ -66,10 +65,9 @@ export const inventedHead = (ahead = 1000): NodeFault => ({
 
 const otherHash = (text: string): string => `0x${createHash("sha256").update(text).digest("hex")}`
 
-/** Knows no block by its hash. */
 export const unknownHashes = (): NodeFault => ({
   name: "unknown-hashes",
-  says: "knows no block by its hash",
+  says: "cannot find blocks by hash",
   answer: ({ method, params }, _, given) => {
     if (method === "eth_getBlockByHash") return { result: null }
     return method === "eth_getLogs" && params[0].blockHash !== undefined
@@ -78,12 +76,11 @@ export const unknownHashes = (): NodeFault => ({
   },
 })
 
-/** Now and then its head has a hash of its own. */
 export const otherHashes = (seed: number, share = 0.3): NodeFault => {
   let asked = 0
   return {
     name: "other-hashes",
-    says: "answers its head with another hash now and then",
+    says: "sometimes returns its head with a wrong hash",
     answer: (call, view, given) =>
       call.method === "eth_getBlockByNumber" && asksForHead(call) && shareOf(`${seed} ${asked++}`) < share
         ? onBlocks((block) => ({ ...block, hash: otherHash(`${String(block["hash"])} ${seed}`) }))(call, view, given)
@@ -91,7 +88,7 @@ export const otherHashes = (seed: number, share = 0.3): NodeFault => {
   }
 }
 
-/** Serves a fork of its own invention that begins so many blocks below the head at the time, and goes on with the chain. */
+/** Serves an invented fork that branches off `depth` blocks before the current head and grows with the chain. */
 export const ownFork = (seed: number, depth = 3): NodeFault => {
   let first: number | undefined
   let made: { readonly head: string; readonly fork: ChainView } | undefined
@@ -130,13 +127,13 @@ export const otherChain = (chain: ChainView): NodeFault => ({
 const lowestOf = (params: ReadonlyArray<any>): number =>
   Number(typeof params[0] === "object" ? (params[0].fromBlock ?? Number.NaN) : params[0])
 
-/** Has no blocks below one, and says it or answers as if there were nothing in them. */
+/** Lacks the blocks before `below`, and returns either errors or empty results for them. */
 export const pruned = (below: number, says: "nothing" | "an error" = "nothing"): NodeFault => ({
   name: says === "nothing" ? "pruned-silently" : "pruned",
   says:
     says === "nothing"
-      ? `lacks what is below block ${below}, and answers as if nothing were there`
-      : `lacks what is below block ${below}, and says so`,
+      ? `lacks the blocks before ${below}, and returns empty results for them`
+      : `lacks the blocks before ${below}, and returns errors for them`,
   answer: ({ method, params }, _, given) => {
     const asked = lowestOf(params)
     if (!(asked < below)) return given()
@@ -153,7 +150,7 @@ export const pruned = (below: number, says: "nothing" | "an error" = "nothing"):
   },
 })
 
-/** Does not know `safe` and `finalized`; by default says that they are bad, else answers that they are not there. */
+/** Returns an error or null for `safe` and `finalized`. */
 export const unknownTags = (answered: "an error" | "null" = "an error"): NodeFault => ({
   name: "unknown-tags",
   says: "does not know the blocks `safe` and `finalized`",
@@ -165,12 +162,12 @@ export const unknownTags = (answered: "an error" | "null" = "an error"): NodeFau
   },
 })
 
-/** Every other answer about `safe` and `finalized` is so many blocks lower. */
+/** Every other response for `safe` and `finalized` is `blocks` lower. */
 export const tagsGoDown = (blocks = 10): NodeFault => {
   let asked = 0
   return {
     name: "tags-go-down",
-    says: "tells lower `safe` and `finalized` blocks in between",
+    says: "sometimes reports lower `safe` and `finalized` blocks",
     answer: (call, view, given) => {
       const tag = call.params[0]
       const number = tag === "safe" ? view.chain.safe : tag === "finalized" ? view.chain.finalized : null
@@ -182,10 +179,9 @@ export const tagsGoDown = (blocks = 10): NodeFault => {
 
 const ofOtherBlock = (receipt: object) => ({ ...receipt, blockHash: otherHash("receipts") })
 
-/** Answers the receipts of another block. */
 export const otherReceipts = (): NodeFault => ({
   name: "other-receipts",
-  says: "answers receipts of another block",
+  says: "returns receipts of another block",
   answer: ({ method }, _, given) => {
     const one = given()
     if (!("result" in one) || one.result === null) return one

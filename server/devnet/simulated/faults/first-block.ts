@@ -1,6 +1,6 @@
 import type { NodeFault } from "../fault.ts"
 
-/** Has no block before `first`, by number or by hash. Its error is in words that no list of known messages holds. */
+/** Has no block before `first`, by number or by hash. Its error message is deliberately not a known one. */
 export const noBlockZero = (first = 1, answers: "null" | "an error" = "null"): NodeFault => ({
   name: "no-block-zero",
   says: `has no block before ${first}, and answers ${answers} for one`,

@@ -1,6 +1,6 @@
 import type { NodeFault } from "../fault.ts"
 
-/** Answers null for `safe` and `finalized` so many times, then the block once. */
+/** Returns null for `safe` and `finalized` `times` times, then the block once, and repeats. */
 export const omitsTags = (times: number): NodeFault => {
   let asked = 0
   return {
@@ -11,10 +11,10 @@ export const omitsTags = (times: number): NodeFault => {
   }
 }
 
-/** Answers an error instead of null for a height that the chain skipped, as Filecoin's nodes do. */
+/** Returns an error instead of null for a height that the chain skipped, as Filecoin's nodes do. */
 export const nullRounds = (): NodeFault => ({
   name: "null-rounds",
-  says: "answers an error for heights without a block",
+  says: "returns an error for heights without a block",
   answer: ({ params: [height] }, { chain }, given) =>
     typeof height === "string" && chain.at(Number(height))?.isSkipped
       ? { error: { code: 12, message: `requested epoch was a null round (${Number(height)})` } }

@@ -1,7 +1,7 @@
 import type { NodeFault } from "../fault.ts"
 import type { MethodError } from "../methods.ts"
 
-/** How a node refuses a range. Counts are of blocks or logs; the hint is a range that would do. */
+/** How a node refuses a range. Counts are of blocks or logs; the hint is a range that would be accepted. */
 export interface LimitMessage {
   readonly kind: "structural" | "hint" | "too many"
   readonly error: (asked: {
@@ -29,7 +29,7 @@ const hint = (message: (from: number, to: number) => string): LimitMessage => ({
   error: ({ from, fits }) => ({ code: -32602, message: message(from, fits) }),
 })
 
-/** The words of providers. */
+/** The messages of real RPC services. */
 export const LIMIT_MESSAGES: ReadonlyArray<LimitMessage> = [
   {
     kind: "structural",
@@ -61,7 +61,7 @@ export const LIMIT_MESSAGES: ReadonlyArray<LimitMessage> = [
 
 const isRange = (method: string, filter: any): boolean => method === "eth_getLogs" && filter.fromBlock !== undefined
 
-/** Refuses ranges of more than so many blocks, in these words. */
+/** Refuses ranges of more than `max` blocks with the given message. */
 export const rangeLimit = (max: number, message: LimitMessage = LIMIT_MESSAGES[1]!): NodeFault => ({
   name: "range-limit",
   says: `refuses ranges of more than ${max} blocks`,
@@ -72,7 +72,7 @@ export const rangeLimit = (max: number, message: LimitMessage = LIMIT_MESSAGES[1
   },
 })
 
-/** Suggests the very range that it refuses. */
+/** Suggests the same range that it refuses. */
 export const uselessHint = (max: number): NodeFault => ({
   ...rangeLimit(max, {
     kind: "hint",
@@ -82,7 +82,7 @@ export const uselessHint = (max: number): NodeFault => ({
   says: `refuses ranges of more than ${max} blocks, and suggests the one that it was asked for`,
 })
 
-/** Refuses ranges that hold more than so many logs. */
+/** Refuses ranges that hold more than `max` logs. */
 export const resultLimit = (max: number, message: LimitMessage = LIMIT_MESSAGES[16]!): NodeFault => ({
   name: "result-limit",
   says: `refuses ranges with more than ${max} logs`,
@@ -97,10 +97,10 @@ export const resultLimit = (max: number, message: LimitMessage = LIMIT_MESSAGES[
   },
 })
 
-/** Says 413 to answers of more than so many bytes, with a JSON-RPC error or a page of HTML. */
+/** Replaces responses above `maxBytes` with a 413, whose body is a JSON-RPC error or HTML. */
 export const tooLarge = (maxBytes: number, body: "json" | "html" = "json"): NodeFault => ({
   name: "too-large",
-  says: `answers 413 in place of more than ${maxBytes} bytes`,
+  says: `returns 413 for responses above ${maxBytes} bytes`,
   respond: (_, text) =>
     text.length <= maxBytes
       ? undefined
@@ -115,7 +115,7 @@ export const tooLarge = (maxBytes: number, body: "json" | "html" = "json"): Node
         },
 })
 
-/** Takes so many requests, and then says 429 for so many, again and again. */
+/** Serves `serves` requests, returns 429 for the next `refuses`, and repeats. */
 export const tooManyRequests = (
   options: { readonly retryAfter?: string; readonly serves?: number; readonly refuses?: number } = {},
 ): NodeFault => {
@@ -123,7 +123,7 @@ export const tooManyRequests = (
   let count = 0
   return {
     name: retryAfter === undefined ? "too-many-requests" : "too-many-requests-retry-after",
-    says: `answers 429 ${retryAfter === undefined ? "without" : "with"} Retry-After`,
+    says: `returns 429 ${retryAfter === undefined ? "without" : "with"} Retry-After`,
     respond: () =>
       count++ % (serves + refuses) < serves
         ? undefined
@@ -137,7 +137,7 @@ export const tooManyRequests = (
   }
 }
 
-/** Says in a 200 that the quota is used up, under the code that others use for limits of ranges. */
+/** Reports an exhausted quota with HTTP 200, using the error code that other nodes use for range limits. */
 export const quotaError = (message = "daily request count exceeded, request rate limited"): NodeFault => ({
   name: "quota-error",
   says: `answers every call "${message}"`,
@@ -146,6 +146,6 @@ export const quotaError = (message = "daily request count exceeded, request rate
 
 export const overloaded = (): NodeFault => ({
   name: "overloaded",
-  says: "answers in a 200 that it has no healthy backend",
+  says: "reports with HTTP 200 that it has no healthy backend",
   answer: () => ({ error: { code: -32011, message: "no backend is currently healthy to serve traffic" } }),
 })

@@ -14,10 +14,10 @@ const withoutLogs = (
     ? { result: null }
     : onLogs((logs) => logs.filter(({ blockNumber }) => !lacks(Number(blockNumber))))(call, view, given)
 
-/** Keeps all headers, but the logs of only so many of the newest blocks: the boundary moves up with the head. */
+/** Keeps all headers, but only the logs of the newest `kept` blocks. */
 export const prunedLogs = (kept: number): NodeFault => ({
   name: "pruned-logs",
-  says: `answers [] for the logs of all but the newest ${kept} blocks`,
+  says: `returns [] for the logs of all but the newest ${kept} blocks`,
   answer: (call, view, given) => withoutLogs(call, view, given, (block) => block <= headOf(view) - kept),
 })
 
@@ -69,7 +69,7 @@ export const lateBackend = (seed: number, routes: "request" | "call"): NodeFault
 /** Sets 70 % of the bits in every bloom that is not empty, as busy blocks of mainnet have. */
 export const crowdedBlooms = (): NodeFault => ({
   name: "crowded-blooms",
-  says: "answers blooms with 70 % of the bits set",
+  says: "returns blooms with 70 % of the bits set",
   answer: onBlocks((block) => {
     const bloom = Buffer.from(String(block["logsBloom"]).slice(2), "hex")
     if (bloom.every((byte) => byte === 0)) return block

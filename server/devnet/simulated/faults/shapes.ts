@@ -28,7 +28,7 @@ export const missingFields = (): NodeFault => ({
   answer: onObjects((object) => Object.fromEntries(Object.entries(object).filter(([key]) => REQUIRED.has(key)))),
 })
 
-/** Transactions of a kind that nobody knows, without what others have. */
+/** Transactions of an unknown type that lack the usual fields. */
 export const unknownTypes = (): NodeFault => ({
   name: "unknown-types",
   says: "has transactions of unknown types, without nonce and gas price",
@@ -87,7 +87,7 @@ export const unreadableLogTimestamps = (): NodeFault => ({
   answer: onFields(["blockTimestamp"], () => "soon"),
 })
 
-/** @param instead what stands in their place; nothing by default */
+/** @param instead the replacement value; by default the fields are omitted */
 export const noTimestamps = (instead?: unknown): NodeFault => ({
   name: "no-timestamps",
   says: "sends no readable timestamp in logs or headers",

@@ -2,13 +2,13 @@ import type { NodeFault, Notification } from "../fault.ts"
 
 export const refusesSockets = (): NodeFault => ({
   name: "socket-refused",
-  says: "takes no WebSocket",
+  says: "refuses WebSockets",
   upgrade: "refuse",
 })
 
 export const hangingSockets = (): NodeFault => ({
   name: "socket-hangs",
-  says: "never answers who asks for a WebSocket",
+  says: "never responds to a WebSocket upgrade",
   upgrade: "hang",
 })
 
@@ -20,7 +20,7 @@ export const silentSockets = (): NodeFault => ({
 
 export const droppedSockets = (): NodeFault => ({
   name: "socket-drops",
-  says: "closes a WebSocket in place of what it should send",
+  says: "closes a WebSocket instead of sending a notification",
   push: (_, { close }) => close(),
 })
 
@@ -39,12 +39,12 @@ export const repeatingSockets = (): NodeFault => ({
   },
 })
 
-/** Holds one back until the next one was sent. */
+/** Swaps each pair of notifications. */
 export const disorderlySockets = (): NodeFault => {
   const held = new Map<string, Notification>()
   return {
     name: "socket-disorder",
-    says: "sends over WebSockets in another order",
+    says: "sends WebSocket notifications out of order",
     push: (notification, { send }) => {
       const id = notification.params.subscription
       const before = held.get(id)
@@ -63,7 +63,7 @@ const isRemoval = ({ params }: Notification): boolean => params.result?.removed 
 
 export const forgottenRemovals = (): NodeFault => ({
   name: "socket-forgets-removals",
-  says: "never sends over WebSockets that logs are removed",
+  says: "never reports removed logs over WebSockets",
   push: (notification, { send }) => {
     if (!isRemoval(notification)) send(notification)
   },
@@ -71,7 +71,7 @@ export const forgottenRemovals = (): NodeFault => ({
 
 export const repeatedRemovals = (): NodeFault => ({
   name: "socket-repeats-removals",
-  says: "sends twice over WebSockets that logs are removed",
+  says: "reports removed logs twice over WebSockets",
   push: (notification, { send }) => {
     if (isRemoval(notification)) send(notification)
     send(notification)

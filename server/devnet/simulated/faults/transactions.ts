@@ -18,7 +18,7 @@ export const neverRan = (): NodeFault => ({
   }),
 })
 
-/** The receipts of whole blocks stay right. */
+/** `eth_getBlockReceipts` stays correct. */
 export const repeatedHashes = (): NodeFault => ({
   name: "repeated-hashes",
   says: "answers a transaction's hash with a receipt in the next block, as if that block repeated the hash",
@@ -32,7 +32,7 @@ export const repeatedHashes = (): NodeFault => ({
   },
 })
 
-/** As Bor without `--bor.logs`. The last log of every fourth block stands for a state sync. */
+/** Like Bor without `--bor.logs`. The last log of every fourth block represents a state sync. */
 export const hiddenStateSyncs = (): NodeFault => ({
   name: "hidden-state-syncs",
   says: "has the logs of state syncs in receipts only, not in eth_getLogs or blooms",
@@ -50,7 +50,7 @@ export const hiddenStateSyncs = (): NodeFault => ({
   },
 })
 
-/** As the nodes of chains whose sequencer keeps the mempool to itself. */
+/** Like the nodes of chains whose sequencer has a private mempool. */
 export const privateMempool = (): NodeFault => ({
   name: "private-mempool",
   says: "accepts filters for pending transactions and never reports one",

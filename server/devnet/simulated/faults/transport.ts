@@ -3,13 +3,13 @@ import type { NodeFault, Refusal } from "../fault.ts"
 const always = (name: string, says: string, refusal: Refusal): NodeFault => ({ name, says, respond: () => refusal })
 
 export const html = (): NodeFault =>
-  always("html", "answers a page of HTML with status 200", { http: { status: 200, body: "<html>hello</html>" } })
+  always("html", "returns a page of HTML with status 200", { http: { status: 200, body: "<html>hello</html>" } })
 
 export const empty = (): NodeFault =>
-  always("empty", "answers nothing with status 200", { http: { status: 200, body: "" } })
+  always("empty", "returns nothing with status 200", { http: { status: 200, body: "" } })
 
 export const badGateway = (): NodeFault =>
-  always("bad-gateway", "answers 502", { http: { status: 502, body: "<html>502 Bad Gateway</html>" } })
+  always("bad-gateway", "returns 502", { http: { status: 502, body: "<html>502 Bad Gateway</html>" } })
 
 export const drops = (): NodeFault => always("drops", "closes connections without an answer", "drop")
 
@@ -23,14 +23,14 @@ export const slow = (delayMs: number): NodeFault => ({
 
 export const cutBodies = (): NodeFault => ({
   name: "cut-bodies",
-  says: "answers half of its JSON",
+  says: "returns half of its JSON",
   respond: (_, body) => ({ http: { status: 200, body: body.slice(0, body.length >> 1) } }),
 })
 
-/** Fails one answer of each batch, the second; a call that comes alone goes well. */
+/** Fails the second call of each batch. Single calls succeed. */
 export const errorInBatch = (): NodeFault => ({
   name: "error-in-batch",
-  says: "answers an error for one call of each batch",
+  says: "returns an error for one call of each batch",
   items: (items) =>
     items.map((item, i) =>
       i === 1 ? { jsonrpc: "2.0", id: item.id, error: { code: -32603, message: "internal error" } } : item,
@@ -45,19 +45,19 @@ export const missingInBatch = (): NodeFault => ({
 
 export const resultAndError = (): NodeFault => ({
   name: "result-and-error",
-  says: "answers an empty result beside an error",
+  says: "returns both an empty result and an error",
   items: (items) => items.map((item) => ({ ...item, result: [], error: { code: -32603, message: "internal error" } })),
 })
 
 export const wrongIds = (): NodeFault => ({
   name: "wrong-ids",
-  says: "answers under ids that nobody used",
+  says: "responds with unknown ids",
   items: (items) => items.map((item) => ({ ...item, id: 987_654_321 })),
 })
 
 export const nullResults = (): NodeFault => ({
   name: "null-results",
-  says: "answers null where logs should be",
+  says: "returns null where logs should be",
   answer: ({ method }, _, given) => (method === "eth_getLogs" ? { result: null } : given()),
 })
 
@@ -69,7 +69,7 @@ export const internalErrors = (): NodeFault => ({
 
 export const noBatches = (): NodeFault => ({
   name: "no-batches",
-  says: "takes one call in a request only",
+  says: "refuses batches",
   respond: (calls) =>
     calls.length === 1
       ? undefined

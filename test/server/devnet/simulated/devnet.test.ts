@@ -60,11 +60,13 @@ describe("a simulated devnet", () => {
         const { lines, stop } = yield* start(faults)
         yield* logged(
           lines,
-          /^devnet: provider \d+ now .+ \([\w-]+\)$/,
-          /^devnet: provider \d+ is well again \([\w-]+\)$/,
-          most === 2 ? /^devnet: what is wrong now: \d+ [\w-]+, \d+ [\w-]+$/ : /now: \d+ [\w-]+(, \d+ [\w-]+){2}$/,
+          /^devnet: node \d+ now .+ \([\w-]+\)$/,
+          /^devnet: node \d+ is healthy again \([\w-]+\)$/,
+          most === 2
+            ? /^devnet: active faults: \d+ [\w-]+, \d+ [\w-]+$/
+            : /active faults: \d+ [\w-]+(, \d+ [\w-]+){2}$/,
         )
-        if (most === 2) assert.notExists(lines.find((line) => /now: \d+ [\w-]+(, \d+ [\w-]+){2}$/.test(line)))
+        if (most === 2) assert.notExists(lines.find((line) => /active faults: \d+ [\w-]+(, \d+ [\w-]+){2}$/.test(line)))
         yield* stop
       }),
     )
