@@ -2,7 +2,7 @@ import { once } from "node:events"
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
 import type { AddressInfo } from "node:net"
 import { type Growth, LiveHead } from "./live-head.ts"
-import { CHAIN_ID, type ChainSize, makeChain, TOKEN, TRANSFER } from "./made-chain.ts"
+import { CHAIN_ID, type ChainSize, makeChain, TOKEN, TRANSFER } from "./generated-chain.ts"
 
 /**
  * Serves a generated chain over JSON-RPC from a child process that exits with its parent. `fork` it with a `ServeTask`

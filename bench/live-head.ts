@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http"
 import type { Duplex } from "node:stream"
 import { WebSocket, WebSocketServer } from "ws"
-import { CHAIN_ID, type MadeChain } from "./made-chain.ts"
+import { CHAIN_ID, type GeneratedChain } from "./generated-chain.ts"
 
 /** A chain that grows from block `from` to its full length. */
 export interface Growth {
@@ -24,7 +24,7 @@ const LONGEST_WAIT_MS = 30_000
 
 /** A growing chain's head, WebSocket and webhook. They share a process, and therefore a clock. */
 export class LiveHead {
-  readonly #chain: MadeChain
+  readonly #chain: GeneratedChain
   readonly #growth: Growth
   readonly #sockets = new WebSocketServer({ noServer: true })
   readonly #minedAt = new Map<number, number>()
@@ -33,7 +33,7 @@ export class LiveHead {
   #arrived = Promise.withResolvers<void>()
   number: number
 
-  constructor(chain: MadeChain, growth: Growth) {
+  constructor(chain: GeneratedChain, growth: Growth) {
     this.#chain = chain
     this.#growth = growth
     this.number = growth.from

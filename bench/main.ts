@@ -5,12 +5,12 @@ import type { Measured, Reported } from "./contender.ts"
 import type { ActionSpeeds, ActionsTask } from "./contenders/actions.ts"
 import type { Following, FollowingTask } from "./contenders/following.ts"
 import type { InsertsTask } from "./contenders/inserts.ts"
-import type { LettersTask, LetterTimes } from "./contenders/letters.ts"
+import type { LettersTask, LetterTimes } from "./contenders/dead-letters.ts"
 import type { LiveRun, LiveTask } from "./contenders/live.ts"
 import type { PipelineTask } from "./contenders/pipeline.ts"
 import type { SocketTask } from "./contenders/socket.ts"
 import type { Stall, StalledTask } from "./contenders/stalled.ts"
-import type { StrangersTask } from "./contenders/strangers.ts"
+import type { IdleMonitorsTask } from "./contenders/idle-monitors.ts"
 import type { StatementsTask, StatementTimes } from "./contenders/statements.ts"
 import type { PostgresStatementsTask } from "./contenders/statements-postgres.ts"
 import { runContender, type ServedChain, serveChain } from "./processes.ts"
@@ -78,14 +78,14 @@ const free = (database: string, stalled: ServedChain | null) =>
     beside: stalled?.url ?? null,
   } satisfies StalledTask)
 
-const strangers = (database: string, monitors: number, addresses: number) =>
-  runContender<Reported<Measured>>("strangers", {
+const idleMonitors = (database: string, monitors: number, addresses: number) =>
+  runContender<Reported<Measured>>("idle-monitors", {
     ...placeOf(long),
     range: RANGE,
     database,
     monitors,
     addresses,
-  } satisfies StrangersTask)
+  } satisfies IdleMonitorsTask)
 
 const SIZES = [1_000, 1_000_000]
 
@@ -102,7 +102,7 @@ const statementsOnPostgres = () =>
 const LETTERS = [1_000, 100_000]
 
 const letters = () =>
-  runContender<{ readonly times: ReadonlyArray<LetterTimes> }>("letters", {
+  runContender<{ readonly times: ReadonlyArray<LetterTimes> }>("dead-letters", {
     databases: LETTERS.map((count) => ({ path: join(folder, `letters-${count}.db`), letters: count })),
   } satisfies LettersTask)
 
@@ -144,8 +144,8 @@ const runRound = async (round: number): Promise<Round> => {
     inserts: await inserts(database("all"), database("inserts")),
     oneByOne: await socket(late, LATE_RANGE, true),
     ahead: await pipeline(late, database("ahead"), "rarely", warmUp, LATE_RANGE),
-    few: await strangers(database("few"), 10, 60),
-    many: await strangers(database("many"), 10_000, 1),
+    few: await idleMonitors(database("few"), 10, 60),
+    many: await idleMonitors(database("many"), 10_000, 1),
     alone: await free(database("alone"), null),
     beside: await free(database("beside"), short),
   }

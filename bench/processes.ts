@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from "node:child_process"
 import { once } from "node:events"
 import type { ChainStats, ServeTask } from "./chain.ts"
-import type { ChainSize } from "./made-chain.ts"
+import type { ChainSize } from "./generated-chain.ts"
 
 export interface ServedChain extends ChainSize {
   readonly url: string

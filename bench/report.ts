@@ -1,7 +1,7 @@
 import type { ChainStats } from "./chain.ts"
 import type { Measured, Reported } from "./contender.ts"
 import type { ActionRun, ActionSpeeds } from "./contenders/actions.ts"
-import type { LetterTimes } from "./contenders/letters.ts"
+import type { LetterTimes } from "./contenders/dead-letters.ts"
 import type { StatementTimes } from "./contenders/statements.ts"
 import type { Stall } from "./contenders/stalled.ts"
 

@@ -2,7 +2,7 @@ import { Context, Effect, Layer, References, Stream } from "effect"
 import { Blockwatcher, Feed, type HostSink, layerSqlite, Resources } from "../core/index.ts"
 import evmRpc from "../plugins/sources/evm-rpc/index.ts"
 import webhook from "../plugins/sinks/webhook/index.ts"
-import { CHAIN_ID, RARE, TOKEN } from "./made-chain.ts"
+import { CHAIN_ID, RARE, TOKEN } from "./generated-chain.ts"
 
 const EVENT = "event Transfer(address indexed from, address indexed to, uint256 value)"
 
@@ -27,16 +27,16 @@ export const monitor = (network: string, sink: string, predicate?: string, addre
 })
 
 /** An address without logs on the generated chain. */
-const strangerOf = (nth: number): string => `0x${(2 ** 40 + nth).toString(16).padStart(40, "0")}`
+const idleAddress = (nth: number): string => `0x${(2 ** 40 + nth).toString(16).padStart(40, "0")}`
 
 /** `count` monitors with `addresses` addresses each, none of which has logs. */
-export const strangers = (network: string, sink: string, count: number, addresses: number) =>
+export const idleMonitors = (network: string, sink: string, count: number, addresses: number) =>
   Array.from({ length: count }, (_, i) => ({
     id: `${network}-stranger-${i}`,
     network,
     selector: {
       kind: "event",
-      address: Array.from({ length: addresses }, (_, j) => strangerOf(i * addresses + j)),
+      address: Array.from({ length: addresses }, (_, j) => idleAddress(i * addresses + j)),
       event: EVENT,
     },
     sinks: [sink],

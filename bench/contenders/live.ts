@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { ChainStats } from "../chain.ts"
 import { contend } from "../contender.ts"
 import type { Growth, LiveTimes } from "../live-head.ts"
-import { CHAIN_ID } from "../made-chain.ts"
+import { CHAIN_ID } from "../generated-chain.ts"
 import { monitor, startRuntime, TENTH } from "../runtime.ts"
 
 /** Follows a growing chain with one match per block, and measures each match's latency to the webhook. */

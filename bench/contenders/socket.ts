@@ -1,6 +1,6 @@
 import { Agent, request } from "node:http"
 import { contend, startClock } from "../contender.ts"
-import { TRANSFER, TOKEN, type ChainSize } from "../made-chain.ts"
+import { TRANSFER, TOKEN, type ChainSize } from "../generated-chain.ts"
 
 /**
  * The baseline for reading: fetches all logs over one keep-alive connection, one range at a time, and optionally runs

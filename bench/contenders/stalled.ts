@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { contend, residentBytes, startClock } from "../contender.ts"
-import type { ChainSize } from "../made-chain.ts"
+import type { ChainSize } from "../generated-chain.ts"
 import { monitor, network, RARELY, startRuntime } from "../runtime.ts"
 
 /**

@@ -19,7 +19,7 @@ const SECONDS_A_BLOCK = 12
 const ACCOUNTS = 1000
 
 /** A chain as pre-rendered JSON: its headers, and all logs in one buffer. */
-export interface MadeChain extends ChainSize {
+export interface GeneratedChain extends ChainSize {
   /** The JSON of a block without transactions, or null beyond the head. */
   readonly header: (number: number) => string | null
   readonly numberOf: (hash: string) => number | undefined
@@ -52,7 +52,7 @@ const makeBlooms = () => {
 }
 
 /** Generates a deterministic chain of transfers of one ERC-20 token. */
-export const makeChain = ({ blocks, logsPerBlock }: ChainSize): MadeChain => {
+export const makeChain = ({ blocks, logsPerBlock }: ChainSize): GeneratedChain => {
   const bloom = makeBlooms()
   const accounts = Array.from({ length: ACCOUNTS }, (_, i) => `0x${word(hashOf(`account ${i}`).slice(26))}`)
   const headers: Array<string> = []

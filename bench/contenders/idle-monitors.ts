@@ -1,13 +1,13 @@
 import { Deferred, Effect } from "effect"
 import { contend, startClock } from "../contender.ts"
-import type { ChainSize } from "../made-chain.ts"
-import { network, startRuntime, strangers } from "../runtime.ts"
+import type { ChainSize } from "../generated-chain.ts"
+import { network, startRuntime, idleMonitors } from "../runtime.ts"
 
 /**
  * Measures a network whose monitors match no log. They watch too many addresses for a filter at the node, so every log
  * is fetched and discarded. The clock starts when the network does, after the monitors are compiled.
  */
-export interface StrangersTask extends ChainSize {
+export interface IdleMonitorsTask extends ChainSize {
   readonly url: string
   readonly range: number
   readonly database: string
@@ -16,14 +16,14 @@ export interface StrangersTask extends ChainSize {
   readonly addresses: number
 }
 
-const watch = Effect.fnUntraced(function* (task: StrangersTask) {
+const watch = Effect.fnUntraced(function* (task: IdleMonitorsTask) {
   const { url, range, database, monitors, addresses, blocks, logsPerBlock } = task
   const go = yield* Deferred.make<void>()
   const runtime = yield* startRuntime(
     database,
     [network("made", url, range)],
     [{ id: "count", deliver: () => Effect.void }],
-    strangers("made", "count", monitors, addresses),
+    idleMonitors("made", "count", monitors, addresses),
     Deferred.await(go),
   )
   const read = startClock()
@@ -32,4 +32,4 @@ const watch = Effect.fnUntraced(function* (task: StrangersTask) {
   return read(blocks * logsPerBlock)
 })
 
-await contend((task: StrangersTask) => Effect.runPromise(Effect.scoped(watch(task))))
+await contend((task: IdleMonitorsTask) => Effect.runPromise(Effect.scoped(watch(task))))
