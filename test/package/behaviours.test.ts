@@ -1,46 +1,79 @@
-import { readFileSync } from "node:fs"
-import { join } from "node:path"
+import { existsSync, globSync, readFileSync } from "node:fs"
+import { dirname, join } from "node:path"
 import { assert, describe, it } from "vitest"
 
 const root = join(import.meta.dirname, "../..")
 
-const isRow = (line: string): boolean => line.startsWith("| ") && !line.startsWith("| ---")
+const read = (path: string): string => readFileSync(join(root, path), "utf8")
 
-/** The rows of the tables whose last column is a test: what is promised, and where a test of which name shows it. */
-const rowsOf = (document: string) => {
-  let isTable = false
-  return readFileSync(join(root, "docs", document), "utf8")
-    .split("\n")
-    .filter((line) => {
-      if (!isRow(line)) isTable &&= line.startsWith("| ---")
-      else if (line.endsWith("| test |")) isTable = true
-      else return isTable
-      return false
-    })
-    .map(
-      (line) => /^\| (?<behaviour>.+) \| `(?<file>[^`]+)`: (?<title>.+) \|$/.exec(line)?.groups ?? { behaviour: line },
-    )
-}
+/** A Markdown page without its fenced code blocks. */
+const proseOf = (page: string): string => read(page).replace(/^ *```[^]*?^ *```/gm, "")
 
-describe.each([
-  ["behaviours.md", 40],
-  ["behaviours-actions.md", 40],
-  ["providers.md", 40],
-] as const)("docs/%s", (document, least) => {
-  const rows = rowsOf(document)
+/** The body rows of the tables whose last column is "test". */
+const testRowsOf = (page: string): ReadonlyArray<string> =>
+  proseOf(page)
+    .split(/\n{2,}/)
+    .map((block) => block.trim().split("\n"))
+    .filter(([header]) => header!.endsWith("| test |"))
+    .flatMap((table) => table.slice(2))
+
+/** The last cell of such a row: `[name](../test/file.ts "title of the test")`. */
+const CITATION = /\| \[[^\]]+\]\(\.\.\/(?<file>test\/\S+) "(?<title>[^"]+)"\) \|$/
+
+describe.each(["behaviours.md", "behaviours-actions.md", "providers.md"])("docs/%s", (page) => {
+  const rows = testRowsOf(join("docs", page))
 
   it("names a test for each behaviour", () => {
-    assert.isAbove(rows.length, least)
+    assert.isAbove(rows.length, 40)
     assert.deepStrictEqual(
-      rows.filter(({ title }) => title === undefined).map(({ behaviour }) => behaviour),
+      rows.filter((row) => !CITATION.test(row)),
       [],
     )
   })
 
   it("names tests that exist", () => {
-    const missing = rows.filter(({ file, title }) => !readFileSync(join(root, "test", file!), "utf8").includes(title!))
+    const citations = rows.flatMap((row) => CITATION.exec(row)?.groups ?? [])
+    const missing = citations.filter(({ file, title }) => !read(file!).includes(title!))
     assert.deepStrictEqual(
       missing.map(({ file, title }) => `${file}: ${title}`),
+      [],
+    )
+  })
+})
+
+/** The anchors that GitHub generates for a page's headings. A repeated heading gets `-1`, `-2` and so on. */
+const anchorsOf = (page: string): ReadonlyArray<string> =>
+  [...proseOf(page).matchAll(/^#+ (.+)$/gm)]
+    .map(([, heading]) =>
+      heading!
+        .toLowerCase()
+        .replace(/\]\([^)]*\)|[^\p{L}\p{N} _-]/gu, "")
+        .replaceAll(" ", "-"),
+    )
+    .map((slug, i, slugs) => {
+      const repeats = slugs.slice(0, i).filter((earlier) => earlier === slug).length
+      return repeats === 0 ? slug : `${slug}-${repeats}`
+    })
+
+const relativeLinksOf = (page: string): ReadonlyArray<string> => {
+  const withoutCode = proseOf(page).replace(/`[^`]*`/g, "")
+  return [...withoutCode.matchAll(/\]\(([^\s)]+)/g)].map(([, link]) => link!).filter((link) => !URL.canParse(link))
+}
+
+const resolves = (page: string, link: string): boolean => {
+  const [path, anchor] = link.split("#")
+  const target = path ? join(dirname(page), path) : page
+  if (!existsSync(join(root, target))) return false
+  return anchor === undefined || !target.endsWith(".md") || anchorsOf(target).includes(anchor)
+}
+
+describe("README.md and docs/", () => {
+  it("link only to files and headings that exist", () => {
+    const pages = globSync(["README.md", "examples/README.md", "docs/**/*.md"], { cwd: root })
+    const links = pages.flatMap((page) => relativeLinksOf(page).map((link) => ({ page, link })))
+    assert.isNotEmpty(links)
+    assert.deepStrictEqual(
+      links.filter(({ page, link }) => !resolves(page, link)),
       [],
     )
   })
