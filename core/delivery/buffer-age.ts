@@ -1,52 +1,33 @@
-import { type Clock, Effect } from "effect"
-import type { NotOwner, StorageError } from "../storage/error.ts"
-import type { Storage } from "../storage/storage.ts"
+import { Clock, Effect } from "effect"
+import { Storage } from "../storage/storage.ts"
+import { OwnedNetwork } from "./owned-network.ts"
 import { untilStored } from "./until-stored.ts"
-import type { PipelineStatus } from "./status.ts"
 
-/** How long a look into the database is good for while a buffer moves on, in ms. */
+/** How long a reading stays valid while the worker makes progress. */
 const STALE_MS = 1_000
 
-interface Buffer {
-  readonly network: string
-  readonly sink: string
-  readonly storage: Storage["Service"]
-  readonly status: PipelineStatus
-  readonly clock: Clock.Clock
-}
-
 /**
- * How long the oldest row of a durable buffer waits. It changes only when deliveries are over: it is looked for when its
- * worker goes on, and stands still with it. A look is one step in an index, at any number of rows.
+ * Tracks the age of the oldest row in a durable buffer. That row changes only when deliveries end, so the worker calls
+ * `refresh` as it proceeds. A refresh is one index lookup, however large the backlog.
  */
-export class BufferAge {
-  readonly #buffer: Buffer
-  /** When it was written, in ms. */
-  #oldest: number | null = null
-  #lookedAt = Number.NEGATIVE_INFINITY
-
-  constructor(buffer: Buffer) {
-    this.#buffer = buffer
-  }
-
-  /** Looks again if it may have changed by much. */
-  get look(): Effect.Effect<void, StorageError | NotOwner> {
-    return Effect.suspend(() => {
-      const { network, sink, storage, status, clock } = this.#buffer
+export const makeBufferAge = Effect.fnUntraced(function* (sink: string) {
+  const storage = yield* Storage
+  const { network, status } = yield* OwnedNetwork
+  const clock = yield* Clock.Clock
+  let writtenAt: number | null = null
+  let readAt = Number.NEGATIVE_INFINITY
+  return {
+    refresh: Effect.suspend(() => {
       const now = clock.currentTimeMillisUnsafe()
-      if (this.#oldest !== null && now - this.#lookedAt < STALE_MS) return Effect.void
-      this.#lookedAt = now
+      if (writtenAt !== null && now - readAt < STALE_MS) return Effect.void
+      readAt = now
       return storage.oldestOwed(network, sink).pipe(
         untilStored(status),
         Effect.map((oldest) => {
-          this.#oldest = oldest
+          writtenAt = oldest
         }),
       )
-    })
+    }),
+    seconds: () => (writtenAt === null ? 0 : Math.max(0, clock.currentTimeMillisUnsafe() - writtenAt) / 1000),
   }
-
-  /** As of the last look, in seconds. */
-  get seconds(): number {
-    return this.#oldest === null ? 0 : Math.max(0, this.#buffer.clock.currentTimeMillisUnsafe() - this.#oldest) / 1000
-  }
-}
+})

@@ -1,8 +1,8 @@
 import { Effect, Latch } from "effect"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import type { Owner, Storage } from "../storage/storage.ts"
-import { untilStored } from "./until-stored.ts"
+import { type Owner, Storage } from "../storage/storage.ts"
 import type { PipelineStatus } from "./status.ts"
+import { untilStored } from "./until-stored.ts"
 
 /** The shortest lease, in ms: how long others wait for an owner of which nothing is known. */
 const MIN_LEASE_MS = 15_000
@@ -48,12 +48,9 @@ export class HeldLease {
   }
 
   /** Renews for as long as it runs; fails when another owner has taken over. */
-  keep(
-    storage: Storage["Service"],
-    owner: Owner,
-    status: PipelineStatus,
-  ): Effect.Effect<never, StorageError | NotOwner> {
+  keep(owner: Owner, status: PipelineStatus): Effect.Effect<never, StorageError | NotOwner, Storage> {
     return Effect.gen({ self: this }, function* () {
+      const storage = yield* Storage
       yield* Effect.timeoutOption(this.#wanted.await, this.#ms / 3)
       this.#wanted.closeUnsafe()
       const ms = leaseMs(this.#longestAttempt)

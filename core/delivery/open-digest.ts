@@ -1,6 +1,5 @@
 import type { Aggregate } from "../model/policy.ts"
-import type { Unit } from "./unit.ts"
-import { unitOfBatch } from "./unit.ts"
+import { type Unit, unitOfBatch } from "./unit.ts"
 import type { WorkItem } from "./work-item.ts"
 
 /**

@@ -1,8 +1,8 @@
 import { Effect } from "effect"
-import { HeldLease, instant, leaseMs } from "./lease.ts"
 import type { Held, StorageError } from "../storage/error.ts"
-import type { Owner, Storage } from "../storage/storage.ts"
 import { isGone } from "../storage/holder.ts"
+import { type Owner, Storage } from "../storage/storage.ts"
+import { HeldLease, instant, leaseMs } from "./lease.ts"
 
 /** A network that this process runs, and how long it still may. */
 export interface Ownership {
@@ -12,12 +12,11 @@ export interface Ownership {
 
 /** Takes a network over, unless another process holds it. */
 export const claimNetwork = (
-  storage: Storage["Service"],
   network: string,
   holder: string,
   longestAttemptMs: number,
-): Effect.Effect<Ownership, StorageError | Held> =>
-  Effect.suspend(() => {
+): Effect.Effect<Ownership, StorageError | Held, Storage> =>
+  Storage.use((storage) => {
     const since = instant()
     return Effect.map(storage.claim(network, { holder, ms: leaseMs(longestAttemptMs), isGone }), (owner) => ({
       owner,
@@ -29,8 +28,8 @@ export const claimNetwork = (
 const RELEASE_WAIT = "2 seconds"
 
 /** Gives a network back, so that another process need not wait for the lease. */
-export const releaseNetwork = (storage: Storage["Service"], owner: Owner): Effect.Effect<void> =>
-  storage.release(owner).pipe(
+export const releaseNetwork = (owner: Owner): Effect.Effect<void, never, Storage> =>
+  Storage.use((storage) => storage.release(owner)).pipe(
     Effect.timeoutOption(RELEASE_WAIT),
     Effect.asVoid,
     Effect.catchTags({

@@ -1,11 +1,11 @@
 import { type Cause, Clock, Effect, Latch, Queue } from "effect"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import type { Outcome, Owner, Storage, Tried } from "../storage/storage.ts"
-import type { NetworkMetrics } from "./metrics.ts"
-import { untilStored } from "./until-stored.ts"
-import type { Resenders } from "./resend/resenders.ts"
-import type { PipelineStatus } from "./status.ts"
+import { type Outcome, Storage, type Tried } from "../storage/storage.ts"
 import type { Slot } from "./checkpoint-tracker.ts"
+import { OwnedNetwork } from "./owned-network.ts"
+import { Resenders } from "./resend/resenders.ts"
+import type { DeliveryServices } from "./services.ts"
+import { untilStored } from "./until-stored.ts"
 import type { WorkItem } from "./work-item.ts"
 
 /** How one row's delivery ended. */
@@ -36,16 +36,13 @@ export interface Settler {
 /** About as many outcomes go into one transaction, which keeps it to a few ms; a large digest takes longer. */
 const GROUP = 256
 
-export const makeSettler = Effect.fnUntraced(function* (options: {
-  readonly storage: Storage["Service"]
-  readonly owner: Owner
-  readonly status: PipelineStatus
-  readonly metrics: NetworkMetrics
-  readonly resenders: Resenders
-  /** Told of each group that is written, with the slots that waited for it. */
-  readonly onWritten: (slots: ReadonlyArray<Slot>) => void
-}): Effect.fn.Return<Settler> {
-  const { storage, owner, status, metrics, resenders, onWritten } = options
+/** @param onWritten called after each commit, with the slots that waited for it */
+export const makeSettler = Effect.fnUntraced(function* (
+  onWritten: (slots: ReadonlyArray<Slot>) => void,
+): Effect.fn.Return<Settler, never, DeliveryServices> {
+  const storage = yield* Storage
+  const { owner, status, metrics } = yield* OwnedNetwork
+  const resenders = yield* Resenders
   const queue = yield* Queue.bounded<ReadonlyArray<Settlement>, Cause.Done>(2 * GROUP)
   const taken = Latch.makeUnsafe(true)
   const tried: Array<Tried> = []

@@ -1,13 +1,15 @@
 import { Cause, Clock, Deferred, Effect, Exit, FiberSet } from "effect"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import type { DeliveryRow } from "../storage/storage.ts"
+import { type DeliveryRow, Storage } from "../storage/storage.ts"
 import { InFlight } from "./in-flight.ts"
 import { Intake } from "./intake.ts"
 import { OpenBatch } from "./open-digest.ts"
-import { untilStored } from "./until-stored.ts"
+import { OwnedNetwork } from "./owned-network.ts"
+import type { DeliveryServices } from "./services.ts"
 import { secondsOf } from "./status.ts"
-import { type Unit, withoutLeft } from "./unit.ts"
 import { makeUnitRunner, type UnitRunnerOptions } from "./unit-runner.ts"
+import { type Unit, withoutLeft } from "./unit.ts"
+import { untilStored } from "./until-stored.ts"
 import type { WorkItem } from "./work-item.ts"
 
 /** Delivers a network's rows to one sink, in `seq` order. */
@@ -52,12 +54,18 @@ type Fault = StorageError | NotOwner
 /** The most rows that are marked offered in one commit before their attempts. */
 const CHUNK = 64
 
-export const makeSinkWorker = (options: SinkWorkerOptions): SinkWorker => {
-  const { sink, handle, isDurable, storage, owner, status, draining } = options
-  const runner = makeUnitRunner(options)
+export const makeSinkWorker = Effect.fnUntraced(function* (
+  options: SinkWorkerOptions,
+): Effect.fn.Return<SinkWorker, never, DeliveryServices> {
+  const { sink, isDurable, draining } = options
+  const storage = yield* Storage
+  const { network, status, sinkHandle } = yield* OwnedNetwork
+  const handle = sinkHandle(sink)
+  const clock = yield* Clock.Clock
+  const runner = yield* makeUnitRunner(options)
   const kind = options.kind === undefined ? {} : { kind: options.kind }
   const intake = new Intake<Fault>(
-    (page) => storage.owed(owner.network, sink, { ...page, ...kind }).pipe(untilStored(status)),
+    (page) => storage.owed(network, sink, { ...page, ...kind }).pipe(untilStored(status)),
     isDurable ? "pulled" : options.readsOwed ? "owed" : "handed",
     options.toItem,
   )
@@ -69,7 +77,7 @@ export const makeSinkWorker = (options: SinkWorkerOptions): SinkWorker => {
   /** Says of a wait for the sink, should it get long, what it is for. */
   const toldSince = <A, E>(wait: Effect.Effect<A, E>, since: (begin: number) => number): Effect.Effect<A, E> =>
     Effect.suspend(() => {
-      const begin = options.clock.currentTimeMillisUnsafe()
+      const begin = clock.currentTimeMillisUnsafe()
       status.waits.set(sink, {
         get since() {
           return since(begin)
@@ -210,4 +218,4 @@ export const makeSinkWorker = (options: SinkWorkerOptions): SinkWorker => {
     ),
     end: Effect.sync(() => intake.end()),
   }
-}
+})

@@ -2,39 +2,29 @@ import { Clock, Effect } from "effect"
 import type { Throttle } from "../model/policy.ts"
 import type { Sink } from "../plugin/sink.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import type { DeliveryRow, Outcome, Owner, Storage } from "../storage/storage.ts"
+import { type DeliveryRow, type Outcome, Storage } from "../storage/storage.ts"
 import type { AttemptPolicy } from "./attempt-policy.ts"
 import { deliverWithRetry, type DeliveryResult } from "./attempts.ts"
 import type { Draining } from "./draining.ts"
-import type { HeldLease } from "./lease.ts"
-import type { NetworkMetrics } from "./metrics.ts"
-import { untilStored } from "./until-stored.ts"
-import type { Resender } from "./resend/resender.ts"
+import { OwnedNetwork } from "./owned-network.ts"
+import { Resenders } from "./resend/resenders.ts"
+import type { DeliveryServices } from "./services.ts"
 import type { Settlement, Settler } from "./settler.ts"
 import type { SinkHandle, SinkRuntime } from "./sink-handle.ts"
-import { type PipelineStatus, secondsOf } from "./status.ts"
+import { secondsOf } from "./status.ts"
 import { type Reservation, throttledReason, ThrottleWindow } from "./throttle.ts"
 import { halvesOf, isRetraction, nameOf, offersOf, spansOf, toSent, type Unit, withoutLeft } from "./unit.ts"
+import { untilStored } from "./until-stored.ts"
 
 export interface UnitRunnerOptions {
   readonly sink: string
-  readonly handle: SinkHandle
   /** Whether the rows are those of a durable buffer; another kind of buffer needs another worker. */
   readonly isDurable: boolean
-  readonly storage: Storage["Service"]
-  readonly owner: Owner
-  readonly lease: HeldLease
-  readonly metrics: NetworkMetrics
-  readonly status: PipelineStatus
   readonly settler: Settler
-  readonly resender: Resender
   readonly draining: Draining
   readonly policy: AttemptPolicy
-  readonly clock: Clock.Clock
   /** Why what is owed dies unsent at present, apart from a pause; unless set, it waits. */
   readonly refusal?: (handle: SinkHandle) => string | null
-  /** Is told that the receiver is gone for good; pauses the sink at once. */
-  readonly onGone: (sink: string, reason: string) => Effect.Effect<void>
 }
 
 /** Brings units to a sink as it is configured at the time. */
@@ -83,9 +73,15 @@ const SINK_DOWN: Dead = { _tag: "Dead", attempts: 0, reason: "transient: sink do
 /** Attempts that earlier runs made at a unit. */
 const earlierOf = ({ items }: Unit): number => Math.max(...items.map(({ row }) => row.attempts))
 
-export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
-  const { sink, handle, isDurable, storage, owner, lease, metrics, status, settler, resender, draining, policy } =
-    options
+export const makeUnitRunner = Effect.fnUntraced(function* (
+  options: UnitRunnerOptions,
+): Effect.fn.Return<UnitRunner, never, DeliveryServices> {
+  const { sink, isDurable, settler, draining, policy } = options
+  const storage = yield* Storage
+  const { owner, lease, metrics, status, sinkHandle, onGone } = yield* OwnedNetwork
+  const resender = (yield* Resenders).of(sink)
+  const handle = sinkHandle(sink)
+  const clock = yield* Clock.Clock
   const window = new ThrottleWindow()
   /** Deliveries under way: when their attempt began, in ms; null between two attempts, and while none may begin. */
   const underWay = new Set<{ since: number | null; readonly timeoutMs: number }>()
@@ -139,7 +135,7 @@ export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
       const watched: Sink = {
         timeoutMs,
         deliver: (event, delivery) => {
-          own.since = options.clock.currentTimeMillisUnsafe()
+          own.since = clock.currentTimeMillisUnsafe()
           made++
           return runtime.sink.deliver(event, delivery)
         },
@@ -191,7 +187,7 @@ export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
       if (!settler.trySettle(run.ended)) return Effect.andThen(settler.room, handOver(run))
       run.ended = null
       run.next++
-      lastOutcomeAt = options.clock.currentTimeMillisUnsafe()
+      lastOutcomeAt = clock.currentTimeMillisUnsafe()
       return Effect.void
     })
 
@@ -282,7 +278,7 @@ export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
       if (gone !== null && isDurable) {
         // It rests with those behind it, until the sink is resumed.
         unit.attempts += result.attempts
-        yield* options.onGone(sink, gone.reason)
+        yield* onGone(sink, gone.reason)
         return "goes on"
       }
       if (dead?.failure?._tag === "TooLarge" && unit.items.length > 1) {
@@ -305,7 +301,7 @@ export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
       }
       if (dead !== SINK_DOWN) yield* tell(unit, earlierOf(unit) + attempted, dead.reason)
       if (gone !== null) {
-        yield* options.onGone(sink, gone.reason)
+        yield* onGone(sink, gone.reason)
         return "goes on"
       }
     }
@@ -381,4 +377,4 @@ export const makeUnitRunner = (options: UnitRunnerOptions): UnitRunner => {
     })
 
   return { offer, run, refusal, heldUpBy, lastOutcomeAt: () => lastOutcomeAt }
-}
+})

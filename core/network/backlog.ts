@@ -1,5 +1,5 @@
 import { Clock, Effect } from "effect"
-import type { Storage } from "../storage/storage.ts"
+import { Storage } from "../storage/storage.ts"
 import { countOrphans, type Orphans } from "./orphans.ts"
 
 /** What a network owes a sink, as of the last count. */
@@ -16,7 +16,8 @@ const STEP = 10_000
 /** Between two counts, in ms; after a count that takes long, so many times longer than it took. */
 const EVERY = { ms: 5_000, times: 20 }
 
-const countOf = Effect.fnUntraced(function* (storage: Storage["Service"], network: string, sink: string) {
+const countOf = Effect.fnUntraced(function* (network: string, sink: string) {
+  const storage = yield* Storage
   let deliveries = 0
   let afterSeq = 0
   while (true) {
@@ -33,22 +34,22 @@ const countOf = Effect.fnUntraced(function* (storage: Storage["Service"], networ
  * counted last, however many rows there are.
  */
 export const watchBacklogs = (
-  storage: Storage["Service"],
   network: string,
   onCounted: (counts: {
     readonly backlogs: ReadonlyArray<SinkBacklog>
     readonly orphans: ReadonlyArray<Orphans>
   }) => void,
-): Effect.Effect<void> => {
+): Effect.Effect<void, never, Storage> => {
   let took = 0
   const countAll = Effect.gen(function* () {
+    const storage = yield* Storage
     const startedAt = yield* Clock.currentTimeMillis
     const backlogs: Array<SinkBacklog> = []
     for (const sink of yield* storage.owedSinks(network)) {
       const since = yield* storage.oldestOwed(network, sink)
-      if (since !== null) backlogs.push({ sink, deliveries: yield* countOf(storage, network, sink), since })
+      if (since !== null) backlogs.push({ sink, deliveries: yield* countOf(network, sink), since })
     }
-    onCounted({ backlogs, orphans: yield* countOrphans(storage, network, backlogs) })
+    onCounted({ backlogs, orphans: yield* countOrphans(network, backlogs) })
     took = (yield* Clock.currentTimeMillis) - startedAt
   })
   return Effect.suspend(() => Effect.sleep(Math.max(EVERY.ms, EVERY.times * took))).pipe(

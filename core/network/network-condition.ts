@@ -1,11 +1,11 @@
+import type { CheckpointView, NetworkState } from "../definitions/views.ts"
+import { PipelineStatus } from "../delivery/status.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { Pipeline } from "../pipeline/pipeline.ts"
-import { PipelineStatus } from "../delivery/status.ts"
 import type { SinkBacklog } from "./backlog.ts"
 import type { Orphans } from "./orphans.ts"
 import type { Readiness } from "./readiness.ts"
 import type { RunningSource } from "./running-source.ts"
-import type { CheckpointView, NetworkState } from "../definitions/views.ts"
 
 /** What a network does at present. */
 export interface NetworkActivity {

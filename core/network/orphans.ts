@@ -1,7 +1,7 @@
 import { Clock, Effect, Stream } from "effect"
 import { deadRetractionsOf, isResendable, sinksWithDeadRetractions } from "../delivery/resend/dead-retractions.ts"
 import type { StorageError } from "../storage/error.ts"
-import type { Storage } from "../storage/storage.ts"
+import { Storage } from "../storage/storage.ts"
 
 /** Matches that are no longer canonical and that a receiver may still hold, because their retractions are undelivered. */
 export interface Orphans {
@@ -20,7 +20,8 @@ const PAGE = 256
  * Counts the retractions at the front of a queue. Those of matches that the receiver got are there, because the
  * reorganisation cancelled the matches that were queued after them.
  */
-const countQueued = Effect.fnUntraced(function* (storage: Storage["Service"], network: string, sink: string) {
+const countQueued = Effect.fnUntraced(function* (network: string, sink: string) {
+  const storage = yield* Storage
   let count = 0
   let afterSeq = 0
   while (true) {
@@ -35,19 +36,18 @@ const countQueued = Effect.fnUntraced(function* (storage: Storage["Service"], ne
 
 /** @param queues the sinks with undelivered rows, and when the oldest was written, in ms */
 export const countOrphans = Effect.fnUntraced(function* (
-  storage: Storage["Service"],
   network: string,
   queues: ReadonlyArray<{ readonly sink: string; readonly since: number }>,
-): Effect.fn.Return<ReadonlyArray<Orphans>, StorageError> {
+): Effect.fn.Return<ReadonlyArray<Orphans>, StorageError, Storage> {
   const now = yield* Clock.currentTimeMillis
   const overdue = queues.filter(({ since }) => now - since >= OVERDUE_MS).map(({ sink }) => sink)
   const orphans: Array<Orphans> = []
-  for (const sink of new Set([...overdue, ...(yield* sinksWithDeadRetractions(storage, network))])) {
-    const dead = yield* deadRetractionsOf(storage, network, sink).pipe(
+  for (const sink of new Set([...overdue, ...(yield* sinksWithDeadRetractions(network))])) {
+    const dead = yield* deadRetractionsOf(network, sink).pipe(
       Stream.filter(({ laterLife }) => laterLife === "none" || laterLife === "unknown"),
       Stream.runCollect,
     )
-    const matches = dead.length + (overdue.includes(sink) ? yield* countQueued(storage, network, sink) : 0)
+    const matches = dead.length + (overdue.includes(sink) ? yield* countQueued(network, sink) : 0)
     if (matches === 0) continue
     orphans.push({ sink, matches, needOfferRetractions: dead.filter((each) => !isResendable(each)).length })
   }

@@ -1,52 +1,30 @@
-import { Cause, Effect, Exit, Queue, type Scope } from "effect"
-import { type Cursor, formatCursor } from "../model/cursor.ts"
-import type { CompiledMonitor } from "../pipeline/matcher.ts"
-import type { InterestVersions } from "../pipeline/interest-versions.ts"
+import { Cause, Effect, Exit, Queue } from "effect"
 import { beforeAll } from "../delivery/draining.ts"
-import type { NetworkMetrics } from "../delivery/metrics.ts"
+import { OwnedNetwork } from "../delivery/owned-network.ts"
 import { untilStored } from "../delivery/until-stored.ts"
-import { makePipeline, type Pipeline, type PipelineFault } from "../pipeline/pipeline.ts"
-import type { Resenders } from "../delivery/resend/resenders.ts"
-import type { Egress } from "../plugin/egress.ts"
-import type { Plugins } from "../plugin/registry.ts"
-import type { Secrets } from "../plugin/secrets.ts"
+import { FeedHub } from "../feed/hub.ts"
+import { type Cursor, formatCursor } from "../model/cursor.ts"
+import { NetworkMonitors } from "../pipeline/monitors.ts"
+import { makePipeline, type Pipeline } from "../pipeline/pipeline.ts"
 import type { SourceOutcome } from "../plugin/source.ts"
-import type { Storage } from "../storage/storage.ts"
-import type { Catalog, MonitorEntry } from "../definitions/catalog.ts"
-import type { FeedHub } from "../feed/hub.ts"
-import type { NetworkCondition } from "./network-condition.ts"
-import type { Ownership } from "../delivery/ownership.ts"
-import { messageOf } from "./message-of.ts"
 import type { Replays } from "../replays/replays.ts"
+import { Storage } from "../storage/storage.ts"
+import { catalogMonitors } from "./catalog-monitors.ts"
+import { messageOf } from "./message-of.ts"
 import { readinessOf } from "./readiness.ts"
-import type { SinkRegistry } from "../definitions/sink-registry.ts"
+import { describeRollback } from "./rollback.ts"
 import { runSource } from "./source-runner.ts"
 import { makeSourceSlot, type SourceExit } from "./source-slot.ts"
+import { SupervisedNetwork } from "./supervised-network.ts"
 import type { Command } from "./supervisor-command.ts"
-import { describeRollback } from "./rollback.ts"
 
 export interface PipelineRunOptions {
-  readonly network: string
-  readonly catalog: Catalog
-  readonly sinks: SinkRegistry
-  readonly plugins: Plugins["Service"]
-  readonly storage: Storage["Service"]
-  readonly hub: FeedHub["Service"]
-  readonly drainTimeoutMs: number
-  readonly journalDepth: () => number
-  readonly ownership: Ownership
-  readonly condition: NetworkCondition
-  readonly metrics: NetworkMetrics
-  readonly resenders: Resenders
   readonly commands: Queue.Queue<Command>
-  readonly interests: InterestVersions
   readonly publishInterests: () => void
   /** Builds the pipeline while nothing is made owed that it would have to be handed. */
   readonly opening: <A, E, R>(open: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
   /** Lets replays rest, for as long as what the pipeline is drained for takes. */
   readonly replays: Pick<Replays, "leave" | "rest">
-  /** Is told that a sink's receiver is gone. */
-  readonly onGone: (sink: string, reason: string) => Effect.Effect<void>
   /** Keeps the change that is to run once no pipeline does. */
   readonly keepChange: (change: Effect.Effect<void>) => void
 }
@@ -54,12 +32,10 @@ export interface PipelineRunOptions {
 type Invalidated = SourceOutcome & { readonly _tag: "Invalidated" }
 
 /** Runs a network's pipeline, and its source while it can, until a command ends it. Closing the scope closes both. */
-export const runPipeline = Effect.fnUntraced(function* (
-  options: PipelineRunOptions,
-): Effect.fn.Return<void, PipelineFault, Scope.Scope | Egress | Secrets> {
-  const { condition } = options
+export const runPipeline = Effect.fnUntraced(function* (options: PipelineRunOptions) {
+  const { condition } = yield* SupervisedNetwork
   const opened = yield* options.opening(
-    Effect.tap(openPipeline(options), (pipeline) =>
+    Effect.tap(openPipeline, (pipeline) =>
       Effect.sync(() => {
         condition.pipeline = pipeline
       }),
@@ -75,81 +51,30 @@ export const runPipeline = Effect.fnUntraced(function* (
   )
 })
 
-const openPipeline = ({
-  network,
-  catalog,
-  sinks,
-  storage,
-  hub,
-  ownership,
-  condition,
-  metrics,
-  interests,
-  resenders,
-  onGone,
-}: PipelineRunOptions) => {
-  /** The entry that holds this very compilation: none for a monitor that is gone or was edited since. */
-  const presentEntry = (monitor: CompiledMonitor): MonitorEntry | undefined => {
-    const entry = catalog.monitors.get(monitor.id)
-    return entry?.active._tag === "Success" && entry.active.success.compiled === monitor ? entry : undefined
-  }
-  return makePipeline({
-    ...ownership,
-    metrics,
-    storage,
-    status: condition.status,
-    interests,
-    resenders,
-    sinksOf: (monitor) => catalog.sinksOf(network, monitor),
-    sinkHandle: sinks.handle,
-    onGone,
-    isEffective: (monitor) => presentEntry(monitor)?.effectiveFrom !== null,
-    effectiveFrom: (monitor) => presentEntry(monitor)?.effectiveFrom ?? null,
-    onEffective: (monitor, from) => {
-      const entry = presentEntry(monitor)
-      if (entry === undefined) return
-      entry.effectiveFrom = from
-      entry.waitsFor = null
-    },
-    onWaiting: (monitor, reason) => {
-      const entry = presentEntry(monitor)
-      if (entry !== undefined) entry.waitsFor = reason
-    },
-    onPredicateFailure: (monitor, reason) => {
-      const entry = catalog.monitors.get(monitor)
-      if (entry !== undefined) entry.error = reason
-    },
-    onShown: (position) => hub.shown(network, position),
-    onCheckpoint: (cursor: Cursor, at: number) => {
-      const checkpoint = { network, cursor, updatedAt: at }
-      condition.checkpoint = checkpoint
-      return hub.checkpoint(checkpoint)
-    },
-  })
-}
+const openPipeline = Effect.gen(function* () {
+  const { network, catalog, condition, interests } = yield* SupervisedNetwork
+  const hub = yield* FeedHub
+  return yield* makePipeline((cursor, updatedAt) => {
+    condition.checkpoint = { network, cursor, updatedAt }
+    return hub.checkpoint(condition.checkpoint)
+  }).pipe(Effect.provideService(NetworkMonitors, catalogMonitors(catalog, network, interests)))
+})
 
 /** Works until it is told to stop, or until the rows have to be looked at again while there is no pipeline. */
-const work = Effect.fnUntraced(function* (
-  options: PipelineRunOptions,
-  running: Pipeline,
-): Effect.fn.Return<void, PipelineFault, Scope.Scope | Egress | Secrets> {
-  const { network, catalog, sinks, storage, condition, commands, interests } = options
-  const { status } = condition
+const work = Effect.fnUntraced(function* (options: PipelineRunOptions, running: Pipeline) {
+  const { commands } = options
+  const storage = yield* Storage
+  const { owner, status } = yield* OwnedNetwork
+  const { network, catalog, sinks, condition, drainTimeoutMs } = yield* SupervisedNetwork
   /** The revision of the network that the source runs with, or waits to run with again; null while it rests. */
   let revision: string | null = null
   const source = yield* makeSourceSlot(
     Effect.scoped(
       Effect.suspend(() =>
         runSource({
-          plugins: options.plugins,
           definition: catalog.networks.get(network)!.definition,
-          storage,
-          owner: options.ownership.owner,
           pipeline: running,
-          condition,
           restart: (change) => Effect.asVoid(Queue.offer(commands, { _tag: "Between", change, drains: true })),
-          interests,
-          journalDepth: options.journalDepth(),
         }),
       ),
     ),
@@ -240,7 +165,7 @@ const work = Effect.fnUntraced(function* (
 
   const record = ({ from, cause }: Invalidated) =>
     Effect.logWarning(`the chain took back everything behind ${formatCursor(from)}: ${cause}`).pipe(
-      Effect.andThen(storage.invalidate(options.ownership.owner, { from, cause }).pipe(untilStored(status))),
+      Effect.andThen(storage.invalidate(owner, { from, cause }).pipe(untilStored(status))),
     )
 
   const stop = Effect.gen(function* () {
@@ -254,9 +179,9 @@ const work = Effect.fnUntraced(function* (
         yield* record(invalidated)
       }
     }
-    if (yield* close(options.drainTimeoutMs, leaveAfter)) return
+    if (yield* close(drainTimeoutMs, leaveAfter)) return
     yield* Effect.logWarning(
-      `not everything was delivered within ${options.drainTimeoutMs} ms; the rest is sent at the next start`,
+      `not everything was delivered within ${drainTimeoutMs} ms; the rest is sent at the next start`,
     )
   })
 
@@ -278,17 +203,17 @@ const work = Effect.fnUntraced(function* (
         return
       }
       case "Between": {
-        yield* close(command.drains === true ? options.drainTimeoutMs : 0, null)
+        yield* close(command.drains === true ? drainTimeoutMs : 0, null)
         return
       }
       case "RollBack": {
         condition.rollback = describeRollback(command.from)
-        yield* close(options.drainTimeoutMs, command.from)
+        yield* close(drainTimeoutMs, command.from)
         return
       }
       case "Refresh": {
         if (condition.paused) {
-          yield* drain(options.drainTimeoutMs, beforeAll)
+          yield* drain(drainTimeoutMs, beforeAll)
           return
         }
         yield* refresh()
@@ -299,7 +224,7 @@ const work = Effect.fnUntraced(function* (
         if (invalidated !== undefined) {
           yield* record(invalidated)
           condition.rollback = describeRollback(invalidated.from)
-          yield* close(options.drainTimeoutMs, invalidated.from)
+          yield* close(drainTimeoutMs, invalidated.from)
           return
         }
         if (source.isPresent(command.run)) yield* onSourceEnded(command.exit)

@@ -1,23 +1,22 @@
 import { Effect } from "effect"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import type { Owner, PruneInput, Storage } from "../storage/storage.ts"
+import { type Owner, type PruneInput, Storage } from "../storage/storage.ts"
 
 /** Rows that one pruning transaction may touch, which keeps it to a few ms. */
 const PRUNE_ROWS = 500
 
 /** Removes what the journal, the feed and actions need no longer, every ten seconds, in small transactions. */
-export const maintain = (
-  storage: Storage["Service"],
+export const prunePeriodically = (
   owner: Owner,
   /** As it is at the time; null while nothing may be removed. */
   kept: () => Omit<PruneInput, "limit"> | null,
-): Effect.Effect<void> => {
-  const pruneAll: Effect.Effect<void, StorageError | NotOwner> = Effect.suspend(() => {
+): Effect.Effect<void, never, Storage> => {
+  const pruneAll: Effect.Effect<void, StorageError | NotOwner, Storage> = Storage.use((storage) => {
     const bounds = kept()
     return bounds === null ? Effect.succeed(false) : storage.prune(owner, { ...bounds, limit: PRUNE_ROWS })
   }).pipe(Effect.flatMap((more) => (more ? Effect.andThen(Effect.yieldNow, pruneAll) : Effect.void)))
   return Effect.sleep("10 seconds").pipe(
-    Effect.andThen(Effect.suspend(() => pruneAll)),
+    Effect.andThen(pruneAll),
     Effect.catchTag("StorageError", (error) => Effect.logWarning(`pruning waits: ${error.message}`)),
     Effect.catchDefect((defect) => Effect.logError("pruning broke; it is tried again", defect)),
     Effect.forever,

@@ -1,11 +1,12 @@
 import { Effect, type Scope } from "effect"
-import { type Cursor, formatCursor } from "../model/cursor.ts"
+import { OwnedNetwork } from "../delivery/owned-network.ts"
+import type { DeliveryServices } from "../delivery/services.ts"
 import { untilStored } from "../delivery/until-stored.ts"
+import { type Cursor, formatCursor } from "../model/cursor.ts"
 import { inSpan } from "../plugin/tracing.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import type { Invalidation, Rewound } from "../storage/storage.ts"
+import { type Invalidation, type Rewound, Storage } from "../storage/storage.ts"
 import { makeRetractions } from "./send-retractions.ts"
-import type { Sending } from "../delivery/sending.ts"
 
 /** Matches that end in one transaction: keeps it to about 5 ms. */
 const STEP = 100
@@ -16,7 +17,7 @@ export const describeRollback = (from: Cursor): string => `takes back everything
 /** An invalidation under way. */
 export interface Rollback {
   /** Sends what is to be retracted, then rewinds; null when `leave` ended it before. Can be begun again at any time. */
-  readonly run: Effect.Effect<Rewound | null, StorageError | NotOwner, Scope.Scope>
+  readonly run: Effect.Effect<Rewound | null, StorageError | NotOwner, Scope.Scope | DeliveryServices>
   /** No further retraction is sent; attempts that have begun are finished. */
   readonly leave: Effect.Effect<void>
 }
@@ -26,16 +27,13 @@ export interface Rollback {
  * their retractions, all sinks at once, and moves the pipeline's row back. Each step stands in rows, so that it may be
  * left at any point and begun again.
  */
-export const makeRollback = (
-  options: Sending & {
-    readonly journalDepth: number
-    readonly invalidation: Invalidation
-    readonly onShown: (feedPosition: number) => Effect.Effect<void>
-  },
-): Rollback => {
-  const { ownership, storage, status, metrics, invalidation } = options
-  const { owner } = ownership
-  const retractions = makeRetractions(options, "rewind")
+export const makeRollback = Effect.fnUntraced(function* (
+  invalidation: Invalidation,
+  journalDepth: number,
+): Effect.fn.Return<Rollback, never, DeliveryServices> {
+  const storage = yield* Storage
+  const { network, owner, status, metrics, onShown } = yield* OwnedNetwork
+  const retractions = yield* makeRetractions("rewind")
 
   const endMatches = Effect.gen(function* () {
     let ended = 0
@@ -43,7 +41,7 @@ export const makeRollback = (
       const step = yield* storage.retract(owner, STEP).pipe(untilStored(status))
       ended += step.matches
       metrics.count("ended", step.matches)
-      if (step.shown > 0) yield* options.onShown(step.feedPosition)
+      if (step.shown > 0) yield* onShown(step.feedPosition)
       if (step.done) break
       yield* Effect.yieldNow
     }
@@ -53,18 +51,18 @@ export const makeRollback = (
   const run = Effect.gen(function* () {
     yield* endMatches
     if (!(yield* retractions.send)) return null
-    const rewound = yield* storage.rewind(owner, options.journalDepth).pipe(untilStored(status))
+    const rewound = yield* storage.rewind(owner, journalDepth).pipe(untilStored(status))
     metrics.count("invalidations", 1)
     if (rewound.gap !== null) metrics.count("journalGap", 1)
     if (!rewound.moved) metrics.count("rewindsRefused", 1)
-    yield* report(invalidation, rewound, options.journalDepth)
+    yield* report(invalidation, rewound, journalDepth)
     return rewound
   })
 
   const span = () => ({
     parents: [],
     attributes: {
-      "blockwatcher.network": options.network,
+      "blockwatcher.network": network,
       "blockwatcher.cursor": formatCursor(invalidation.from),
       "blockwatcher.cause": invalidation.cause,
     },
@@ -74,7 +72,7 @@ export const makeRollback = (
     run: inSpan("take back", span, () => run),
     leave: retractions.leave,
   }
-}
+})
 
 const report = Effect.fnUntraced(function* ({ from }: Invalidation, { gap, moved, to }: Rewound, journalDepth: number) {
   if (gap !== null) {

@@ -1,15 +1,16 @@
-import { Clock, Effect, Fiber, type Scope, type Tracer } from "effect"
+import { Effect, Fiber, type Scope, type Tracer } from "effect"
 import { type AttemptPolicy, byDefinition, Probation } from "../delivery/attempt-policy.ts"
 import { beforeAll, Draining } from "../delivery/draining.ts"
-import { untilStored } from "../delivery/until-stored.ts"
+import { OwnedNetwork } from "../delivery/owned-network.ts"
+import type { DeliveryServices } from "../delivery/services.ts"
 import { makeSettler, type Settler } from "../delivery/settler.ts"
 import type { SinkHandle } from "../delivery/sink-handle.ts"
 import { makeSinkWorker } from "../delivery/sink-worker.ts"
+import { untilStored } from "../delivery/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { presentSpan } from "../plugin/tracing.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import type { DeliveryRow } from "../storage/storage.ts"
-import type { Sending } from "../delivery/sending.ts"
+import { type DeliveryRow, Storage } from "../storage/storage.ts"
 
 type Fault = StorageError | NotOwner
 
@@ -43,57 +44,44 @@ const refusalOf = (of: RetractionsOf, sink: string, { isMissing, error }: SinkHa
 /** Sends the retractions that a network owes, all sinks at once. What was left is gone on with by another one. */
 export interface Retractions {
   /** Ends when all are sent or dead; with `rest`, when it is left. Answers whether it got to its end. */
-  readonly send: Effect.Effect<boolean, Fault, Scope.Scope>
+  readonly send: Effect.Effect<boolean, Fault, Scope.Scope | DeliveryServices>
   /** No further one is sent; attempts that have begun are finished. */
   readonly leave: Effect.Effect<void>
 }
 
-export const makeRetractions = (options: Sending, of: RetractionsOf): Retractions => {
-  const { network, ownership, storage, status, metrics, resenders } = options
-  const { owner, lease } = ownership
+export const makeRetractions = Effect.fnUntraced(function* (
+  of: RetractionsOf,
+): Effect.fn.Return<Retractions, never, DeliveryServices> {
+  const storage = yield* Storage
+  const { network, status, sinkHandle } = yield* OwnedNetwork
   const draining = new Draining()
   /** Of the rewind that the retractions are a part of. */
   let span: Tracer.AnySpan | null = null
   const toItem = (row: DeliveryRow): WorkItem => ({ row, slot: null, span })
 
-  const workerFor = Effect.fnUntraced(function* (
-    sink: string,
-    settler: Settler,
-    policy: AttemptPolicy,
-    isDurable: boolean,
-  ) {
-    return makeSinkWorker({
+  const workerFor = (sink: string, settler: Settler, policy: AttemptPolicy, isDurable: boolean) =>
+    makeSinkWorker({
       sink,
-      handle: options.sinkHandle(sink),
       isDurable,
-      storage,
-      owner,
-      lease,
-      metrics,
-      status,
       settler,
-      resender: resenders.of(sink),
       draining,
       policy,
-      clock: yield* Clock.Clock,
-      onGone: options.onGone,
       kind: "retracted",
       readsOwed: of === "rest",
       refusal: (handle) => refusalOf(of, sink, handle),
       toItem,
       beforePull: Effect.void,
     })
-  })
 
   /** Sends for as long as it takes. */
   const sendInRest = Effect.fnUntraced(function* (sink: string, settler: Settler) {
-    const worker = yield* workerFor(sink, settler, byDefinition, options.sinkHandle(sink).isDurable)
+    const worker = yield* workerFor(sink, settler, byDefinition, sinkHandle(sink).isDurable)
     yield* Effect.raceFirst(worker.run, Effect.andThen(Effect.andThen(draining.begun, worker.end), Effect.never))
   })
 
   const sendTo = Effect.fnUntraced(function* (sink: string, settler: Settler) {
     if (of === "rest") return yield* sendInRest(sink, settler)
-    if (of === "rewind" && options.sinkHandle(sink).isDurable) return
+    if (of === "rewind" && sinkHandle(sink).isDurable) return
     let dead = 0
     const counting: Settler = {
       ...settler,
@@ -125,7 +113,7 @@ export const makeRetractions = (options: Sending, of: RetractionsOf): Retraction
   return {
     send: Effect.gen(function* () {
       if (of === "rewind") span = yield* presentSpan
-      const settler = yield* makeSettler({ storage, owner, status, metrics, resenders, onWritten: () => {} })
+      const settler = yield* makeSettler(() => {})
       const settling = yield* Effect.forkScoped(settler.run)
       const sinks = yield* storage.owedSinks(network).pipe(untilStored(status))
       const sending = Effect.forEach(sinks, (sink) => sendTo(sink, settler), {
@@ -141,4 +129,4 @@ export const makeRetractions = (options: Sending, of: RetractionsOf): Retraction
     }),
     leave: Effect.sync(() => draining.begin(beforeAll)),
   }
-}
+})

@@ -1,23 +1,21 @@
-import { Clock, Effect, Latch, Metric, Result, Schedule, type Scope } from "effect"
+import { Clock, Effect, Latch, Metric, Result, Schedule } from "effect"
+import { OwnedNetwork } from "../delivery/owned-network.ts"
+import type { PipelineStatus } from "../delivery/status.ts"
+import { untilStored } from "../delivery/until-stored.ts"
 import { compareCursors, type Cursor, nextOf } from "../model/cursor.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
-import type { InterestVersions } from "../pipeline/interest-versions.ts"
-import { untilStored } from "../delivery/until-stored.ts"
-import type { Pipeline, PipelineFault } from "../pipeline/pipeline.ts"
-import type { PipelineStatus } from "../delivery/status.ts"
+import type { Pipeline } from "../pipeline/pipeline.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
-import type { Egress } from "../plugin/egress.ts"
-import { PluginRefused, type SourceRefused, type SourceUnavailable } from "../plugin/error.ts"
+import { PluginRefused, type SourceRefused } from "../plugin/error.ts"
 import { makeInTime } from "../plugin/make-in-time.ts"
-import type { Plugins } from "../plugin/registry.ts"
-import type { Secrets } from "../plugin/secrets.ts"
-import type { Resume, Source, SourceOutcome, SourceRecord } from "../plugin/source.ts"
+import { Plugins } from "../plugin/registry.ts"
+import type { Resume, Source, SourceRecord } from "../plugin/source.ts"
 import { withinNone } from "../plugin/tracing.ts"
-import type { Owner, Storage } from "../storage/storage.ts"
+import { Storage } from "../storage/storage.ts"
 import { ignoredStart, isStartRecord, startChange } from "./changed-start.ts"
-import type { NetworkCondition } from "./network-condition.ts"
 import { rewindCommand } from "./rewind-command.ts"
 import type { RunningSource } from "./running-source.ts"
+import { SupervisedNetwork } from "./supervised-network.ts"
 
 /** How many recorded hashes a source gets at least to verify its resume with. */
 const ANCHORS = 4096
@@ -27,8 +25,8 @@ const startBackoff = Schedule.min([Schedule.exponential("500 millis"), Schedule.
 )
 
 /** Builds a network's source from its definition. */
-export const buildSource = Effect.fnUntraced(function* (plugins: Plugins["Service"], definition: NetworkDefinition) {
-  const plugin = plugins.source(definition.module)
+export const buildSource = Effect.fnUntraced(function* (definition: NetworkDefinition) {
+  const plugin = (yield* Plugins).source(definition.module)
   if (plugin === undefined) {
     return yield* new PluginRefused({ reason: `no source plugin is named "${definition.module}"` })
   }
@@ -43,7 +41,9 @@ export const buildSource = Effect.fnUntraced(function* (plugins: Plugins["Servic
 /** Records of a source that are read at once. */
 const RECORDS = 5000
 
-const readRecords = Effect.fnUntraced(function* (storage: Storage["Service"], network: string, status: PipelineStatus) {
+const readRecords = Effect.gen(function* () {
+  const storage = yield* Storage
+  const { network, status } = yield* OwnedNetwork
   const records: Array<SourceRecord> = []
   while (true) {
     const after = records.at(-1) ?? null
@@ -68,17 +68,10 @@ const resolveStart = (source: Source<unknown>, status: PipelineStatus): Effect.E
 
 /** What a source run is given. */
 interface SourceRunOptions {
-  readonly plugins: Plugins["Service"]
   readonly definition: NetworkDefinition
-  readonly storage: Storage["Service"]
   readonly pipeline: Pipeline
-  readonly owner: Owner
-  readonly condition: NetworkCondition
   /** Queues the end of this run and its pipeline; `change` runs before they start again. */
   readonly restart: (change: Effect.Effect<void>) => Effect.Effect<void>
-  readonly interests: InterestVersions
-  /** How far behind the checkpoint deliveries are kept, in primaries. */
-  readonly journalDepth: number
 }
 
 /**
@@ -96,14 +89,15 @@ export const runSource = (options: SourceRunOptions) => {
 }
 
 /** Where the pipeline stands and what is recorded, with the record of the start apart from the source's own. */
-const readResume = Effect.fnUntraced(function* (options: SourceRunOptions) {
-  const { definition, storage, pipeline, journalDepth: depth } = options
-  const { status } = options.condition
+const readResume = Effect.fnUntraced(function* (pipeline: Pipeline) {
+  const storage = yield* Storage
+  const { network, status } = yield* OwnedNetwork
+  const depth = (yield* SupervisedNetwork).journalDepth()
   const cursor = pipeline.minted()!
   const limit = Math.max(ANCHORS, depth + 1)
-  const anchors = yield* storage.anchors(definition.id, cursor.primary, limit).pipe(untilStored(status))
-  const all = yield* readRecords(storage, definition.id, status)
-  const row = yield* storage.pipeline(definition.id).pipe(untilStored(status))
+  const anchors = yield* storage.anchors(network, cursor.primary, limit).pipe(untilStored(status))
+  const all = yield* readRecords
+  const row = yield* storage.pipeline(network).pipe(untilStored(status))
   const records = all.filter((record) => !isStartRecord(record))
   const resume: Resume = { cursor, anchors, depth, records, start: row?.start ?? null }
   return { resume, startRecord: all.find(isStartRecord) }
@@ -115,16 +109,17 @@ const applyStart = Effect.fnUntraced(function* (
   source: Source<unknown>,
   { start, anchors, records }: Resume,
   recorded: SourceRecord | undefined,
-): Effect.fn.Return<string | null, SourceRefused | PipelineFault> {
-  const { storage, owner } = options
-  const { status } = options.condition
+) {
+  const storage = yield* Storage
+  const { owner, status } = yield* OwnedNetwork
+  const { journalDepth } = yield* SupervisedNetwork
   const configured = source.configuredStart
   if (configured === undefined || start === null || configured.setting === recorded?.value) return null
   const store = (moveTo: Cursor | null) =>
     storage.changeStart(owner, startChange(configured, recorded, moveTo)).pipe(untilStored(status), Effect.as(null))
   // Older databases have no record. Resolving an unchanged "latest" again would skip blocks.
   if (recorded === undefined && configured.cursor === null) return yield* store(null)
-  const { isUnread } = yield* storage.history(owner, options.journalDepth).pipe(untilStored(status))
+  const { isUnread } = yield* storage.history(owner, journalDepth()).pipe(untilStored(status))
   if (!isUnread || anchors.length + records.length > 0)
     return ignoredStart(owner.network, configured, start) ?? (yield* store(null))
   const resolved = yield* resolveStart(source, status)
@@ -142,13 +137,17 @@ const applyStart = Effect.fnUntraced(function* (
 
 /** Shows the run to views and commands until its scope closes. */
 const publish = Effect.fnUntraced(function* (options: SourceRunOptions, source: Source<unknown>) {
-  const { condition, pipeline, interests } = options
+  const { pipeline } = options
+  const { condition, interests } = yield* SupervisedNetwork
+  const context = yield* Effect.context<Storage | OwnedNetwork | SupervisedNetwork>()
   const ended = yield* Latch.make()
   const running: RunningSource = {
     source,
     pipeline,
     interests: () => interests.current,
-    recorded: Effect.map(readResume(options), ({ resume: { anchors, records } }) => ({ anchors, records })),
+    recorded: Effect.map(readResume(pipeline), ({ resume: { anchors, records } }) => ({ anchors, records })).pipe(
+      Effect.provideContext(context),
+    ),
     restart: Effect.andThen(options.restart(Effect.void), ended.await),
     ended: ended.await,
     waitingFor: null,
@@ -162,17 +161,13 @@ const publish = Effect.fnUntraced(function* (options: SourceRunOptions, source: 
   return running
 })
 
-const runOnce = Effect.fnUntraced(function* (
-  options: SourceRunOptions,
-): Effect.fn.Return<
-  SourceOutcome,
-  PluginRefused | SourceRefused | SourceUnavailable | PipelineFault,
-  Scope.Scope | Egress | Secrets
-> {
-  const { definition, storage, pipeline, condition, interests } = options
-  const { status } = condition
+const runOnce = Effect.fnUntraced(function* (options: SourceRunOptions) {
+  const { definition, pipeline } = options
+  const storage = yield* Storage
+  const { owner, status } = yield* OwnedNetwork
+  const { condition, interests } = yield* SupervisedNetwork
   status.reading = false
-  const source: Source<unknown> = yield* buildSource(options.plugins, definition)
+  const source: Source<unknown> = yield* buildSource(definition)
   // What an earlier run emitted must be minted before this one asks where to go on.
   status.source = "waits until what was read before is matched and handed to the sinks"
   yield* pipeline.settled
@@ -182,11 +177,11 @@ const runOnce = Effect.fnUntraced(function* (
     yield* pipeline.begin(start).pipe(untilStored(status))
     if (source.configuredStart !== undefined) {
       const change = startChange(source.configuredStart, undefined, null)
-      yield* storage.changeStart(options.owner, change).pipe(untilStored(status))
+      yield* storage.changeStart(owner, change).pipe(untilStored(status))
     }
     status.source = null
   }
-  const { resume, startRecord } = yield* readResume(options)
+  const { resume, startRecord } = yield* readResume(pipeline)
   const warning = yield* applyStart(options, source, resume, startRecord)
   if (warning !== null && warning !== condition.warning) yield* Effect.logWarning(warning)
   condition.warning = warning

@@ -1,33 +1,33 @@
 import { Cause, Clock, Deferred, Effect, Exit, Option, Queue, type Scope, Semaphore } from "effect"
-import { InterestVersions } from "../pipeline/interest-versions.ts"
+import { Conflict } from "../definitions/error.ts"
 import { exposeGauges, NetworkMetrics } from "../delivery/metrics.ts"
+import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { claimNetwork, type Ownership, releaseNetwork } from "../delivery/ownership.ts"
+import { makeResenders, Resenders } from "../delivery/resend/resenders.ts"
 import { untilStored } from "../delivery/until-stored.ts"
+import { FeedHub } from "../feed/hub.ts"
+import { InterestVersions } from "../pipeline/interest-versions.ts"
 import type { PipelineFault } from "../pipeline/pipeline.ts"
-import { makeResenders } from "../delivery/resend/resenders.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
-import { NotOwner, type StorageError } from "../storage/error.ts"
-import type { DeliveryRow, Invalidation, NewInvalidation, Owner, Storage } from "../storage/storage.ts"
-import type { Catalog } from "../definitions/catalog.ts"
-import { watchBacklogs } from "./backlog.ts"
-import { emitOwed } from "./emit-owed.ts"
-import { Conflict } from "../definitions/error.ts"
-import type { FeedHub } from "../feed/hub.ts"
-import { describeHolder } from "../storage/holder.ts"
-import { type Ending, type NetworkActivity, NetworkCondition } from "./network-condition.ts"
-import { claimNetwork, type Ownership, releaseNetwork } from "../delivery/ownership.ts"
-import { makeUntilCommand } from "./until-command.ts"
-import { messageOf } from "./message-of.ts"
-import { runPipeline } from "./pipeline-run.ts"
-import { readinessOf } from "./readiness.ts"
 import { makeReplays, type Replays } from "../replays/replays.ts"
+import { NotOwner, type StorageError } from "../storage/error.ts"
+import { describeHolder } from "../storage/holder.ts"
+import { type DeliveryRow, type Invalidation, type NewInvalidation, type Owner, Storage } from "../storage/storage.ts"
+import { watchBacklogs } from "./backlog.ts"
+import { messageOf } from "./message-of.ts"
+import { type Ending, type NetworkActivity, NetworkCondition } from "./network-condition.ts"
+import { deliverOutboxBacklog } from "./outbox-backlog.ts"
+import { runPipeline } from "./pipeline-run.ts"
+import { prunePeriodically } from "./pruning.ts"
+import { readinessOf } from "./readiness.ts"
+import { describeRollback, makeRollback } from "./rollback.ts"
 import type { RunningSource } from "./running-source.ts"
-import type { SinkRegistry } from "../definitions/sink-registry.ts"
-import type { Command } from "./supervisor-command.ts"
 import { makeRetractions, type RetractionsOf } from "./send-retractions.ts"
-import type { Sending } from "../delivery/sending.ts"
-import { makeRollback, describeRollback } from "./rollback.ts"
+import { SupervisedNetwork, type SupervisorOptions } from "./supervised-network.ts"
+import type { Command } from "./supervisor-command.ts"
+import { makeUntilCommand } from "./until-command.ts"
 
 /** What may be done to the rows of a network for as long as this process owns it. */
 export interface Tenure {
@@ -84,24 +84,12 @@ const isFenced = (cause: Cause.Cause<PipelineFault>): boolean => {
   return Option.isSome(failure) && failure.value._tag === "NotOwner"
 }
 
-export const makeSupervisor = Effect.fnUntraced(function* (options: {
-  readonly network: string
-  readonly holder: string
-  readonly catalog: Catalog
-  readonly sinks: SinkRegistry
-  readonly plugins: Plugins["Service"]
-  readonly storage: Storage["Service"]
-  readonly hub: FeedHub["Service"]
-  readonly drainTimeoutMs: number
-  readonly journalDepth: () => number
-  /** Brings what this process knows of the network's monitors in line with what another owner recorded. */
-  readonly onClaimed: Effect.Effect<void, StorageError>
-  /** Is told that a sink's receiver is gone. */
-  readonly onGone: (sink: string, reason: string) => Effect.Effect<void>
-  /** Housekeeping beside the pipeline; runs until interrupted. */
-  readonly maintain: (owner: Owner) => Effect.Effect<void>
-}): Effect.fn.Return<Supervisor, never, Scope.Scope | Egress | Secrets> {
-  const { network, catalog, sinks, storage, hub } = options
+export const makeSupervisor = Effect.fnUntraced(function* (
+  options: SupervisorOptions,
+): Effect.fn.Return<Supervisor, never, Scope.Scope | Storage | Plugins | FeedHub | Egress | Secrets> {
+  const { network, catalog, sinks } = options
+  const storage = yield* Storage
+  const hub = yield* FeedHub
   const commands = yield* Queue.bounded<Command>(64)
   const interests = new InterestVersions()
   const condition = new NetworkCondition()
@@ -180,9 +168,9 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
   })
 
   /** Claims the network, or stands by until it can; null when it was told to stop. What is to be finished needs it, too. */
-  const own: Effect.Effect<Ownership | null, StorageError> = Effect.gen(function* () {
+  const own: Effect.Effect<Ownership | null, StorageError, Storage> = Effect.gen(function* () {
     while (condition.ending !== "leave") {
-      const claimed = yield* claimNetwork(storage, network, options.holder, sinks.longestAttemptMs()).pipe(
+      const claimed = yield* claimNetwork(network, options.holder, sinks.longestAttemptMs()).pipe(
         untilStored(condition.status),
         Effect.catchTag("Held", (held) => Effect.succeed(held)),
       )
@@ -212,41 +200,23 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
     },
   })
 
-  const sendingOf = (owned: Ownership): Sending => ({
-    network,
-    ownership: owned,
-    storage,
-    status: condition.status,
-    metrics,
-    sinkHandle: sinks.handle,
-    resenders: makeResenders(sinks.handle, { ...options, ...owned, status: condition.status, metrics }),
-    onGone: options.onGone,
-  })
-
-  const rollBack = Effect.fnUntraced(function* (sending: Sending, invalidation: Invalidation) {
+  const rollBack = Effect.fnUntraced(function* (invalidation: Invalidation) {
     condition.rollback = describeRollback(invalidation.from)
     yield* Effect.logInfo(`${condition.rollback}: ${invalidation.cause}`)
-    const taking = makeRollback({
-      ...sending,
-      journalDepth: options.journalDepth(),
-      invalidation,
-      onShown: (position) => hub.shown(network, position),
-    })
+    const taking = yield* makeRollback(invalidation, options.journalDepth())
     const rewound = yield* untilCommand(taking.run, taking.leave, () => false)
     if (rewound !== null) yield* options.onClaimed.pipe(untilStored(condition.status))
   })
 
   /** Sends retractions while no pipeline runs, until all are sent or something else is to be done. */
-  const sendRetractions = (sending: Sending, of: RetractionsOf, isOver: () => boolean) => {
-    const { send, leave } = makeRetractions(sending, of)
-    return Effect.map(untilCommand(send, leave, isOver), (done) => done === true)
-  }
+  const sendRetractions = (of: RetractionsOf, isOver: () => boolean) =>
+    Effect.flatMap(makeRetractions(of), ({ send, leave }) =>
+      Effect.map(untilCommand(send, leave, isOver), (done) => done === true),
+    )
 
   /** Looks at the rows and does what follows from them; answers whether there is more to do. */
-  const step = Effect.fnUntraced(function* (
-    sending: Sending,
-    replays: Replays,
-  ): Effect.fn.Return<boolean, PipelineFault, Scope.Scope | Egress | Secrets> {
+  const step = Effect.fnUntraced(function* (replays: Replays) {
+    const resenders = yield* Resenders
     condition.rollback = null
     yield* settleWaiting
     if (condition.ending === "leave") return false
@@ -255,13 +225,13 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
     if (invalidation !== null) {
       // A replay that is under way could be heard behind the retraction of its match.
       yield* replays.rest(options.drainTimeoutMs)
-      yield* rollBack(sending, invalidation)
+      yield* rollBack(invalidation)
       return true
     }
     if (condition.ending !== null) {
       // Its rows go with it: who heard of what was taken back must hear of that first.
       yield* replays.rest(options.drainTimeoutMs)
-      finished = yield* sendRetractions(sending, "deletion", () => false)
+      finished = yield* sendRetractions("deletion", () => false)
       return !finished
     }
     replays.resume()
@@ -269,16 +239,12 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
       condition.status.head = null
       offered = false
       const isOver = () => condition.ending !== null || !condition.paused || offered
-      yield* sending.resenders.during(sendRetractions(sending, "rest", isOver))
+      yield* resenders.during(sendRetractions("rest", isOver))
       return true
     }
     condition.status.begin()
     yield* runPipeline({
-      ...options,
-      ...sending,
-      condition,
       commands,
-      interests,
       replays,
       opening: opening.withPermits(1),
       publishInterests: () => {
@@ -288,12 +254,12 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
       keepChange: (waiting) => {
         change = waiting
       },
-    }).pipe(sending.resenders.during)
+    }).pipe(resenders.during)
     return true
   })
 
-  const live = Effect.fnUntraced(function* (sending: Sending, replays: Replays) {
-    while (yield* Effect.scoped(step(sending, replays))) yield* runChange
+  const live = Effect.fnUntraced(function* (replays: Replays) {
+    while (yield* Effect.scoped(step(replays))) yield* runChange
     yield* replays.rest(options.drainTimeoutMs)
   })
 
@@ -312,20 +278,31 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
         .pipe(Effect.tap(tellOfOffer)),
     )
 
-  /** Owns the network until it is told to stop. */
-  const tenure = Effect.gen(function* () {
-    const owned = yield* own
-    if (owned === null) return
-    const sending = sendingOf(owned)
-    const replays = yield* makeReplays(sending)
+  const runOwned = Effect.gen(function* () {
+    const owned = yield* OwnedNetwork
+    const replays = yield* makeReplays()
     if (replaysEnded) replays.end()
     present = { owner: owned.owner, replays, offer }
     yield* options.onClaimed.pipe(untilStored(condition.status))
-    if (storage.outbox !== undefined) yield* emitOwed(storage.outbox, owned.owner, condition.status)
-    yield* Effect.forkScoped(options.maintain(owned.owner))
-    yield* Effect.forkScoped(watchBacklogs(storage, network, (counts) => Object.assign(condition, counts)))
-    yield* Effect.raceFirst(live(sending, replays), owned.lease.keep(storage, owned.owner, condition.status))
-    yield* releaseNetwork(storage, owned.owner)
+    yield* deliverOutboxBacklog
+    yield* Effect.forkScoped(prunePeriodically(owned.owner, options.retention))
+    yield* Effect.forkScoped(watchBacklogs(network, (counts) => Object.assign(condition, counts)))
+    yield* Effect.raceFirst(live(replays), owned.lease.keep(owned.owner, condition.status))
+    yield* releaseNetwork(owned.owner)
+  }).pipe(Effect.provideServiceEffect(Resenders, makeResenders))
+
+  const tenure = Effect.gen(function* () {
+    const owned = yield* own
+    if (owned === null) return
+    yield* Effect.provideService(runOwned, OwnedNetwork, {
+      ...owned,
+      network,
+      status: condition.status,
+      metrics,
+      sinkHandle: sinks.handle,
+      onGone: options.onGone,
+      onShown: (position) => hub.shown(network, position),
+    })
   }).pipe(
     Effect.ensuring(
       Effect.sync(() => {
@@ -360,7 +337,11 @@ export const makeSupervisor = Effect.fnUntraced(function* (options: {
   })
   const ended = yield* Deferred.make<void>()
   const fiber = yield* Effect.forkScoped(
-    loop.pipe(Effect.ensuring(Deferred.succeed(ended, undefined)), Effect.annotateLogs({ network })),
+    loop.pipe(
+      Effect.provideService(SupervisedNetwork, { ...options, condition, interests }),
+      Effect.ensuring(Deferred.succeed(ended, undefined)),
+      Effect.annotateLogs({ network }),
+    ),
   )
 
   const presentTenure = Effect.suspend((): Effect.Effect<Tenure, Conflict | NotOwner> => {

@@ -1,7 +1,7 @@
 import { Effect, Exit, Scope } from "effect"
-import { NotOwner } from "../storage/error.ts"
 import type { Catalog } from "../definitions/catalog.ts"
 import { Conflict } from "../definitions/error.ts"
+import { NotOwner } from "../storage/error.ts"
 import type { Ending } from "./network-condition.ts"
 import type { Supervisor } from "./supervisor.ts"
 

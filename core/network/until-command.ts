@@ -8,11 +8,11 @@ import type { Command } from "./supervisor-command.ts"
  *
  * @param isOver looked at after other commands: whether they changed what it runs for
  */
-export type UntilCommand = <A, E>(
-  run: Effect.Effect<A, E, Scope.Scope>,
+export type UntilCommand = <A, E, R>(
+  run: Effect.Effect<A, E, R>,
   leave: Effect.Effect<void>,
   isOver: () => boolean,
-) => Effect.Effect<A | null, E, Scope.Scope>
+) => Effect.Effect<A | null, E, R | Scope.Scope>
 
 export const makeUntilCommand = (options: {
   readonly commands: Queue.Queue<Command>
@@ -42,8 +42,8 @@ export const makeUntilCommand = (options: {
     }
   })
 
-  return Effect.fnUntraced(function* <A, E>(
-    run: Effect.Effect<A, E, Scope.Scope>,
+  return Effect.fnUntraced(function* <A, E, R>(
+    run: Effect.Effect<A, E, R>,
     leave: Effect.Effect<void>,
     isOver: () => boolean,
   ) {

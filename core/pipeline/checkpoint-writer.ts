@@ -1,10 +1,10 @@
 import { Clock, Effect, Latch } from "effect"
+import type { ProgressTracker } from "../delivery/checkpoint-tracker.ts"
+import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { untilStored } from "../delivery/until-stored.ts"
 import { compareCursors, type Cursor } from "../model/cursor.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import type { Owner, Storage } from "../storage/storage.ts"
-import { untilStored } from "../delivery/until-stored.ts"
-import type { PipelineStatus } from "../delivery/status.ts"
-import type { ProgressTracker } from "../delivery/checkpoint-tracker.ts"
+import { Storage } from "../storage/storage.ts"
 
 /** Follows the tracker's watermark with the stored checkpoint, coalescing what moves while it writes. */
 export interface CheckpointWriter {
@@ -22,15 +22,14 @@ export interface CheckpointWriter {
 const COALESCE = "20 millis"
 
 export const makeCheckpointWriter = Effect.fnUntraced(function* (options: {
-  readonly storage: Storage["Service"]
-  readonly owner: Owner
-  readonly status: PipelineStatus
   readonly tracker: ProgressTracker
   readonly initial: Cursor | null
   /** Told after each stored checkpoint. */
   readonly onStored: (cursor: Cursor, at: number) => Effect.Effect<void>
-}): Effect.fn.Return<CheckpointWriter> {
-  const { storage, owner, status, tracker } = options
+}): Effect.fn.Return<CheckpointWriter, never, Storage | OwnedNetwork> {
+  const { tracker } = options
+  const storage = yield* Storage
+  const { owner, status } = yield* OwnedNetwork
   const latch = yield* Latch.make(false)
   let written = options.initial
   const isAhead = (cursor: Cursor | null): cursor is Cursor =>

@@ -1,5 +1,4 @@
-import type { Cursor } from "../model/cursor.ts"
-import { isAfter } from "../model/cursor.ts"
+import { type Cursor, isAfter } from "../model/cursor.ts"
 import type { Fields, JsonObject } from "../model/fields.ts"
 import type { Gate } from "../model/policy.ts"
 import { encodePayload } from "../model/sink-event.ts"

@@ -1,24 +1,22 @@
-import { Cause, Clock, Deferred, Effect, Exit, Fiber, FiberSet, Option, Scope } from "effect"
+import { Cause, Context, Deferred, Effect, Exit, Fiber, FiberSet, Option, Scope } from "effect"
+import { byDefinition } from "../delivery/attempt-policy.ts"
+import { makeBufferAge } from "../delivery/buffer-age.ts"
+import { ProgressTracker, type Slot } from "../delivery/checkpoint-tracker.ts"
+import { Draining } from "../delivery/draining.ts"
+import { exposeBuffer } from "../delivery/metrics.ts"
+import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { Resenders } from "../delivery/resend/resenders.ts"
+import type { DeliveryServices } from "../delivery/services.ts"
+import { makeSettler } from "../delivery/settler.ts"
+import { makeSinkWorker, type SinkWorker } from "../delivery/sink-worker.ts"
+import type { WorkItem } from "../delivery/work-item.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { SourceBatch } from "../plugin/source.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import type { DeliveryRow, Owner, Storage } from "../storage/storage.ts"
-import { byDefinition } from "../delivery/attempt-policy.ts"
-import { BufferAge } from "../delivery/buffer-age.ts"
+import { type DeliveryRow, Storage } from "../storage/storage.ts"
 import { makeCheckpointWriter } from "./checkpoint-writer.ts"
-import { Draining } from "../delivery/draining.ts"
-import type { InterestVersions } from "./interest-versions.ts"
-import type { HeldLease } from "../delivery/lease.ts"
-import type { CompiledMonitor, SinksOf } from "./matcher.ts"
-import { exposeBuffer, type NetworkMetrics } from "../delivery/metrics.ts"
+import type { NetworkMonitors } from "./monitors.ts"
 import { makeProcessor, type Processor } from "./processor.ts"
-import type { Resenders } from "../delivery/resend/resenders.ts"
-import { makeSettler } from "../delivery/settler.ts"
-import type { SinkHandle } from "../delivery/sink-handle.ts"
-import { makeSinkWorker, type SinkWorker } from "../delivery/sink-worker.ts"
-import type { WorkItem } from "../delivery/work-item.ts"
-import type { PipelineStatus } from "../delivery/status.ts"
-import { ProgressTracker, type Slot } from "../delivery/checkpoint-tracker.ts"
 
 export type PipelineFault = StorageError | NotOwner
 
@@ -51,30 +49,11 @@ export interface Pipeline {
 
 const slotKey = (cursor: Cursor): string => `${cursor.primary}:${cursor.secondary}`
 
-export const makePipeline = Effect.fnUntraced(function* (options: {
-  readonly owner: Owner
-  readonly lease: HeldLease
-  readonly metrics: NetworkMetrics
-  readonly storage: Storage["Service"]
-  readonly status: PipelineStatus
-  readonly resenders: Resenders
-  readonly interests: InterestVersions
-  readonly sinksOf: SinksOf
-  /** Whether a sink has a durable buffer does not change while a pipeline is open. */
-  readonly sinkHandle: (sink: string) => SinkHandle
-  /** Is told that a sink's receiver is gone for good; pauses the sink at once. */
-  readonly onGone: (sink: string, reason: string) => Effect.Effect<void>
-  readonly isEffective: (monitor: CompiledMonitor) => boolean
-  /** The cursor behind which a monitor, as it is now, sees events; null before its first batch, or if it is gone. */
-  readonly effectiveFrom: (monitor: CompiledMonitor) => Cursor | null
-  readonly onEffective: (monitor: CompiledMonitor, from: Cursor) => void
-  readonly onWaiting: (monitor: CompiledMonitor, reason: string) => void
-  readonly onPredicateFailure: (monitor: string, reason: string) => void
-  readonly onShown: (feedPosition: number) => Effect.Effect<void>
-  readonly onCheckpoint: (cursor: Cursor, at: number) => Effect.Effect<void>
-}): Effect.fn.Return<Pipeline, PipelineFault, Scope.Scope> {
-  const { owner, lease, metrics, storage, status } = options
-  const { network } = owner
+export const makePipeline = Effect.fnUntraced(function* (
+  onCheckpoint: (cursor: Cursor, at: number) => Effect.Effect<void>,
+): Effect.fn.Return<Pipeline, PipelineFault, Scope.Scope | DeliveryServices | NetworkMonitors> {
+  const storage = yield* Storage
+  const { network, owner, sinkHandle } = yield* OwnedNetwork
   const fault = yield* Deferred.make<never, PipelineFault>()
   const tracker = new ProgressTracker()
   const row = yield* storage.pipeline(network)
@@ -84,7 +63,7 @@ export const makePipeline = Effect.fnUntraced(function* (options: {
   /** Forks a fiber whose end other than by success, or by the end of the pipeline, is the pipeline's fault. */
   const fibers = yield* FiberSet.make<void, PipelineFault>()
   let ending = false
-  const supervise = (effect: Effect.Effect<void, PipelineFault>) =>
+  const supervise = <R>(effect: Effect.Effect<void, PipelineFault, R>) =>
     FiberSet.run(
       fibers,
       Effect.onExit(effect, (exit) =>
@@ -94,24 +73,10 @@ export const makePipeline = Effect.fnUntraced(function* (options: {
       ),
     )
 
-  const checkpoints = yield* makeCheckpointWriter({
-    storage,
-    owner,
-    status,
-    tracker,
-    initial: row?.checkpoint ?? null,
-    onStored: options.onCheckpoint,
-  })
-  const settler = yield* makeSettler({
-    storage,
-    owner,
-    status,
-    metrics,
-    resenders: options.resenders,
-    onWritten: (slots) => {
-      for (const slot of slots) tracker.complete(slot)
-      checkpoints.wake()
-    },
+  const checkpoints = yield* makeCheckpointWriter({ tracker, initial: row?.checkpoint ?? null, onStored: onCheckpoint })
+  const settler = yield* makeSettler((slots) => {
+    for (const slot of slots) tracker.complete(slot)
+    checkpoints.wake()
   })
 
   // Slots of owed rows stand before anything new, so that the checkpoint waits for them as before the restart.
@@ -129,38 +94,32 @@ export const makePipeline = Effect.fnUntraced(function* (options: {
   })
 
   const scope = yield* Effect.scope
-  const clock = yield* Clock.Clock
+  // A worker can also be created from the fiber of an API call, which lacks these services.
+  const services = Context.pick(Storage, OwnedNetwork, Resenders)(yield* Effect.context<DeliveryServices>())
   const owedSinks = new Set(yield* storage.owedSinks(network))
   const workers = new Map<string, SinkWorker>()
   const workerFibers: Array<Fiber.Fiber<void, PipelineFault>> = []
   const ensureWorker = Effect.fnUntraced(function* (sink: string) {
     const existing = workers.get(sink)
     if (existing !== undefined) return existing
-    const handle = options.sinkHandle(sink)
-    const age = new BufferAge({ network, sink, storage, status, clock })
-    const worker = makeSinkWorker({
+    const age = yield* Effect.provideContext(makeBufferAge(sink), services)
+    const worker = yield* makeSinkWorker({
       sink,
-      handle,
-      isDurable: handle.isDurable,
-      storage,
-      owner,
-      lease,
-      metrics,
-      status,
+      // A change of the buffer reopens the pipeline.
+      isDurable: sinkHandle(sink).isDurable,
       settler,
-      resender: options.resenders.of(sink),
       draining,
       policy: byDefinition,
-      clock,
-      onGone: options.onGone,
       readsOwed: owedSinks.has(sink),
       toItem,
-      beforePull: age.look,
-    })
+      beforePull: age.refresh,
+    }).pipe(Effect.provideContext(services))
+    // Another fiber may have created one in the meantime.
+    if (workers.has(sink)) return workers.get(sink)!
     workers.set(sink, worker)
     workerFibers.push(yield* supervise(worker.run))
     if (worker.pulls) {
-      yield* exposeBuffer(network, sink, () => (worker.isIdle() ? 0 : age.seconds)).pipe(Scope.provide(scope))
+      yield* exposeBuffer(network, sink, () => (worker.isIdle() ? 0 : age.seconds())).pipe(Scope.provide(scope))
     }
     return worker
   })
@@ -186,27 +145,13 @@ export const makePipeline = Effect.fnUntraced(function* (options: {
   })
 
   const processor = yield* makeProcessor({
-    network,
-    storage,
-    owner,
-    metrics,
-    status,
     tracker,
     checkpoints,
-    interests: options.interests,
-    sinksOf: options.sinksOf,
-    isEffective: options.isEffective,
-    effectiveFrom: options.effectiveFrom,
-    onEffective: options.onEffective,
-    onWaiting: options.onWaiting,
-    onPredicateFailure: options.onPredicateFailure,
     room: (sink) => {
       const worker = workers.get(sink)
       return worker === undefined ? 0 : worker.room()
     },
-    isDurable: (sink) => options.sinkHandle(sink).isDurable,
     dispatch,
-    onShown: options.onShown,
     minted: () => minted,
     onMinted: (cursor) => {
       minted = cursor

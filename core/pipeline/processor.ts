@@ -1,29 +1,28 @@
 import { type Cause, Clock, Deferred, Effect, Option, Queue, type Tracer } from "effect"
+import type { ProgressTracker, Slot } from "../delivery/checkpoint-tracker.ts"
+import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { untilStored } from "../delivery/until-stored.ts"
+import type { WorkItem } from "../delivery/work-item.ts"
 import { compareCursors, type Cursor, formatCursor, isAfter } from "../model/cursor.ts"
 import type { Anchor, LateBatch, RecordId, SourceBatch, SourceEvent, SourceRecord } from "../plugin/source.ts"
 import { inSpan, presentSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import type { DeliveryRow, NewMatch, Owner, Storage } from "../storage/storage.ts"
+import { type DeliveryRow, type NewMatch, Storage } from "../storage/storage.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks } from "./chunks.ts"
 import { noteDecoding } from "./decoding-status.ts"
 import { groupByCursor } from "./group-matches.ts"
-import type { InterestVersions } from "./interest-versions.ts"
-import { type CompiledMonitor, failureText, matchEvents, type MatchReport, type SinksOf } from "./matcher.ts"
-import { untilStored } from "../delivery/until-stored.ts"
+import { type CompiledMonitor, failureText, matchEvents, type MatchReport } from "./matcher.ts"
+import { NetworkMonitors } from "./monitors.ts"
 import { checkRecords, isAmong } from "./records.ts"
 import { withoutRepeats } from "./repeats.ts"
-import type { NetworkMetrics } from "../delivery/metrics.ts"
-import type { PipelineStatus } from "../delivery/status.ts"
-import type { ProgressTracker, Slot } from "../delivery/checkpoint-tracker.ts"
-import type { WorkItem } from "../delivery/work-item.ts"
 
 /** Matches what the source emits, mints it, and hands the rows to the sinks' workers. */
 export interface Processor {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   /** `onFound` is called with the number of matches that were not stored before. */
   readonly late: (batch: LateBatch, onFound?: OnFound) => Effect.Effect<void>
-  readonly run: Effect.Effect<void, StorageError | NotOwner>
+  readonly run: Effect.Effect<void, StorageError | NotOwner, Storage>
   /** Nothing follows: `run` ends when what was emitted is minted and handed over. */
   readonly end: Effect.Effect<void>
   /** Succeeds when everything emitted so far is minted. */
@@ -72,33 +71,19 @@ interface Pending extends Ground {
 }
 
 export const makeProcessor = Effect.fnUntraced(function* (options: {
-  readonly network: string
-  readonly storage: Storage["Service"]
-  readonly owner: Owner
-  readonly metrics: NetworkMetrics
-  readonly status: PipelineStatus
   readonly tracker: ProgressTracker
   readonly checkpoints: CheckpointWriter
-  readonly interests: InterestVersions
-  readonly sinksOf: SinksOf
-  /** False for a monitor, as it is now, whose first batch is still to come; an edited or deleted one needs none. */
-  readonly isEffective: (monitor: CompiledMonitor) => boolean
-  /** The cursor behind which a monitor, as it is now, sees events; null before its first batch, or if it is gone. */
-  readonly effectiveFrom: (monitor: CompiledMonitor) => Cursor | null
-  readonly onEffective: (monitor: CompiledMonitor, from: Cursor) => void
-  /** Is told why a monitor has not taken effect yet. */
-  readonly onWaiting: (monitor: CompiledMonitor, reason: string) => void
-  readonly onPredicateFailure: (monitor: string, reason: string) => void
   /** How many rows a sink's worker takes at once: 0 while it is busy, null when it never does. */
   readonly room: (sink: string) => number | null
-  /** Whether a sink has a durable buffer. */
-  readonly isDurable: (sink: string) => boolean
   readonly dispatch: (items: ReadonlyArray<WorkItem>) => Effect.Effect<void>
-  readonly onShown: (feedPosition: number) => Effect.Effect<void>
   readonly minted: () => Cursor | null
   readonly onMinted: (cursor: Cursor) => void
-}): Effect.fn.Return<Processor> {
-  const { network, storage, owner, metrics, status, tracker, checkpoints, interests } = options
+}): Effect.fn.Return<Processor, never, Storage | OwnedNetwork | NetworkMonitors> {
+  const { tracker, checkpoints } = options
+  const storage = yield* Storage
+  const { network, owner, metrics, status, sinkHandle, onShown } = yield* OwnedNetwork
+  const { interests, sinksOf, isEffective, effectiveFrom, onEffective, onWaiting, onPredicateFailure } =
+    yield* NetworkMonitors
   const queue = yield* Queue.bounded<Message, Cause.Done>(CAPACITY)
   let pending: Pending | null = null
   /** The end of what was matched, written or pending; null until the first batch of this run. */
@@ -111,7 +96,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     }
     for (const failure of failures) {
       metrics.count("predicateFailures", 1, { monitor: failure.monitor })
-      options.onPredicateFailure(failure.monitor, failureText(failure))
+      onPredicateFailure(failure.monitor, failureText(failure))
     }
     if (failures.length > 0) {
       const [first] = failures
@@ -147,9 +132,9 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     const sinks = [...new Set(matches.flatMap((match) => match.sinks))].filter(isSent)
     for (let turn = 0; turn < TURNS && sinks.some((sink) => options.room(sink) === 0); turn++) yield* Effect.yieldNow
     const offer = new Map(sinks.map((sink) => [sink, options.room(sink) ?? 0]))
-    const durable = new Set(sinks.filter(options.isDurable))
+    const durable = new Set(sinks.filter((sink) => sinkHandle(sink).isDurable))
     // A monitor that was edited since it was matched has another revision, whose first batch is still to come.
-    const effective = seen.filter(({ monitor }) => !options.isEffective(monitor))
+    const effective = seen.filter(({ monitor }) => !isEffective(monitor))
     const checkpoint = matches.length === 0 && tracker.inFlight === 0 ? upTo : null
     const minted = yield* storage
       .mint(owner, {
@@ -167,8 +152,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       .pipe(untilStored(status))
     options.onMinted(upTo)
     if (matches.length > 0) metrics.minted(matches, minted.rows, yield* Clock.currentTimeMillis)
-    for (const { monitor, from } of effective) options.onEffective(monitor, from)
-    if (minted.shown > 0) yield* options.onShown(minted.feedPosition)
+    for (const { monitor, from } of effective) onEffective(monitor, from)
+    if (minted.shown > 0) yield* onShown(minted.feedPosition)
     const slots = new Map<DeliveryRow, Slot>()
     for (const { cursor, rows } of groupByCursor(minted.rows.filter(({ slot }) => slot))) {
       const slot = tracker.begin(cursor, rows.length)
@@ -206,14 +191,14 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     const seen = new Set(before.map(({ monitor }) => monitor))
     const waiting: Array<CompiledMonitor> = []
     for (const monitor of unsure) {
-      if (options.isEffective(monitor) || seen.has(monitor)) continue
+      if (isEffective(monitor) || seen.has(monitor)) continue
       const why = batch.pending?.get(monitor.id)
       if (why === undefined) {
         effective.push({ monitor, from })
         continue
       }
       waiting.push(monitor)
-      options.onWaiting(monitor, why)
+      onWaiting(monitor, why)
     }
     noted = { version: batch.interests, waiting }
     return effective
@@ -248,7 +233,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     }
     const monitors = interests.take(batch.interests)
     noteDecoding(monitors, batch)
-    const matched = matchEvents(network, monitors, options.sinksOf, batch.events, before)
+    const matched = matchEvents(network, monitors, sinksOf, batch.events, before)
     yield* report(matched)
     pending = extend(batch, monitors.values(), before ?? batch.upTo, yield* Clock.currentTimeMillis)
     position = batch.upTo
@@ -281,19 +266,19 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       time: event.time,
       interests: event.interests.filter((id) => {
         const monitor = monitors.get(id)
-        const from = monitor === undefined ? null : options.effectiveFrom(monitor)
+        const from = monitor === undefined ? null : effectiveFrom(monitor)
         return from !== null && isAfter(event.cursor, from)
       }),
       fields: () => event.fields(),
     })
-    const matched = matchEvents(network, monitors, options.sinksOf, batch.events.filter(isBehind).map(seenBy), null)
+    const matched = matchEvents(network, monitors, sinksOf, batch.events.filter(isBehind).map(seenBy), null)
     yield* report(matched)
     const hashes = new Map(batch.resume.map(({ primary, hash }) => [primary, hash]))
     const withHash = <A extends { readonly cursor: Cursor }>(found: A) => {
       const hash = hashes.get(found.cursor.primary)
       return hash === undefined ? [] : [{ ...found, hash }]
     }
-    const fresh = yield* withoutRepeats(storage, network, matched.matches, batch).pipe(untilStored(status))
+    const fresh = yield* withoutRepeats(network, matched.matches, batch).pipe(untilStored(status))
     const found = fresh.flatMap(withHash)
     let records = (batch.records ?? []).filter(isBehind).flatMap(withHash)
     const pieces = found.length === 0 && records.length > 0 ? [{ matches: [] }] : chunks(found)
@@ -311,7 +296,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
             })
             .pipe(untilStored(status))
           onFound?.(late.shown)
-          if (late.shown > 0) yield* options.onShown(late.feedPosition)
+          if (late.shown > 0) yield* onShown(late.feedPosition)
           return late.rows.map((row): WorkItem => ({ row, slot: null, span }))
         }),
       )
@@ -345,7 +330,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     },
   })
 
-  const handle = (message: Message): Effect.Effect<void, StorageError | NotOwner> => {
+  const handle = (message: Message): Effect.Effect<void, StorageError | NotOwner, Storage> => {
     if (message._tag === "Settle")
       return Effect.andThen(flush, Effect.asVoid(Deferred.succeed(message.done, undefined)))
     const process = () =>

@@ -1,19 +1,19 @@
 import { Effect } from "effect"
 import type { Match } from "../model/sink-event.ts"
 import type { LateBatch } from "../plugin/source.ts"
-import type { NewMatch, Storage } from "../storage/storage.ts"
+import { type NewMatch, Storage } from "../storage/storage.ts"
 
 /**
  * Leaves out the late matches that are stored under another id. Matches with one fingerprint are paired one to one, those
  * with the same id first; these stay in the list, because storage recognises them.
  */
 export const withoutRepeats = Effect.fnUntraced(function* (
-  storage: Storage["Service"],
   network: string,
   matches: ReadonlyArray<NewMatch>,
   { fingerprint }: LateBatch,
 ) {
   if (fingerprint === undefined || matches.length === 0) return matches
+  const storage = yield* Storage
   const payloads = yield* storage.payloads(network, matches[0]!.cursor.primary, matches.at(-1)!.cursor.primary)
   const read = (payload: string) => {
     const { id, monitor, event } = JSON.parse(payload) as Match

@@ -1,8 +1,8 @@
 import { Effect } from "effect"
-import type { StorageError } from "../storage/error.ts"
-import type { DeadLetterFilter, DeadLetterRow, LetterFilter } from "../storage/dead-letter.ts"
-import type { Storage } from "../storage/storage.ts"
 import { noReplayReasons } from "../definitions/error.ts"
+import type { DeadLetterFilter, DeadLetterRow, LetterFilter } from "../storage/dead-letter.ts"
+import type { StorageError } from "../storage/error.ts"
+import { Storage } from "../storage/storage.ts"
 import type { Skipped } from "./skipped.ts"
 
 /** What of a network's letters is replayed. */
@@ -71,10 +71,13 @@ class Lane {
 }
 
 /** The oldest letters that can be sent, as many as are asked for. */
-export const chooseLetters = Effect.fnUntraced(function* (
-  storage: Storage["Service"],
-  { filter, after, first, refusalOf }: BulkReplay,
-): Effect.fn.Return<Choice, StorageError> {
+export const chooseLetters = Effect.fnUntraced(function* ({
+  filter,
+  after,
+  first,
+  refusalOf,
+}: BulkReplay): Effect.fn.Return<Choice, StorageError, Storage> {
+  const storage = yield* Storage
   const counts = yield* storage.deadLetterCounts(filter.network)
   const sinks = new Set(counts.map(({ sink }) => sink).filter((sink) => [undefined, sink].includes(filter.sink)))
   let lanes: Array<Lane> = []
@@ -109,12 +112,12 @@ const unsendable = (reason: string): string => `a letter cannot be replayed: ${r
 
 /** Counts what a bulk replay passed over between two places, so that calls one behind another count each letter once. */
 export const countPassed = Effect.fnUntraced(function* (
-  storage: Storage["Service"],
   passed: Choice["passed"],
   after: number,
   end: number | null,
   skipped: Skipped,
-): Effect.fn.Return<void, StorageError> {
+): Effect.fn.Return<void, StorageError, Storage> {
+  const storage = yield* Storage
   const upTo = end ?? Number.MAX_SAFE_INTEGER
   for (const { filter, why } of passed) {
     for (let place = after, isLast = false; !isLast;) {

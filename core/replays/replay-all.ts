@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import { Probation } from "../delivery/attempt-policy.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import type { Storage } from "../storage/storage.ts"
-import { type BulkReplay, type Chosen, chooseLetters, countPassed } from "./choose-letters.ts"
+import { type BulkReplay, chooseLetters, type Chosen, countPassed } from "./choose-letters.ts"
 import type { Replays } from "./replays.ts"
 import { Skipped } from "./skipped.ts"
 
@@ -28,11 +28,10 @@ export interface BulkOutcome {
  */
 export const replayAll = Effect.fnUntraced(function* (
   replays: Replays,
-  storage: Storage["Service"],
   what: BulkReplay,
-): Effect.fn.Return<BulkOutcome, StorageError | NotOwner> {
+): Effect.fn.Return<BulkOutcome, StorageError | NotOwner, Storage> {
   const skipped = new Skipped()
-  const { letters, end: chosen, passed } = yield* chooseLetters(storage, what)
+  const { letters, end: chosen, passed } = yield* chooseLetters(what)
   let firstLeft: number | null = null
   let delivered = 0
   let failed = 0
@@ -59,7 +58,7 @@ export const replayAll = Effect.fnUntraced(function* (
     discard: true,
   })
   const end = firstLeft === null ? chosen : firstLeft - 1
-  yield* countPassed(storage, passed, what.after, end, skipped)
+  yield* countPassed(passed, what.after, end, skipped)
   yield* Effect.logInfo(
     `replayed dead letters: ${delivered} delivered, ${failed} failed, ${skipped.count} left as they were`,
   )

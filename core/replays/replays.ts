@@ -1,16 +1,18 @@
 import { Effect, Exit, Fiber, Latch, Option, type Scope, Semaphore } from "effect"
-import { deliveryId, type Match, matchBody, type SinkEvent } from "../model/sink-event.ts"
 import type { AttemptPolicy } from "../delivery/attempt-policy.ts"
 import { deliverWithRetry, type DeliveryResult } from "../delivery/attempts.ts"
 import { Draining } from "../delivery/draining.ts"
-import { untilStored } from "../delivery/until-stored.ts"
+import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { Resenders } from "../delivery/resend/resenders.ts"
+import type { DeliveryServices } from "../delivery/services.ts"
 import type { SinkHandle } from "../delivery/sink-handle.ts"
+import { untilStored } from "../delivery/until-stored.ts"
+import { deliveryId, type Match, matchBody, type SinkEvent } from "../model/sink-event.ts"
 import type { Sink } from "../plugin/sink.ts"
-import type { NotOwner, StorageError } from "../storage/error.ts"
 import type { DeadLetterRow, NoReplay } from "../storage/dead-letter.ts"
-import type { Outbox, Outcome } from "../storage/storage.ts"
+import type { NotOwner, StorageError } from "../storage/error.ts"
+import { type Outbox, type Outcome, Storage } from "../storage/storage.ts"
 import { noReplay } from "../storage/tuples/dead-letter.ts"
-import type { Sending } from "../delivery/sending.ts"
 import { sinkRefusal } from "./sink-refusal.ts"
 
 type Fault = StorageError | NotOwner
@@ -82,11 +84,14 @@ const retractionFirst = (sink: string): string =>
 
 const eventOf = (payload: string): SinkEvent => ({ type: "match", ...(JSON.parse(payload) as Match) })
 
-export const makeReplays = Effect.fnUntraced(function* (
-  options: Sending,
-): Effect.fn.Return<Replays, never, Scope.Scope> {
-  const { network, storage, status, metrics } = options
-  const { owner, lease } = options.ownership
+export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
+  Replays,
+  never,
+  Scope.Scope | DeliveryServices
+> {
+  const storage = yield* Storage
+  const { network, owner, lease, status, metrics, sinkHandle, onGone } = yield* OwnedNetwork
+  const resenders = yield* Resenders
   const scope = yield* Effect.scope
   const turns = new Map<string, Semaphore.Semaphore>()
   const underWay = new Set<number>()
@@ -124,7 +129,7 @@ export const makeReplays = Effect.fnUntraced(function* (
     const delivery = { id: deliveryId(letter.matchId, letter.life, letter.kind), body: matchBody(payload), nonce }
     const event = eventOf(payload)
     const trace = { network, sink: letter.sink }
-    const resender = options.resenders.of(letter.sink)
+    const resender = resenders.of(letter.sink)
     // The retraction of an earlier life may have failed a moment ago, or under another owner.
     if (letter.life > 1) resender.refresh()
     /** Attempts with every config that the sink has had. */
@@ -153,7 +158,7 @@ export const makeReplays = Effect.fnUntraced(function* (
       // Before anything is written: that may take long, and the sink be another by then.
       const failure = end._tag === "Dead" ? end.failure : null
       if (failure?._tag === "Permanent" && failure.gone === true && handle.runtime === runtime) {
-        yield* options.onGone(letter.sink, failure.reason)
+        yield* onGone(letter.sink, failure.reason)
       }
       if (end._tag === "Delivered") resender.matchDelivered()
       return { ...end, attempts: made }
@@ -181,7 +186,7 @@ export const makeReplays = Effect.fnUntraced(function* (
     during: Period,
   ): Effect.fn.Return<Replayed, Fault> {
     const { sink } = letter
-    const handle = options.sinkHandle(sink)
+    const handle = sinkHandle(sink)
     const given = Effect.as(during.givesUp.await, GIVEN_UP)
     const result = yield* Effect.raceFirst(attempts(letter, payload, handle, policy, during), given)
     policy.ended(result)
@@ -214,7 +219,7 @@ export const makeReplays = Effect.fnUntraced(function* (
     policy: AttemptPolicy,
     during: Period,
   ): Effect.fn.Return<Replayed, Fault> {
-    const handle = options.sinkHandle(sink)
+    const handle = sinkHandle(sink)
     const refusal = sinkRefusal(sink, handle)
     if (refusal !== null) return { _tag: "Left", reason: refusal }
     if (policy.next(handle.runtime!) === null) return { _tag: "Left", reason: sinkDown(sink) }

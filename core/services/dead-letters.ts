@@ -229,7 +229,9 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       if (filter.sink !== undefined) yield* canTake(filter.sink)
       const what = { filter, after: place, first: Math.max(1, Math.min(first, MAX_REPLAYS)), refusalOf }
       // Whoever asked for it may be gone long before it ends.
-      const { end, ...counts } = yield* Fiber.join(yield* Effect.forkIn(replayAll(replays, storage, what), scope))
+      const { end, ...counts } = yield* Fiber.join(
+        yield* Effect.forkIn(Effect.provideService(replayAll(replays, what), Storage, storage), scope),
+      )
       return { ...counts, endCursor: end === null ? null : deadLetterCursor(end) }
     }),
 

@@ -4,16 +4,15 @@ import type { Egress } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import { type NotOwner, StaleResources, type StorageError } from "../storage/error.ts"
-import { type NewInvalidation, type Owner, Storage } from "../storage/storage.ts"
+import { type NewInvalidation, Storage } from "../storage/storage.ts"
 import type { ResourceChanges, ResourceKind, SeedRecord, Stored } from "../storage/stored.ts"
 import { Catalog } from "../definitions/catalog.ts"
 import type { CheckedSet } from "../definitions/check-definitions.ts"
 import { type Deletions, makeDeletions } from "./deletions.ts"
 import { warnOfDigests } from "../definitions/digest-warnings.ts"
 import { Conflict } from "../definitions/error.ts"
-import { FeedHub } from "../feed/hub.ts"
+import type { FeedHub } from "../feed/hub.ts"
 import { makeHolder } from "../storage/holder.ts"
-import { maintain } from "../network/pruning.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
 import { persistently } from "../delivery/repeat-forever.ts"
 import { monitorEntry, takeUpResources } from "../definitions/resource-sync.ts"
@@ -104,8 +103,7 @@ const CLOSE_MS = 2_000
 const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const storage = yield* Storage
   const plugins = yield* Plugins
-  const hub = yield* FeedHub
-  const context = yield* Effect.context<Egress | Secrets>()
+  const context = yield* Effect.context<Storage | Plugins | FeedHub | Egress | Secrets>()
   // What runs lives in a scope of its own: everything in it outlives the drain, whenever it was added.
   const scope = yield* Scope.make()
   yield* Effect.addFinalizer((exit) =>
@@ -170,23 +168,18 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       holder,
       catalog,
       sinks,
-      plugins,
-      storage,
-      hub,
       drainTimeoutMs: settings.drainTimeoutMs,
       journalDepth: () => journalDepthOf(network),
       onClaimed: readEffectiveFrom((id) => id === network),
       onGone: (sink, reason) => pauses.gone(sink, reason),
-      maintain: (owner: Owner) =>
-        maintain(storage, owner, () =>
-          catalog.rechecking.has(network)
-            ? null
-            : {
-                journalDepth: journalDepthOf(network),
-                feedRetention: settings.feedRetention,
-                actionRetention: settings.actionRetentionMs,
-              },
-        ),
+      retention: () =>
+        catalog.rechecking.has(network)
+          ? null
+          : {
+              journalDepth: journalDepthOf(network),
+              feedRetention: settings.feedRetention,
+              actionRetention: settings.actionRetentionMs,
+            },
     }).pipe(Scope.provide(own), Effect.provideContext(context)),
   )
   const { refresh, between, isHeldByOther } = supervisors

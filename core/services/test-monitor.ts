@@ -8,7 +8,7 @@ import { matchEvents } from "../pipeline/matcher.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { SourceError } from "../plugin/error.ts"
 import { SourceRefused } from "../plugin/error.ts"
-import type { Plugins } from "../plugin/registry.ts"
+import { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import { Refused } from "../definitions/error.ts"
 import { buildSource } from "../network/source-runner.ts"
@@ -29,7 +29,8 @@ export const testMonitor = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ReadonlyArray<MatchView>, Refused | SourceError, Egress | Secrets> {
   return yield* Effect.scoped(
     Effect.gen(function* () {
-      const source = yield* buildSource(plugins, network).pipe(
+      const source = yield* buildSource(network).pipe(
+        Effect.provideService(Plugins, plugins),
         Effect.mapError(({ reason }) => new SourceRefused({ reason })),
       )
       const interests = { version: 1, interests: [{ id: monitor.id, selector }] }

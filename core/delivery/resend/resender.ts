@@ -1,17 +1,15 @@
-import { Clock, Effect, Latch, Random, Semaphore, Stream } from "effect"
+import { Clock, Context, Effect, Latch, Random, Semaphore, Stream } from "effect"
 import { deliveryId, retractedBody } from "../../model/sink-event.ts"
 import { type DeliveryError, RateLimited, Transient } from "../../plugin/error.ts"
 import type { DeadRetraction } from "../../storage/dead-retraction.ts"
 import type { NotOwner, StorageError } from "../../storage/error.ts"
-import type { DeliveryRow, Owner, Storage } from "../../storage/storage.ts"
-import { backoffMs } from "../backoff.ts"
-import { deadRetractionsOf, isResendable, isTransient } from "./dead-retractions.ts"
+import { type DeliveryRow, Storage } from "../../storage/storage.ts"
 import { attemptOnceInSpan, classOf, retryAfterOf } from "../attempts.ts"
-import type { HeldLease } from "../lease.ts"
-import type { NetworkMetrics } from "../metrics.ts"
+import { backoffMs } from "../backoff.ts"
+import { OwnedNetwork } from "../owned-network.ts"
+import type { SinkRuntime } from "../sink-handle.ts"
 import { untilStored } from "../until-stored.ts"
-import type { SinkHandle, SinkRuntime } from "../sink-handle.ts"
-import type { PipelineStatus } from "../status.ts"
+import { deadRetractionsOf, isResendable, isTransient } from "./dead-retractions.ts"
 
 type Fault = StorageError | NotOwner
 
@@ -39,16 +37,6 @@ export interface Resender {
   readonly run: Effect.Effect<never, Fault>
 }
 
-export interface ResenderOptions {
-  readonly storage: Storage["Service"]
-  readonly owner: Owner
-  readonly lease: HeldLease
-  readonly status: PipelineStatus
-  readonly metrics: NetworkMetrics
-  /** Pauses a sink whose receiver says that it is gone. */
-  readonly onGone: (sink: string, reason: string) => Effect.Effect<void>
-}
-
 /** The timer's delays. They are independent of the sink's policy, so that its return is noticed well within a minute. */
 const TIMER = { initialBackoffMs: 2_000, maxBackoffMs: 15_000 }
 
@@ -67,9 +55,10 @@ const heldBackBy = (error: DeliveryError): DeliveryError => {
     : new Transient({ reason })
 }
 
-export const makeResender = (sink: string, handle: SinkHandle, options: ResenderOptions): Resender => {
-  const { storage, owner, lease, status, metrics } = options
-  const { network } = owner
+export const makeResender = (sink: string, context: Context.Context<Storage | OwnedNetwork>): Resender => {
+  const storage = Context.get(context, Storage)
+  const { network, owner, lease, status, metrics, sinkHandle, onGone } = Context.get(context, OwnedNetwork)
+  const handle = sinkHandle(sink)
   const exclusively = Semaphore.makeUnsafe(1).withPermits(1)
   const refreshed = Latch.makeUnsafe(false)
   /** What is left to resend, by `seq`, oldest first. */
@@ -86,9 +75,10 @@ export const makeResender = (sink: string, handle: SinkHandle, options: Resender
 
   const load = Effect.gen(function* () {
     const loading = version
-    const found = yield* deadRetractionsOf(storage, network, sink).pipe(
+    const found = yield* deadRetractionsOf(network, sink).pipe(
       Stream.filter(isResendable),
       Stream.runCollect,
+      Effect.provideService(Storage, storage),
       untilStored(status),
     )
     // New failures may be a new outage.
@@ -129,7 +119,7 @@ export const makeResender = (sink: string, handle: SinkHandle, options: Resender
         : Effect.logError(`a resent retraction was refused: ${reason}; fix the receiver, then call offerRetractions`)
     yield* Effect.annotateLogs(log, { sink, match: matchId })
     if (error?._tag === "Permanent" && error.gone === true && handle.runtime === runtime) {
-      yield* options.onGone(sink, error.reason)
+      yield* onGone(sink, error.reason)
     }
     return null
   })

@@ -1,28 +1,33 @@
-import { Effect, FiberMap, Latch } from "effect"
+import { Context, Effect, FiberMap, Latch } from "effect"
 import type { NotOwner, StorageError } from "../../storage/error.ts"
-import { sinksWithDeadRetractions } from "./dead-retractions.ts"
+import type { Storage } from "../../storage/storage.ts"
+import { OwnedNetwork } from "../owned-network.ts"
 import { untilStored } from "../until-stored.ts"
-import { makeResender, type Resender, type ResenderOptions } from "./resender.ts"
-import type { SinkHandle } from "../sink-handle.ts"
+import { sinksWithDeadRetractions } from "./dead-retractions.ts"
+import { makeResender, type Resender } from "./resender.ts"
 
 type Fault = StorageError | NotOwner
 
 /** The resenders of a network, one for each sink, for as long as this process owns it. */
-export interface Resenders {
-  readonly of: (sink: string) => Resender
-  /** Finds the stored dead retractions, then runs an effect with the timers of all sinks next to it. */
-  readonly during: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | Fault, R>
-}
+export class Resenders extends Context.Service<
+  Resenders,
+  {
+    readonly of: (sink: string) => Resender
+    /** Finds the stored dead retractions, then runs an effect with the timers of all sinks next to it. */
+    readonly during: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | Fault, R | Storage>
+  }
+>()("blockwatcher/Resenders") {}
 
-export const makeResenders = (sinkHandle: (sink: string) => SinkHandle, options: ResenderOptions): Resenders => {
-  const { storage, owner, status } = options
+export const makeResenders = Effect.gen(function* () {
+  const context = yield* Effect.context<Storage | OwnedNetwork>()
+  const { network, status } = yield* OwnedNetwork
   const resenders = new Map<string, Resender>()
   const added = Latch.makeUnsafe(false)
 
   const of = (sink: string): Resender => {
     const existing = resenders.get(sink)
     if (existing !== undefined) return existing
-    const resender = makeResender(sink, sinkHandle(sink), options)
+    const resender = makeResender(sink, context)
     resenders.set(sink, resender)
     added.openUnsafe()
     return resender
@@ -38,12 +43,12 @@ export const makeResenders = (sinkHandle: (sink: string) => SinkHandle, options:
     return yield* Effect.raceFirst(Effect.forever(startNew), Effect.andThen(FiberMap.join(timers), Effect.never))
   }).pipe(Effect.scoped)
 
-  return {
+  return Resenders.of({
     of,
     during: Effect.fnUntraced(function* (effect) {
-      const sinks = yield* sinksWithDeadRetractions(storage, owner.network).pipe(untilStored(status))
+      const sinks = yield* sinksWithDeadRetractions(network).pipe(untilStored(status))
       for (const sink of sinks) of(sink).refresh()
       return yield* Effect.raceFirst(runTimers, effect)
     }),
-  }
-}
+  })
+})

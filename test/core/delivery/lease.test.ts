@@ -62,7 +62,7 @@ describe("a lease", () => {
           answer = () => resume(Effect.void)
         }),
       )
-      yield* Effect.forkScoped(lease.keep(storage, owner, new PipelineStatus()))
+      yield* Effect.forkScoped(lease.keep(owner, new PipelineStatus()).pipe(Effect.provideService(Storage, storage)))
       passed(20_000)
       const waiting = yield* Effect.forkScoped(lease.untilCovers(1_000), { startImmediately: true })
       yield* waitUntil("it is renewed", () => renewals.length === 1)
@@ -85,7 +85,7 @@ describe("a lease", () => {
       const lease = new HeldLease(1_000, instant())
       const renewals: Array<number> = []
       const storage = renewing((_, ms) => Effect.sync(() => void renewals.push(ms)))
-      yield* Effect.forkScoped(lease.keep(storage, owner, new PipelineStatus()))
+      yield* Effect.forkScoped(lease.keep(owner, new PipelineStatus()).pipe(Effect.provideService(Storage, storage)))
       assert.isFalse(lease.covers(30_000))
       yield* lease.untilCovers(30_000)
       assert.deepStrictEqual(renewals, [60_000])
@@ -101,7 +101,7 @@ describe("a lease", () => {
       const storage = renewing(() =>
         broken ? Effect.fail(new StorageError({ operation: "renew", reason: "away", retryable: true })) : Effect.void,
       )
-      yield* Effect.forkScoped(lease.keep(storage, owner, status))
+      yield* Effect.forkScoped(lease.keep(owner, status).pipe(Effect.provideService(Storage, storage)))
       passed(20_000)
       const waiting = yield* Effect.forkScoped(lease.untilCovers(1_000), { startImmediately: true })
       yield* waitUntil("it is shown", () => status.storage === "storage: renew: away")
@@ -116,7 +116,9 @@ describe("a lease", () => {
     Effect.gen(function* () {
       const lease = new HeldLease(1_000, instant())
       const storage = renewing(() => Effect.fail(new NotOwner({ network: "test" })))
-      const keeping = yield* Effect.forkScoped(lease.keep(storage, owner, new PipelineStatus()))
+      const keeping = yield* Effect.forkScoped(
+        lease.keep(owner, new PipelineStatus()).pipe(Effect.provideService(Storage, storage)),
+      )
       passed(20_000)
       const waiting = yield* Effect.forkScoped(lease.untilCovers(1_000), { startImmediately: true })
       const exit = yield* Fiber.await(keeping)

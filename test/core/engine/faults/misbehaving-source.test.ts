@@ -1,12 +1,16 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Scheduler } from "effect"
 import { describe } from "vitest"
+import { ProgressTracker } from "../../../../core/delivery/checkpoint-tracker.ts"
+import { HeldLease, instant } from "../../../../core/delivery/lease.ts"
+import { NetworkMetrics } from "../../../../core/delivery/metrics.ts"
+import { OwnedNetwork } from "../../../../core/delivery/owned-network.ts"
+import { SinkHandle } from "../../../../core/delivery/sink-handle.ts"
+import { PipelineStatus } from "../../../../core/delivery/status.ts"
 import { endOf, SourceUnavailable, Storage } from "../../../../core/index.ts"
 import { InterestVersions } from "../../../../core/pipeline/interest-versions.ts"
+import { NetworkMonitors } from "../../../../core/pipeline/monitors.ts"
 import { makeProcessor } from "../../../../core/pipeline/processor.ts"
-import { NetworkMetrics } from "../../../../core/delivery/metrics.ts"
-import { PipelineStatus } from "../../../../core/delivery/status.ts"
-import { ProgressTracker } from "../../../../core/delivery/checkpoint-tracker.ts"
 import { networkNow, resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { definitions, recorder, sourceThatRuns, transfer, waitForNetwork } from "./support.ts"
@@ -93,20 +97,18 @@ describe("a source", () => {
         database: "sqlite",
         mint: () => Effect.succeed({ rows: [], feedPosition: 0, shown: 0 }),
       })
-      const storage = Context.get(yield* Layer.build(minting), Storage)
-      const stuck: Array<number> = []
-      // A fiber yields after so many steps, which is where an interruption meets it. Each round it emits one step later,
-      // so that it is interrupted at another step of the emit.
-      const yieldAfter = 64
-      for (let steps = 0; steps <= yieldAfter; steps++) {
-        const processor = yield* makeProcessor({
+      const services = (yield* Layer.build(minting)).pipe(
+        Context.add(OwnedNetwork, {
           network: "test",
           owner: { network: "test", epoch: 1 },
-          storage,
+          lease: new HeldLease(0, instant()),
           metrics: new NetworkMetrics("test", Context.empty()),
           status: new PipelineStatus(),
-          tracker: new ProgressTracker(),
-          checkpoints: { wake: () => {}, stored: () => Effect.void, flush: Effect.void, run: Effect.never },
+          sinkHandle: SinkHandle.missing,
+          onGone: () => Effect.void,
+          onShown: () => Effect.void,
+        }),
+        Context.add(NetworkMonitors, {
           interests: new InterestVersions(),
           sinksOf: () => [],
           isEffective: () => true,
@@ -114,14 +116,24 @@ describe("a source", () => {
           onEffective: () => {},
           onWaiting: () => {},
           onPredicateFailure: () => {},
+        }),
+      )
+      const stuck: Array<number> = []
+      // A fiber yields after so many steps, which is where an interruption meets it. Each round it emits one step later,
+      // so that it is interrupted at another step of the emit.
+      const yieldAfter = 64
+      for (let steps = 0; steps <= yieldAfter; steps++) {
+        const processor = yield* makeProcessor({
+          tracker: new ProgressTracker(),
+          checkpoints: { wake: () => {}, stored: () => Effect.void, flush: Effect.void, run: Effect.never },
           room: () => 0,
-          isDurable: () => false,
           dispatch: () => Effect.void,
-          onShown: () => Effect.void,
           minted: () => null,
           onMinted: () => {},
+        }).pipe(Effect.provideContext(services))
+        const running = yield* Effect.forkChild(Effect.provideContext(processor.run, services), {
+          startImmediately: true,
         })
-        const running = yield* Effect.forkChild(processor.run, { startImmediately: true })
         const emitting = yield* Effect.gen(function* () {
           for (let step = 0; step < steps; step++) yield* Effect.suspend(() => Effect.void)
           yield* processor.emit({ events: [], upTo: endOf(0), resume: [], interests: 0 })

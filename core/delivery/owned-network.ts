@@ -1,0 +1,23 @@
+import { Context, type Effect } from "effect"
+import type { Owner } from "../storage/storage.ts"
+import type { HeldLease } from "./lease.ts"
+import type { NetworkMetrics } from "./metrics.ts"
+import type { SinkHandle } from "./sink-handle.ts"
+import type { PipelineStatus } from "./status.ts"
+
+/** The network that the current fiber works for. It is provided from the claim until this process stops owning it. */
+export class OwnedNetwork extends Context.Service<
+  OwnedNetwork,
+  {
+    readonly network: string
+    readonly owner: Owner
+    readonly lease: HeldLease
+    readonly status: PipelineStatus
+    readonly metrics: NetworkMetrics
+    readonly sinkHandle: (sink: string) => SinkHandle
+    /** Pauses a sink whose receiver reports that it is permanently gone. */
+    readonly onGone: (sink: string, reason: string) => Effect.Effect<void>
+    /** Notifies subscribers that the feed is stored up to this position. */
+    readonly onShown: (feedPosition: number) => Effect.Effect<void>
+  }
+>()("blockwatcher/OwnedNetwork") {}

@@ -1,0 +1,33 @@
+import type { Catalog, MonitorEntry } from "../definitions/catalog.ts"
+import type { InterestVersions } from "../pipeline/interest-versions.ts"
+import type { CompiledMonitor } from "../pipeline/matcher.ts"
+import { NetworkMonitors } from "../pipeline/monitors.ts"
+
+/** Connects a network's pipeline to its monitors in the catalog. */
+export const catalogMonitors = (catalog: Catalog, network: string, interests: InterestVersions) => {
+  /** Undefined if the monitor was edited or deleted since it was compiled. */
+  const entryOf = (monitor: CompiledMonitor): MonitorEntry | undefined => {
+    const entry = catalog.monitors.get(monitor.id)
+    return entry?.active._tag === "Success" && entry.active.success.compiled === monitor ? entry : undefined
+  }
+  return NetworkMonitors.of({
+    interests,
+    sinksOf: (monitor) => catalog.sinksOf(network, monitor),
+    isEffective: (monitor) => entryOf(monitor)?.effectiveFrom !== null,
+    effectiveFrom: (monitor) => entryOf(monitor)?.effectiveFrom ?? null,
+    onEffective: (monitor, from) => {
+      const entry = entryOf(monitor)
+      if (entry === undefined) return
+      entry.effectiveFrom = from
+      entry.waitsFor = null
+    },
+    onWaiting: (monitor, reason) => {
+      const entry = entryOf(monitor)
+      if (entry !== undefined) entry.waitsFor = reason
+    },
+    onPredicateFailure: (monitor, reason) => {
+      const entry = catalog.monitors.get(monitor)
+      if (entry !== undefined) entry.error = reason
+    },
+  })
+}

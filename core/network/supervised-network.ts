@@ -1,0 +1,32 @@
+import { Context, type Effect } from "effect"
+import type { Catalog } from "../definitions/catalog.ts"
+import type { SinkRegistry } from "../definitions/sink-registry.ts"
+import type { InterestVersions } from "../pipeline/interest-versions.ts"
+import type { StorageError } from "../storage/error.ts"
+import type { PruneInput } from "../storage/storage.ts"
+import type { NetworkCondition } from "./network-condition.ts"
+
+export interface SupervisorOptions {
+  readonly network: string
+  /** Identifies this process in the network's lease. */
+  readonly holder: string
+  readonly catalog: Catalog
+  readonly sinks: SinkRegistry
+  readonly drainTimeoutMs: number
+  readonly journalDepth: () => number
+  /** What pruning must keep; null while nothing may be pruned. */
+  readonly retention: () => Omit<PruneInput, "limit"> | null
+  /** Reloads where the network's monitors took effect. Runs after a claim and after a rollback. */
+  readonly onClaimed: Effect.Effect<void, StorageError>
+  /** Pauses a sink whose receiver reports that it is permanently gone. */
+  readonly onGone: (sink: string, reason: string) => Effect.Effect<void>
+}
+
+/** What the parts of a supervisor share, whether or not this process owns the network. */
+export class SupervisedNetwork extends Context.Service<
+  SupervisedNetwork,
+  SupervisorOptions & {
+    readonly condition: NetworkCondition
+    readonly interests: InterestVersions
+  }
+>()("blockwatcher/SupervisedNetwork") {}

@@ -1,0 +1,21 @@
+import { Context } from "effect"
+import type { Cursor } from "../model/cursor.ts"
+import type { InterestVersions } from "./interest-versions.ts"
+import type { CompiledMonitor, SinksOf } from "./matcher.ts"
+
+/** What a pipeline reads and reports about the monitors of its network. */
+export class NetworkMonitors extends Context.Service<
+  NetworkMonitors,
+  {
+    readonly interests: InterestVersions
+    readonly sinksOf: SinksOf
+    /** False while a monitor waits for its first batch. A revision that was edited or deleted waits for none. */
+    readonly isEffective: (monitor: CompiledMonitor) => boolean
+    /** The cursor after which a monitor sees events; null before its first batch, or if it was edited or deleted. */
+    readonly effectiveFrom: (monitor: CompiledMonitor) => Cursor | null
+    readonly onEffective: (monitor: CompiledMonitor, from: Cursor) => void
+    /** Reports why a monitor has not taken effect yet. */
+    readonly onWaiting: (monitor: CompiledMonitor, reason: string) => void
+    readonly onPredicateFailure: (monitor: string, reason: string) => void
+  }
+>()("blockwatcher/NetworkMonitors") {}
