@@ -3,12 +3,12 @@ import type { SourceRefused } from "../../../core/plugin/error.ts"
 import { Recent } from "../evm-rpc/head/recent.ts"
 import { waitAfter } from "../evm-rpc/rpc/backoff.ts"
 import type { RpcFailure } from "../evm-rpc/rpc/errors.ts"
-import type { Provider, Providers } from "../evm-rpc/rpc/providers.ts"
-import type { Announced } from "./announced.ts"
+import type { Provider, Providers } from "../evm-rpc/rpc/nodes.ts"
+import type { Announced } from "./announcements.ts"
 import { type PendingTransaction, readPending } from "./pending.ts"
 import { Polls } from "./polls.ts"
 import { SilenceWatch } from "./silence.ts"
-import { hashOf, type Told } from "./told.ts"
+import { hashOf, type Told } from "./sighting.ts"
 
 /** Hashes of transactions that were handed over, so that each is handed over once. */
 const REMEMBERED = 200_000

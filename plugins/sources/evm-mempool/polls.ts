@@ -1,7 +1,7 @@
 import { Effect, Result } from "effect"
 import type { RpcFailure } from "../evm-rpc/rpc/errors.ts"
-import type { Provider } from "../evm-rpc/rpc/providers.ts"
-import { readChanges, readPool, type Told } from "./told.ts"
+import type { Provider } from "../evm-rpc/rpc/nodes.ts"
+import { readChanges, readPool, type Told } from "./sighting.ts"
 
 /** How a node tells what is pending when it is asked: by a filter for news, or by all that is in its pool. */
 type Way = { readonly _tag: "Filter"; readonly id: unknown } | { readonly _tag: "Pool" }

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { blockByNumber, latestHeader } from "../evm-rpc/reading/block-reads.ts"
 import { headersInRange } from "../evm-rpc/reading/gaps.ts"
-import type { Providers } from "../evm-rpc/rpc/providers.ts"
+import type { Providers } from "../evm-rpc/rpc/nodes.ts"
 
 /** Poll intervals between two checks. */
 const INTERVALS = 5

@@ -13,7 +13,7 @@ import { routingOf } from "./routing/routing.ts"
 import { NEAR_BLOCKS, nearBlocks } from "./run.ts"
 import { waitAfter } from "./rpc/backoff.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
-import type { Providers } from "./rpc/providers.ts"
+import type { Providers } from "./rpc/nodes.ts"
 import type { Selector } from "./selectors/selector.ts"
 
 const NEAR_BATCH = 32

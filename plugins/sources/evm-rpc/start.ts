@@ -7,7 +7,7 @@ import { type Config, readStart } from "./config.ts"
 import { findFirstBlock } from "./reading/first-block.ts"
 import { proveHead } from "./head/proven-head.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
-import type { Providers } from "./rpc/providers.ts"
+import type { Providers } from "./rpc/nodes.ts"
 
 const isMissing = (error: RpcFailure | SourceRefused): boolean =>
   error._tag === "RpcFailure" && error.kind === "missing"

@@ -13,7 +13,7 @@ import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
 import type { Routing } from "../routing/routing.ts"
 import { waitAfter } from "../rpc/backoff.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider, Providers } from "../rpc/providers.ts"
+import type { Provider, Providers } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 
 /** Blocks whose receipts are asked for in one request: those of one can be a megabyte. */

@@ -6,7 +6,7 @@ import { cursorOfLog, FIRST_LOG } from "../wire/log-position.ts"
 import type { Log } from "../wire/logs.ts"
 import type { Range } from "../reading/range-reads.ts"
 import type { Routing } from "../routing/routing.ts"
-import type { Provider } from "../rpc/providers.ts"
+import type { Provider } from "../rpc/nodes.ts"
 
 /** Blocks that were handed over, and what is known about them. */
 export interface HandedOver extends Range {

@@ -12,7 +12,7 @@ import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
 import { Routing } from "../routing/routing.ts"
 import { waitAfter } from "../rpc/backoff.ts"
 import { RpcFailure } from "../rpc/errors.ts"
-import type { Providers } from "../rpc/providers.ts"
+import type { Providers } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 
 /** Blocks that are read together. */

@@ -6,7 +6,7 @@ import type { HeadPace } from "../head/pace.ts"
 import type { Header } from "../wire/header.ts"
 import { describeDispute, type Dispute, Majority } from "./majority.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider, Providers } from "../rpc/providers.ts"
+import type { Provider, Providers } from "../rpc/nodes.ts"
 import type { HashWindow } from "./hash-window.ts"
 
 /** The other nodes are compared with the polled one this often while blocks come: the shorter of the two. */

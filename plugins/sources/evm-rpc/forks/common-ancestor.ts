@@ -3,7 +3,7 @@ import { endOf } from "../../../../core/model/cursor.ts"
 import type { SourceOutcome } from "../../../../core/plugin/source.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/providers.ts"
+import type { Provider } from "../rpc/nodes.ts"
 import { type Comparison, compareHistory, type Divergence, type HashWindow } from "./hash-window.ts"
 
 export type Invalidated = Extract<SourceOutcome, { readonly _tag: "Invalidated" }>

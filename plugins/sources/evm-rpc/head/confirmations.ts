@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { RecordId } from "../../../../core/plugin/source.ts"
 import type { Config } from "../config.ts"
 import type { Header } from "../wire/header.ts"
-import type { Providers } from "../rpc/providers.ts"
+import type { Providers } from "../rpc/nodes.ts"
 
 /** The depth that replaces a tag on chains that do not have it, in blocks. */
 const DEPTH_OF = { safe: 32, finalized: 64 } as const

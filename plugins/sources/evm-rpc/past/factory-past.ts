@@ -7,7 +7,7 @@ import type { Factories } from "../routing/factories.ts"
 import { type Extent, readPast } from "./factory-scan.ts"
 import { waitAfter } from "../rpc/backoff.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Providers } from "../rpc/providers.ts"
+import type { Providers } from "../rpc/nodes.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 
 /** Ranges of the past that are read before the head is looked at again. */

@@ -10,7 +10,7 @@ import type { Factories } from "../routing/factories.ts"
 import { positionOf } from "../wire/log-position.ts"
 import { Routing } from "../routing/routing.ts"
 import { RpcFailure } from "../rpc/errors.ts"
-import type { Providers } from "../rpc/providers.ts"
+import type { Providers } from "../rpc/nodes.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 
 /** Near blocks that are read at once. */

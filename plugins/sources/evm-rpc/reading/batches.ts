@@ -14,7 +14,7 @@ import type { Log } from "../wire/logs.ts"
 import { inReadSpan } from "./read-span.ts"
 import type { Routing } from "../routing/routing.ts"
 import { unbounded } from "../rpc/allowance.ts"
-import type { Provider } from "../rpc/providers.ts"
+import type { Provider } from "../rpc/nodes.ts"
 
 /** A batch, and whom its logs came from; null if that was nobody, or several. */
 export interface ReadBatch {

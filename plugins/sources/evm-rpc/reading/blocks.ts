@@ -6,7 +6,7 @@ import type { Receipt } from "../wire/receipt.ts"
 import { receiptsOf } from "./receipts.ts"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/providers.ts"
+import type { Provider } from "../rpc/nodes.ts"
 import type { TransactionRouting, TransactionRoutes } from "../routing/transaction-routing.ts"
 import { readTransactions, type Transaction } from "../wire/transactions.ts"
 

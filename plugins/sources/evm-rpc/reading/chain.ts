@@ -12,7 +12,7 @@ import { type Range, type RangeContents, readRange } from "./range-reads.ts"
 import { type Receipts, receiptsOf, type TransactionsOfBlock } from "./receipts.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import { noteHead, type Provider, type Providers } from "../rpc/providers.ts"
+import { noteHead, type Provider, type Providers } from "../rpc/nodes.ts"
 
 type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
 

@@ -10,7 +10,7 @@ import type { LogRouting } from "../routing/log-routing.ts"
 import { joinAnswers, type Log } from "../wire/logs.ts"
 import { agree, type RangeContents } from "./range-reads.ts"
 import { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/providers.ts"
+import type { Provider } from "../rpc/nodes.ts"
 import { MalformedAnswer } from "../wire/values.ts"
 
 /** What the logs tell of new contracts, to be recorded with them, and who answered the logs. */

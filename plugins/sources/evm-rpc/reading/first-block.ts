@@ -4,7 +4,7 @@ import { blockByNumber, headerOfTag, lacks, latestHeader } from "./block-reads.t
 import type { Header } from "../wire/header.ts"
 import type { Call } from "../rpc/client.ts"
 import { RpcFailure } from "../rpc/errors.ts"
-import type { Provider, Providers } from "../rpc/providers.ts"
+import type { Provider, Providers } from "../rpc/nodes.ts"
 
 /** The start is kept for good, so a block counts as absent only after this many more answers. */
 const RETRIES = 3

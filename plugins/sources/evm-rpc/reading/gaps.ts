@@ -3,7 +3,7 @@ import { blockByNumber, changed, headerAt, headerOfTag, lacks, latestHeader } fr
 import type { Header } from "../wire/header.ts"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/providers.ts"
+import type { Provider } from "../rpc/nodes.ts"
 
 /*
  * Some chains skip block numbers. A height is skipped only if a later block names an earlier one as its parent: a node that

@@ -9,7 +9,7 @@ import { callsForBlock, readBlockLogs } from "./logs/reads.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import { isUsable, noteHead, type Provider, type Providers } from "../rpc/providers.ts"
+import { isUsable, noteHead, type Provider, type Providers } from "../rpc/nodes.ts"
 import { toQuantity } from "../wire/values.ts"
 
 /** What is likely to be read after a poll: a header, the logs of a block whose hash is known, or headers and logs of a range. */

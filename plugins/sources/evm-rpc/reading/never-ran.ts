@@ -3,7 +3,7 @@ import { blockByNumber, changed, headerAt } from "./block-reads.ts"
 import type { Header } from "../wire/header.ts"
 import { blockReceipts, readReceipt, transactionReceipt } from "../wire/receipt.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/providers.ts"
+import type { Provider } from "../rpc/nodes.ts"
 import { isWordHex, readObject } from "../wire/values.ts"
 
 /** What `eth_getBlockReceipts` gave for a block: receipts of it, a list without any, no list, or a refusal. */

@@ -7,7 +7,7 @@ import { askForRange, logsOfRange, type RangeOfLogs } from "./logs/reads.ts"
 import type { Log } from "../wire/logs.ts"
 import type { Routing } from "../routing/routing.ts"
 import { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/providers.ts"
+import type { Provider } from "../rpc/nodes.ts"
 
 /** The blocks `from` to `to`, both included. */
 export interface Range {

@@ -6,7 +6,7 @@ import { inReadSpan } from "./read-span.ts"
 import type { BlockNeed, Routing } from "../routing/routing.ts"
 import { type Allowance, unbounded } from "../rpc/allowance.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider, Providers } from "../rpc/providers.ts"
+import type { Provider, Providers } from "../rpc/nodes.ts"
 import { afterAnswer, afterRefusal, greatestLimit, hasRoom, initialShare, type Share } from "../rpc/share.ts"
 
 /** A range with what the interests of `routing` need of it. */

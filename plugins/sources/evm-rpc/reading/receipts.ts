@@ -4,7 +4,7 @@ import type { Header } from "../wire/header.ts"
 import { type Listing, type MissingReceipts, neverRan } from "./never-ran.ts"
 import { blockReceipts, readReceipt, type Receipt, transactionReceipt } from "../wire/receipt.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/providers.ts"
+import type { Provider } from "../rpc/nodes.ts"
 import type { Transaction } from "../wire/transactions.ts"
 import { readObject } from "../wire/values.ts"
 

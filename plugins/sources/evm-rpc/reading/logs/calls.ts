@@ -3,7 +3,7 @@ import type { LogFilter } from "../../routing/log-filter.ts"
 import { joinAnswers, type Log, readLogs } from "../../wire/logs.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import { withRemedy } from "../../rpc/errors.ts"
-import type { Provider } from "../../rpc/providers.ts"
+import type { Provider } from "../../rpc/nodes.ts"
 
 export const getLogs = (filter: LogFilter, where: Readonly<Record<string, string>>): Call => ({
   method: "eth_getLogs",

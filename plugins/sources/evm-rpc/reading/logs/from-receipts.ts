@@ -5,7 +5,7 @@ import { type Log, numberedByBlock, readLogs } from "../../wire/logs.ts"
 import { blockReceipts } from "../../wire/receipt.ts"
 import type { Answer } from "../../rpc/client.ts"
 import { RpcFailure } from "../../rpc/errors.ts"
-import type { Provider } from "../../rpc/providers.ts"
+import type { Provider } from "../../rpc/nodes.ts"
 import { MalformedAnswer, readHash, readObject } from "../../wire/values.ts"
 
 /** Blocks that follow each other, of a range whose last block's hash is known, and maybe those of others. */

@@ -10,7 +10,7 @@ import type { LogRouting } from "../../routing/log-routing.ts"
 import { type Log, numberedByBlock } from "../../wire/logs.ts"
 import { failPruned, hasTransactions, looksPruned } from "./pruned.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
-import type { Provider, Providers } from "../../rpc/providers.ts"
+import type { Provider, Providers } from "../../rpc/nodes.ts"
 import { isRefusal, logsInReceipts, NO_FILTER, sendChecks } from "./whole-blocks.ts"
 
 /*

@@ -3,7 +3,7 @@ import { identityOf, pairLogs } from "../../wire/log-identity.ts"
 import type { LogTraits } from "../../rpc/log-traits.ts"
 import { compareLogs, type Log, numberedByBlock, transactionIndexOf } from "../../wire/logs.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
-import type { Provider } from "../../rpc/providers.ts"
+import type { Provider } from "../../rpc/nodes.ts"
 import { logsInReceipts, unfilteredLogs } from "./whole-blocks.ts"
 
 /*

@@ -8,7 +8,7 @@ import { type LogFilter, passes } from "../../routing/log-filter.ts"
 import type { Log } from "../../wire/logs.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import { RpcFailure } from "../../rpc/errors.ts"
-import type { Provider } from "../../rpc/providers.ts"
+import type { Provider } from "../../rpc/nodes.ts"
 import { isRefusal, logsInReceipts, onlyBlock, sendChecks, unfilteredLogs } from "./whole-blocks.ts"
 
 /*

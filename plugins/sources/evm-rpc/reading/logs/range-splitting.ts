@@ -4,7 +4,7 @@ import type { LogFilter } from "../../routing/log-filter.ts"
 import type { Log } from "../../wire/logs.ts"
 import type { Answer, Call, Unread } from "../../rpc/client.ts"
 import { type RpcFailure, withRemedy } from "../../rpc/errors.ts"
-import type { Provider } from "../../rpc/providers.ts"
+import type { Provider } from "../../rpc/nodes.ts"
 import type { Retry } from "../../rpc/range.ts"
 import { toQuantity } from "../../wire/values.ts"
 

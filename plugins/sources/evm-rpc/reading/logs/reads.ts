@@ -10,7 +10,7 @@ import type { Log } from "../../wire/logs.ts"
 import { checkNotPruned, witnessCheck } from "./pruned.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
-import type { Provider } from "../../rpc/providers.ts"
+import type { Provider } from "../../rpc/nodes.ts"
 
 const checkHash = (
   provider: Provider,

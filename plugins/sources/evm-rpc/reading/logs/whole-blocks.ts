@@ -9,7 +9,7 @@ import { blockReceipts } from "../../wire/receipt.ts"
 import { Allowance } from "../../rpc/allowance.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
-import type { Provider } from "../../rpc/providers.ts"
+import type { Provider } from "../../rpc/nodes.ts"
 import { toQuantity } from "../../wire/values.ts"
 
 type BlockId = Pick<Header, "number" | "hash">

@@ -1,6 +1,6 @@
 import { Effect, Latch } from "effect"
 import type { SubscriptionListener } from "../evm-rpc/rpc/subscription.ts"
-import { readTold, type Told } from "./told.ts"
+import { readTold, type Told } from "./sighting.ts"
 
 /** A transaction as it is told: 128 KiB at most where nodes have the usual limit, in hex. */
 const MAX_BYTES = 2 ** 20
