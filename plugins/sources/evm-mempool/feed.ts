@@ -7,8 +7,8 @@ import type { Provider, Providers } from "../evm-rpc/rpc/nodes.ts"
 import type { Announced } from "./announcements.ts"
 import { type PendingTransaction, readPending } from "./pending.ts"
 import { Polls } from "./polls.ts"
-import { SilenceWatch } from "./silence.ts"
 import { hashOf, type Told } from "./sighting.ts"
+import { SilenceWatch } from "./silence.ts"
 
 /** Hashes of transactions that were handed over, so that each is handed over once. */
 const REMEMBERED = 200_000

@@ -1,12 +1,12 @@
 import { type Cursor, isAfter, startOf } from "../../../../core/model/cursor.ts"
 import type { Anchor } from "../../../../core/plugin/source.ts"
 import type { ReadBatch } from "../reading/batches.ts"
-import { identityOf, type LogIdentity, newLogs } from "../wire/log-identity.ts"
-import { cursorOfLog, FIRST_LOG } from "../wire/log-position.ts"
-import type { Log } from "../wire/logs.ts"
 import type { Range } from "../reading/range-reads.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { Provider } from "../rpc/nodes.ts"
+import { identityOf, type LogIdentity, newLogs } from "../wire/log-identity.ts"
+import { cursorOfLog, FIRST_LOG } from "../wire/log-position.ts"
+import type { Log } from "../wire/logs.ts"
 
 /** Blocks that were handed over, and what is known about them. */
 export interface HandedOver extends Range {

@@ -4,16 +4,16 @@ import { type SourceError, type SourceRefused, SourceUnavailable } from "../../.
 import type { Anchor, RecheckedPiece, RecheckRequest } from "../../../../core/plugin/source.ts"
 import { nearBatch } from "../reading/batches.ts"
 import type { Chain } from "../reading/chain.ts"
-import { Factories } from "../routing/factories.ts"
-import type { Header } from "../wire/header.ts"
-import { fingerprint, joinLogs } from "../wire/log-identity.ts"
-import type { Log } from "../wire/logs.ts"
 import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
+import { Factories } from "../routing/factories.ts"
 import { Routing } from "../routing/routing.ts"
 import { waitAfter } from "../rpc/backoff.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { Providers } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
+import type { Header } from "../wire/header.ts"
+import { fingerprint, joinLogs } from "../wire/log-identity.ts"
+import type { Log } from "../wire/logs.ts"
 
 /** Blocks that are read together. */
 const BLOCKS = 32

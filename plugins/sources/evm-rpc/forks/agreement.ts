@@ -1,13 +1,13 @@
 import { Clock, Effect, Latch } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
-import { askNodes, type Ballot, collectBallots } from "./ballots.ts"
-import type { Chain } from "../reading/chain.ts"
 import type { HeadPace } from "../head/pace.ts"
-import type { Header } from "../wire/header.ts"
-import { describeDispute, type Dispute, Majority } from "./majority.ts"
+import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Provider, Providers } from "../rpc/nodes.ts"
+import type { Header } from "../wire/header.ts"
+import { askNodes, type Ballot, collectBallots } from "./ballots.ts"
 import type { HashWindow } from "./hash-window.ts"
+import { describeDispute, type Dispute, Majority } from "./majority.ts"
 
 /** The other nodes are compared with the polled one this often while blocks come: the shorter of the two. */
 const SURVEY = { ms: 5000, polls: 50 } as const

@@ -1,9 +1,9 @@
 import { Clock, Deferred, Effect } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Chain } from "../reading/chain.ts"
-import type { Header } from "../wire/header.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Provider, Providers } from "../rpc/nodes.ts"
+import type { Header } from "../wire/header.ts"
 import type { HashWindow } from "./hash-window.ts"
 
 /** The hashes that one node has at the heights it was asked for. */

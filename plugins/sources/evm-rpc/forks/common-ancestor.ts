@@ -4,7 +4,7 @@ import type { SourceOutcome } from "../../../../core/plugin/source.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Provider } from "../rpc/nodes.ts"
-import { type Comparison, compareHistory, type Divergence, type HashWindow } from "./hash-window.ts"
+import { compareHistory, type Comparison, type Divergence, type HashWindow } from "./hash-window.ts"
 
 export type Invalidated = Extract<SourceOutcome, { readonly _tag: "Invalidated" }>
 

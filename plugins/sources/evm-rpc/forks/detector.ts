@@ -1,12 +1,12 @@
 import { Effect } from "effect"
 import { compareCursors, type Cursor, nextOf } from "../../../../core/model/cursor.ts"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
-import type { Agreement } from "./agreement.ts"
 import { changed, lacks } from "../reading/block-reads.ts"
 import type { Chain } from "../reading/chain.ts"
-import { compareOn, type Invalidated, invalidation } from "./common-ancestor.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import { isUsable, type Provider, type Providers } from "../rpc/nodes.ts"
+import type { Agreement } from "./agreement.ts"
+import { compareOn, type Invalidated, invalidation } from "./common-ancestor.ts"
 import type { Divergence, HashWindow } from "./hash-window.ts"
 
 /** Null if the emitted blocks stand, or no reorganisation is confirmed yet. */

@@ -1,5 +1,5 @@
-import type { Ballot } from "./ballots.ts"
 import type { Provider } from "../rpc/nodes.ts"
+import type { Ballot } from "./ballots.ts"
 import type { HashWindow } from "./hash-window.ts"
 
 /** The nodes that have the same block at one height. */

@@ -1,8 +1,8 @@
 import { Effect } from "effect"
 import type { RecordId } from "../../../../core/plugin/source.ts"
 import type { Config } from "../config.ts"
-import type { Header } from "../wire/header.ts"
 import type { Providers } from "../rpc/nodes.ts"
+import type { Header } from "../wire/header.ts"
 
 /** The depth that replaces a tag on chains that do not have it, in blocks. */
 const DEPTH_OF = { safe: 32, finalized: 64 } as const

@@ -1,8 +1,8 @@
 import { Clock, Effect, Metric, Result, type Scope } from "effect"
 import type { Chain } from "../reading/chain.ts"
-import { HeadPace } from "./pace.ts"
-import type { Header } from "../wire/header.ts"
 import { isUsable, type Provider, type Providers } from "../rpc/nodes.ts"
+import type { Header } from "../wire/header.ts"
+import { HeadPace } from "./pace.ts"
 
 /** Polls after which other providers are asked where they are although the head moves: the one that is polled may be behind. */
 const LOOK_POLLS = 60

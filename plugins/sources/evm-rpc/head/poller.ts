@@ -1,15 +1,15 @@
 import { Clock, Effect } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
-import type { Chain } from "../reading/chain.ts"
 import type { Config } from "../config.ts"
-import type { HeadHints } from "./announcements.ts"
+import type { Chain } from "../reading/chain.ts"
 import type { Expected, Head } from "../reading/head-read.ts"
-import type { Header } from "../wire/header.ts"
-import { PollSchedule } from "./poll-schedule.ts"
-import { RecentHeaders } from "./recent-headers.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
+import type { Header } from "../wire/header.ts"
+import type { HeadHints } from "./announcements.ts"
 import type { Confirmations } from "./confirmations.ts"
+import { PollSchedule } from "./poll-schedule.ts"
+import { RecentHeaders } from "./recent-headers.ts"
 
 /** The most blocks near the head that are read and emitted together. */
 export const NEAR_BATCH = 32

@@ -1,8 +1,8 @@
 import { Effect } from "effect"
 import type { Chain } from "../reading/chain.ts"
-import type { Header } from "../wire/header.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Provider, Providers } from "../rpc/nodes.ts"
+import type { Header } from "../wire/header.ts"
 
 /**
  * Asks a provider for the block that it says is its newest one. One that does not have it is left aside, so that a claim

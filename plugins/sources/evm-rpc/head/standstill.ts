@@ -2,9 +2,9 @@ import { Clock, Effect } from "effect"
 import { endOf, isAfter, nextOf } from "../../../../core/model/cursor.ts"
 import type { SourceOutcome, SourceRun } from "../../../../core/plugin/source.ts"
 import type { Config } from "../config.ts"
-import type { Header } from "../wire/header.ts"
 import type { Provider } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
+import type { Header } from "../wire/header.ts"
 
 /** The default chain ids of anvil, Hardhat, Ganache and `geth --dev`. */
 const DEVELOPMENT_CHAINS = new Set([31_337, 1337])

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
-import type { HeadHints, AnnouncedHead } from "./announcements.ts"
 import type { SubscriptionListener } from "../rpc/subscription.ts"
 import { isWordHex, readHash, readObject, readQuantity } from "../wire/values.ts"
+import type { AnnouncedHead, HeadHints } from "./announcements.ts"
 
 /** A header is a few kilobytes; some chains put much into `extraData`. */
 const MAX_BYTES = 256 * 1024

@@ -4,11 +4,11 @@ import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Anchor } from "../../../../core/plugin/source.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { Factories } from "../routing/factories.ts"
-import { type Extent, readPast } from "./factory-scan.ts"
 import { waitAfter } from "../rpc/backoff.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Providers } from "../rpc/nodes.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
+import { type Extent, readPast } from "./factory-scan.ts"
 
 /** Ranges of the past that are read before the head is looked at again. */
 const RANGES = 8

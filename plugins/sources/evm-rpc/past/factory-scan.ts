@@ -2,16 +2,16 @@ import { Effect, Metric, type Scope } from "effect"
 import { startOf } from "../../../../core/model/cursor.ts"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Anchor, SourceBatch } from "../../../../core/plugin/source.ts"
-import { RangesAhead } from "../reading/ranges-ahead.ts"
 import { deepBatch, nearBatch } from "../reading/batches.ts"
 import type { Chain } from "../reading/chain.ts"
+import { RangesAhead } from "../reading/ranges-ahead.ts"
 import { addressIn, undecodableCreations } from "../routing/creations.ts"
 import type { Factories } from "../routing/factories.ts"
-import { positionOf } from "../wire/log-position.ts"
 import { Routing } from "../routing/routing.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { Providers } from "../rpc/nodes.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
+import { positionOf } from "../wire/log-position.ts"
 
 /** Near blocks that are read at once. */
 const NEAR = 32

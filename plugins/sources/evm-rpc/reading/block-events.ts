@@ -1,14 +1,13 @@
-import type { Cursor } from "../../../../core/model/cursor.ts"
-import { isAfter } from "../../../../core/model/cursor.ts"
+import { type Cursor, isAfter } from "../../../../core/model/cursor.ts"
 import type { Fields } from "../../../../core/model/fields.ts"
 import type { SourceEvent } from "../../../../core/plugin/source.ts"
-import type { Block, WantedTransaction } from "./blocks.ts"
-import { timeOf } from "../routing/log-events.ts"
-import { isBlock } from "./gaps.ts"
-import type { Header } from "../wire/header.ts"
 import type { Route } from "../routing/log-bucket.ts"
+import { timeOf } from "../routing/log-events.ts"
 import type { CallShape } from "../routing/transaction-routing.ts"
+import type { Header } from "../wire/header.ts"
 import { argumentsOf, inputOf } from "../wire/transactions.ts"
+import type { Block, WantedTransaction } from "./blocks.ts"
+import { isBlock } from "./gaps.ts"
 
 /** The secondary of transaction 0; 0 is the block. */
 const FIRST_TRANSACTION = 1

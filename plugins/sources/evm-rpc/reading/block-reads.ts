@@ -1,8 +1,8 @@
 import { Effect } from "effect"
-import { type Header, readHeader, readHeaderAt } from "../wire/header.ts"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Provider } from "../rpc/nodes.ts"
+import { type Header, readHeader, readHeaderAt } from "../wire/header.ts"
 import { toQuantity } from "../wire/values.ts"
 
 /** The call for a block without its transactions. */

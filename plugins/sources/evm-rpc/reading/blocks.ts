@@ -1,14 +1,14 @@
 import { Effect } from "effect"
-import { changed, fullBlockByHash, fullBlockByNumber, lacks } from "./block-reads.ts"
-import { heightReader, isBlock } from "./gaps.ts"
-import type { Header } from "../wire/header.ts"
-import type { Receipt } from "../wire/receipt.ts"
-import { receiptsOf } from "./receipts.ts"
+import type { TransactionRoutes, TransactionRouting } from "../routing/transaction-routing.ts"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Provider } from "../rpc/nodes.ts"
-import type { TransactionRouting, TransactionRoutes } from "../routing/transaction-routing.ts"
+import type { Header } from "../wire/header.ts"
+import type { Receipt } from "../wire/receipt.ts"
 import { readTransactions, type Transaction } from "../wire/transactions.ts"
+import { changed, fullBlockByHash, fullBlockByNumber, lacks } from "./block-reads.ts"
+import { heightReader, isBlock } from "./gaps.ts"
+import { receiptsOf } from "./receipts.ts"
 
 /** A transaction that some interest wants, and what came of it. */
 export interface WantedTransaction {

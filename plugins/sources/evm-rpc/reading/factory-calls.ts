@@ -1,9 +1,9 @@
 import { Effect } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
+import type { TransactionRouting } from "../routing/transaction-routing.ts"
+import type { RpcFailure } from "../rpc/errors.ts"
 import type { Block } from "./blocks.ts"
 import type { Chain } from "./chain.ts"
-import type { RpcFailure } from "../rpc/errors.ts"
-import type { TransactionRouting } from "../routing/transaction-routing.ts"
 
 /**
  * Settles which calls of blocks are of contracts that a factory made, once all that it made up to their end is known: others

@@ -1,17 +1,17 @@
 import { Effect, Metric } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { SourceRecord } from "../../../../core/plugin/source.ts"
-import type { Chain } from "./chain.ts"
-import type { BlockLogs } from "./logs/near-head.ts"
 import { undecodableCreations } from "../routing/creations.ts"
-import type { Header } from "../wire/header.ts"
-import { joinLogs } from "../wire/log-identity.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
-import { joinAnswers, type Log } from "../wire/logs.ts"
-import { agree, type RangeContents } from "./range-reads.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { Provider } from "../rpc/nodes.ts"
+import type { Header } from "../wire/header.ts"
+import { joinLogs } from "../wire/log-identity.ts"
+import { joinAnswers, type Log } from "../wire/logs.ts"
 import { MalformedAnswer } from "../wire/values.ts"
+import type { Chain } from "./chain.ts"
+import type { BlockLogs } from "./logs/near-head.ts"
+import { agree, type RangeContents } from "./range-reads.ts"
 
 /** What the logs tell of new contracts, to be recorded with them, and who answered the logs. */
 interface Followed {

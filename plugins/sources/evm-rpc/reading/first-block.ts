@@ -1,10 +1,10 @@
 import { Effect, Result } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
-import { blockByNumber, headerOfTag, lacks, latestHeader } from "./block-reads.ts"
-import type { Header } from "../wire/header.ts"
 import type { Call } from "../rpc/client.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { Provider, Providers } from "../rpc/nodes.ts"
+import type { Header } from "../wire/header.ts"
+import { blockByNumber, headerOfTag, lacks, latestHeader } from "./block-reads.ts"
 
 /** The start is kept for good, so a block counts as absent only after this many more answers. */
 const RETRIES = 3

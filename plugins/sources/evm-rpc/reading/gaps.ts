@@ -1,9 +1,9 @@
 import { Effect, Result } from "effect"
-import { blockByNumber, changed, headerAt, headerOfTag, lacks, latestHeader } from "./block-reads.ts"
-import type { Header } from "../wire/header.ts"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Provider } from "../rpc/nodes.ts"
+import type { Header } from "../wire/header.ts"
+import { blockByNumber, changed, headerAt, headerOfTag, lacks, latestHeader } from "./block-reads.ts"
 
 /*
  * Some chains skip block numbers. A height is skipped only if a later block names an earlier one as its parent: a node that

@@ -1,16 +1,16 @@
 import { Effect } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
-import { type AnsweredLogs, filtersAtHead } from "./logs/near-head.ts"
-import { blockByNumber, headerOfTag, latestHeader } from "./block-reads.ts"
-import { callsForHeaders, readLinkedHeaders } from "./gaps.ts"
-import type { Header } from "../wire/header.ts"
-import { getLogs, readAnswers } from "./logs/calls.ts"
-import { callsForBlock, readBlockLogs } from "./logs/reads.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import { isUsable, noteHead, type Provider, type Providers } from "../rpc/nodes.ts"
+import type { Header } from "../wire/header.ts"
 import { toQuantity } from "../wire/values.ts"
+import { blockByNumber, headerOfTag, latestHeader } from "./block-reads.ts"
+import { callsForHeaders, readLinkedHeaders } from "./gaps.ts"
+import { getLogs, readAnswers } from "./logs/calls.ts"
+import { type AnsweredLogs, filtersAtHead } from "./logs/near-head.ts"
+import { callsForBlock, readBlockLogs } from "./logs/reads.ts"
 
 /** What is likely to be read after a poll: a header, the logs of a block whose hash is known, or headers and logs of a range. */
 export type Expected =

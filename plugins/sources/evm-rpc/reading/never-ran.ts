@@ -1,10 +1,10 @@
 import { Effect, Result } from "effect"
-import { blockByNumber, changed, headerAt } from "./block-reads.ts"
-import type { Header } from "../wire/header.ts"
-import { blockReceipts, readReceipt, transactionReceipt } from "../wire/receipt.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Provider } from "../rpc/nodes.ts"
+import type { Header } from "../wire/header.ts"
+import { blockReceipts, readReceipt, transactionReceipt } from "../wire/receipt.ts"
 import { isWordHex, readObject } from "../wire/values.ts"
+import { blockByNumber, changed, headerAt } from "./block-reads.ts"
 
 /** What `eth_getBlockReceipts` gave for a block: receipts of it, a list without any, no list, or a refusal. */
 export type Listing = "receipts" | "empty" | "null" | "refused"

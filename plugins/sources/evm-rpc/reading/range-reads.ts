@@ -1,13 +1,13 @@
 import { Effect } from "effect"
 import type { Anchor } from "../../../../core/plugin/source.ts"
-import { type Block, blocksInRange } from "./blocks.ts"
-import { headersInRange } from "./gaps.ts"
-import type { Header } from "../wire/header.ts"
-import { askForRange, logsOfRange, type RangeOfLogs } from "./logs/reads.ts"
-import type { Log } from "../wire/logs.ts"
 import type { Routing } from "../routing/routing.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { Provider } from "../rpc/nodes.ts"
+import type { Header } from "../wire/header.ts"
+import type { Log } from "../wire/logs.ts"
+import { type Block, blocksInRange } from "./blocks.ts"
+import { headersInRange } from "./gaps.ts"
+import { askForRange, logsOfRange, type RangeOfLogs } from "./logs/reads.ts"
 
 /** The blocks `from` to `to`, both included. */
 export interface Range {

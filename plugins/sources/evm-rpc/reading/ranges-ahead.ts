@@ -1,13 +1,13 @@
 import { type Cause, Clock, Effect, Exit, Latch, type Scope, type Tracer } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
-import type { Chain } from "./chain.ts"
-import { type Range, type RangeContents, readRangeAhead } from "./range-reads.ts"
-import { inReadSpan } from "./read-span.ts"
 import type { BlockNeed, Routing } from "../routing/routing.ts"
 import { type Allowance, unbounded } from "../rpc/allowance.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Provider, Providers } from "../rpc/nodes.ts"
 import { afterAnswer, afterRefusal, greatestLimit, hasRoom, initialShare, type Share } from "../rpc/share.ts"
+import type { Chain } from "./chain.ts"
+import { type Range, type RangeContents, readRangeAhead } from "./range-reads.ts"
+import { inReadSpan } from "./read-span.ts"
 
 /** A range with what the interests of `routing` need of it. */
 export interface ReadRange {

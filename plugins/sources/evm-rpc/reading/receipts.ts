@@ -1,12 +1,12 @@
 import { Clock, Effect, Metric, Result } from "effect"
-import { changed } from "./block-reads.ts"
-import type { Header } from "../wire/header.ts"
-import { type Listing, type MissingReceipts, neverRan } from "./never-ran.ts"
-import { blockReceipts, readReceipt, type Receipt, transactionReceipt } from "../wire/receipt.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Provider } from "../rpc/nodes.ts"
+import type { Header } from "../wire/header.ts"
+import { blockReceipts, readReceipt, type Receipt, transactionReceipt } from "../wire/receipt.ts"
 import type { Transaction } from "../wire/transactions.ts"
 import { readObject } from "../wire/values.ts"
+import { changed } from "./block-reads.ts"
+import { type Listing, type MissingReceipts, neverRan } from "./never-ran.ts"
 
 /** Transactions of a block that are asked about. */
 export interface TransactionsOfBlock {

@@ -1,10 +1,10 @@
 import { Metric } from "effect"
 import type { SourceRecord } from "../../../../core/plugin/source.ts"
+import type { WatchedFactory } from "../selectors/factory.ts"
+import { type Log, transactionOf } from "../wire/logs.ts"
 import { type Child, type Children, type Factories, recordOf } from "./factories.ts"
 import type { ListedEvent } from "./log-bucket.ts"
 import { LogMatcher, makeShapes } from "./log-matcher.ts"
-import { type Log, transactionOf } from "../wire/logs.ts"
-import type { WatchedFactory } from "../selectors/factory.ts"
 
 /** Counts logs of factories that tell of no contract. */
 export const undecodableCreations = Metric.counter("blockwatcher_undecodable_creations_total", {

@@ -1,7 +1,7 @@
 import { type Cursor, endOf, isAfter } from "../../../../core/model/cursor.ts"
 import type { RecordId, SourceRecord } from "../../../../core/plugin/source.ts"
-import { cursorOfLog, isBefore, type LogPosition, positionOf } from "../wire/log-position.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
+import { cursorOfLog, isBefore, type LogPosition, positionOf } from "../wire/log-position.ts"
 
 /** A contract that a factory made, and where the log is that tells it. */
 export interface Child extends LogPosition {

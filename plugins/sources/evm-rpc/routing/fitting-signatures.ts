@@ -1,8 +1,8 @@
+import type { WatchedEvent } from "../selectors/log-event.ts"
 import type { NamedParameter } from "../wire/abi.ts"
 import { compileArguments, type DecodeArguments } from "../wire/decode.ts"
 import { compileFit } from "../wire/fit.ts"
 import type { Log } from "../wire/logs.ts"
-import type { WatchedEvent } from "../selectors/log-event.ts"
 
 /** All placements of three `indexed` among 15 parameters. */
 const MAX_TRIED = 455

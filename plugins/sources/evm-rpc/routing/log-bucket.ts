@@ -1,9 +1,9 @@
+import type { WatchedEvent } from "../selectors/log-event.ts"
 import type { DecodeArguments } from "../wire/decode.ts"
-import type { Birth, Births, Children } from "./factories.ts"
 import type { Fits } from "../wire/fit.ts"
 import { isBefore } from "../wire/log-position.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
-import type { WatchedEvent } from "../selectors/log-event.ts"
+import type { Birth, Births, Children } from "./factories.ts"
 
 /** What every log of one event with the same argument names is read as. */
 export interface LogShape {

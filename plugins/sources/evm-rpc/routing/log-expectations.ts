@@ -1,6 +1,6 @@
-import { Bloom, type BloomBits, bloomBits } from "../wire/bloom.ts"
-import type { ListedEvent } from "./log-bucket.ts"
+import { Bloom, bloomBits, type BloomBits } from "../wire/bloom.ts"
 import type { Log } from "../wire/logs.ts"
+import type { ListedEvent } from "./log-bucket.ts"
 
 type Bits = () => BloomBits
 

@@ -1,5 +1,5 @@
-import type { ListedEvent } from "./log-bucket.ts"
 import type { Log } from "../wire/logs.ts"
+import type { ListedEvent } from "./log-bucket.ts"
 
 /** What is asked of a node: addresses, and what each topic may be; null for any. */
 export interface LogFilter {

@@ -1,9 +1,9 @@
+import type { WatchedEvent } from "../selectors/log-event.ts"
 import { formName } from "../wire/abi.ts"
 import { compileArguments } from "../wire/decode.ts"
 import { compileFit } from "../wire/fit.ts"
-import { Bucket, type ListedEvent, type LogShape, NO_ROUTES, type Route } from "./log-bucket.ts"
 import type { Log } from "../wire/logs.ts"
-import type { WatchedEvent } from "../selectors/log-event.ts"
+import { Bucket, type ListedEvent, type LogShape, NO_ROUTES, type Route } from "./log-bucket.ts"
 
 /** The shapes of events; what is decoded alike is one shape. */
 export const makeShapes = (): ((event: WatchedEvent) => LogShape) => {

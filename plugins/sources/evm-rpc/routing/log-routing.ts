@@ -1,12 +1,12 @@
+import type { WatchedEvents } from "../selectors/event.ts"
+import type { WatchedFactory } from "../selectors/factory.ts"
+import type { Log } from "../wire/logs.ts"
 import { Creations } from "./creations.ts"
 import type { Child, Children, Factories } from "./factories.ts"
 import type { ListedEvent, LogShape, Route } from "./log-bucket.ts"
 import { LogExpectations } from "./log-expectations.ts"
 import { covers, filtersOf, type LogFilter, MAX_FILTER_ENTRIES } from "./log-filter.ts"
 import { LogMatcher, makeShapes } from "./log-matcher.ts"
-import type { Log } from "../wire/logs.ts"
-import type { WatchedEvents } from "../selectors/event.ts"
-import type { WatchedFactory } from "../selectors/factory.ts"
 
 /** What the interests of one version in logs are compiled to. */
 interface Compiled {

@@ -1,9 +1,9 @@
 import { Effect } from "effect"
 import type { InterestSet } from "../../../../core/plugin/source.ts"
+import type { WatchedFactory } from "../selectors/factory.ts"
+import { readSelector, type Selector, type Watched } from "../selectors/selector.ts"
 import { Factories } from "./factories.ts"
 import { compileLogs, type LogRouting } from "./log-routing.ts"
-import { readSelector, type Selector, type Watched } from "../selectors/selector.ts"
-import type { WatchedFactory } from "../selectors/factory.ts"
 import { SignatureCheck } from "./signature-check.ts"
 import { TransactionRouting } from "./transaction-routing.ts"
 

@@ -1,13 +1,13 @@
 import type { Decoding } from "../../../../core/plugin/source.ts"
-import type { Factories } from "./factories.ts"
-import { compileFit } from "../wire/fit.ts"
-import { decodes, fittingSignatures } from "./fitting-signatures.ts"
-import { Bucket, type ListedEvent, type LogShape, type Route } from "./log-bucket.ts"
-import { makeShapes } from "./log-matcher.ts"
-import type { Log } from "../wire/logs.ts"
 import type { WatchedCalls } from "../selectors/call.ts"
 import type { WatchedEvents } from "../selectors/event.ts"
 import type { WatchedEvent } from "../selectors/log-event.ts"
+import { compileFit } from "../wire/fit.ts"
+import type { Log } from "../wire/logs.ts"
+import type { Factories } from "./factories.ts"
+import { decodes, fittingSignatures } from "./fitting-signatures.ts"
+import { Bucket, type ListedEvent, type LogShape, type Route } from "./log-bucket.ts"
+import { makeShapes } from "./log-matcher.ts"
 
 type Wanted = Omit<ListedEvent, "shape">
 

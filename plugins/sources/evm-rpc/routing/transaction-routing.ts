@@ -1,10 +1,10 @@
-import { formName } from "../wire/abi.ts"
-import { compileArguments, type DecodeArguments } from "../wire/decode.ts"
-import { type Births, type Children, isBornBy } from "./factories.ts"
-import type { Route } from "./log-bucket.ts"
 import type { WatchedCalls } from "../selectors/call.ts"
 import type { WatchedTransactions } from "../selectors/transaction.ts"
+import { formName } from "../wire/abi.ts"
+import { compileArguments, type DecodeArguments } from "../wire/decode.ts"
 import { SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
+import { type Births, type Children, isBornBy } from "./factories.ts"
+import type { Route } from "./log-bucket.ts"
 
 /** What every call of one function with the same argument names is read as. */
 export interface CallShape {

@@ -1,10 +1,10 @@
 import { Clock, Effect, Metric, Option, Result, type Scope } from "effect"
-import { SourceRefused, SourceUnavailable, type SourceError } from "../../../../core/plugin/error.ts"
-import { LogTraits } from "./log-traits.ts"
+import { type SourceError, SourceRefused, SourceUnavailable } from "../../../../core/plugin/error.ts"
 import { readQuantity } from "../wire/values.ts"
 import type { RpcClient } from "./client.ts"
 import { RpcFailure } from "./errors.ts"
 import { afterFailure, afterSuccess, type Health, healthy, inOrderOfHealth, isTrouble } from "./health.ts"
+import { LogTraits } from "./log-traits.ts"
 import { RangeLimit } from "./range.ts"
 
 /** A node with what was learned about it. */

@@ -2,9 +2,9 @@ import { Clock, Effect, Redacted, Result } from "effect"
 import type { Egress, HttpResponse } from "../../../../core/plugin/egress.ts"
 import type { Endpoint } from "../config.ts"
 import { Allowance } from "./allowance.ts"
-import { classify, RpcFailure } from "./errors.ts"
-import { separateCredentials } from "./credentials.ts"
 import { parseBody, releaseBody } from "./body.ts"
+import { separateCredentials } from "./credentials.ts"
+import { classify, RpcFailure } from "./errors.ts"
 
 export interface Call {
   readonly method: string

@@ -1,6 +1,6 @@
 import { Predicate, Schema } from "effect"
 import type { Problem } from "../../../../core/model/problem.ts"
-import { nameParameters, type NamedParameter, parameterProblems } from "../wire/abi.ts"
+import { type NamedParameter, nameParameters, parameterProblems } from "../wire/abi.ts"
 import { entriesOf, looksLikeJson } from "./abi-entries.ts"
 import { readJsonItem } from "./json-abi.ts"
 import type { DeclaredTypes } from "./parameters.ts"

@@ -1,7 +1,7 @@
 import { type AbiParameter, decodeAbiParameters } from "viem"
 import { type Fields, type FieldValue, FORM } from "../../../../core/model/fields.ts"
-import { areDigits } from "./values.ts"
 import { formName, isWord, itemType, type NamedParameter } from "./abi.ts"
+import { areDigits } from "./values.ts"
 
 /**
  * Decodes the arguments of one log from its topics and data, or of one call from its data. Throws if they do not fit; a

@@ -1,8 +1,8 @@
-import { Bloom, type BloomBits, bloomBits } from "../../wire/bloom.ts"
-import type { Header } from "../../wire/header.ts"
 import { type LogFilter, passes } from "../../routing/log-filter.ts"
 import type { LogRouting } from "../../routing/log-routing.ts"
 import type { LogTraits } from "../../rpc/log-traits.ts"
+import { Bloom, bloomBits, type BloomBits } from "../../wire/bloom.ts"
+import type { Header } from "../../wire/header.ts"
 import type { Log } from "../../wire/logs.ts"
 
 /** A bloom is strong evidence if it announces a wanted log by chance in at most this share of blocks. */

@@ -1,9 +1,9 @@
 import { Effect, Metric, Result } from "effect"
 import type { LogFilter } from "../../routing/log-filter.ts"
-import { joinAnswers, type Log, readLogs } from "../../wire/logs.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import { withRemedy } from "../../rpc/errors.ts"
 import type { Provider } from "../../rpc/nodes.ts"
+import { joinAnswers, type Log, readLogs } from "../../wire/logs.ts"
 
 export const getLogs = (filter: LogFilter, where: Readonly<Record<string, string>>): Call => ({
   method: "eth_getLogs",

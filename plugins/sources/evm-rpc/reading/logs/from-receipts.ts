@@ -1,12 +1,12 @@
 import { Effect } from "effect"
-import { blockByNumber, changed, lacks } from "../block-reads.ts"
-import { heightReader, isOfSkippedHeight } from "../gaps.ts"
-import { type Log, numberedByBlock, readLogs } from "../../wire/logs.ts"
-import { blockReceipts } from "../../wire/receipt.ts"
 import type { Answer } from "../../rpc/client.ts"
 import { RpcFailure } from "../../rpc/errors.ts"
 import type { Provider } from "../../rpc/nodes.ts"
+import { type Log, numberedByBlock, readLogs } from "../../wire/logs.ts"
+import { blockReceipts } from "../../wire/receipt.ts"
 import { MalformedAnswer, readHash, readObject } from "../../wire/values.ts"
+import { blockByNumber, changed, lacks } from "../block-reads.ts"
+import { heightReader, isOfSkippedHeight } from "../gaps.ts"
 
 /** Blocks that follow each other, of a range whose last block's hash is known, and maybe those of others. */
 export interface KnownBlocks {

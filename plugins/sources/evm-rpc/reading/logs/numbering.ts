@@ -1,9 +1,9 @@
 import { Array as Arr, Effect } from "effect"
-import { identityOf, pairLogs } from "../../wire/log-identity.ts"
-import type { LogTraits } from "../../rpc/log-traits.ts"
-import { compareLogs, type Log, numberedByBlock, transactionIndexOf } from "../../wire/logs.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
+import type { LogTraits } from "../../rpc/log-traits.ts"
 import type { Provider } from "../../rpc/nodes.ts"
+import { identityOf, pairLogs } from "../../wire/log-identity.ts"
+import { compareLogs, type Log, numberedByBlock, transactionIndexOf } from "../../wire/logs.ts"
 import { logsInReceipts, unfilteredLogs } from "./whole-blocks.ts"
 
 /*

@@ -1,12 +1,12 @@
 import { Effect, Result } from "effect"
-import { getLogs, readAnswers } from "./calls.ts"
 import type { LogFilter } from "../../routing/log-filter.ts"
-import type { Log } from "../../wire/logs.ts"
 import type { Answer, Call, Unread } from "../../rpc/client.ts"
 import { type RpcFailure, withRemedy } from "../../rpc/errors.ts"
 import type { Provider } from "../../rpc/nodes.ts"
 import type { Retry } from "../../rpc/range.ts"
+import type { Log } from "../../wire/logs.ts"
 import { toQuantity } from "../../wire/values.ts"
+import { getLogs, readAnswers } from "./calls.ts"
 
 /** A piece of a range that was asked for. */
 export interface Asked {

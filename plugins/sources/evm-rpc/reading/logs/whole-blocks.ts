@@ -1,16 +1,16 @@
 import { Effect, Result } from "effect"
-import { changed } from "../block-reads.ts"
-import type { Header } from "../../wire/header.ts"
-import { getLogs } from "./calls.ts"
 import type { LogFilter } from "../../routing/log-filter.ts"
-import { type Log, readLogs } from "../../wire/logs.ts"
-import { readReceiptLogs } from "./from-receipts.ts"
-import { blockReceipts } from "../../wire/receipt.ts"
 import { Allowance } from "../../rpc/allowance.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { Provider } from "../../rpc/nodes.ts"
+import type { Header } from "../../wire/header.ts"
+import { type Log, readLogs } from "../../wire/logs.ts"
+import { blockReceipts } from "../../wire/receipt.ts"
 import { toQuantity } from "../../wire/values.ts"
+import { changed } from "../block-reads.ts"
+import { getLogs } from "./calls.ts"
+import { readReceiptLogs } from "./from-receipts.ts"
 
 type BlockId = Pick<Header, "number" | "hash">
 
