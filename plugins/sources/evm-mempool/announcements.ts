@@ -1,6 +1,6 @@
 import { Effect, Latch } from "effect"
 import type { SubscriptionListener } from "../evm-rpc/rpc/subscription.ts"
-import { readTold, type Told } from "./sighting.ts"
+import { readSighting, type Sighting } from "./sighting.ts"
 
 /** A transaction as it is told: 128 KiB at most where nodes have the usual limit, in hex. */
 const MAX_BYTES = 2 ** 20
@@ -9,7 +9,7 @@ const MAX_BYTES = 2 ** 20
 const MAX_WAITING = 8192
 
 /** Transactions that wait to be taken: while more do, nothing is heard, until the connection ends. */
-const MOST = 20_000
+const MAX_BUFFERED = 20_000
 
 /** Polls in a row that bring what the open connection did not tell: it is silent. */
 const UNANNOUNCED = 3
@@ -18,23 +18,23 @@ const UNANNOUNCED = 3
 const SILENT_LOSSES = 3
 
 /** What a subscription to pending transactions told, weighed against what polls find. */
-export class Announced implements SubscriptionListener<Told> {
+export class PendingAnnouncements implements SubscriptionListener<Sighting> {
   readonly what = "pending transactions"
   readonly otherwise = "nodes are asked what is pending until it is back"
   /** Whole transactions spare a request for each; not all nodes have them. */
   readonly subscriptions = [["newPendingTransactions", true], ["newPendingTransactions"]]
   readonly maxBytes = MAX_BYTES
   readonly maxWaiting = MAX_WAITING
-  readonly read = readTold
+  readonly read = readSighting
   readonly #changed = Latch.makeUnsafe(false)
   readonly #room = Latch.makeUnsafe(true)
   readonly #proven = Latch.makeUnsafe(false)
   readonly #silent = Latch.makeUnsafe(false)
-  #told: Array<Told> = []
+  #sightings: Array<Sighting> = []
   #isOpen = false
   #isDown = false
   /** Whether it told anything since the last poll. */
-  #hasTold = false
+  #hasAnnounced = false
   #unannounced = 0
   #losses = 0
   #reason = ""
@@ -63,14 +63,14 @@ export class Announced implements SubscriptionListener<Told> {
   }
 
   /** What is wrong with it, once it has been for a while; null if nothing is. */
-  get trouble(): string | null {
+  get error(): string | null {
     return this.#losses < SILENT_LOSSES ? null : `${this.#reason}; ${this.otherwise}`
   }
 
   opened(): void {
     this.#isOpen = true
     this.#isDown = false
-    this.#hasTold = false
+    this.#hasAnnounced = false
     this.#unannounced = 0
     this.#proven.closeUnsafe()
     this.#silent.closeUnsafe()
@@ -85,36 +85,36 @@ export class Announced implements SubscriptionListener<Told> {
     this.#changed.openUnsafe()
   }
 
-  hear(told: Told): Effect.Effect<void> {
+  receive(sighting: Sighting): Effect.Effect<void> {
     return Effect.suspend(() => {
-      this.#hasTold = true
+      this.#hasAnnounced = true
       this.#prove()
-      this.#told.push(told)
+      this.#sightings.push(sighting)
       this.#changed.openUnsafe()
-      if (this.#told.length >= MOST) this.#room.closeUnsafe()
+      if (this.#sightings.length >= MAX_BUFFERED) this.#room.closeUnsafe()
       return this.#room.await
     })
   }
 
   /** What was told since it was taken last. */
-  take(): ReadonlyArray<Told> {
-    const told = this.#told
-    this.#told = []
+  take(): ReadonlyArray<Sighting> {
+    const sightings = this.#sightings
+    this.#sightings = []
     this.#changed.closeUnsafe()
     this.#room.openUnsafe()
-    return told
+    return sightings
   }
 
   /** A node was asked; whether it knew of anything that nobody had told. */
   polled(hasNews: boolean): void {
     if (!this.#isOpen) return
-    if (hasNews && !this.#hasTold) {
+    if (hasNews && !this.#hasAnnounced) {
       if (++this.#unannounced === UNANNOUNCED) this.#silent.openUnsafe()
     } else {
       this.#unannounced = 0
       this.#prove()
     }
-    this.#hasTold = false
+    this.#hasAnnounced = false
   }
 
   #prove(): void {

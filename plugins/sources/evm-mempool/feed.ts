@@ -3,11 +3,11 @@ import type { SourceRefused } from "../../../core/plugin/error.ts"
 import { Recent } from "../evm-rpc/head/recent.ts"
 import { waitAfter } from "../evm-rpc/rpc/backoff.ts"
 import type { RpcFailure } from "../evm-rpc/rpc/errors.ts"
-import type { Provider, Providers } from "../evm-rpc/rpc/nodes.ts"
-import type { Announced } from "./announcements.ts"
+import type { Nodes, RpcNode } from "../evm-rpc/rpc/nodes.ts"
+import type { PendingAnnouncements } from "./announcements.ts"
 import { type PendingTransaction, readPending } from "./pending.ts"
 import { Polls } from "./polls.ts"
-import { hashOf, type Told } from "./sighting.ts"
+import { hashOf, type Sighting } from "./sighting.ts"
 import { SilenceWatch } from "./silence.ts"
 
 /** Hashes of transactions that were handed over, so that each is handed over once. */
@@ -20,7 +20,7 @@ const PATIENCE_MS = 10_000
 const FIRST_WAIT_MS = 20
 
 /** Intervals between two polls while a WebSocket tells what is pending: what it leaves out is found, late. */
-const TRUSTING = 10
+const INTERVALS_WITH_SOCKET = 10
 
 /** A transaction of which only the hash was told. Times are in ms since 1970. */
 interface Awaited {
@@ -33,8 +33,8 @@ interface Awaited {
 /** Finds pending transactions that were not seen before: those that a subscription tells and those that polls find. */
 export class PendingFeed {
   readonly silence: SilenceWatch
-  readonly #providers: Providers
-  readonly #announced: Announced | null
+  readonly #nodes: Nodes
+  readonly #announcements: PendingAnnouncements | null
   readonly #pollMs: number
   readonly #polls = new Polls()
   readonly #seen = new Recent(REMEMBERED)
@@ -47,11 +47,11 @@ export class PendingFeed {
   #failures = 0
   #failure: string | null = null
 
-  constructor(providers: Providers, announced: Announced | null, pollMs: number) {
-    this.#providers = providers
-    this.#announced = announced
+  constructor(nodes: Nodes, announcements: PendingAnnouncements | null, pollMs: number) {
+    this.#nodes = nodes
+    this.#announcements = announcements
     this.#pollMs = pollMs
-    this.silence = new SilenceWatch(providers, pollMs)
+    this.silence = new SilenceWatch(nodes, pollMs)
   }
 
   /** What came since the last time. What goes wrong meanwhile is told by `trouble`, and tried again by the next ones. */
@@ -59,12 +59,12 @@ export class PendingFeed {
     { self: this },
     function* () {
       const now = yield* Clock.currentTimeMillis
-      this.#take(this.#announced?.take() ?? [], now)
+      this.#take(this.#announcements?.take() ?? [], now)
       if (now >= this.#notBefore) {
         const asked = yield* Effect.result(this.#ask(now))
-        if (Result.isSuccess(asked)) this.#mend()
+        if (Result.isSuccess(asked)) this.#clearFailure()
         else if (asked.failure._tag === "SourceRefused") return yield* asked.failure
-        else yield* this.#note(asked.failure)
+        else yield* this.#recordFailure(asked.failure)
       }
       const found = [...this.#fresh.values()]
       this.#fresh.clear()
@@ -75,8 +75,8 @@ export class PendingFeed {
   )
 
   /** What is wrong, or null. */
-  get trouble(): string | null {
-    const reasons = [this.#failure ?? this.silence.trouble, this.#announced?.trouble ?? null].filter(
+  get error(): string | null {
+    const reasons = [this.#failure ?? this.silence.error, this.#announcements?.error ?? null].filter(
       (reason) => reason !== null,
     )
     return reasons.length === 0 ? null : reasons.join("; ")
@@ -88,17 +88,17 @@ export class PendingFeed {
     let at = this.#nextPoll
     for (const awaited of this.#awaited.values()) at = Math.min(at, awaited.at)
     const sleep = Effect.sleep(Math.max(0, Math.max(at, this.#notBefore) - now))
-    yield* this.#announced === null ? sleep : Effect.raceFirst(sleep, this.#announced.change)
+    yield* this.#announcements === null ? sleep : Effect.raceFirst(sleep, this.#announcements.change)
   })
 
   get #nextPoll(): number {
-    return this.#polledAt + this.#pollMs * (this.#announced?.isTrusted === true ? TRUSTING : 1)
+    return this.#polledAt + this.#pollMs * (this.#announcements?.isTrusted === true ? INTERVALS_WITH_SOCKET : 1)
   }
 
   /** Takes what is news; answers whether anything is. */
-  #take(told: ReadonlyArray<Told>, now: number): boolean {
+  #take(sightings: ReadonlyArray<Sighting>, now: number): boolean {
     let hasNews = false
-    for (const one of told) {
+    for (const one of sightings) {
       const hash = hashOf(one)
       if (this.#seen.has(hash) || this.#fresh.has(hash)) continue
       if (typeof one !== "string") {
@@ -119,31 +119,31 @@ export class PendingFeed {
     const polled = now >= this.#nextPoll ? yield* Effect.result(this.#poll) : Result.void
     const then = yield* Clock.currentTimeMillis
     const due = [...this.#awaited].flatMap(([hash, { at }]) => (at <= then ? [hash] : []))
-    if (due.length > 0) yield* this.#providers.use((provider) => this.#fetch(provider, due))
+    if (due.length > 0) yield* this.#nodes.use((node) => this.#fetch(node, due))
     yield* Effect.fromResult(polled)
   })
 
   /** Nodes that cannot be polled are no trouble as long as a subscription tells what is pending. */
   readonly #poll = Effect.gen({ self: this }, function* () {
-    const told = yield* this.#providers
-      .use((provider) => this.#polls.ask(provider))
+    const sightings = yield* this.#nodes
+      .use((node) => this.#polls.ask(node))
       .pipe(
         Effect.catchIf(
           (failure) =>
-            failure._tag === "RpcFailure" && failure.kind === "unsupported" && this.#announced?.isDown === false,
+            failure._tag === "RpcFailure" && failure.kind === "unsupported" && this.#announcements?.isDown === false,
           () => Effect.succeed(null),
         ),
       )
     this.#polledAt = yield* Clock.currentTimeMillis
-    if (told === null) return
-    const hasNews = this.#take(told, this.#polledAt)
-    this.#announced?.polled(hasNews)
+    if (sightings === null) return
+    const hasNews = this.#take(sightings, this.#polledAt)
+    this.#announcements?.polled(hasNews)
   })
 
   /** Asks for the transactions of which only the hash was told. */
   readonly #fetch = Effect.fnUntraced(function* (
     this: PendingFeed,
-    { client }: Provider,
+    { client }: RpcNode,
     hashes: ReadonlyArray<string>,
   ): Effect.fn.Return<void, RpcFailure> {
     const answers = yield* client.batch(hashes.map((hash) => ({ method: "eth_getTransactionByHash", params: [hash] })))
@@ -161,12 +161,12 @@ export class PendingFeed {
     }
   })
 
-  #mend(): void {
+  #clearFailure(): void {
     this.#failures = 0
     this.#failure = null
   }
 
-  readonly #note = Effect.fnUntraced(function* (this: PendingFeed, failure: RpcFailure) {
+  readonly #recordFailure = Effect.fnUntraced(function* (this: PendingFeed, failure: RpcFailure) {
     this.#failures++
     this.#failure = failure.reason
     this.#notBefore = (yield* Clock.currentTimeMillis) + waitAfter(this.#failures, failure.retryAfterMs)

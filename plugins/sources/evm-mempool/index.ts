@@ -5,10 +5,10 @@ import { SourceRefused } from "../../../core/plugin/error.ts"
 import { SourcePlugin } from "../../../core/plugin/source.ts"
 import { resolveEndpoints } from "../evm-rpc/config.ts"
 import { makeClients } from "../evm-rpc/rpc/client.ts"
-import { makeProviders } from "../evm-rpc/rpc/nodes.ts"
+import { makeNodes } from "../evm-rpc/rpc/nodes.ts"
 import { followSubscription } from "../evm-rpc/rpc/subscription.ts"
 import { evmAddress } from "../evm-rpc/wire/address.ts"
-import { Announced } from "./announcements.ts"
+import { PendingAnnouncements } from "./announcements.ts"
 import { Config } from "./config.ts"
 import { PendingFeed } from "./feed.ts"
 import { runMempool } from "./run.ts"
@@ -30,19 +30,22 @@ export default SourcePlugin.make({
   describe: describeSelector,
   make: Effect.fn("evm-mempool.make")(function* (config) {
     const egress = yield* Egress
-    const { nodes, socket } = yield* resolveEndpoints(config)
-    const clients = makeClients(egress, nodes, config.requests_per_second)
-    const providers = yield* makeProviders(clients, config.chain_id, NO_RANGE)
+    const { http, socket } = yield* resolveEndpoints(config)
+    const clients = makeClients(egress, http, config.requests_per_second)
+    const nodes = yield* makeNodes(clients, config.chain_id, NO_RANGE)
     return {
-      start: Effect.as(providers.verify, endOf(0)),
+      start: Effect.as(nodes.verify, endOf(0)),
       run: (run) => {
-        const follow = (announced: Announced | null) => {
-          const feed = new PendingFeed(providers, announced, config.poll_interval_ms)
+        const follow = (announcements: PendingAnnouncements | null) => {
+          const feed = new PendingFeed(nodes, announcements, config.poll_interval_ms)
           return Effect.raceFirst(runMempool(feed, run), feed.silence.run)
         }
         if (socket === null) return follow(null)
-        const announced = new Announced()
-        return Effect.raceFirst(follow(announced), followSubscription(egress, socket, config.chain_id, announced))
+        const announcements = new PendingAnnouncements()
+        return Effect.raceFirst(
+          follow(announcements),
+          followSubscription(egress, socket, config.chain_id, announcements),
+        )
       },
       scan: () =>
         Stream.fail(

@@ -22,7 +22,7 @@ export const runMempool = Effect.fnUntraced(function* (
   let arrivals = run.resume.cursor.primary
   let routing: Routing | null = null
 
-  const hand = Effect.fnUntraced(function* (pending: ReadonlyArray<PendingTransaction>) {
+  const emit = Effect.fnUntraced(function* (pending: ReadonlyArray<PendingTransaction>) {
     const interests = yield* run.interests
     if (routing?.version !== interests.version) routing = compileRouting(interests)
     const { transactions, version } = routing
@@ -31,19 +31,19 @@ export const runMempool = Effect.fnUntraced(function* (
     yield* run.emit({ events, upTo: endOf(arrivals), resume: [], interests: version })
   })
 
-  let told: string | null = null
-  const tell = (trouble: string | null) =>
+  let reported: string | null = null
+  const report = (error: string | null) =>
     Effect.suspend(() => {
-      if (trouble === told) return Effect.void
-      told = trouble
-      return run.trouble(trouble)
+      if (error === reported) return Effect.void
+      reported = error
+      return run.trouble(error)
     })
 
   yield* run.head(endOf(arrivals))
   for (;;) {
     const pending = yield* feed.next
-    for (let i = 0; i < pending.length; i += BATCH) yield* hand(pending.slice(i, i + BATCH))
-    yield* tell(feed.trouble)
+    for (let i = 0; i < pending.length; i += BATCH) yield* emit(pending.slice(i, i + BATCH))
+    yield* report(feed.error)
     yield* feed.wait
   }
 })

@@ -3,7 +3,7 @@ import type { RecordType } from "../../../core/model/fields.ts"
 import type { Problem } from "../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../core/plugin/source.ts"
 import { CallSelector, readCalls, signedCall, type WatchedCalls } from "../evm-rpc/selectors/call.ts"
-import { areMade } from "../evm-rpc/selectors/factory.ts"
+import { isFactory } from "../evm-rpc/selectors/factory.ts"
 import {
   readTransactionSelector,
   signedTransaction,
@@ -21,7 +21,7 @@ export const readSelector = (
 ): WatchedCalls | WatchedTransactions | { readonly problems: ReadonlyArray<Problem> } => {
   if (selector.kind === "transaction") return readTransactionSelector(selector)
   const watched = readCalls(selector)
-  if (!areMade(selector.address)) return watched
+  if (!isFactory(selector.address)) return watched
   const problem = {
     path: "address.factory",
     message:

@@ -2,19 +2,19 @@ import { MalformedAnswer, readHash, readObject } from "../evm-rpc/wire/values.ts
 import { type PendingTransaction, readPending } from "./pending.ts"
 
 /** What a node says of a transaction: its hash, or all of it. */
-export type Told = string | PendingTransaction
+export type Sighting = string | PendingTransaction
 
-export const hashOf = (told: Told): string => (typeof told === "string" ? told : told.hash)
+export const hashOf = (sighting: Sighting): string => (typeof sighting === "string" ? sighting : sighting.hash)
 
 /** Throws `MalformedAnswer`, like those below. */
-export const readTold = (one: unknown): Told =>
+export const readSighting = (one: unknown): Sighting =>
   typeof one === "string" ? readHash(one, "the hash of a transaction") : readPending(one)
 
 /** What a filter answers. */
-export const readChanges = (answer: unknown): ReadonlyArray<Told> => {
+export const readChanges = (answer: unknown): ReadonlyArray<Sighting> => {
   if (!Array.isArray(answer))
     throw new MalformedAnswer("the changes of a filter should be a list, but are something else")
-  return answer.map(readTold)
+  return answer.map(readSighting)
 }
 
 /** The transactions of a pool that can be mined next, by sender and nonce. */

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { blockByNumber, latestHeader } from "../evm-rpc/reading/block-reads.ts"
 import { headersInRange } from "../evm-rpc/reading/gaps.ts"
-import type { Providers } from "../evm-rpc/rpc/nodes.ts"
+import type { Nodes } from "../evm-rpc/rpc/nodes.ts"
 
 /** Poll intervals between two checks. */
 const INTERVALS = 5
@@ -17,7 +17,7 @@ const MAX_HEADERS = 8
 
 /** Notices nodes that accept requests for pending transactions and never report one. Reads blocks only while none is seen. */
 export class SilenceWatch {
-  readonly #providers: Providers
+  readonly #nodes: Nodes
   readonly #pollMs: number
   #limit: number = BLOCKS.neverSeen
   #hasNews = false
@@ -25,8 +25,8 @@ export class SilenceWatch {
   #checked: number | null = null
   #blocks = 0
 
-  constructor(providers: Providers, pollMs: number) {
-    this.#providers = providers
+  constructor(nodes: Nodes, pollMs: number) {
+    this.#nodes = nodes
     this.#pollMs = pollMs
   }
 
@@ -37,7 +37,7 @@ export class SilenceWatch {
     this.#blocks = 0
   }
 
-  get trouble(): string | null {
+  get error(): string | null {
     return this.#blocks < this.#limit
       ? null
       : "blocks with transactions were mined, but no transaction was seen pending: the node does not show its mempool, or the chain has no public one (OP Mainnet, Base); use a node that shows pending transactions, or watch mined ones with evm-rpc"
@@ -47,16 +47,16 @@ export class SilenceWatch {
     const isSilent = !this.#hasNews
     this.#hasNews = false
     // The feed reports nodes that fail; one that only serves no blocks is still good for it.
-    if (isSilent && this.trouble === null) yield* Effect.ignore(this.#countBlocks)
+    if (isSilent && this.error === null) yield* Effect.ignore(this.#countBlocks)
     yield* Effect.sleep(INTERVALS * this.#pollMs)
   }).pipe(Effect.forever)
 
   readonly #countBlocks = Effect.gen({ self: this }, function* () {
-    const provider = yield* this.#providers.preferred
-    if (provider.health.benched) return
-    const latest = yield* latestHeader(provider, yield* Effect.result(provider.client.call(blockByNumber("latest"))))
+    const node = yield* this.#nodes.preferred
+    if (node.health.benched) return
+    const latest = yield* latestHeader(node, yield* Effect.result(node.client.call(blockByNumber("latest"))))
     const from = Math.max(this.#checked ?? latest.number, latest.number - MAX_HEADERS) + 1
-    const mined = from > latest.number ? [] : [...(yield* headersInRange(provider, from, latest.number - 1)), latest]
+    const mined = from > latest.number ? [] : [...(yield* headersInRange(node, from, latest.number - 1)), latest]
     if (this.#hasNews) return
     this.#checked = Math.max(this.#checked ?? 0, latest.number)
     this.#blocks += mined.filter(({ transactions }) => (transactions ?? 0) > 0).length

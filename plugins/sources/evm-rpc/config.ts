@@ -16,8 +16,8 @@ interface UrlKind {
   readonly words: string
 }
 
-const http: UrlKind = { schemes: ["http:", "https:"], words: "an http:// or https:// URL" }
-const webSocket: UrlKind = { schemes: ["ws:", "wss:"], words: "a ws:// or wss:// URL" }
+const HTTP: UrlKind = { schemes: ["http:", "https:"], words: "an http:// or https:// URL" }
+const WEB_SOCKET: UrlKind = { schemes: ["ws:", "wss:"], words: "a ws:// or wss:// URL" }
 
 const isUrl = (kind: UrlKind, text: string): boolean => {
   const url = URL.parse(text)
@@ -53,9 +53,9 @@ const Confirmations = Schema.Union([
  */
 export const Config = Schema.Struct({
   chain_id: between(1, Number.MAX_SAFE_INTEGER),
-  url: Schema.optionalKey(urlOrReference(http)),
-  urls: Schema.optionalKey(Schema.NonEmptyArray(urlOrReference(http))),
-  ws_url: Schema.optionalKey(urlOrReference(webSocket)),
+  url: Schema.optionalKey(urlOrReference(HTTP)),
+  urls: Schema.optionalKey(Schema.NonEmptyArray(urlOrReference(HTTP))),
+  ws_url: Schema.optionalKey(urlOrReference(WEB_SOCKET)),
   confirmations: Confirmations.pipe(orElse<number | "safe" | "finalized">(12)),
   start: Start.pipe(orElse<number | string>("latest")),
   poll_interval_ms: between(10, 3_600_000).pipe(orElse(1000)),
@@ -114,7 +114,7 @@ const resolveEndpoint = Effect.fnUntraced(function* (
 /** Where a network's chain is read. */
 export interface Endpoints {
   /** In the order in which they are preferred. */
-  readonly nodes: ReadonlyArray<Endpoint>
+  readonly http: ReadonlyArray<Endpoint>
   /** The WebSocket that tells of new blocks; null without one. */
   readonly socket: Endpoint | null
 }
@@ -127,22 +127,22 @@ export const resolveEndpoints = Effect.fnUntraced(function* (
   if (config.url !== undefined) listed.push(["url", config.url])
   for (const [i, text] of (config.urls ?? []).entries()) listed.push([`urls.${i}`, text])
   const distinct = listed.filter(([, text], i) => listed.findIndex(([, other]) => other === text) === i)
-  const [nodes, wrong] = yield* Effect.partition(distinct, ([path, text]) => resolveEndpoint(path, text, http))
+  const [http, wrong] = yield* Effect.partition(distinct, ([path, text]) => resolveEndpoint(path, text, HTTP))
   const [sockets, wrongSocket] = yield* Effect.partition(config.ws_url === undefined ? [] : [config.ws_url], (text) =>
-    resolveEndpoint("ws_url", text, webSocket),
+    resolveEndpoint("ws_url", text, WEB_SOCKET),
   )
   const problems = [...wrong, ...wrongSocket]
   if (problems.length > 0) return yield* PluginRefused.of(problems)
-  return { nodes, socket: sockets[0] ?? null }
+  return { http, socket: sockets[0] ?? null }
 })
 
 /** Where `start` lies: a block number, or so many blocks behind the newest. */
 export type StartAt =
   | { readonly _tag: "Block"; readonly number: number }
-  | { readonly _tag: "Behind"; readonly blocks: number }
+  | { readonly _tag: "BeforeHead"; readonly blocks: number }
 
 export const readStart = (start: Config["start"]): StartAt => {
   if (typeof start === "number") return { _tag: "Block", number: start }
   if (start === "earliest") return { _tag: "Block", number: 0 }
-  return { _tag: "Behind", blocks: start === "latest" ? 0 : Number(start.slice("latest-".length)) }
+  return { _tag: "BeforeHead", blocks: start === "latest" ? 0 : Number(start.slice("latest-".length)) }
 }

@@ -3,12 +3,12 @@ import { Egress } from "../../../core/plugin/egress.ts"
 import { SourcePlugin } from "../../../core/plugin/source.ts"
 import { recheckChain } from "./audit/recheck.ts"
 import { Config, resolveEndpoints } from "./config.ts"
-import { HeadHints } from "./head/announcements.ts"
+import { HeadAnnouncements } from "./head/announcements.ts"
 import { warnOfReplacedChain } from "./head/standstill.ts"
 import { headListener } from "./head/subscription.ts"
 import { makeChain } from "./reading/chain.ts"
 import { makeClients } from "./rpc/client.ts"
-import { makeProviders } from "./rpc/nodes.ts"
+import { makeNodes } from "./rpc/nodes.ts"
 import { followSubscription } from "./rpc/subscription.ts"
 import { runChain } from "./run.ts"
 import { scanChain } from "./scan.ts"
@@ -27,24 +27,24 @@ export default SourcePlugin.make({
   describe: describeSelector,
   make: Effect.fn("evm-rpc.make")(function* (config) {
     const egress = yield* Egress
-    const { nodes, socket } = yield* resolveEndpoints(config)
-    const clients = makeClients(egress, nodes, config.requests_per_second)
-    const providers = yield* makeProviders(clients, config.chain_id, config.max_block_range)
-    const chain = makeChain(providers)
+    const { http, socket } = yield* resolveEndpoints(config)
+    const clients = makeClients(egress, http, config.requests_per_second)
+    const nodes = yield* makeNodes(clients, config.chain_id, config.max_block_range)
+    const chain = makeChain(nodes)
     return {
-      start: resolveStart(chain, providers, config),
+      start: resolveStart(chain, nodes, config),
       configuredStart: configuredStart(config),
       run: (run) => {
-        const hints = new HeadHints()
-        const running = runChain(chain, providers, config, hints, run).pipe(
+        const announcements = new HeadAnnouncements()
+        const running = runChain(chain, nodes, config, announcements, run).pipe(
           Effect.tap((outcome) => warnOfReplacedChain(run, outcome)),
         )
         return socket === null
           ? running
-          : Effect.raceFirst(running, followSubscription(egress, socket, config.chain_id, headListener(hints)))
+          : Effect.raceFirst(running, followSubscription(egress, socket, config.chain_id, headListener(announcements)))
       },
-      scan: (range) => scanChain(chain, providers, config, range),
-      recheck: (request) => recheckChain(chain, providers, request),
+      scan: (range) => scanChain(chain, nodes, config, range),
+      recheck: (request) => recheckChain(chain, nodes, request),
     }
   }),
 })

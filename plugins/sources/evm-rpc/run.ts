@@ -6,15 +6,15 @@ import { within } from "../../../core/plugin/tracing.ts"
 import { Audit } from "./audit/audit.ts"
 import type { Config } from "./config.ts"
 import { Agreement } from "./forks/agreement.ts"
-import { ForkWatch } from "./forks/detector.ts"
+import { ForkDetector } from "./forks/detector.ts"
 import { HashWindow } from "./forks/hash-window.ts"
-import type { HeadHints } from "./head/announcements.ts"
+import type { HeadAnnouncements } from "./head/announcements.ts"
 import { Confirmations, KNOWN_TAGS } from "./head/confirmations.ts"
-import { type HeadWatch, makeHeadWatch } from "./head/lag-watch.ts"
+import { type LagWatch, makeLagWatch } from "./head/lag-watch.ts"
 import { HeadPoller, NEAR_BATCH, type Poll } from "./head/poller.ts"
 import { proveHead } from "./head/proven-head.ts"
 import { Standstill } from "./head/standstill.ts"
-import { Past } from "./past/factory-past.ts"
+import { FactoryPast } from "./past/factory-past.ts"
 import { deepBatch, nearBatch, type ReadBatch } from "./reading/batches.ts"
 import { changed } from "./reading/block-reads.ts"
 import type { Chain } from "./reading/chain.ts"
@@ -24,7 +24,7 @@ import { Factories } from "./routing/factories.ts"
 import { type Routing, routingOf } from "./routing/routing.ts"
 import { waitAfter } from "./rpc/backoff.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
-import type { Provider, Providers } from "./rpc/nodes.ts"
+import type { Nodes, RpcNode } from "./rpc/nodes.ts"
 import type { Selector } from "./selectors/selector.ts"
 import type { Header } from "./wire/header.ts"
 
@@ -41,10 +41,10 @@ const ROUND_RANGES = 64
 const SILENT_FAILURES = 3
 
 /** What one step came to: the run's end, or whether there may be more to read at once. */
-type Step = SourceOutcome | { readonly _tag: "Advanced" | "Idle"; readonly trouble: string | null }
+type Step = SourceOutcome | { readonly _tag: "Advanced" | "Idle"; readonly error: string | null }
 
-const advanced: Step = { _tag: "Advanced", trouble: null }
-const idle: Step = { _tag: "Idle", trouble: null }
+const advanced: Step = { _tag: "Advanced", error: null }
+const idle: Step = { _tag: "Idle", error: null }
 
 /** How many blocks below the head are read one by one. */
 export const nearBlocks = ({ confirmations }: Pick<Config, "confirmations">): number =>
@@ -52,10 +52,10 @@ export const nearBlocks = ({ confirmations }: Pick<Config, "confirmations">): nu
 
 interface FollowerParts {
   readonly chain: Chain
-  readonly providers: Providers
+  readonly nodes: Nodes
   readonly config: Config
-  readonly hints: HeadHints
-  readonly watch: HeadWatch
+  readonly announcements: HeadAnnouncements
+  readonly watch: LagWatch
   readonly ahead: RangesAhead
   readonly run: SourceRun<Selector>
 }
@@ -63,18 +63,18 @@ interface FollowerParts {
 /** The state of one run. */
 class Follower {
   readonly #chain: Chain
-  readonly #providers: Providers
+  readonly #nodes: Nodes
   readonly #config: Config
-  readonly #hints: HeadHints
+  readonly #announcements: HeadAnnouncements
   readonly #run: SourceRun<Selector>
   readonly #factories: Factories
-  readonly #past: Past
+  readonly #past: FactoryPast
   readonly #routing: Effect.Effect<Routing>
   readonly #known: HashWindow
   readonly #confirmations: Confirmations
   readonly #poller: HeadPoller
-  readonly #watch: HeadWatch
-  readonly #forks: ForkWatch
+  readonly #watch: LagWatch
+  readonly #forks: ForkDetector
   readonly #standstill: Standstill
   readonly #ahead: RangesAhead
   readonly agreement: Agreement
@@ -89,26 +89,24 @@ class Follower {
   /** Whether every confirmed block was read, and the node has them all. */
   #isSettled = false
 
-  constructor({ chain, providers, config, hints, watch, ahead, run }: FollowerParts) {
+  constructor({ chain, nodes, config, announcements, watch, ahead, run }: FollowerParts) {
     this.#chain = chain
-    this.#providers = providers
+    this.#nodes = nodes
     this.#config = config
-    this.#hints = hints
+    this.#announcements = announcements
     this.#run = run
     this.#factories = new Factories(run.resume.records.filter(({ key }) => key !== KNOWN_TAGS))
     const start = run.resume.start ?? startOf(0)
-    this.#past = new Past(chain, providers, this.#factories, start, config.requests_per_second)
+    this.#past = new FactoryPast(chain, nodes, this.#factories, start, config.requests_per_second)
     this.#routing = routingOf(run.interests, this.#factories)
     // Near the head each block has a hash: what can be taken back lies within as many as that.
     this.#known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
-    this.#confirmations = new Confirmations(config.confirmations, providers, run.resume.records, (id) =>
-      this.#record(id),
-    )
-    this.#poller = new HeadPoller(chain, config, hints, this.#confirmations)
-    this.agreement = new Agreement(chain, providers, this.#known, watch.pace, config.poll_interval_ms)
-    this.#forks = new ForkWatch({
+    this.#confirmations = new Confirmations(config.confirmations, nodes, run.resume.records, (id) => this.#record(id))
+    this.#poller = new HeadPoller(chain, config, announcements, this.#confirmations)
+    this.agreement = new Agreement(chain, nodes, this.#known, watch.pace, config.poll_interval_ms)
+    this.#forks = new ForkDetector({
       chain,
-      providers,
+      nodes,
       known: this.#known,
       agreement: this.agreement,
       pause: this.#poller.pause,
@@ -117,7 +115,7 @@ class Follower {
     this.#standstill = new Standstill(config, run, this.#known)
     this.#watch = watch
     this.#ahead = ahead
-    this.audit = config.audit === undefined ? null : new Audit(providers, config, run, this.#routing)
+    this.audit = config.audit === undefined ? null : new Audit(nodes, config, run, this.#routing)
     this.#cursor = run.resume.cursor
   }
 
@@ -141,11 +139,11 @@ class Follower {
     }
     const poll = yield* this.#poller.poll(this.#next, yield* this.#routing)
     const { latest, by, target } = poll
-    if (latest.number > this.#highest + NEAR_BLOCKS) yield* proveHead(this.#chain, this.#providers, by, latest)
+    if (latest.number > this.#highest + NEAR_BLOCKS) yield* proveHead(this.#chain, this.#nodes, by, latest)
     const prove = this.#prove(by, latest)
     this.agreement.polled(by, latest)
-    yield* this.#tellHead(latest)
-    if (yield* this.#watch.polled(by, latest, this.#hints.isUnmet)) return advanced // others are asked at once
+    yield* this.#reportHead(latest)
+    if (yield* this.#watch.polled(by, latest, this.#announcements.isOverdue)) return advanced // others are asked at once
     if (this.#isSuspect(latest)) {
       const invalidated = yield* this.#forks.check
       if (invalidated !== null) return invalidated
@@ -167,7 +165,7 @@ class Follower {
     )
     this.#isSettled = this.#next > target && this.#next <= latest.number + 1 && this.#past.isKnown
     const standstill = yield* this.#standstill.check(by, latest, this.#next, target)
-    const step = taken._tag === "Idle" ? { ...taken, trouble: standstill ?? taken.trouble } : taken
+    const step = taken._tag === "Idle" ? { ...taken, error: standstill ?? taken.error } : taken
     return this.#past.isKnown || step._tag === "Invalidated" ? step : yield* this.#readPast(latest, step)
   })
 
@@ -186,19 +184,19 @@ class Follower {
     if (hasRead) {
       const empty = { events: [], upTo: this.#cursor }
       // A monitor takes effect with the last of these, which says that all is known: none may be before what it stands for.
-      while (this.#factories.isMuch)
+      while (this.#factories.exceedsBatch)
         yield* this.#emit({ ...empty, resume: [], interests: before.version, pending: before.pending }, "some")
       const { version, pending } = yield* this.#routing
       // What was handed over before has its hashes; what lies before the first of it has none yet.
       const resume = step === null ? read : []
       yield* this.#emit({ ...empty, resume, interests: version, pending }, "all")
     }
-    if (step === null) return { _tag: hasRead ? "Advanced" : "Idle", trouble: this.#past.trouble } satisfies Step
+    if (step === null) return { _tag: hasRead ? "Advanced" : "Idle", error: this.#past.error } satisfies Step
     return hasRead && step._tag === "Idle" ? { ...step, _tag: "Advanced" as const } : step
   })
 
   get #waiting(): Effect.Effect<Step> {
-    return Effect.map(this.#watch.trouble, (stall) => ({ _tag: "Idle", trouble: this.#confirmations.trouble ?? stall }))
+    return Effect.map(this.#watch.error, (stall) => ({ _tag: "Idle", error: this.#confirmations.error ?? stall }))
   }
 
   /** Stores a fact about the chain. It lies at the network's start, so that no reorganisation removes it. */
@@ -217,11 +215,11 @@ class Follower {
   }
 
   /** Checks a head when blocks up to it cannot be read: who made it up is left aside, and what was told of it is void. */
-  #prove(by: Provider, latest: Header): Effect.Effect<void, RpcFailure> {
+  #prove(by: RpcNode, latest: Header): Effect.Effect<void, RpcFailure> {
     return Effect.suspend(() => {
       const count = Math.max(0, Math.min(NEAR_BATCH, latest.number - this.#next))
       const below = Array.from({ length: count }, (_, i) => this.#next + i)
-      return proveHead(this.#chain, this.#providers, by, latest, below)
+      return proveHead(this.#chain, this.#nodes, by, latest, below)
     }).pipe(
       Effect.ensuring(
         Effect.sync(() => {
@@ -231,14 +229,14 @@ class Follower {
     )
   }
 
-  #tellHead(latest: Header): Effect.Effect<void> {
+  #reportHead(latest: Header): Effect.Effect<void> {
     if (latest.number <= this.#highest) return Effect.void
     this.#highest = latest.number
     this.audit?.head(latest.number)
     return this.#run.head(endOf(latest.number))
   }
 
-  #hand(read: ReadBatch): Effect.Effect<void> {
+  #emitRead(read: ReadBatch): Effect.Effect<void> {
     const [from, after] = [this.#next, this.#cursor]
     const emitted = within(read.span, this.#emit(read.batch, "all"))
     return Effect.flatMap(emitted, () => this.audit?.add(read, from, after) ?? Effect.void)
@@ -260,26 +258,26 @@ class Follower {
   }
 
   /** No variable of a loop holds what was read: the garbage collector would copy it while the next range is read. */
-  #handNext(deepEnd: number): Effect.Effect<SourceOutcome | null, RpcFailure | SourceRefused> {
+  #emitNextRange(deepEnd: number): Effect.Effect<SourceOutcome | null, RpcFailure | SourceRefused> {
     return this.#ahead.next({ from: this.#next, to: deepEnd }, this.#routing).pipe(
       Effect.flatMap((read) => {
         const { parentHash, by } = read.contents
-        return this.#goesOn(this.#next, parentHash) ? this.#handDeep(read) : this.#doubt(by)
+        return this.#linksToEmitted(this.#next, parentHash) ? this.#emitRange(read) : this.#checkUnlinked(by)
       }),
     )
   }
 
-  #handDeep(read: ReadRange): Effect.Effect<null, RpcFailure | SourceRefused> {
+  #emitRange(read: ReadRange): Effect.Effect<null, RpcFailure | SourceRefused> {
     const keptFrom = this.#highest - this.#run.resume.depth
     const batch = deepBatch(this.#chain, read, this.#next, this.#cursor, keptFrom)
     return Effect.as(
-      Effect.flatMap(batch, (read) => this.#hand(read)),
+      Effect.flatMap(batch, (read) => this.#emitRead(read)),
       null,
     )
   }
 
   /** What a provider read does not go on from what was handed over: one of the two is of a fork. */
-  readonly #doubt = Effect.fnUntraced(function* (this: Follower, by: Provider) {
+  readonly #checkUnlinked = Effect.fnUntraced(function* (this: Follower, by: RpcNode) {
     const what = `its block ${this.#next} does not go on from the block before it that was read`
     return (yield* this.#forks.checkUnlinked(by, what)) ?? (yield* changed(by, what))
   })
@@ -291,10 +289,10 @@ class Follower {
       if (invalidated !== null) return invalidated
       this.#isDeep = true
     }
-    this.#factories.forgetBehind(this.#cursor)
+    this.#factories.forgetAfter(this.#cursor)
     for (let i = 0; i < ROUND_RANGES && this.#next <= deepEnd; i++) {
       if (this.audit !== null) yield* this.audit.room
-      const invalidated = yield* this.#handNext(deepEnd)
+      const invalidated = yield* this.#emitNextRange(deepEnd)
       if (invalidated !== null) return invalidated
     }
     return advanced
@@ -310,22 +308,22 @@ class Follower {
     const headers = yield* this.#poller.headers(poll, from, to)
     const first = headers[0]!
     const isOther = (this.#known.hashOf(first.number) ?? first.hash) !== first.hash
-    if (isOther || !this.#goesOn(first.number, first.parentHash)) {
+    if (isOther || !this.#linksToEmitted(first.number, first.parentHash)) {
       const invalidated = yield* this.#forks.check
       if (invalidated !== null) return invalidated
       yield* prove
       return idle
     }
-    this.#factories.forgetBehind(this.#cursor)
+    this.#factories.forgetAfter(this.#cursor)
     const routing = yield* this.#routing
     const known = prefetchedLogs(poll.prefetched, headers, routing)
     this.#isDeep = false
-    yield* this.#hand(yield* nearBatch(this.#chain, headers, routing, this.#cursor, known))
+    yield* this.#emitRead(yield* nearBatch(this.#chain, headers, routing, this.#cursor, known))
     return this.#next <= poll.last ? advanced : idle
   })
 
   /** Whether a block of such a parent goes on where the known ones end. */
-  #goesOn(block: number, parentHash: string): boolean {
+  #linksToEmitted(block: number, parentHash: string): boolean {
     return (this.#known.hashOf(block - 1) ?? parentHash) === parentHash
   }
 }
@@ -333,21 +331,21 @@ class Follower {
 /** Follows the chain behind `resume` until a fork cuts into what was handed over. Waits out whatever else goes wrong. */
 export const runChain = Effect.fnUntraced(function* (
   chain: Chain,
-  providers: Providers,
+  nodes: Nodes,
   config: Config,
-  hints: HeadHints,
+  announcements: HeadAnnouncements,
   run: SourceRun<Selector>,
 ): Effect.fn.Return<SourceOutcome, SourceRefused, Scope.Scope> {
-  const watch = yield* makeHeadWatch(chain, providers, config.poll_interval_ms)
-  const ahead = new RangesAhead(chain, providers, yield* Effect.scope, config.requests_per_second)
-  const follower = new Follower({ chain, providers, config, hints, watch, ahead, run })
-  let told: string | null = null
-  const tell = (own: string | null) =>
+  const watch = yield* makeLagWatch(chain, nodes, config.poll_interval_ms)
+  const ahead = new RangesAhead(chain, nodes, yield* Effect.scope, config.requests_per_second)
+  const follower = new Follower({ chain, nodes, config, announcements, watch, ahead, run })
+  let reported: string | null = null
+  const report = (own: string | null) =>
     Effect.suspend(() => {
-      const trouble = [own, follower.agreement.trouble].filter((text) => text !== null).join("; ") || null
-      if (trouble === told) return Effect.void
-      told = trouble
-      return run.trouble(trouble)
+      const error = [own, follower.agreement.error].filter((text) => text !== null).join("; ") || null
+      if (error === reported) return Effect.void
+      reported = error
+      return run.trouble(error)
     })
   const follow = Effect.gen(function* () {
     let failures = 0
@@ -357,14 +355,14 @@ export const runChain = Effect.fnUntraced(function* (
         const { failure } = result
         if (failure._tag === "SourceRefused") return yield* failure
         failures++
-        if (failure.kind !== "missing" || failures >= SILENT_FAILURES) yield* tell(failure.reason)
+        if (failure.kind !== "missing" || failures >= SILENT_FAILURES) yield* report(failure.reason)
         yield* Effect.sleep(waitAfter(failures, failure.retryAfterMs))
         continue
       }
       const step = result.success
       failures = 0
       if (step._tag === "Invalidated" || step._tag === "Completed") return step
-      yield* tell(step.trouble)
+      yield* report(step.error)
       if (step._tag === "Idle") yield* follower.wait
     }
   })

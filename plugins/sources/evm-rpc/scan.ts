@@ -3,16 +3,16 @@ import { type Cursor, startOf } from "../../../core/model/cursor.ts"
 import { type SourceError, SourceUnavailable } from "../../../core/plugin/error.ts"
 import type { Anchor, InterestSet, SourceBatch } from "../../../core/plugin/source.ts"
 import { type Config, readStart } from "./config.ts"
-import { Past } from "./past/factory-past.ts"
+import { FactoryPast } from "./past/factory-past.ts"
 import { deepBatch, nearBatch } from "./reading/batches.ts"
 import type { Chain } from "./reading/chain.ts"
-import { goesOn } from "./reading/range-reads.ts"
+import { checkLink } from "./reading/range-reads.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
 import { Factories } from "./routing/factories.ts"
 import { routingOf } from "./routing/routing.ts"
 import { waitAfter } from "./rpc/backoff.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
-import type { Providers } from "./rpc/nodes.ts"
+import type { Nodes } from "./rpc/nodes.ts"
 import { NEAR_BLOCKS, nearBlocks } from "./run.ts"
 import type { Selector } from "./selectors/selector.ts"
 
@@ -35,22 +35,22 @@ interface Range {
  */
 export const scanChain = (
   chain: Chain,
-  providers: Providers,
+  nodes: Nodes,
   config: Config,
   range: Range,
 ): Stream.Stream<SourceBatch, SourceError> =>
-  Stream.unwrap(Effect.map(Effect.scope, (scope) => scanOnce(chain, providers, config, range, scope)))
+  Stream.unwrap(Effect.map(Effect.scope, (scope) => scanOnce(chain, nodes, config, range, scope)))
 
 const scanOnce = (
   chain: Chain,
-  providers: Providers,
+  nodes: Nodes,
   config: Config,
   range: Range,
   scope: Scope.Scope,
 ): Stream.Stream<SourceBatch, SourceError> => {
   const factories = new Factories()
   const routing = routingOf(Effect.succeed(range.interests), factories)
-  const ahead = new RangesAhead(chain, providers, scope, config.requests_per_second)
+  const ahead = new RangesAhead(chain, nodes, scope, config.requests_per_second)
   let at = range.from
   /** The last block that was yielded. */
   let last: Anchor | undefined
@@ -63,7 +63,7 @@ const scanOnce = (
     let before = last
     for (let from = at; from <= end; from += NEAR_BATCH) {
       const headers = yield* chain.headers(from, Math.min(end, from + NEAR_BATCH - 1))
-      yield* goesOn(before, headers[0]!.parentHash)
+      yield* checkLink(before, headers[0]!.parentHash)
       const { batch } = yield* nearBatch(chain, headers, yield* routing, startOf(from))
       batches.push(batch)
       before = batch.resume.at(-1)
@@ -75,7 +75,7 @@ const scanOnce = (
     Stream.unfold(from, (next) => {
       if (next > to) return Effect.undefined
       return ahead.next({ from: next, to }, routing).pipe(
-        Effect.tap((read) => goesOn(last, read.contents.parentHash)),
+        Effect.tap((read) => checkLink(last, read.contents.parentHash)),
         Effect.flatMap((read) => deepBatch(chain, read, next, startOf(next))),
         Effect.map(({ batch }) => [batch, batch.upTo.primary + 1] as const),
       )
@@ -87,7 +87,7 @@ const scanOnce = (
     const before = startOf(range.from)
     const begin = readStart(config.start)
     const first = range.start ?? (begin._tag === "Block" ? startOf(begin.number) : before)
-    const past = new Past(chain, providers, factories, first, config.requests_per_second)
+    const past = new FactoryPast(chain, nodes, factories, first, config.requests_per_second)
     past.settle(before)
     for (const factory of factories.unknown) {
       while (!factories.of(factory).followed)
@@ -111,7 +111,7 @@ const scanOnce = (
       })
     const deepEnd = Math.min(range.to, latest.number - nearBlocks(config))
     yield* readPast(deepEnd)
-    factories.forgetBehind(startOf(at))
+    factories.forgetAfter(startOf(at))
     if (at <= deepEnd) return deep(at, deepEnd)
     return Stream.fromIterableEffect(near(latest.number))
   })

@@ -7,7 +7,7 @@ import { proveHead } from "./head/proven-head.ts"
 import type { Chain } from "./reading/chain.ts"
 import { findFirstBlock } from "./reading/first-block.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
-import type { Providers } from "./rpc/nodes.ts"
+import type { Nodes } from "./rpc/nodes.ts"
 
 const isMissing = (error: RpcFailure | SourceRefused): boolean =>
   error._tag === "RpcFailure" && error.kind === "missing"
@@ -25,17 +25,17 @@ export const configuredStart = (config: Config): ConfiguredStart => {
 /** Checks the chain id, and resolves `start` to the cursor before the first block that is watched. */
 export const resolveStart = Effect.fnUntraced(function* (
   chain: Chain,
-  providers: Providers,
+  nodes: Nodes,
   config: Config,
 ): Effect.fn.Return<Cursor, SourceError> {
-  yield* providers.verify
+  yield* nodes.verify
   const start = readStart(config.start)
-  const earliest = findFirstBlock(providers).pipe(Effect.map(startOf), Effect.catchTag("RpcFailure", unavailable))
+  const earliest = findFirstBlock(nodes).pipe(Effect.map(startOf), Effect.catchTag("RpcFailure", unavailable))
   if (start._tag === "Block") return start.number === 0 ? yield* earliest : startOf(start.number)
   // The start is kept for good: a head from nowhere would leave out everything up to it.
   const { latest } = yield* chain.tagged([]).pipe(
-    Effect.tap(({ latest, by }) => proveHead(chain, providers, by, latest)),
-    Effect.retry({ times: providers.list.length - 1, while: isMissing }),
+    Effect.tap(({ latest, by }) => proveHead(chain, nodes, by, latest)),
+    Effect.retry({ times: nodes.list.length - 1, while: isMissing }),
     Effect.catchTag("RpcFailure", unavailable),
   )
   return latest.number > start.blocks ? startOf(latest.number - start.blocks) : yield* earliest

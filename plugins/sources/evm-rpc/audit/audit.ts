@@ -10,11 +10,11 @@ import { toEvents } from "../routing/log-events.ts"
 import type { Routing } from "../routing/routing.ts"
 import { waitAfter } from "../rpc/backoff.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider, Providers } from "../rpc/nodes.ts"
+import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { fingerprint } from "../wire/log-identity.ts"
 import type { Log } from "../wire/logs.ts"
-import { AuditQueue, type Due, handedOver, type HandedOver, handedOverBefore, unseen } from "./queue.ts"
+import { AuditQueue, type Due, emittedByEarlierRun, emittedRange, type EmittedRange, unseen } from "./queue.ts"
 
 /** Blocks whose receipts are asked for in one request: those of one can be a megabyte. */
 const AT_ONCE = 8
@@ -50,7 +50,7 @@ interface Comparison {
  * makes progress.
  */
 export class Audit {
-  readonly #providers: Providers
+  readonly #nodes: Nodes
   readonly #config: Config
   readonly #run: SourceRun<Selector>
   readonly #routing: Effect.Effect<Routing>
@@ -63,12 +63,12 @@ export class Audit {
   #failures = 0
   #isOff = false
 
-  constructor(providers: Providers, config: Config, run: SourceRun<Selector>, routing: Effect.Effect<Routing>) {
-    this.#providers = providers
+  constructor(nodes: Nodes, config: Config, run: SourceRun<Selector>, routing: Effect.Effect<Routing>) {
+    this.#nodes = nodes
     this.#config = config
     this.#run = run
     this.#routing = routing
-    const before = handedOverBefore(run.resume.anchors)
+    const before = emittedByEarlierRun(run.resume.anchors)
     if (before !== null) this.#queue.add(before)
   }
 
@@ -86,14 +86,14 @@ export class Audit {
   /** Takes note of a batch that was handed over. */
   add(read: ReadBatch, from: number, after: Cursor): Effect.Effect<void> {
     if (this.#isOff || read.routing.logs.filters.length === 0) return Effect.void
-    this.#queue.add(handedOver(read, from, after))
+    this.#queue.add(emittedRange(read, from, after))
     this.#arrived.openUnsafe()
     if (!this.#queue.isFull) return Effect.void
     if (this.#failures === 0) {
       this.#room.closeUnsafe()
       return Effect.void
     }
-    return this.#leaveOut(this.#queue.dropOldest(), "the audit is too far behind")
+    return this.#skip(this.#queue.dropOldest(), "the audit is too far behind")
   }
 
   /** Compares until no node can be asked any more. */
@@ -120,7 +120,7 @@ export class Audit {
       if (failure._tag === "RpcFailure" && isFinal(failure) && this.#failures >= TRIES) {
         this.#failures = 0
         this.#queue.advance(due)
-        yield* this.#leaveOut(due.to - due.from + 1, failure.reason)
+        yield* this.#skip(due.to - due.from + 1, failure.reason)
         continue
       }
       yield* Effect.sleep(waitAfter(this.#failures, failure._tag === "RpcFailure" ? failure.retryAfterMs : 0))
@@ -128,8 +128,8 @@ export class Audit {
   })
 
   /** The nodes that may have receipts. */
-  get #withReceipts(): ReadonlyArray<Provider> {
-    return this.#providers.list.filter(
+  get #withReceipts(): ReadonlyArray<RpcNode> {
+    return this.#nodes.list.filter(
       ({ blockReceipts, chainId }) =>
         blockReceipts !== "lacks" && (chainId === null || chainId === this.#config.chain_id),
     )
@@ -141,7 +141,7 @@ export class Audit {
     return Effect.andThen(Effect.logWarning(reason), this.#run.trouble(reason))
   }
 
-  #leaveOut(blocks: number, why: string): Effect.Effect<void> {
+  #skip(blocks: number, why: string): Effect.Effect<void> {
     return Effect.andThen(
       Metric.update(unaudited, blocks),
       Effect.logWarning(`the audit leaves out ${blocks} blocks: ${why}`),
@@ -179,10 +179,10 @@ export class Audit {
       records: made.map(({ record }) => record),
     })
     this.#made = []
-    if (piece.by !== null && missed.length > 0) yield* this.#accuse(piece.by, missed)
+    if (piece.by !== null && missed.length > 0) yield* this.#reportOmission(piece.by, missed)
   })
 
-  #routingOf({ routing }: HandedOver): Effect.Effect<Routing> {
+  #routingOf({ routing }: EmittedRange): Effect.Effect<Routing> {
     return routing === null ? this.#routing : Effect.succeed(routing)
   }
 
@@ -205,27 +205,27 @@ export class Audit {
       this.#made = [...this.#made, ...made]
     }
     const others = this.#withReceipts.some((other) => other !== by && !other.health.benched)
-    return this.#providers.use(
-      Effect.fnUntraced(function* (provider) {
-        const logs = yield* logsOfReceipts(provider, blocks)
+    return this.#nodes.use(
+      Effect.fnUntraced(function* (node) {
+        const logs = yield* logsOfReceipts(node, blocks)
         note(logs)
         const missed = unseen(
           piece,
-          logs.filter((log) => concernsSomeone(log, routing)),
+          logs.filter((log) => isWanted(log, routing)),
         )
-        return { missed, timestamps: yield* timestampsOf(provider, missed) }
+        return { missed, timestamps: yield* timestampsOf(node, missed) }
       }),
       { from, ...(by === null || !others ? {} : { avoid: new Set([by]) }) },
     )
   }
 
-  readonly #accuse = Effect.fnUntraced(function* (this: Audit, by: Provider, missed: ReadonlyArray<Log>) {
+  readonly #reportOmission = Effect.fnUntraced(function* (this: Audit, by: RpcNode, missed: ReadonlyArray<Log>) {
     const { label } = by.client
     const { block } = missed[0]!
     yield* Metric.update(Metric.withAttributes(omitted, { node: label }), missed.length)
     const what = `it left out ${missed.length} logs of block ${block}${missed.length === 1 ? "" : " and others"}, which their receipts have`
-    yield* this.#providers.list.length > 1
-      ? this.#providers.bench(by, what)
+    yield* this.#nodes.list.length > 1
+      ? this.#nodes.bench(by, what)
       : Effect.logWarning(`${label} is not to be trusted: ${what}`)
   })
 }
@@ -233,22 +233,21 @@ export class Audit {
 /** Whether asking again soon is of no use. */
 const isFinal = ({ kind }: RpcFailure): boolean => kind !== "quota" && kind !== "overload" && kind !== "unreachable"
 
-const concernsSomeone = (log: Log, { logs }: Routing): boolean =>
-  logs.routes(log.topics[0]?.toLowerCase(), log).length > 0
+const isWanted = (log: Log, { logs }: Routing): boolean => logs.routes(log.topics[0]?.toLowerCase(), log).length > 0
 
 /** Timestamps of blocks whose logs do not tell it. */
 const timestampsOf = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   logs: ReadonlyArray<Log>,
 ): Effect.fn.Return<ReadonlyMap<number, number | null>, RpcFailure> {
   const untimed = [...new Map(logs.flatMap((log) => (log.timestamp === null ? [[log.block, log]] : []))).values()]
-  const answers = yield* provider.client.batch(untimed.map(({ block }) => blockByNumber(block)))
+  const answers = yield* node.client.batch(untimed.map(({ block }) => blockByNumber(block)))
   const timestamps = new Map<number, number | null>()
   for (const [i, { block, blockHash }] of untimed.entries()) {
-    const header = yield* headerAt(provider, answers[i]!, block)
-    if (header === null) return yield* lacks(provider, block)
+    const header = yield* headerAt(node, answers[i]!, block)
+    if (header === null) return yield* lacks(node, block)
     if (header.hash !== blockHash)
-      return yield* changed(provider, `the receipts of block ${block} belong to another block of that number`)
+      return yield* changed(node, `the receipts of block ${block} belong to another block of that number`)
     timestamps.set(block, header.timestamp)
   }
   return timestamps

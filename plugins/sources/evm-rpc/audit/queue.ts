@@ -3,13 +3,13 @@ import type { Anchor } from "../../../../core/plugin/source.ts"
 import type { ReadBatch } from "../reading/batches.ts"
 import type { Range } from "../reading/range-reads.ts"
 import type { Routing } from "../routing/routing.ts"
-import type { Provider } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import { identityOf, type LogIdentity, newLogs } from "../wire/log-identity.ts"
 import { cursorOfLog, FIRST_LOG } from "../wire/log-position.ts"
 import type { Log } from "../wire/logs.ts"
 
 /** Blocks that were handed over, and what is known about them. */
-export interface HandedOver extends Range {
+export interface EmittedRange extends Range {
   /** Null for what an earlier run handed over: for the interests of today. */
   readonly routing: Routing | null
   /** The hashes that are known; that of the last block always is. */
@@ -19,12 +19,12 @@ export interface HandedOver extends Range {
   /** The logs that concerned someone, by block; null if nobody knows any more. */
   readonly seen: ReadonlyMap<number, ReadonlyArray<LogIdentity>> | null
   /** Who answered them. */
-  readonly by: Provider | null
+  readonly by: RpcNode | null
 }
 
 /** The next blocks to compare, of one piece. */
 export interface Due extends Range {
-  readonly piece: HandedOver
+  readonly piece: EmittedRange
 }
 
 /** Blocks whose comparison may be outstanding, unless they are of one range. */
@@ -39,11 +39,11 @@ const RECHECKED = { near: 64, deep: CAPACITY } as const
 const positionOf = (block: number, index: number): number => block * 2 ** 22 + index
 
 /** The logs that were not emitted with their blocks, however their node numbers them. */
-export const unseen = ({ seen }: HandedOver, logs: ReadonlyArray<Log>): ReadonlyArray<Log> =>
+export const unseen = ({ seen }: EmittedRange, logs: ReadonlyArray<Log>): ReadonlyArray<Log> =>
   [...Map.groupBy(logs, ({ block }) => block)].flatMap(([block, own]) => newLogs(seen?.get(block) ?? [], own))
 
 /** What was handed over in a batch that began at `from`. */
-export const handedOver = ({ batch, logs, by, routing }: ReadBatch, from: number, after: Cursor): HandedOver => {
+export const emittedRange = ({ batch, logs, by, routing }: ReadBatch, from: number, after: Cursor): EmittedRange => {
   const positions = new Set<number>()
   for (const { cursor } of batch.events)
     if (cursor.secondary >= FIRST_LOG) positions.add(positionOf(cursor.primary, cursor.secondary - FIRST_LOG))
@@ -69,7 +69,7 @@ export const handedOver = ({ batch, logs, by, routing }: ReadBatch, from: number
  * What an earlier run handed over and may not have compared; null if nothing is known. Blocks at and below the oldest
  * recorded hash are left out: their matches may be pruned, and would be taken for new ones.
  */
-export const handedOverBefore = (anchors: ReadonlyArray<Anchor>): HandedOver | null => {
+export const emittedByEarlierRun = (anchors: ReadonlyArray<Anchor>): EmittedRange | null => {
   const newest = anchors[0]
   const oldest = anchors.at(-2)
   if (newest === undefined || oldest === undefined) return null
@@ -88,12 +88,12 @@ export const handedOverBefore = (anchors: ReadonlyArray<Anchor>): HandedOver | n
 
 /** What was handed over and is still to be compared, in order. */
 export class AuditQueue {
-  readonly #pieces: Array<HandedOver> = []
+  readonly #pieces: Array<EmittedRange> = []
   /** Blocks of the first piece that are done. */
   #done = 0
   #blocks = 0
 
-  add(piece: HandedOver): void {
+  add(piece: EmittedRange): void {
     this.#pieces.push(piece)
     this.#blocks += piece.to - piece.from + 1
   }

@@ -9,7 +9,7 @@ import { Factories } from "../routing/factories.ts"
 import { Routing } from "../routing/routing.ts"
 import { waitAfter } from "../rpc/backoff.ts"
 import { RpcFailure } from "../rpc/errors.ts"
-import type { Providers } from "../rpc/nodes.ts"
+import type { Nodes } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 import type { Header } from "../wire/header.ts"
 import { fingerprint, joinLogs } from "../wire/log-identity.ts"
@@ -36,8 +36,8 @@ const withRetries = <A>(read: Reading<A>, attempt = 1): Reading<A> =>
   )
 
 /** The `answered` logs of a block, joined with those of its receipts. */
-const auditBlock = (providers: Providers, { number, hash, bloom }: Header, answered: ReadonlyArray<Log>) =>
-  providers.use(
+const auditBlock = (nodes: Nodes, { number, hash, bloom }: Header, answered: ReadonlyArray<Log>) =>
+  nodes.use(
     Effect.fnUntraced(function* (node) {
       const hashes = new Map([[number, hash]])
       const logs = yield* logsOfReceipts(node, { from: number, to: number, end: number, hashes })
@@ -49,7 +49,7 @@ const auditBlock = (providers: Providers, { number, hash, bloom }: Header, answe
   )
 
 /** The chain with each block's logs completed from its receipts. Blocks where that failed are added to `problems`. */
-const withAudit = (chain: Chain, providers: Providers, problems: Map<number, string>): Chain => ({
+const withAudit = (chain: Chain, nodes: Nodes, problems: Map<number, string>): Chain => ({
   ...chain,
   logsOf: Effect.fnUntraced(function* (headers, routing, known) {
     const answer = yield* chain.logsOf(headers, routing, known)
@@ -57,7 +57,7 @@ const withAudit = (chain: Chain, providers: Providers, problems: Map<number, str
     const byBlock = Map.groupBy(answer.logs, ({ block }) => block)
     const complete = (header: Header) => {
       const answered = byBlock.get(header.number) ?? []
-      return Effect.catchTag(withRetries(auditBlock(providers, header, answered)), "RpcFailure", ({ reason }) => {
+      return Effect.catchTag(withRetries(auditBlock(nodes, header, answered)), "RpcFailure", ({ reason }) => {
         const problem = `read again, but not compared with receipts (${reason}); add a node that has them to urls`
         problems.set(header.number, problem)
         return Effect.succeed(answered)
@@ -87,7 +87,7 @@ const verifiedHeaders = Effect.fnUntraced(function* (
 /** Reads emitted blocks again, each by its hash and with its receipts. Fails only if no node answers. */
 export const recheckChain = (
   chain: Chain,
-  providers: Providers,
+  nodes: Nodes,
   request: RecheckRequest<Selector>,
 ): Stream.Stream<RecheckedPiece, SourceError> => {
   let { records } = request
@@ -97,7 +97,7 @@ export const recheckChain = (
     const problems = new Map<number, string>()
     // Built for each attempt: a contract that a failed attempt discovered must be new to the next one too.
     const routing = Routing.of(request.interests, new Factories(records))
-    const { batch } = yield* nearBatch(withAudit(chain, providers, problems), headers, routing, startOf(from))
+    const { batch } = yield* nearBatch(withAudit(chain, nodes, problems), headers, routing, startOf(from))
     const discovered = batch.records ?? []
     records = [...records, ...discovered]
     const events = Map.groupBy(batch.events, ({ cursor }) => cursor.primary)

@@ -3,7 +3,7 @@ import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { HeadPace } from "../head/pace.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider, Providers } from "../rpc/nodes.ts"
+import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { askNodes, type Ballot, collectBallots } from "./ballots.ts"
 import type { HashWindow } from "./hash-window.ts"
@@ -21,28 +21,28 @@ const REPORTED_AFTER = 0.5
 /** The result of a vote. */
 export interface Verdict {
   /** The nodes whose fork replaces emitted blocks; none if those blocks stand. */
-  readonly replacing: ReadonlyArray<Provider>
+  readonly replacing: ReadonlyArray<RpcNode>
   /** A node that contradicted emitted blocks at first, and then did not. */
-  readonly wavering: Provider | undefined
+  readonly wavering: RpcNode | undefined
 }
 
 /** Compares the nodes of a network with each other, and keeps those on another fork from being read. */
 export class Agreement {
   readonly #chain: Chain
-  readonly #providers: Providers
+  readonly #nodes: Nodes
   readonly #known: HashWindow
   readonly #pace: HeadPace
   readonly #majority: Majority
   readonly #intervalMs: number
   readonly #due = Latch.makeUnsafe(false)
   readonly #disputed = Latch.makeUnsafe(false)
-  #polled: { readonly by: Provider; readonly latest: Header } | null = null
+  #polled: { readonly by: RpcNode; readonly latest: Header } | null = null
   #disputedSince: number | null = null
-  #trouble: string | null = null
+  #error: string | null = null
 
-  constructor(chain: Chain, providers: Providers, known: HashWindow, pace: HeadPace, pollMs: number) {
+  constructor(chain: Chain, nodes: Nodes, known: HashWindow, pace: HeadPace, pollMs: number) {
     this.#chain = chain
-    this.#providers = providers
+    this.#nodes = nodes
     this.#known = known
     this.#pace = pace
     this.#majority = new Majority(known)
@@ -59,12 +59,12 @@ export class Agreement {
   }
 
   /** Which nodes disagree; null if none has for long. */
-  get trouble(): string | null {
-    return this.#trouble
+  get error(): string | null {
+    return this.#error
   }
 
   /** Notes the head that a poll found, for the next survey. */
-  polled(by: Provider, latest: Header): void {
+  polled(by: RpcNode, latest: Header): void {
     this.#polled = { by, latest }
   }
 
@@ -72,7 +72,7 @@ export class Agreement {
   readonly vote: Effect.Effect<Verdict, RpcFailure | SourceRefused> = Effect.gen({ self: this }, function* () {
     this.#due.closeUnsafe()
     const disputed = this.#majority.disputes.map(({ height }) => height)
-    const { first, final } = yield* collectBallots(this.#chain, this.#providers, this.#known, disputed)
+    const { first, final } = yield* collectBallots(this.#chain, this.#nodes, this.#known, disputed)
     const now = yield* Clock.currentTimeMillis
     const replacing = this.#majority.count(final, now, this.#pace.suspiciousMs)
     yield* this.#apply(this.#majority.disputes, now)
@@ -85,7 +85,7 @@ export class Agreement {
 
   /** Calls for a vote when the nodes differ. Runs next to the poll loop, so that a slow node delays no block. */
   readonly watch: Effect.Effect<never> = Effect.gen({ self: this }, function* () {
-    if (this.#providers.list.length === 1) return yield* Effect.never
+    if (this.#nodes.list.length === 1) return yield* Effect.never
     let agreedOn = ""
     for (;;) {
       yield* Effect.timeoutOption(this.#disputed.await, this.#intervalMs)
@@ -100,12 +100,12 @@ export class Agreement {
   })
 
   /** One request to each node but the polled one, whose blocks are known. Returns whether all of them could be compared. */
-  readonly #survey = Effect.fnUntraced(function* (this: Agreement, by: Provider, head: Header) {
-    const compare = Effect.fnUntraced({ self: this }, function* (node: Provider) {
+  readonly #survey = Effect.fnUntraced(function* (this: Agreement, by: RpcNode, head: Header) {
+    const compare = Effect.fnUntraced({ self: this }, function* (node: RpcNode) {
       // A node that lags is compared at an emitted block that it had last time.
       const lower = node.head < head.number ? this.#known.atOrBefore(node.head) : undefined
       const heights = lower === undefined ? [head.number] : [head.number, lower.primary]
-      const [ballot] = yield* askNodes(this.#chain, this.#providers, [node], heights)
+      const [ballot] = yield* askNodes(this.#chain, this.#nodes, [node], heights)
       if (ballot === undefined) return false
       const { hashes, latest } = ballot
       const differs =
@@ -116,7 +116,7 @@ export class Agreement {
       return !differs && hashes.size > 0
     })
     const compared = yield* Effect.forEach(
-      this.#providers.list.filter((node) => node !== by),
+      this.#nodes.list.filter((node) => node !== by),
       (node) => Effect.timeoutOrElse(compare(node), { duration: SURVEY.ms, orElse: () => Effect.succeed(false) }),
       { concurrency: "unbounded" },
     )
@@ -128,22 +128,22 @@ export class Agreement {
   }
 
   readonly #apply = Effect.fnUntraced(function* (this: Agreement, disputes: ReadonlyArray<Dispute>, now: number) {
-    for (const node of this.#providers.list)
-      yield* this.#providers.setForked(
+    for (const node of this.#nodes.list)
+      yield* this.#nodes.setForked(
         node,
         disputes.some(({ other }) => other.nodes.includes(node)),
       )
     if (disputes.length === 0) {
-      if (this.#trouble !== null) yield* Effect.logInfo("the nodes agree again")
+      if (this.#error !== null) yield* Effect.logInfo("the nodes agree again")
       this.#disputed.closeUnsafe()
-      this.#disputedSince = this.#trouble = null
+      this.#disputedSince = this.#error = null
       return
     }
     this.#disputed.openUnsafe()
     this.#disputedSince ??= now
     if (now - this.#disputedSince < REPORTED_AFTER * this.#intervalMs) return
-    const trouble = disputes.map(describeDispute).join("; ")
-    if (trouble !== this.#trouble) yield* Effect.logWarning(trouble)
-    this.#trouble = trouble
+    const error = disputes.map(describeDispute).join("; ")
+    if (error !== this.#error) yield* Effect.logWarning(error)
+    this.#error = error
   })
 }

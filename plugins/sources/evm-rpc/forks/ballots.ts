@@ -2,13 +2,13 @@ import { Clock, Deferred, Effect } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider, Providers } from "../rpc/nodes.ts"
+import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import type { HashWindow } from "./hash-window.ts"
 
 /** The hashes that one node has at the heights it was asked for. */
 export interface Ballot {
-  readonly node: Provider
+  readonly node: RpcNode
   readonly latest: Header
   readonly hashes: ReadonlyMap<number, string>
 }
@@ -16,7 +16,7 @@ export interface Ballot {
 /** After the first answer, the other nodes get this long plus a multiple of the time that it took. */
 const GRACE = { ms: 2000, factor: 4 } as const
 
-const ballotOf = (chain: Chain, node: Provider, heights: ReadonlyArray<number>): Effect.Effect<Ballot, RpcFailure> =>
+const ballotOf = (chain: Chain, node: RpcNode, heights: ReadonlyArray<number>): Effect.Effect<Ballot, RpcFailure> =>
   Effect.map(chain.headersOn(node, heights), ({ latest, headers }) => ({
     node,
     latest,
@@ -26,22 +26,22 @@ const ballotOf = (chain: Chain, node: Provider, heights: ReadonlyArray<number>):
 /** Asks nodes at the same time. Those that fail, or take much longer than the fastest, have no ballot. */
 export const askNodes = Effect.fnUntraced(function* (
   chain: Chain,
-  providers: Providers,
-  nodes: ReadonlyArray<Provider>,
+  nodes: Nodes,
+  voters: ReadonlyArray<RpcNode>,
   heights: ReadonlyArray<number>,
 ): Effect.fn.Return<ReadonlyArray<Ballot>> {
   const began = yield* Clock.currentTimeMillis
   const answeredAt = yield* Deferred.make<number>()
   const grace = Effect.flatMap(Deferred.await(answeredAt), (at) => Effect.sleep(GRACE.ms + GRACE.factor * (at - began)))
-  const ask = (node: Provider) =>
+  const ask = (node: RpcNode) =>
     Effect.raceFirst(
-      providers.consult(node, () => ballotOf(chain, node, heights)),
-      Effect.andThen(grace, providers.timedOut(node)),
+      nodes.consult(node, () => ballotOf(chain, node, heights)),
+      Effect.andThen(grace, nodes.timedOut(node)),
     ).pipe(
       Effect.tap(Deferred.complete(answeredAt, Clock.currentTimeMillis)),
       Effect.orElseSucceed(() => null),
     )
-  const ballots = yield* Effect.forEach(nodes, ask, { concurrency: "unbounded" })
+  const ballots = yield* Effect.forEach(voters, ask, { concurrency: "unbounded" })
   return ballots.filter((ballot) => ballot !== null)
 })
 
@@ -55,20 +55,20 @@ const comparableHeight = (known: HashWindow, head: number): number | undefined =
  */
 export const collectBallots = Effect.fnUntraced(function* (
   chain: Chain,
-  providers: Providers,
+  nodes: Nodes,
   known: HashWindow,
   disputed: ReadonlyArray<number>,
 ): Effect.fn.Return<
   { readonly first: ReadonlyArray<Ballot>; readonly final: ReadonlyArray<Ballot> },
   RpcFailure | SourceRefused
 > {
-  const round = Effect.fnUntraced(function* (nodes: ReadonlyArray<Provider>, asked: ReadonlyArray<number | undefined>) {
+  const round = Effect.fnUntraced(function* (voters: ReadonlyArray<RpcNode>, asked: ReadonlyArray<number | undefined>) {
     const heights = [...new Set(asked)].filter((height) => height !== undefined)
-    const ballots = yield* askNodes(chain, providers, nodes, heights)
-    return ballots.length > 0 ? ballots : [yield* providers.use((node) => ballotOf(chain, node, heights))]
+    const ballots = yield* askNodes(chain, nodes, voters, heights)
+    return ballots.length > 0 ? ballots : [yield* nodes.use((node) => ballotOf(chain, node, heights))]
   })
   const newest = known.newest?.primary
-  const first = yield* round(providers.list, [newest, ...disputed])
+  const first = yield* round(nodes.list, [newest, ...disputed])
   const isSettled = first.every(({ latest }) => latest.hash === first[0]!.latest.hash && latest.number >= (newest ?? 0))
   if (isSettled) return { first, final: first }
   const heads = first.map(({ latest }) => comparableHeight(known, latest.number))

@@ -3,7 +3,7 @@ import { endOf } from "../../../../core/model/cursor.ts"
 import type { SourceOutcome } from "../../../../core/plugin/source.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import { compareHistory, type Comparison, type Divergence, type HashWindow } from "./hash-window.ts"
 
 export type Invalidated = Extract<SourceOutcome, { readonly _tag: "Invalidated" }>
@@ -14,7 +14,7 @@ const STEP = 32
 /** Compares emitted blocks with a node's, from `highest` back to the first that the node has too. */
 export const compareOn = Effect.fnUntraced(function* (
   chain: Chain,
-  node: Provider,
+  node: RpcNode,
   known: HashWindow,
   highest = Number.POSITIVE_INFINITY,
 ): Effect.fn.Return<Divergence, RpcFailure> {

@@ -4,7 +4,7 @@ import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import { changed, lacks } from "../reading/block-reads.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import { isUsable, type Provider, type Providers } from "../rpc/nodes.ts"
+import { isUsable, type Nodes, type RpcNode } from "../rpc/nodes.ts"
 import type { Agreement } from "./agreement.ts"
 import { compareOn, type Invalidated, invalidation } from "./common-ancestor.ts"
 import type { Divergence, HashWindow } from "./hash-window.ts"
@@ -12,9 +12,9 @@ import type { Divergence, HashWindow } from "./hash-window.ts"
 /** Null if the emitted blocks stand, or no reorganisation is confirmed yet. */
 type Check = Effect.Effect<Invalidated | null, RpcFailure | SourceRefused>
 
-interface ForkWatchParts {
+interface ForkDetectorParts {
   readonly chain: Chain
-  readonly providers: Providers
+  readonly nodes: Nodes
   readonly known: HashWindow
   readonly agreement: Agreement
   /** The wait before a node is asked to confirm a reorganisation that no other node has seen. */
@@ -27,23 +27,23 @@ interface ForkWatchParts {
  * Detects reorganisations of emitted blocks. Only another hash at an emitted height counts, and only when it was read
  * twice: from two nodes, or from one before and after a pause.
  */
-export class ForkWatch {
-  readonly #parts: ForkWatchParts
+export class ForkDetector {
+  readonly #parts: ForkDetectorParts
   #hasAskedAnother = false
   /** The node that last reported a reorganisation without confirming it, and the newest emitted block at that time. */
-  #unconfirmed: { readonly by: Provider; readonly at: number | undefined } | undefined = undefined
+  #unconfirmed: { readonly by: RpcNode; readonly at: number | undefined } | undefined = undefined
 
-  constructor(parts: ForkWatchParts) {
+  constructor(parts: ForkDetectorParts) {
     this.#parts = parts
   }
 
   /** Compares the emitted blocks with the chain that most nodes have. */
   readonly check: Check = Effect.gen({ self: this }, function* () {
-    const { chain, providers, known, agreement, pause } = this.#parts
-    if (providers.list.length === 1) {
+    const { chain, nodes, known, agreement, pause } = this.#parts
+    if (nodes.list.length === 1) {
       if (known.newest === undefined) return null
-      const first = yield* providers.use((node) => compareOn(chain, node, known))
-      return first.intact ? null : yield* Effect.andThen(pause, this.#confirm(providers.list, [first]))
+      const first = yield* nodes.use((node) => compareOn(chain, node, known))
+      return first.intact ? null : yield* Effect.andThen(pause, this.#confirm(nodes.list, [first]))
     }
     const { replacing, wavering } = yield* agreement.vote
     if (replacing.length === 0) return wavering === undefined ? null : yield* this.#notConfirmed(wavering)
@@ -56,19 +56,19 @@ export class ForkWatch {
    * rewind into a range, because the next block must link to it. The node that answers must have the newest known block.
    */
   readonly verify: Check = Effect.gen({ self: this }, function* () {
-    const { chain, providers, known, begin } = this.#parts
+    const { chain, nodes, known, begin } = this.#parts
     const found = yield* this.check
     const { newest } = known
     const last = nextOf(begin) - 1
     if (found !== null || newest === undefined || newest.primary >= last) return found
-    const block = yield* providers.use(
-      Effect.fnUntraced(function* (provider) {
-        const { headers } = yield* chain.headersOn(provider, [newest.primary, last])
+    const block = yield* nodes.use(
+      Effect.fnUntraced(function* (node) {
+        const { headers } = yield* chain.headersOn(node, [newest.primary, last])
         const [same, block] = [headers[0]!, headers[1]!]
-        if (same === null) return yield* lacks(provider, newest.primary)
+        if (same === null) return yield* lacks(node, newest.primary)
         if (same.hash !== newest.hash)
-          return yield* changed(provider, `block ${newest.primary} is not the one that was read`)
-        return block ?? (yield* lacks(provider, last))
+          return yield* changed(node, `block ${newest.primary} is not the one that was read`)
+        return block ?? (yield* lacks(node, last))
       }),
       { from: newest.primary },
     )
@@ -77,7 +77,7 @@ export class ForkWatch {
   })
 
   /** The check after a node's blocks did not link to the emitted ones. Without a reorganisation, another node takes over. */
-  checkUnlinked(by: Provider, what: string): Check {
+  checkUnlinked(by: RpcNode, what: string): Check {
     return Effect.tap(this.check, (found) =>
       found === null && isUsable(by) ? this.#preferAnother(by, what) : Effect.void,
     )
@@ -85,28 +85,28 @@ export class ForkWatch {
 
   /** Finds where the fork of `nodes` begins. */
   readonly #confirm = Effect.fnUntraced(function* (
-    this: ForkWatch,
-    nodes: ReadonlyArray<Provider>,
+    this: ForkDetector,
+    reporters: ReadonlyArray<RpcNode>,
     earlier: ReadonlyArray<Divergence>,
   ) {
-    const { chain, providers, known, begin } = this.#parts
+    const { chain, nodes, known, begin } = this.#parts
     const highest = earlier[0]?.lowestOther?.primary
     const { by, found } = yield* Effect.firstSuccessOf(
-      nodes.map((by) =>
-        providers.on(by, () => Effect.map(compareOn(chain, by, known, highest), (found) => ({ by, found }))),
+      reporters.map((by) =>
+        nodes.on(by, () => Effect.map(compareOn(chain, by, known, highest), (found) => ({ by, found }))),
       ),
     )
     if (found.intact) return yield* this.#notConfirmed(by)
     const outcome = invalidation([found, ...earlier], known)
     // Nothing of this run would stay: the node may alternate between two forks, and may have ended the last run as well.
-    if (nodes.length === 1 && !this.#hasAskedAnother && compareCursors(outcome.from, begin) === 0) {
+    if (reporters.length === 1 && !this.#hasAskedAnother && compareCursors(outcome.from, begin) === 0) {
       this.#hasAskedAnother = yield* this.#preferAnother(by, "every block since the last reorganisation is gone again")
       if (this.#hasAskedAnother) return null
     }
     return outcome
   })
 
-  readonly #notConfirmed = Effect.fnUntraced(function* (this: ForkWatch, by: Provider) {
+  readonly #notConfirmed = Effect.fnUntraced(function* (this: ForkDetector, by: RpcNode) {
     const at = this.#parts.known.newest?.primary
     const isRepeated = this.#unconfirmed?.by === by && this.#unconfirmed.at === at
     this.#unconfirmed = { by, at }
@@ -115,10 +115,10 @@ export class ForkWatch {
   })
 
   /** Benches a node if there is another one. Returns whether there is. */
-  readonly #preferAnother = Effect.fnUntraced(function* (this: ForkWatch, by: Provider, reason: string) {
-    const { providers } = this.#parts
-    const hasAnother = providers.list.some((other) => other !== by && isUsable(other))
-    if (hasAnother) yield* providers.bench(by, reason)
+  readonly #preferAnother = Effect.fnUntraced(function* (this: ForkDetector, by: RpcNode, reason: string) {
+    const { nodes } = this.#parts
+    const hasAnother = nodes.list.some((other) => other !== by && isUsable(other))
+    if (hasAnother) yield* nodes.bench(by, reason)
     return hasAnother
   })
 }

@@ -1,11 +1,11 @@
-import type { Provider } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import type { Ballot } from "./ballots.ts"
 import type { HashWindow } from "./hash-window.ts"
 
 /** The nodes that have the same block at one height. */
 interface Side {
   readonly hash: string
-  readonly nodes: ReadonlyArray<Provider>
+  readonly nodes: ReadonlyArray<RpcNode>
   /** The highest block that one of them showed; -1 if none of them answered this time. */
   readonly reach: number
 }
@@ -59,7 +59,7 @@ export class Majority {
    *
    * @param stallMs how long a fork may go without a new block before it counts as dead
    */
-  count(ballots: ReadonlyArray<Ballot>, now: number, stallMs: number): ReadonlyArray<Provider> {
+  count(ballots: ReadonlyArray<Ballot>, now: number, stallMs: number): ReadonlyArray<RpcNode> {
     let voters = [...ballots.map(voterOf), ...this.#absent(ballots)]
     const heights = [...new Set(voters.flatMap(({ hashes }) => [...hashes.keys()]))].toSorted((a, b) => a - b)
     const disputes: Array<Dispute> = []
@@ -69,7 +69,7 @@ export class Majority {
       this.#stalled = stalledBefore?.reach === reach ? stalledBefore : { reach, since: now }
       return now - this.#stalled.since >= stallMs
     }
-    let replacing: ReadonlyArray<Provider> = []
+    let replacing: ReadonlyArray<RpcNode> = []
     for (const height of heights) {
       const emitted = this.#known.hashOf(height)
       const sides = this.#sidesAt(height, voters)

@@ -2,17 +2,17 @@ import { Effect, Latch } from "effect"
 import { Recent } from "./recent.ts"
 
 /** A block as it is told that it is the newest. */
-export interface ToldHead {
+export interface HeadId {
   readonly number: number
   readonly hash: string
 }
 
-export interface AnnouncedHead extends ToldHead {
+export interface AnnouncedHead extends HeadId {
   readonly parentHash: string | null
 }
 
 /** Waits, in ms, before the polls that follow one which did not find an announced block: the node may be a moment late. */
-const CHASE_MS = [20, 40, 80, 160, 320, 640]
+const REPOLL_MS = [20, 40, 80, 160, 320, 640]
 
 /** Polls beyond those of the interval that may bring nothing until an announcement is found to be true. */
 const TRUST = 16
@@ -24,14 +24,14 @@ const UNANNOUNCED = 3
 const REMEMBERED = 64
 
 /** Whether `head` cannot be on the same fork as the block announced before it. */
-const replaces = (head: AnnouncedHead, last: ToldHead): boolean =>
+const replaces = (head: AnnouncedHead, last: HeadId): boolean =>
   head.number <= last.number || (head.number === last.number + 1 && (head.parentHash ?? last.hash) !== last.hash)
 
 /**
  * What a WebSocket announces, weighed against what polls find. Announcements only end a wait early: what is not true of
  * them costs a few polls, then they are ignored until one of them is found by an ordinary poll.
  */
-export class HeadHints {
+export class HeadAnnouncements {
   readonly #announced = new Recent(REMEMBERED)
   readonly #arrived = Latch.makeUnsafe(false)
   readonly #silent = Latch.makeUnsafe(false)
@@ -43,17 +43,17 @@ export class HeadHints {
   #isCaughtUp = false
   /** Whether a block was not announced since the last one that was. It outlasts the connection. */
   #hasMissed = false
-  #lastAnnounced: ToldHead | null = null
-  #polled: ToldHead | null = null
+  #lastAnnounced: HeadId | null = null
+  #polled: HeadId | null = null
   /** Announced, and not found yet. */
-  #awaited: ToldHead | null = null
+  #awaited: HeadId | null = null
   #tries = 0
   #trust = TRUST
   #unannounced = 0
   /** The last block that was announced and found. */
   #proof = ""
   #isEarly = false
-  #isUnmet = false
+  #isOverdue = false
 
   /** Completes when an announcement of the present connection was found to be true. */
   get proof(): Effect.Effect<void> {
@@ -61,18 +61,18 @@ export class HeadHints {
   }
 
   /** An announced block that the next poll may find; null if there is none that is worth looking for. */
-  get awaited(): ToldHead | null {
+  get awaited(): HeadId | null {
     return this.#trust > 0 ? this.#awaited : null
   }
 
   /** Whether an announced block could not be found since the last new one. */
-  get isUnmet(): boolean {
-    return this.#isUnmet
+  get isOverdue(): boolean {
+    return this.#isOverdue
   }
 
   /** Whether the connection can be relied on to announce the next block. */
   get isWorking(): boolean {
-    return this.#isCaughtUp && !this.#hasMissed && !this.#isUnmet && this.#trust > 0
+    return this.#isCaughtUp && !this.#hasMissed && !this.#isOverdue && this.#trust > 0
   }
 
   /** Whether an announcement caused the last poll. */
@@ -127,19 +127,19 @@ export class HeadHints {
   }
 
   /** A poll found this block to be the newest. */
-  polled(head: ToldHead): void {
+  polled(head: HeadId): void {
     const isNew = this.#polled?.hash !== head.hash
     if (isNew && this.#isOpen && this.#polled !== null && !this.#announced.has(head.hash)) this.#hasMissed = true
     this.#polled = { number: head.number, hash: head.hash }
-    if (isNew) this.#isUnmet = false
+    if (isNew) this.#isOverdue = false
     if (isNew && this.#announced.has(head.hash)) this.#prove(head.hash)
     else if (isNew && this.#isOpen && ++this.#unannounced === UNANNOUNCED) this.#silent.openUnsafe()
     if (!isNew && this.#isEarly) this.#trust--
     if (this.#awaited === null) return
-    if (this.#awaited.hash === head.hash || this.#awaited.number < head.number) this.#meet()
-    else if (this.#isEarly && ++this.#tries > CHASE_MS.length) {
-      this.#meet()
-      this.#isUnmet = true
+    if (this.#awaited.hash === head.hash || this.#awaited.number < head.number) this.#stopAwaiting()
+    else if (this.#isEarly && ++this.#tries > REPOLL_MS.length) {
+      this.#stopAwaiting()
+      this.#isOverdue = true
     }
   }
 
@@ -150,10 +150,10 @@ export class HeadHints {
    */
   wait(ms: number, holdMs: number): Effect.Effect<void> {
     return Effect.suspend(() => {
-      const chase = this.awaited === null ? Effect.never : Effect.sleep(CHASE_MS[Math.max(0, this.#tries - 1)]!)
+      const repoll = this.awaited === null ? Effect.never : Effect.sleep(REPOLL_MS[Math.max(0, this.#tries - 1)]!)
       const hold = holdMs === 0 ? Effect.void : Effect.timeoutOption(this.#reorganised.await, holdMs)
       this.#isEarly = false
-      const announced = Effect.map(Effect.andThen(hold, Effect.raceFirst(this.#arrived.await, chase)), () => {
+      const announced = Effect.map(Effect.andThen(hold, Effect.raceFirst(this.#arrived.await, repoll)), () => {
         this.#isEarly = true
       })
       return Effect.raceAllFirst([announced, Effect.sleep(ms), this.#lost.await])
@@ -170,7 +170,7 @@ export class HeadHints {
     this.#unannounced = 0
   }
 
-  #meet(): void {
+  #stopAwaiting(): void {
     this.#awaited = null
     this.#arrived.closeUnsafe()
   }

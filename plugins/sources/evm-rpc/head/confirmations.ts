@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { RecordId } from "../../../../core/plugin/source.ts"
 import type { Config } from "../config.ts"
-import type { Providers } from "../rpc/nodes.ts"
+import type { Nodes } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 
 /** The depth that replaces a tag on chains that do not have it, in blocks. */
@@ -19,7 +19,7 @@ export const KNOWN_TAGS = "known tags"
  */
 export class Confirmations {
   readonly #wanted: Config["confirmations"]
-  readonly #providers: Providers
+  readonly #nodes: Nodes
   readonly #record: (record: RecordId) => Effect.Effect<void>
   #isKnown: boolean
   #usesDepth = false
@@ -29,12 +29,12 @@ export class Confirmations {
   /** @param record stores a record for later runs, which get it in `records` */
   constructor(
     wanted: Config["confirmations"],
-    providers: Providers,
+    nodes: Nodes,
     records: ReadonlyArray<RecordId>,
     record: (record: RecordId) => Effect.Effect<void>,
   ) {
     this.#wanted = wanted
-    this.#providers = providers
+    this.#nodes = nodes
     this.#record = record
     this.#isKnown = records.some(({ key, value }) => key === KNOWN_TAGS && value === wanted)
   }
@@ -50,9 +50,9 @@ export class Confirmations {
   }
 
   /** Why no further block is confirmed; null if nothing is wrong. */
-  get trouble(): string | null {
+  get error(): string | null {
     if (this.#omissions < OMISSIONS || this.#usesDepth) return null
-    const lacking = this.#providers.list.filter(({ knowsTags }) => !knowsTags).map(({ client }) => client.label)
+    const lacking = this.#nodes.list.filter(({ knowsTags }) => !knowsTags).map(({ client }) => client.label)
     const what = `${lacking.join(", ")} does not tell the ${this.#wanted} block`
     const remedy = "Add a node that does to urls, or set confirmations to a number"
     return this.#isKnown
@@ -83,6 +83,6 @@ export class Confirmations {
   })
 
   get #isUnknownToAll(): boolean {
-    return !this.#isKnown && this.#providers.list.every(({ knowsTags }) => !knowsTags)
+    return !this.#isKnown && this.#nodes.list.every(({ knowsTags }) => !knowsTags)
   }
 }

@@ -6,9 +6,9 @@ const FEWEST_POLLS = 3
 const STILL_BLOCKS = 2.5
 
 /** The shortest time without a new block that is told as trouble, the time where the pace is not known, and its multiple. */
-const TROUBLE_MS = 60_000
-const TROUBLE_UNKNOWN_MS = 300_000
-const TROUBLE_BLOCKS = 10
+const ERROR_MS = 60_000
+const ERROR_UNKNOWN_PACE_MS = 300_000
+const ERROR_BLOCKS = 10
 
 /** How much of the pace each new block makes up. */
 const WEIGHT = 0.2
@@ -68,8 +68,8 @@ export class HeadPace {
   }
 
   /** After how long without a new block that is told as trouble. */
-  get troubleMs(): number {
-    return this.#msPerBlock === null ? TROUBLE_UNKNOWN_MS : Math.max(TROUBLE_MS, TROUBLE_BLOCKS * this.#msPerBlock)
+  get errorAfterMs(): number {
+    return this.#msPerBlock === null ? ERROR_UNKNOWN_PACE_MS : Math.max(ERROR_MS, ERROR_BLOCKS * this.#msPerBlock)
   }
 
   /** By how many blocks a provider may be behind others. */

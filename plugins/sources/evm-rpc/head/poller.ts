@@ -6,7 +6,7 @@ import type { Expected, Head } from "../reading/head-read.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Header } from "../wire/header.ts"
-import type { HeadHints } from "./announcements.ts"
+import type { HeadAnnouncements } from "./announcements.ts"
 import type { Confirmations } from "./confirmations.ts"
 import { PollSchedule } from "./poll-schedule.ts"
 import { RecentHeaders } from "./recent-headers.ts"
@@ -35,7 +35,7 @@ export interface Poll extends Head {
 export class HeadPoller {
   readonly #chain: Chain
   readonly #config: Config
-  readonly #hints: HeadHints
+  readonly #announcements: HeadAnnouncements
   readonly #confirmations: Confirmations
   readonly #schedule: PollSchedule
   readonly #recent = new RecentHeaders()
@@ -44,10 +44,10 @@ export class HeadPoller {
   #targetFollowsHead = false
   #hasAskedForPace = false
 
-  constructor(chain: Chain, config: Config, hints: HeadHints, confirmations: Confirmations) {
+  constructor(chain: Chain, config: Config, announcements: HeadAnnouncements, confirmations: Confirmations) {
     this.#chain = chain
     this.#config = config
-    this.#hints = hints
+    this.#announcements = announcements
     this.#confirmations = confirmations
     this.#schedule = new PollSchedule(config.poll_interval_ms)
   }
@@ -59,7 +59,7 @@ export class HeadPoller {
     routing: Routing,
   ): Effect.fn.Return<Poll, RpcFailure | SourceRefused> {
     const now = yield* Clock.currentTimeMillis
-    this.#hints.polling()
+    this.#announcements.polling()
     const head = yield* this.#chain.tagged(this.#confirmations.tags, this.#expected(next, routing, now))
     const { latest } = head
     const target = yield* this.#confirmations.newest(latest, head.others)
@@ -69,11 +69,13 @@ export class HeadPoller {
       this.#targetFollowsHead = target > last.target && target - last.target <= 2 * (latest.number - last.latest.number)
     this.#last = { latest, target }
     this.#recent.put(latest)
-    this.#hints.polled(latest)
+    this.#announcements.polled(latest)
     this.#schedule.polled(latest.number, now)
     const fetched = head.prefetched.headers.at(-1)?.number ?? next
     const defers =
-      head.prefetched.logs !== null && target - fetched <= DEFERRED && this.#schedule.isBusy(now, this.#hints.isWorking)
+      head.prefetched.logs !== null &&
+      target - fetched <= DEFERRED &&
+      this.#schedule.isBusy(now, this.#announcements.isWorking)
     return { ...head, target, last: defers ? Math.min(target, fetched) : target }
   })
 
@@ -99,16 +101,18 @@ export class HeadPoller {
     const now = yield* Clock.currentTimeMillis
     const pollMs = this.#config.poll_interval_ms
     const ms = Math.min(
-      this.#schedule.waitMs(now, this.#hints.isWorking),
+      this.#schedule.waitMs(now, this.#announcements.isWorking),
       isSettled ? Number.POSITIVE_INFINITY : pollMs,
       this.#confirmations.isUndecided ? Math.min(pollMs, ASK_AGAIN_MS) : Number.POSITIVE_INFINITY,
     )
-    yield* this.#hints.wait(ms, this.#schedule.holdMs(now))
+    yield* this.#announcements.wait(ms, this.#schedule.holdMs(now))
   })
 
   /** The wait before a reorganisation is read a second time. None if the WebSocket has reported it too. */
   readonly pause: Effect.Effect<void> = Effect.suspend(() =>
-    this.#hints.hasCausedPoll ? Effect.void : Effect.sleep(Math.min(this.#config.poll_interval_ms, ASK_AGAIN_MS)),
+    this.#announcements.hasCausedPoll
+      ? Effect.void
+      : Effect.sleep(Math.min(this.#config.poll_interval_ms, ASK_AGAIN_MS)),
   )
 
   readonly #learnPace = Effect.fnUntraced(function* (this: HeadPoller) {
@@ -124,7 +128,7 @@ export class HeadPoller {
   #expected(next: number, routing: Routing, now: number): Expected | undefined {
     if (this.#last === null || !this.#targetFollowsHead) return undefined
     const { latest, target } = this.#last
-    const { awaited } = this.#hints
+    const { awaited } = this.#announcements
     const blocks = awaited === null ? this.#schedule.expectedBlocks(now) : awaited.number - latest.number
     const to = target + blocks
     const isSeen = this.#recent.below(latest, next, next)?.length === 1

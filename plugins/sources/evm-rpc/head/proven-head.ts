@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider, Providers } from "../rpc/nodes.ts"
+import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 
 /**
@@ -12,19 +12,19 @@ import type { Header } from "../wire/header.ts"
  */
 export const proveHead = Effect.fnUntraced(function* (
   chain: Chain,
-  providers: Providers,
-  by: Provider,
+  nodes: Nodes,
+  by: RpcNode,
   latest: Header,
   below: ReadonlyArray<number> = [],
 ): Effect.fn.Return<void, RpcFailure> {
   if (by.health.benched) return // it is left aside already, and a good answer would bring it back
-  const { headers } = yield* providers.on(by, () => chain.headersOn(by, [latest.number, ...below]))
-  const isAlone = providers.list.length === 1
+  const { headers } = yield* nodes.on(by, () => chain.headersOn(by, [latest.number, ...below]))
+  const isAlone = nodes.list.length === 1
   const says = `the node says that its newest block is ${latest.number} (${latest.hash}), and does not have`
   if (headers[0]?.hash !== latest.hash) {
-    if (!isAlone) yield* providers.bench(by, `${says} it`)
+    if (!isAlone) yield* nodes.bench(by, `${says} it`)
     return yield* by.client.failure("missing", `${says} it`)
   }
   const lacking = below.find((_, i) => headers[1 + i] === null)
-  if (lacking !== undefined && !isAlone) yield* providers.bench(by, `${says} block ${lacking} below it`)
+  if (lacking !== undefined && !isAlone) yield* nodes.bench(by, `${says} block ${lacking} below it`)
 })

@@ -2,7 +2,7 @@ import { Clock, Effect } from "effect"
 import { endOf, isAfter, nextOf } from "../../../../core/model/cursor.ts"
 import type { SourceOutcome, SourceRun } from "../../../../core/plugin/source.ts"
 import type { Config } from "../config.ts"
-import type { Provider } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 import type { Header } from "../wire/header.ts"
 
@@ -58,7 +58,7 @@ export class Standstill {
    */
   readonly check = Effect.fnUntraced(function* (
     this: Standstill,
-    by: Provider,
+    by: RpcNode,
     latest: Header,
     next: number,
     target: number,
@@ -108,7 +108,7 @@ export class Standstill {
   }
 
   /** Only for local chains: the head watch reports a public one, with more patience. */
-  readonly #isIdle = Effect.fnUntraced(function* (this: Standstill, by: Provider, latest: Header, stillMs: number) {
+  readonly #isIdle = Effect.fnUntraced(function* (this: Standstill, by: RpcNode, latest: Header, stillMs: number) {
     if (stillMs < IDLE_MS.automine || !this.#isLocal(latest)) return false
     this.#automines ??= DEVELOPMENT_CHAINS.has(this.#config.chain_id) && (yield* automines(by))
     if (this.#automines) return true
@@ -117,7 +117,7 @@ export class Standstill {
   })
 
   /** A node that is syncing looks like one that lost its chain, so the operator decides whether anything is retracted. */
-  readonly #lowerHead = Effect.fnUntraced(function* (this: Standstill, by: Provider, latest: Header, next: number) {
+  readonly #lowerHead = Effect.fnUntraced(function* (this: Standstill, by: RpcNode, latest: Header, next: number) {
     const fact = `${by.client.label} is at block ${latest.number}; waiting until it has block ${next}, the next one to read`
     if (next === this.#config.start) return `${fact}. To begin at an earlier block, change start`
     if (this.#run.offerRewind === undefined) return fact
@@ -134,7 +134,7 @@ export class Standstill {
 }
 
 /** Whether a development node mines only when it gets a transaction. anvil answers Hardhat's method too. */
-const automines = ({ client }: Provider): Effect.Effect<boolean> =>
+const automines = ({ client }: RpcNode): Effect.Effect<boolean> =>
   client.call({ method: "hardhat_getAutomine", params: [] }).pipe(
     Effect.map((answer) => answer === true),
     Effect.orElseSucceed(() => false),

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { SubscriptionListener } from "../rpc/subscription.ts"
 import { isWordHex, readHash, readObject, readQuantity } from "../wire/values.ts"
-import type { AnnouncedHead, HeadHints } from "./announcements.ts"
+import type { AnnouncedHead, HeadAnnouncements } from "./announcements.ts"
 
 /** A header is a few kilobytes; some chains put much into `extraData`. */
 const MAX_BYTES = 256 * 1024
@@ -19,16 +19,16 @@ const readHead = (result: unknown): AnnouncedHead => {
 }
 
 /** Subscribes to new blocks, which are announced to `hints`. */
-export const headListener = (hints: HeadHints): SubscriptionListener<AnnouncedHead> => ({
+export const headListener = (announcements: HeadAnnouncements): SubscriptionListener<AnnouncedHead> => ({
   what: "new blocks",
   otherwise: "new blocks are found by polling until it is back",
   subscriptions: [["newHeads"]],
   maxBytes: MAX_BYTES,
   maxWaiting: MAX_WAITING,
   read: readHead,
-  hear: (head) => Effect.sync(() => hints.announce(head)),
-  opened: () => hints.opened(),
-  closed: () => hints.closed(),
-  proof: hints.proof,
-  silence: hints.silence,
+  receive: (head) => Effect.sync(() => announcements.announce(head)),
+  opened: () => announcements.opened(),
+  closed: () => announcements.closed(),
+  proof: announcements.proof,
+  silence: announcements.silence,
 })

@@ -6,7 +6,7 @@ import type { Chain } from "../reading/chain.ts"
 import type { Factories } from "../routing/factories.ts"
 import { waitAfter } from "../rpc/backoff.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Providers } from "../rpc/nodes.ts"
+import type { Nodes } from "../rpc/nodes.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { type Extent, readPast } from "./factory-scan.ts"
 
@@ -27,9 +27,9 @@ type Reach = Pick<Extent, "deepEnd" | "hashOf">
  * Reads the past of factories, a piece at a time. It is over for a factory when it meets the position of the run, which
  * stands still meanwhile.
  */
-export class Past {
+export class FactoryPast {
   readonly #chain: Chain
-  readonly #providers: Providers
+  readonly #nodes: Nodes
   readonly #factories: Factories
   readonly #networkStart: Cursor
   readonly #perSecond: number | undefined
@@ -37,15 +37,9 @@ export class Past {
   #end = 0
 
   /** @param perSecond requests that a provider may be sent in a second, if that is limited */
-  constructor(
-    chain: Chain,
-    providers: Providers,
-    factories: Factories,
-    networkStart: Cursor,
-    perSecond: number | undefined,
-  ) {
+  constructor(chain: Chain, nodes: Nodes, factories: Factories, networkStart: Cursor, perSecond: number | undefined) {
     this.#chain = chain
-    this.#providers = providers
+    this.#nodes = nodes
     this.#factories = factories
     this.#networkStart = networkStart
     this.#perSecond = perSecond
@@ -57,7 +51,7 @@ export class Past {
   }
 
   /** How far it is, for a person. */
-  get trouble(): string | null {
+  get error(): string | null {
     const [factory] = this.#factories.unknown
     if (factory === undefined) return null
     const { scanned } = this.#factories.of(factory)
@@ -69,8 +63,8 @@ export class Past {
 
   /** What pending interests wait for, as it is now. */
   explain(pending: ReadonlyMap<string, string> = new Map()): ReadonlyMap<string, string> {
-    const { trouble } = this
-    return trouble === null || pending.size === 0 ? pending : new Map([...pending.keys()].map((id) => [id, trouble]))
+    const { error } = this
+    return error === null || pending.size === 0 ? pending : new Map([...pending.keys()].map((id) => [id, error]))
   }
 
   /** Follows the factories whose past ends before what is read next. */
@@ -91,7 +85,7 @@ export class Past {
    * nothing to read at present. What fails is tried again after a while: nobody else has to wait for it.
    */
   readonly read = Effect.fnUntraced(function* (
-    this: Past,
+    this: FactoryPast,
     cursor: Cursor,
     reach: Reach,
   ): Effect.fn.Return<ReadonlyArray<Anchor> | null, SourceRefused> {
@@ -114,12 +108,12 @@ export class Past {
 
   /** Reads the next piece of the past of a factory. */
   readonly readOf = Effect.fnUntraced(function* (
-    this: Past,
+    this: FactoryPast,
     factory: WatchedFactory,
     cursor: Cursor,
     reach: Reach,
   ): Effect.fn.Return<ReadonlyArray<Anchor>, RpcFailure | SourceRefused> {
-    const { range } = yield* this.#providers.preferred
+    const { range } = yield* this.#nodes.preferred
     this.#end = nextOf(cursor) - 1
     const extent = {
       ...reach,
@@ -128,7 +122,7 @@ export class Past {
       blocks: range.blocks * RANGES,
       perSecond: this.#perSecond,
     }
-    const anchors = yield* readPast(this.#chain, this.#providers, this.#factories, factory, extent)
+    const anchors = yield* readPast(this.#chain, this.#nodes, this.#factories, factory, extent)
     this.settle(cursor)
     return anchors
   })

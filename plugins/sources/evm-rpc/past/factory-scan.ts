@@ -9,7 +9,7 @@ import { addressIn, undecodableCreations } from "../routing/creations.ts"
 import type { Factories } from "../routing/factories.ts"
 import { Routing } from "../routing/routing.ts"
 import { RpcFailure } from "../rpc/errors.ts"
-import type { Providers } from "../rpc/nodes.ts"
+import type { Nodes } from "../rpc/nodes.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { positionOf } from "../wire/log-position.ts"
 
@@ -38,7 +38,7 @@ export interface Extent {
  */
 export const readPast = Effect.fnUntraced(function* (
   chain: Chain,
-  providers: Providers,
+  nodes: Nodes,
   factories: Factories,
   factory: WatchedFactory,
   extent: Extent,
@@ -69,7 +69,7 @@ export const readPast = Effect.fnUntraced(function* (
     return batch.resume
   }
   const to = Math.min(extent.end, extent.deepEnd, from + extent.blocks - 1)
-  const ahead = new RangesAhead(chain, providers, yield* Effect.scope, extent.perSecond)
+  const ahead = new RangesAhead(chain, nodes, yield* Effect.scope, extent.perSecond)
   for (let at = from; at <= to;) {
     const read = yield* ahead.next({ from: at, to }, Effect.succeed(routing))
     const { batch } = yield* deepBatch(chain, read, at, startOf(at))

@@ -4,7 +4,7 @@ import type { Anchor, SourceBatch, SourceEvent } from "../../../../core/plugin/s
 import { toEvents } from "../routing/log-events.ts"
 import type { Routing } from "../routing/routing.ts"
 import { unbounded } from "../rpc/allowance.ts"
-import type { Provider } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import type { Log } from "../wire/logs.ts"
 import { blockEvents } from "./block-events.ts"
@@ -20,7 +20,7 @@ import { inReadSpan } from "./read-span.ts"
 export interface ReadBatch {
   readonly batch: SourceBatch
   readonly logs: ReadonlyArray<Log>
-  readonly by: Provider | null
+  readonly by: RpcNode | null
   readonly routing: Routing
   /** In which it was read, if anybody reads spans. */
   readonly span: Tracer.Span | null

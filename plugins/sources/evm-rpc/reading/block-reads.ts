@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import { type Header, readHeader, readHeaderAt } from "../wire/header.ts"
 import { toQuantity } from "../wire/values.ts"
 
@@ -21,30 +21,26 @@ export const fullBlockByNumber = (number: number): Call => ({
 export const fullBlockByHash = (hash: string): Call => ({ method: "eth_getBlockByHash", params: [hash, true] })
 
 /** The provider's answers do not belong to one chain; reading again mends it. */
-export const changed = (provider: Provider, what: string): RpcFailure =>
-  provider.client.failure("missing", `${what}; the chain changed while it was read`)
+export const changed = (node: RpcNode, what: string): RpcFailure =>
+  node.client.failure("missing", `${what}; the chain changed while it was read`)
 
-export const lacks = (provider: Provider, number: number): RpcFailure =>
-  provider.client.failure("missing", `the node does not have block ${number}`)
+export const lacks = (node: RpcNode, number: number): RpcFailure =>
+  node.client.failure("missing", `the node does not have block ${number}`)
 
 /** The block that was asked for by number; null if the provider does not have it. */
-export const headerAt = (
-  provider: Provider,
-  answer: Answer,
-  number: number,
-): Effect.Effect<Header | null, RpcFailure> =>
-  Effect.flatMap(Effect.fromResult(answer), (block) => provider.client.read(() => readHeaderAt(block, number)))
+export const headerAt = (node: RpcNode, answer: Answer, number: number): Effect.Effect<Header | null, RpcFailure> =>
+  Effect.flatMap(Effect.fromResult(answer), (block) => node.client.read(() => readHeaderAt(block, number)))
 
 /** The block that was asked for by a tag; null if the provider does not have it. */
-export const headerOfTag = (provider: Provider, answer: Answer): Effect.Effect<Header | null, RpcFailure> =>
-  Effect.flatMap(Effect.fromResult(answer), (block) => provider.client.read(() => readHeader(block)))
+export const headerOfTag = (node: RpcNode, answer: Answer): Effect.Effect<Header | null, RpcFailure> =>
+  Effect.flatMap(Effect.fromResult(answer), (block) => node.client.read(() => readHeader(block)))
 
 /** The newest block, which every node has. */
 export const latestHeader = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   answer: Answer,
 ): Effect.fn.Return<Header, RpcFailure> {
-  const latest = yield* headerOfTag(provider, answer)
-  if (latest === null) return yield* provider.client.failure("malformed", "the node has no newest block")
+  const latest = yield* headerOfTag(node, answer)
+  if (latest === null) return yield* node.client.failure("malformed", "the node has no newest block")
   return latest
 })

@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { TransactionRoutes, TransactionRouting } from "../routing/transaction-routing.ts"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import type { Receipt } from "../wire/receipt.ts"
 import { readTransactions, type Transaction } from "../wire/transactions.ts"
@@ -36,16 +36,16 @@ interface Unproven extends Pick<Block, "header" | "candidates"> {
 }
 
 const readBlock = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   answer: Answer,
   number: number,
   routing: TransactionRouting,
 ): Effect.fn.Return<Unproven, RpcFailure> {
-  const header = yield* heightReader(provider)(answer, number)
-  if (header === null) return yield* lacks(provider, number)
+  const header = yield* heightReader(node)(answer, number)
+  if (header === null) return yield* lacks(node, number)
   if (!isBlock(header)) return { header, found: [], candidates: [] }
   const raw = yield* Effect.fromResult(answer)
-  const transactions = yield* provider.client.read(() => readTransactions(raw))
+  const transactions = yield* node.client.read(() => readTransactions(raw))
   const found: Array<Found> = []
   const candidates: Array<Transaction> = []
   for (const transaction of transactions) {
@@ -58,26 +58,26 @@ const readBlock = Effect.fnUntraced(function* (
 
 /** Asks for blocks a few at a time, so that no more of them than that are held whole. */
 const readBlocks = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   calls: ReadonlyArray<{ readonly number: number; readonly call: Call }>,
   routing: TransactionRouting,
 ): Effect.fn.Return<ReadonlyArray<Unproven>, RpcFailure> {
   const blocks: Array<Unproven> = []
   for (let i = 0; i < calls.length; i += AT_ONCE) {
     const some = calls.slice(i, i + AT_ONCE)
-    const answers = yield* provider.client.batch(some.map(({ call }) => call))
-    for (const [j, { number }] of some.entries()) blocks.push(yield* readBlock(provider, answers[j]!, number, routing))
+    const answers = yield* node.client.batch(some.map(({ call }) => call))
+    for (const [j, { number }] of some.entries()) blocks.push(yield* readBlock(node, answers[j]!, number, routing))
   }
   return blocks
 })
 
 const withReceipts = (
-  provider: Provider,
+  node: RpcNode,
   blocks: ReadonlyArray<Unproven>,
 ): Effect.Effect<ReadonlyArray<Block>, RpcFailure> =>
   Effect.map(
     receiptsOf(
-      provider,
+      node,
       blocks.map(({ header, found }) => ({ header, transactions: found.map(({ transaction }) => transaction) })),
     ),
     (receipts) =>
@@ -93,36 +93,36 @@ const withReceipts = (
 
 /** Exactly these blocks, which follow each other, with their wanted transactions. */
 export const blocksOfHeaders = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   headers: ReadonlyArray<Header>,
   routing: TransactionRouting,
 ): Effect.fn.Return<ReadonlyArray<Block>, RpcFailure> {
   const calls = headers.map(({ number, hash }) => ({ number, call: fullBlockByHash(hash) }))
-  const blocks = yield* readBlocks(provider, calls, routing)
+  const blocks = yield* readBlocks(node, calls, routing)
   for (const [i, { hash, number }] of headers.entries())
     if (blocks[i]!.header.hash !== hash)
-      return yield* provider.client.failure("malformed", `another block ${number} was answered for the hash ${hash}`)
+      return yield* node.client.failure("malformed", `another block ${number} was answered for the hash ${hash}`)
   return yield* withReceipts(
-    provider,
+    node,
     blocks.map((block, i) => ({ ...block, header: headers[i]! })),
   )
 })
 
 /** The blocks `from` to `to`, each the parent of the next, with their wanted transactions. */
 export const blocksInRange = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   from: number,
   to: number,
   routing: TransactionRouting,
 ): Effect.fn.Return<ReadonlyArray<Block>, RpcFailure> {
   const numbers = Array.from({ length: to - from + 1 }, (_, i) => from + i)
   const blocks = yield* readBlocks(
-    provider,
+    node,
     numbers.map((number) => ({ number, call: fullBlockByNumber(number) })),
     routing,
   )
   for (const [i, { header }] of blocks.entries())
     if (i > 0 && header.parentHash !== blocks[i - 1]!.header.hash)
-      return yield* changed(provider, `block ${header.number} does not follow block ${header.number - 1}`)
-  return yield* withReceipts(provider, blocks)
+      return yield* changed(node, `block ${header.number} does not follow block ${header.number - 1}`)
+  return yield* withReceipts(node, blocks)
 })

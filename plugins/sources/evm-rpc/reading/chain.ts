@@ -3,7 +3,7 @@ import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import { noteHead, type Provider, type Providers } from "../rpc/nodes.ts"
+import { type Nodes, noteHead, type RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { blockByNumber, latestHeader } from "./block-reads.ts"
 import { type Block, blocksOfHeaders } from "./blocks.ts"
@@ -22,7 +22,7 @@ export interface Chain {
   readonly tagged: (tags: ReadonlyArray<string>, expected?: Expected) => Reading<Head>
   /** The newest block of one provider, and its blocks of these numbers; null for those that it lacks. */
   readonly headersOn: (
-    provider: Provider,
+    node: RpcNode,
     numbers: ReadonlyArray<number>,
   ) => Effect.Effect<{ readonly latest: Header; readonly headers: ReadonlyArray<Header | null> }, RpcFailure>
   /** The blocks `from` to `to`, each the parent of the next. Fails if a provider does not have them all. */
@@ -38,13 +38,13 @@ export interface Chain {
    *
    * @param avoid asked last
    */
-  readonly range: (range: Range, routing: Routing, avoid: Provider | null) => Reading<RangeContents>
+  readonly range: (range: Range, routing: Routing, avoid: RpcNode | null) => Reading<RangeContents>
   /** The logs of a range like that of `range`, from `by` if it answers, and who did. */
   readonly logsBetween: (
     range: Range,
     routing: LogRouting,
-    by: Provider,
-  ) => Reading<RangeOfLogs & { readonly by: Provider }>
+    by: RpcNode,
+  ) => Reading<RangeOfLogs & { readonly by: RpcNode }>
   /** What `routing` needs of exactly these blocks beside their logs; none if it needs nothing. */
   readonly blocksOf: (headers: ReadonlyArray<Header>, routing: Routing) => Reading<ReadonlyArray<Block>>
   /** The receipts of transactions of these blocks. */
@@ -52,14 +52,14 @@ export interface Chain {
 }
 
 /** Makes the reader of a chain. */
-export const makeChain = (providers: Providers): Chain => {
-  const tagged: Chain["tagged"] = (tags, expected) => readHead(providers, tags, expected)
+export const makeChain = (nodes: Nodes): Chain => {
+  const tagged: Chain["tagged"] = (tags, expected) => readHead(nodes, tags, expected)
 
-  const headersOn: Chain["headersOn"] = Effect.fnUntraced(function* (provider, numbers) {
-    const answers = yield* provider.client.batch(["latest", ...numbers].map(blockByNumber))
-    const latest = yield* latestHeader(provider, answers[0]!)
-    yield* noteHead(provider, latest.number)
-    const heightAt = heightReader(provider, latest)
+  const headersOn: Chain["headersOn"] = Effect.fnUntraced(function* (node, numbers) {
+    const answers = yield* node.client.batch(["latest", ...numbers].map(blockByNumber))
+    const latest = yield* latestHeader(node, answers[0]!)
+    yield* noteHead(node, latest.number)
+    const heightAt = heightReader(node, latest)
     const headers = yield* Effect.forEach(numbers, (number, i) =>
       heightAt(answers[i + 1]!, number).pipe(
         Effect.catchIf(
@@ -71,37 +71,36 @@ export const makeChain = (providers: Providers): Chain => {
     return { latest, headers }
   })
 
-  const headers: Chain["headers"] = (from, to) =>
-    providers.use((provider) => headersInRange(provider, from, to), { from })
+  const headers: Chain["headers"] = (from, to) => nodes.use((node) => headersInRange(node, from, to), { from })
 
   const logsOf: Chain["logsOf"] = (headers, routing, known) =>
     headers.some(isBlock)
-      ? logsOfHeaders(providers, headers.filter(isBlock), routing, known)
+      ? logsOfHeaders(nodes, headers.filter(isBlock), routing, known)
       : Effect.succeed({ logs: [], by: null })
 
   const range: Chain["range"] = ({ from, to }, routing, avoid) =>
-    providers.use((provider) => readRange(provider, { from, to }, routing), {
+    nodes.use((node) => readRange(node, { from, to }, routing), {
       from,
       ...(avoid === null ? {} : { avoid: new Set([avoid]) }),
     })
 
   const logsBetween: Chain["logsBetween"] = ({ from, to }, { filters }, by) =>
-    providers.use(
-      (provider) => Effect.map(logsOfRange(provider, from, to, filters, null), (read) => ({ ...read, by: provider })),
-      { from, avoid: new Set(providers.list.filter((provider) => provider !== by)) },
-    )
+    nodes.use((node) => Effect.map(logsOfRange(node, from, to, filters, null), (read) => ({ ...read, by: node })), {
+      from,
+      avoid: new Set(nodes.list.filter((node) => node !== by)),
+    })
 
   const blocksOf: Chain["blocksOf"] = (headers, routing) => {
     if (routing.need === "nothing") return Effect.succeed([])
     if (routing.need === "headers")
       return Effect.succeed(headers.map((header) => ({ header, transactions: [], candidates: [] })))
-    return providers.use((provider) => blocksOfHeaders(provider, headers.filter(isBlock), routing.transactions), {
+    return nodes.use((node) => blocksOfHeaders(node, headers.filter(isBlock), routing.transactions), {
       from: headers[0]!.number,
     })
   }
 
   const receipts: Chain["receiptsOf"] = (blocks) =>
-    providers.use((provider) => receiptsOf(provider, blocks), { from: blocks[0]!.header.number })
+    nodes.use((node) => receiptsOf(node, blocks), { from: blocks[0]!.header.number })
 
   return { tagged, headersOn, headers, logsOf, range, logsBetween, blocksOf, receiptsOf: receipts }
 }

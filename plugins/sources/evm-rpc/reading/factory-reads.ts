@@ -4,19 +4,19 @@ import type { SourceRecord } from "../../../../core/plugin/source.ts"
 import { undecodableCreations } from "../routing/creations.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
 import { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { joinLogs } from "../wire/log-identity.ts"
 import { joinAnswers, type Log } from "../wire/logs.ts"
 import { MalformedAnswer } from "../wire/values.ts"
 import type { Chain } from "./chain.ts"
 import type { BlockLogs } from "./logs/near-head.ts"
-import { agree, type RangeContents } from "./range-reads.ts"
+import { checkSameFork, type RangeContents } from "./range-reads.ts"
 
 /** What the logs tell of new contracts, to be recorded with them, and who answered the logs. */
 interface Followed {
   readonly records: ReadonlyArray<SourceRecord>
-  readonly by: Provider | null
+  readonly by: RpcNode | null
 }
 
 /** Takes up the contracts that the logs tell of. To be called in the order of the chain. */
@@ -69,7 +69,7 @@ export const followRange = Effect.fnUntraced(function* (
   const all = answer.by === by ? null : routing.refreshed()
   const more = all === null ? answer : yield* chain.logsBetween({ from, to: end.number }, all, answer.by)
   if (more.end.hash !== end.hash) return yield* changed(`there are two blocks ${end.number}`)
-  yield* agree(contents.blocks, more.logs, end)
+  yield* checkSameFork(contents.blocks, more.logs, end)
   if (all !== null) return after(records, yield* followRange(chain, all, from, { ...contents, ...more }))
   return {
     ...contents,

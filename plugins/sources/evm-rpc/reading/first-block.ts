@@ -2,7 +2,7 @@ import { Effect, Result } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Call } from "../rpc/client.ts"
 import { RpcFailure } from "../rpc/errors.ts"
-import type { Provider, Providers } from "../rpc/nodes.ts"
+import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { blockByNumber, headerOfTag, lacks, latestHeader } from "./block-reads.ts"
 
@@ -11,7 +11,7 @@ const RETRIES = 3
 const RETRY_AFTER = "100 millis"
 
 /** Null also for an error: nodes refuse a block that they lack in any words, and with any HTTP status. */
-const headerOrNull = (node: Provider, call: Call): Effect.Effect<Header | null, RpcFailure> =>
+const headerOrNull = (node: RpcNode, call: Call): Effect.Effect<Header | null, RpcFailure> =>
   node.client.call(call).pipe(
     Effect.flatMap((block) => headerOfTag(node, Result.succeed(block))),
     Effect.catchIf(
@@ -21,7 +21,7 @@ const headerOrNull = (node: Provider, call: Call): Effect.Effect<Header | null, 
   )
 
 /** A block whose predecessor by number the node did not return. */
-const bisect = Effect.fnUntraced(function* (node: Provider, present: Header) {
+const bisect = Effect.fnUntraced(function* (node: RpcNode, present: Header) {
   let absent = 0
   let lowest = present
   while (lowest.number - absent > 1) {
@@ -34,7 +34,7 @@ const bisect = Effect.fnUntraced(function* (node: Provider, present: Header) {
 })
 
 /** Bisection also ends at a passing error and at a gap in the block numbers. This finds the block before either. */
-const earlierThan = Effect.fnUntraced(function* (node: Provider, block: Header) {
+const earlierThan = Effect.fnUntraced(function* (node: RpcNode, block: Header) {
   for (let i = 0; i < RETRIES && block.number > 0; i++) {
     if (i > 0) yield* Effect.sleep(RETRY_AFTER)
     const parent = yield* headerOrNull(node, { method: "eth_getBlockByHash", params: [block.parentHash, false] })
@@ -47,7 +47,7 @@ const earlierThan = Effect.fnUntraced(function* (node: Provider, block: Header) 
   return null
 })
 
-const oldestAt = Effect.fnUntraced(function* (node: Provider): Effect.fn.Return<Header, RpcFailure> {
+const oldestAt = Effect.fnUntraced(function* (node: RpcNode): Effect.fn.Return<Header, RpcFailure> {
   const genesis = yield* headerOrNull(node, blockByNumber(0))
   if (genesis?.number === 0) return genesis
   let present = yield* latestHeader(node, Result.succeed(yield* node.client.call(blockByNumber("latest"))))
@@ -64,14 +64,14 @@ const beginsChain = ({ number, parentHash }: Header): boolean => number <= 1 || 
 
 /** The lowest block that any node has. Fails while a node that does not answer may have earlier history. */
 export const findFirstBlock = Effect.fnUntraced(function* (
-  providers: Providers,
+  nodes: Nodes,
 ): Effect.fn.Return<number, RpcFailure | SourceRefused> {
-  const asked = yield* providers.use((node) => Effect.map(oldestAt(node), (oldest) => ({ node, oldest })))
+  const asked = yield* nodes.use((node) => Effect.map(oldestAt(node), (oldest) => ({ node, oldest })))
   let first = asked.oldest
   const unanswered: Array<string> = []
-  for (const node of providers.list) {
+  for (const node of nodes.list) {
     if (first.number === 0 || node === asked.node) continue
-    const oldest = yield* Effect.result(providers.on(node, oldestAt))
+    const oldest = yield* Effect.result(nodes.on(node, oldestAt))
     if (Result.isSuccess(oldest)) first = oldest.success.number < first.number ? oldest.success : first
     else if (oldest.failure.kind !== "wrong-chain") unanswered.push(oldest.failure.reason)
   }

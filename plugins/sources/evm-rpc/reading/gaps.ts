@@ -1,7 +1,7 @@
 import { Effect, Result } from "effect"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { blockByNumber, changed, headerAt, headerOfTag, lacks, latestHeader } from "./block-reads.ts"
 
@@ -37,13 +37,13 @@ export const isBlock = ({ hash, parentHash }: Header): boolean => hash !== paren
 const mayBeSkipped = (answer: Answer): boolean =>
   Result.isSuccess(answer) ? answer.success === null : ["missing", "refused"].includes(answer.failure.kind)
 
-const headerOrNull = Effect.fnUntraced(function* (node: Provider, call: Call) {
+const headerOrNull = Effect.fnUntraced(function* (node: RpcNode, call: Call) {
   const answer = yield* Effect.result(node.client.call(call))
   return mayBeSkipped(answer) ? null : yield* headerOfTag(node, answer)
 })
 
 /** A block after `height` that follows a height without one. It gallops, then bisects: most gaps are short. */
-const blockAfter = Effect.fnUntraced(function* (node: Provider, height: number, bound: Header) {
+const blockAfter = Effect.fnUntraced(function* (node: RpcNode, height: number, bound: Header) {
   let [low, high] = [height, bound]
   for (let step = 1; high.number - low > 1; step *= 2) {
     const probe = Math.min(low + step, Math.floor((low + high.number) / 2))
@@ -55,16 +55,16 @@ const blockAfter = Effect.fnUntraced(function* (node: Provider, height: number, 
 })
 
 /** The oldest block of nodes that lack earlier ones, so that a retry does not search for it again. */
-const oldestBlocks = new WeakMap<Provider, Header>()
+const oldestBlocks = new WeakMap<RpcNode, Header>()
 
-const parentOf = Effect.fnUntraced(function* (node: Provider, child: Header) {
+const parentOf = Effect.fnUntraced(function* (node: RpcNode, child: Header) {
   const parent = yield* headerOrNull(node, { method: "eth_getBlockByHash", params: [child.parentHash, false] })
   return parent?.hash === child.parentHash && parent.number < child.number ? parent : null
 })
 
 /** The link that spans a height; null if the node cannot show one. */
 const linkOver = Effect.fnUntraced(
-  function* (node: Provider, height: number, latest: Header | undefined): Effect.fn.Return<Link | null, RpcFailure> {
+  function* (node: RpcNode, height: number, latest: Header | undefined): Effect.fn.Return<Link | null, RpcFailure> {
     const oldest = oldestBlocks.get(node)
     if (oldest !== undefined && height < oldest.number && (yield* parentOf(node, oldest)) === null) {
       // It may also have been reorganised away since.
@@ -92,7 +92,7 @@ const linkOver = Effect.fnUntraced(
  *
  * @param latest the node's head, if it came with the answers
  */
-export const heightReader = (node: Provider, latest?: Header) => {
+export const heightReader = (node: RpcNode, latest?: Header) => {
   let link: Link | null | undefined
   const read = Effect.fnUntraced(function* (answer: Answer, number: number) {
     const isSpanned = link && link.parent.number < number && number < link.child.number
@@ -107,13 +107,13 @@ export const heightReader = (node: Provider, latest?: Header) => {
 }
 
 /** Whether an answer about a height, such as its receipts, is empty because the chain skipped that height. */
-export const isOfSkippedHeight = Effect.fnUntraced(function* (node: Provider, answer: Answer, number: number) {
+export const isOfSkippedHeight = Effect.fnUntraced(function* (node: RpcNode, answer: Answer, number: number) {
   return mayBeSkipped(answer) && (yield* linkOver(node, number, undefined)) !== null
 })
 
 /** Reads the answers for consecutive heights, and checks that each links to the one before. */
 export const readLinkedHeaders = Effect.fnUntraced(function* (
-  node: Provider,
+  node: RpcNode,
   answers: ReadonlyArray<Answer>,
   from: number,
 ): Effect.fn.Return<ReadonlyArray<Header>, RpcFailure> {
@@ -135,7 +135,7 @@ export const callsForHeaders = (from: number, to: number): ReadonlyArray<Call> =
 
 /** The headers `from` to `to`, skipped heights included, each linked to the one before. */
 export const headersInRange = (
-  node: Provider,
+  node: RpcNode,
   from: number,
   to: number,
 ): Effect.Effect<ReadonlyArray<Header>, RpcFailure> =>

@@ -3,7 +3,7 @@ import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import { isUsable, noteHead, type Provider, type Providers } from "../rpc/nodes.ts"
+import { isUsable, type Nodes, noteHead, type RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { toQuantity } from "../wire/values.ts"
 import { blockByNumber, headerOfTag, latestHeader } from "./block-reads.ts"
@@ -36,7 +36,7 @@ export interface Head {
   readonly latest: Header
   /** The blocks of the tags that were asked for; null for one that no node knows at present. */
   readonly others: ReadonlyArray<Header | null>
-  readonly by: Provider
+  readonly by: RpcNode
   readonly prefetched: Prefetched
 }
 
@@ -52,7 +52,7 @@ export const prefetchedLogs = (
     ? { by: logs.by, logs: logs.logs.filter(({ block }) => block <= headers.at(-1)!.number) }
     : null
 
-const callsFor = (node: Provider, expected: Expected): ReadonlyArray<Call> => {
+const callsFor = (node: RpcNode, expected: Expected): ReadonlyArray<Call> => {
   if (expected._tag === "Header") return [blockByNumber(expected.number)]
   const filters = filtersAtHead(node, expected.routing.logs)
   if (expected._tag === "Block") return node.logsByHash ? callsForBlock(expected.hash, filters) : []
@@ -64,7 +64,7 @@ const callsFor = (node: Provider, expected: Expected): ReadonlyArray<Call> => {
 }
 
 const readExpected = Effect.fnUntraced(function* (
-  by: Provider,
+  by: RpcNode,
   expected: Expected,
   answers: ReadonlyArray<Answer>,
   latest: Header,
@@ -89,7 +89,7 @@ const readExpected = Effect.fnUntraced(function* (
 })
 
 /** Some nodes answer an error for a tag that they do not know. */
-const readTag = (node: Provider, answer: Answer) =>
+const readTag = (node: RpcNode, answer: Answer) =>
   headerOfTag(node, answer).pipe(
     Effect.catchIf(
       ({ kind }) => kind === "refused" || kind === "unsupported" || kind === "missing",
@@ -99,11 +99,11 @@ const readTag = (node: Provider, answer: Answer) =>
 
 /** Reads the newest block and those of `tags`, and in the same request what is `expected`. */
 export const readHead = (
-  providers: Providers,
+  nodes: Nodes,
   tags: ReadonlyArray<string>,
   expected: Expected | undefined,
 ): Effect.Effect<Head, RpcFailure | SourceRefused> =>
-  providers.use(
+  nodes.use(
     Effect.fnUntraced(function* (by) {
       const heads = ["latest", ...tags].map(blockByNumber)
       const wanted = expected === undefined ? [] : callsFor(by, expected)
@@ -114,7 +114,7 @@ export const readHead = (
       const others = yield* Effect.forEach(answers.slice(1, heads.length), (answer) => readTag(by, answer))
       yield* noteHead(by, latest.number)
       by.knowsTags = !others.includes(null)
-      if (!by.knowsTags && providers.list.some((other) => other.knowsTags && isUsable(other)))
+      if (!by.knowsTags && nodes.list.some((other) => other.knowsTags && isUsable(other)))
         return yield* by.client.failure("unsupported", `the node does not know "${tags.join('", "')}"`)
       const prefetched =
         expected === undefined || extra.length === 0

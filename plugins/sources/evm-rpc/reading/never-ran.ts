@@ -1,6 +1,6 @@
 import { Effect, Result } from "effect"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { blockReceipts, readReceipt, transactionReceipt } from "../wire/receipt.ts"
 import { isWordHex, readObject } from "../wire/values.ts"
@@ -30,7 +30,7 @@ const AT_ONCE = 8
  * receipts of the block: one that has none yet, or has pruned them, gives the same answer about the transactions.
  */
 export const neverRan = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   { header, missing, listing }: MissingReceipts,
   missingForMs: number,
 ): Effect.fn.Return<boolean, RpcFailure> {
@@ -39,36 +39,36 @@ export const neverRan = Effect.fnUntraced(function* (
   const ranLater = [...missing.values()].every((block) => block !== null && block > header.number)
   const hasWaited = missingForMs >= PATIENCE_MS
   if (!ranLater && !hasWaited) return false
-  const others = (yield* transactionHashes(provider, header)).filter((hash) => !missing.has(hash))
-  if (yield* hasReceiptIn(provider, header, others.slice(-AT_ONCE))) return true
+  const others = (yield* transactionHashes(node, header)).filter((hash) => !missing.has(hash))
+  if (yield* hasReceiptIn(node, header, others.slice(-AT_ONCE))) return true
   // A block with logs has receipts.
   if (header.bloom !== null) return false
   if (ranLater && others.length === 0) return true
   if (!hasWaited || listing !== "empty") return false
-  return (yield* hasReceiptsNear(provider, header, -1)) && (yield* hasReceiptsNear(provider, header, 1))
+  return (yield* hasReceiptsNear(node, header, -1)) && (yield* hasReceiptsNear(node, header, 1))
 })
 
 /** Fails if the block was replaced: a reorganisation also moves transactions to later blocks. */
-const transactionHashes = Effect.fnUntraced(function* (provider: Provider, { number, hash }: Header) {
-  const block = yield* provider.client.call(blockByNumber(number))
-  const present = yield* headerAt(provider, Result.succeed(block), number)
-  if (present?.hash !== hash) return yield* changed(provider, `the node has another block ${number}`)
+const transactionHashes = Effect.fnUntraced(function* (node: RpcNode, { number, hash }: Header) {
+  const block = yield* node.client.call(blockByNumber(number))
+  const present = yield* headerAt(node, Result.succeed(block), number)
+  if (present?.hash !== hash) return yield* changed(node, `the node has another block ${number}`)
   const { transactions } = readObject(block, "a block")
   return Array.isArray(transactions) ? transactions.filter(isWordHex).map((one) => one.toLowerCase()) : []
 })
 
-const hasReceiptIn = Effect.fnUntraced(function* (provider: Provider, header: Header, hashes: ReadonlyArray<string>) {
-  const answers = yield* Effect.fromResult(Result.all(yield* provider.client.batch(hashes.map(transactionReceipt))))
-  return yield* provider.client.read(() =>
+const hasReceiptIn = Effect.fnUntraced(function* (node: RpcNode, header: Header, hashes: ReadonlyArray<string>) {
+  const answers = yield* Effect.fromResult(Result.all(yield* node.client.batch(hashes.map(transactionReceipt))))
+  return yield* node.client.read(() =>
     answers.some((answer) => answer !== null && readReceipt(answer).blockHash === header.hash),
   )
 })
 
 /** Receipts of an earlier block rule out pruning; those of a later block rule out that the node is late. */
-const hasReceiptsNear = Effect.fnUntraced(function* (provider: Provider, { number }: Header, direction: 1 | -1) {
+const hasReceiptsNear = Effect.fnUntraced(function* (node: RpcNode, { number }: Header, direction: 1 | -1) {
   for (let distance = 1; distance <= NEIGHBOURS; distance += AT_ONCE) {
     const numbers = Array.from({ length: AT_ONCE }, (_, i) => number + direction * (distance + i))
-    const answers = yield* provider.client.batch(numbers.filter((one) => one >= 0).map(blockReceipts))
+    const answers = yield* node.client.batch(numbers.filter((one) => one >= 0).map(blockReceipts))
     const lists = answers.map(Result.getOrNull).filter(Array.isArray)
     if (lists.some((list) => list.length > 0)) return true
     if (lists.length === 0) break

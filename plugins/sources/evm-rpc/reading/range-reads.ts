@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { Anchor } from "../../../../core/plugin/source.ts"
 import type { Routing } from "../routing/routing.ts"
 import { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import type { Log } from "../wire/logs.ts"
 import { type Block, blocksInRange } from "./blocks.ts"
@@ -19,7 +19,7 @@ export interface Range {
 export interface RangeContents extends RangeOfLogs {
   /** What is needed of its blocks beside their logs, each the parent of the next; none if nothing is. */
   readonly blocks: ReadonlyArray<Block>
-  readonly by: Provider
+  readonly by: RpcNode
 }
 
 /** The last block of a range comes with its logs; where all its blocks are read, nobody asks for logs that nobody wants. */
@@ -28,19 +28,19 @@ const needsLogs = ({ logs, need }: Routing): boolean => logs.filters.length > 0 
 const NO_LOGS: ReadonlyArray<Log> = []
 
 const readBlocks = (
-  provider: Provider,
+  node: RpcNode,
   { from, to }: Range,
   routing: Routing,
 ): Effect.Effect<ReadonlyArray<Block>, RpcFailure> => {
   if (routing.need === "nothing") return Effect.succeed([])
-  if (routing.need === "transactions") return blocksInRange(provider, from, to, routing.transactions)
-  return Effect.map(headersInRange(provider, from, to), (headers) =>
+  if (routing.need === "transactions") return blocksInRange(node, from, to, routing.transactions)
+  return Effect.map(headersInRange(node, from, to), (headers) =>
     headers.map((header) => ({ header, transactions: [], candidates: [] })),
   )
 }
 
 const contentsOf = Effect.fnUntraced(function* (
-  by: Provider,
+  by: RpcNode,
   blocks: ReadonlyArray<Block>,
   read: RangeOfLogs | null,
 ): Effect.fn.Return<RangeContents, RpcFailure> {
@@ -50,26 +50,24 @@ const contentsOf = Effect.fnUntraced(function* (
     end: blocks.at(-1)!.header,
     parentHash: blocks[0]!.header.parentHash,
   }
-  yield* agree(blocks, logs, end)
+  yield* checkSameFork(blocks, logs, end)
   return { logs, timestamps, end, parentHash, blocks, by }
 })
 
 /** Reads a range of one provider. Fails if the provider does not have it whole. */
 export const readRange = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   range: Range,
   routing: Routing,
 ): Effect.fn.Return<RangeContents, RpcFailure> {
   const [read, blocks] = yield* Effect.all(
     [
-      needsLogs(routing)
-        ? logsOfRange(provider, range.from, range.to, routing.logs.filters, null)
-        : Effect.succeed(null),
-      readBlocks(provider, range, routing),
+      needsLogs(routing) ? logsOfRange(node, range.from, range.to, routing.logs.filters, null) : Effect.succeed(null),
+      readBlocks(node, range, routing),
     ],
     { concurrency: 2 },
   )
-  return yield* contentsOf(provider, blocks, read)
+  return yield* contentsOf(node, blocks, read)
 })
 
 /**
@@ -79,7 +77,7 @@ export const readRange = Effect.fnUntraced(function* (
  * @param isLong whether what came is long, asked when it is there
  */
 export const readRangeAhead = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   range: Range,
   routing: Routing,
   isLong: () => boolean,
@@ -88,16 +86,16 @@ export const readRangeAhead = Effect.fnUntraced(function* (
   const { filters } = routing.logs
   const readLogs = Effect.gen(function* () {
     if (!needsLogs(routing)) return Effect.succeed(null)
-    const asked = yield* askForRange(provider, from, to, filters)
-    const read = logsOfRange(provider, from, to, filters, asked)
+    const asked = yield* askForRange(node, from, to, filters)
+    const read = logsOfRange(node, from, to, filters, asked)
     return isLong() ? read : Effect.succeed(yield* read)
   })
-  const [logs, blocks] = yield* Effect.all([readLogs, readBlocks(provider, range, routing)], { concurrency: 2 })
-  return Effect.flatMap(logs, (read) => contentsOf(provider, blocks, read))
+  const [logs, blocks] = yield* Effect.all([readLogs, readBlocks(node, range, routing)], { concurrency: 2 })
+  return Effect.flatMap(logs, (read) => contentsOf(node, blocks, read))
 })
 
 /** Blocks and logs may come from different machines of a provider: they must be of one chain. */
-export const agree = Effect.fnUntraced(function* (
+export const checkSameFork = Effect.fnUntraced(function* (
   blocks: ReadonlyArray<Block>,
   logs: ReadonlyArray<Log>,
   end: Header,
@@ -115,7 +113,7 @@ export const agree = Effect.fnUntraced(function* (
 })
 
 /** Fails if what is read next does not go on from the last block that was read. */
-export const goesOn = (last: Anchor | undefined, parentHash: string): Effect.Effect<void, RpcFailure> =>
+export const checkLink = (last: Anchor | undefined, parentHash: string): Effect.Effect<void, RpcFailure> =>
   last === undefined || last.hash === parentHash
     ? Effect.void
     : Effect.fail(

@@ -3,7 +3,7 @@ import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { BlockNeed, Routing } from "../routing/routing.ts"
 import { type Allowance, unbounded } from "../rpc/allowance.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider, Providers } from "../rpc/nodes.ts"
+import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import { afterAnswer, afterRefusal, greatestLimit, hasRoom, initialShare, type Share } from "../rpc/share.ts"
 import type { Chain } from "./chain.ts"
 import { type Range, type RangeContents, readRangeAhead } from "./range-reads.ts"
@@ -18,8 +18,8 @@ export interface ReadRange {
 }
 
 /** Ranges that are asked for at the same time: so many at first, and as long as nobody waits for them; and at most. */
-const FEWEST = 3
-const MOST = 32
+const MIN_WINDOW = 3
+const MAX_WINDOW = 32
 
 /** Who waits so long for the next range, in ms, can use more of them at once. */
 const WAIT_MS = 5
@@ -49,7 +49,7 @@ const BLOCKS_AT_ONCE = { nothing: Number.POSITIVE_INFINITY, headers: 100, transa
 interface Piece extends Range {
   readonly routing: Routing
   state: "waits" | "asked" | "answered"
-  by: Provider | null
+  by: RpcNode | null
   tries: number
   /** Bytes that are held for it. */
   bytes: number
@@ -63,13 +63,13 @@ interface Piece extends Range {
  */
 export class RangesAhead {
   readonly #chain: Chain
-  readonly #providers: Providers
+  readonly #nodes: Nodes
   readonly #scope: Scope.Scope
   readonly #greatest: number
-  readonly #shares = new Map<Provider, Share>()
+  readonly #shares = new Map<RpcNode, Share>()
   readonly #pieces: Array<Piece> = []
   readonly #settled = Latch.makeUnsafe(false)
-  #window = FEWEST
+  #window = MIN_WINDOW
   /** The next block to ask for, and the last one. */
   #from = 0
   #to = -1
@@ -78,16 +78,16 @@ export class RangesAhead {
   #bytesPerBlock: number | null = null
   /** Whether answers lack timestamps, which are then fetched before the range is needed. */
   #untimed = false
-  #hasMet = false
-  #broken: Cause.Cause<never> | null = null
+  #hasCheckedChainIds = false
+  #defect: Cause.Cause<never> | null = null
 
   /**
    * @param scope in which requests run
    * @param perSecond requests that a provider may be sent in a second, if that is limited
    */
-  constructor(chain: Chain, providers: Providers, scope: Scope.Scope, perSecond: number | undefined) {
+  constructor(chain: Chain, nodes: Nodes, scope: Scope.Scope, perSecond: number | undefined) {
     this.#chain = chain
-    this.#providers = providers
+    this.#nodes = nodes
     this.#scope = scope
     this.#greatest = greatestLimit(perSecond)
   }
@@ -104,13 +104,13 @@ export class RangesAhead {
     { from, to }: Range,
     routing: Effect.Effect<Routing>,
   ): Effect.fn.Return<ReadRange, RpcFailure | SourceRefused> {
-    if (!this.#hasMet) yield* this.#meet
+    if (!this.#hasCheckedChainIds) yield* this.#checkChainIds
     this.#align(from, to, yield* routing)
     yield* this.#fill(routing)
-    const piece = this.#pieces[0] ?? this.#add(from, yield* this.#providers.preferred, yield* routing)
+    const piece = this.#pieces[0] ?? this.#add(from, yield* this.#nodes.preferred, yield* routing)
     const begun = yield* Clock.currentTimeMillis
     while (piece.state === "asked") {
-      if (this.#broken !== null) return yield* Effect.failCause(this.#broken)
+      if (this.#defect !== null) return yield* Effect.failCause(this.#defect)
       this.#settled.closeUnsafe()
       yield* this.#settled.await
     }
@@ -126,12 +126,12 @@ export class RangesAhead {
   })
 
   /** Asks those that nobody needed yet for their chain, without which nothing is asked of them. */
-  get #meet(): Effect.Effect<void> {
-    this.#hasMet = true
-    const strangers = this.#providers.list.filter(({ chainId }) => chainId === null)
+  get #checkChainIds(): Effect.Effect<void> {
+    this.#hasCheckedChainIds = true
+    const unchecked = this.#nodes.list.filter(({ chainId }) => chainId === null)
     return Effect.forEach(
-      strangers,
-      (provider) => Effect.forkIn(Effect.ignore(this.#providers.on(provider, () => Effect.void)), this.#scope),
+      unchecked,
+      (node) => Effect.forkIn(Effect.ignore(this.#nodes.on(node, () => Effect.void)), this.#scope),
       { discard: true },
     )
   }
@@ -153,26 +153,26 @@ export class RangesAhead {
     const current = yield* routing
     const now = yield* Clock.currentTimeMillis
     for (const piece of this.#launch(current, now))
-      yield* Effect.forkIn(Effect.onExit(this.#ask(piece, routing), this.#notice), this.#scope)
+      yield* Effect.forkIn(Effect.onExit(this.#ask(piece, routing), this.#forwardDefect), this.#scope)
   })
 
   /** What breaks in a request's own fiber breaks whoever waits: nobody else would answer. */
-  readonly #notice = (exit: Exit.Exit<void>): Effect.Effect<void> =>
+  readonly #forwardDefect = (exit: Exit.Exit<void>): Effect.Effect<void> =>
     Effect.sync(() => {
       if (Exit.isSuccess(exit) || Exit.hasInterrupts(exit)) return
-      this.#broken = exit.cause
+      this.#defect = exit.cause
       this.#settled.openUnsafe()
     })
 
   /** Chooses what is asked for now, and from whom. */
   #launch(routing: Routing, now: number): ReadonlyArray<Piece> {
     const launched: Array<Piece> = []
-    const assign = (piece: Piece, by: Provider) => {
+    const assign = (piece: Piece, by: RpcNode) => {
       piece.by = by
       piece.state = "asked"
       piece.tries++
       const share = this.#share(by)
-      this.#shares.set(by, { ...share, underWay: share.underWay + 1 })
+      this.#shares.set(by, { ...share, inFlight: share.inFlight + 1 })
       launched.push(piece)
     }
     for (const piece of this.#pieces) {
@@ -189,12 +189,12 @@ export class RangesAhead {
   }
 
   /** Whether the next range fits in memory beside the others. */
-  #hasRoom(by: Provider, routing: Routing): boolean {
+  #hasRoom(by: RpcNode, routing: Routing): boolean {
     const bytes = this.#allowance(this.#size(by, routing), routing)
-    return this.#pieces.length < FEWEST || this.#held + bytes <= BUDGET[routing.need]
+    return this.#pieces.length < MIN_WINDOW || this.#held + bytes <= BUDGET[routing.need]
   }
 
-  #size({ range }: Provider, { need }: Routing): number {
+  #size({ range }: RpcNode, { need }: Routing): number {
     return Math.min(range.blocks, BLOCKS_AT_ONCE[need])
   }
 
@@ -209,7 +209,7 @@ export class RangesAhead {
       : Math.min(EACH.most, Math.max(EACH.least, 2 * Math.ceil(this.#bytesPerBlock * blocks)))
   }
 
-  #add(from: number, by: Provider, routing: Routing): Piece {
+  #add(from: number, by: RpcNode, routing: Routing): Piece {
     const blocks = Math.min(this.#size(by, routing), this.#to - from + 1)
     const bytes = this.#allowance(blocks, routing)
     const piece: Piece = {
@@ -229,20 +229,20 @@ export class RangesAhead {
     return piece
   }
 
-  #share(provider: Provider): Share {
-    let share = this.#shares.get(provider)
-    if (share === undefined) this.#shares.set(provider, (share = initialShare(this.#greatest)))
+  #share(node: RpcNode): Share {
+    let share = this.#shares.get(node)
+    if (share === undefined) this.#shares.set(node, (share = initialShare(this.#greatest)))
     return share
   }
 
   /** The provider that has the most room, the preferred one of several; null if none has any. */
-  #choose(from: number, now: number, avoid: Provider | null): Provider | null {
-    const ready = this.#providers.ready({ from })
-    const free = ready.filter((provider) => hasRoom(this.#share(provider), now))
-    const others = free.filter((provider) => provider !== avoid)
-    const load = (provider: Provider) => this.#share(provider).underWay / this.#share(provider).limit
-    return (others.length === 0 ? free : others).reduce<Provider | null>(
-      (best, provider) => (best === null || load(provider) < load(best) ? provider : best),
+  #choose(from: number, now: number, avoid: RpcNode | null): RpcNode | null {
+    const ready = this.#nodes.ready({ from })
+    const free = ready.filter((node) => hasRoom(this.#share(node), now))
+    const others = free.filter((node) => node !== avoid)
+    const load = (node: RpcNode) => this.#share(node).inFlight / this.#share(node).limit
+    return (others.length === 0 ? free : others).reduce<RpcNode | null>(
+      (best, node) => (best === null || load(node) < load(best) ? node : best),
       null,
     )
   }
@@ -258,7 +258,7 @@ export class RangesAhead {
     const answer = yield* Effect.exit(
       inReadSpan(piece, allowance, (span) => {
         piece.span = span
-        return this.#providers.on(by, () => readRangeAhead(by, piece, piece.routing, isLong))
+        return this.#nodes.on(by, () => readRangeAhead(by, piece, piece.routing, isLong))
       }),
     )
     const now = yield* Clock.currentTimeMillis
@@ -269,7 +269,7 @@ export class RangesAhead {
 
   #settle(piece: Piece, answer: NonNullable<Piece["answer"]>, received: number, now: number): void {
     const by = piece.by!
-    const share = { ...this.#share(by), underWay: this.#share(by).underWay - 1 }
+    const share = { ...this.#share(by), inFlight: this.#share(by).inFlight - 1 }
     piece.answer = answer
     if (this.#pieces.includes(piece)) this.#held += received - piece.bytes
     piece.bytes = received
@@ -302,11 +302,11 @@ export class RangesAhead {
       const failure = failureOf(answer)
       // A defect is not hidden by another try.
       if (failure === null) return yield* Effect.failCause(answer.cause)
-      const others = this.#providers.ready({ from: piece.from }).some((provider) => provider !== by)
+      const others = this.#nodes.ready({ from: piece.from }).some((node) => node !== by)
       if (!others && (failure.kind === "quota" || failure.kind === "overload")) return yield* failure
     }
     if (answer !== null && Exit.isSuccess(answer)) {
-      const read = yield* Effect.exit(this.#providers.on(by!, () => answer.value))
+      const read = yield* Effect.exit(this.#nodes.on(by!, () => answer.value))
       if (Exit.isSuccess(read)) return read.value
       if (failureOf(read) === null) return yield* Effect.failCause(read.cause)
     }
@@ -328,10 +328,11 @@ export class RangesAhead {
   })
 
   /** Asks for more at once while it is waited for what cannot come in longer ranges, and for less while all is there. */
-  #adapt(piece: Piece, by: Provider, waitedMs: number): void {
+  #adapt(piece: Piece, by: RpcNode, waitedMs: number): void {
     const isWhole = piece.to - piece.from + 1 >= this.#size(by, piece.routing)
-    if (waitedMs >= WAIT_MS && isWhole) this.#window = Math.min(MOST, this.#window * 2)
-    else if (this.#pieces.every(({ state }) => state === "answered")) this.#window = Math.max(FEWEST, this.#window - 1)
+    if (waitedMs >= WAIT_MS && isWhole) this.#window = Math.min(MAX_WINDOW, this.#window * 2)
+    else if (this.#pieces.every(({ state }) => state === "answered"))
+      this.#window = Math.max(MIN_WINDOW, this.#window - 1)
   }
 }
 

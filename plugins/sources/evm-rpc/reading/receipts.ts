@@ -1,6 +1,6 @@
 import { Clock, Effect, Metric, Result } from "effect"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Provider } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { blockReceipts, readReceipt, type Receipt, transactionReceipt } from "../wire/receipt.ts"
 import type { Transaction } from "../wire/transactions.ts"
@@ -32,7 +32,7 @@ interface Learned {
   byBlock: boolean
 }
 
-const learnedByNode = new WeakMap<Provider, Learned>()
+const learnedByNode = new WeakMap<RpcNode, Learned>()
 
 /** How long a node may take to index the transactions of a block, in ms. */
 const INDEXING_MS = 1000
@@ -55,21 +55,21 @@ const isOpen = ({ missing }: Search): boolean => missing.size > 0
  * of the block in one call, if the node has that method; the rest are asked for one by one.
  */
 export const receiptsOf = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   wanted: ReadonlyArray<TransactionsOfBlock>,
 ): Effect.fn.Return<Receipts, RpcFailure> {
-  const learned = learnedByNode.get(provider) ?? { missingSince: new Map<string, number>(), byBlock: false }
-  learnedByNode.set(provider, learned)
+  const learned = learnedByNode.get(node) ?? { missingSince: new Map<string, number>(), byBlock: false }
+  learnedByNode.set(node, learned)
   const searches = wanted.map((block): Search => {
     const missing = new Map(block.transactions.map(({ hash }) => [hash, null]))
     return { ...block, found: new Map(), missing, listing: null }
   })
   const together = searches.filter(({ missing }) => missing.size > (learned.byBlock ? 0 : 1))
-  yield* readTogether(provider, together)
-  yield* readSingly(provider, searches)
-  if (searches.some(isOpen)) yield* settleMissing(provider, searches.filter(isOpen), learned)
-  if (provider.blockReceipts === "unknown" && searches.some(({ listing }) => listing === "refused"))
-    provider.blockReceipts = "lacks"
+  yield* readTogether(node, together)
+  yield* readSingly(node, searches)
+  if (searches.some(isOpen)) yield* settleMissing(node, searches.filter(isOpen), learned)
+  if (node.blockReceipts === "unknown" && searches.some(({ listing }) => listing === "refused"))
+    node.blockReceipts = "lacks"
   const receipts = new Map<Transaction, Receipt>()
   for (const { transactions, found } of searches)
     for (const transaction of transactions) {
@@ -81,7 +81,7 @@ export const receiptsOf = Effect.fnUntraced(function* (
 
 /** Lets the receipts of their blocks decide about transactions whose receipt was not found by hash. */
 const settleMissing = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   searches: ReadonlyArray<Search>,
   learned: Learned,
 ): Effect.fn.Return<void, RpcFailure> {
@@ -94,95 +94,94 @@ const settleMissing = Effect.fnUntraced(function* (
   // Most missing receipts are only late. Failing at first gives this node time, and the other nodes their turn.
   const unknown = searches.filter(({ missing }) => [...missing.values()].includes(null))
   const late = unknown.find((one) => fresh.includes(one) || (one.listing === null && missingFor(one) < INDEXING_MS))
-  if (late !== undefined) return yield* noReceipt(provider, late)
+  if (late !== undefined) return yield* noReceipt(node, late)
   const unlisted = searches.filter(({ listing }) => listing === null)
-  yield* readTogether(provider, unlisted)
+  yield* readTogether(node, unlisted)
   if (unknown.some(({ listing }) => listing === "receipts")) learned.byBlock = true
   const open = searches.filter(isOpen)
   for (const search of open) {
     const othersFirst = fresh.includes(search) && search.listing !== "receipts"
-    if (othersFirst || !(yield* neverRan(provider, search, missingFor(search))))
-      return yield* noReceipt(provider, search)
+    if (othersFirst || !(yield* neverRan(node, search, missingFor(search)))) return yield* noReceipt(node, search)
   }
   for (const { header, missing } of open) {
-    yield* Metric.update(Metric.withAttributes(skipped, { node: provider.client.label }), missing.size)
+    yield* Metric.update(Metric.withAttributes(skipped, { node: node.client.label }), missing.size)
     yield* Effect.logWarning(
       `skipped transactions that block ${header.number} lists without a receipt: ${[...missing.keys()].join(", ")}`,
     )
   }
 })
 
-const noReceipt = (provider: Provider, { header, missing }: Search): RpcFailure =>
-  provider.client.failure(
+const noReceipt = (node: RpcNode, { header, missing }: Search): RpcFailure =>
+  node.client.failure(
     "missing",
     `the node does not have the receipt of transaction ${[...missing.keys()][0]} in block ${header.number}; if this lasts, add a node that has the receipts of that block to urls`,
   )
 
 const readTogether = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   searches: ReadonlyArray<Search>,
 ): Effect.fn.Return<void, RpcFailure> {
   // The first refusal stands for all blocks that are left.
   for (const search of searches) search.listing = "refused"
-  if (provider.blockReceipts === "lacks") return
+  if (node.blockReceipts === "lacks") return
   for (let i = 0; i < searches.length; i += AT_ONCE) {
     const some = searches.slice(i, i + AT_ONCE)
-    const answers = yield* provider.client.batch(some.map(({ header }) => blockReceipts(header.number)))
+    const answers = yield* node.client.batch(some.map(({ header }) => blockReceipts(header.number)))
     for (const [j, answer] of answers.entries()) {
       if (Result.isFailure(answer)) {
         if (answer.failure.kind === "refused" || answer.failure.kind === "unsupported") return
         if (answer.failure.kind !== "too-many") return yield* answer.failure
         // The node has the method; only this block exceeds its response limit.
-        provider.blockReceipts = "answers"
+        node.blockReceipts = "answers"
         continue
       }
-      provider.blockReceipts = "answers"
-      some[j]!.listing = yield* readList(provider, some[j]!, answer.success)
+      node.blockReceipts = "answers"
+      some[j]!.listing = yield* readList(node, some[j]!, answer.success)
     }
   }
 })
 
 const readList = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   search: Search,
   answer: unknown,
 ): Effect.fn.Return<Listing, RpcFailure> {
   if (!Array.isArray(answer)) return "null"
-  const listed = yield* provider.client.read(() =>
+  const listed = yield* node.client.read(() =>
     answer.filter((one) => one !== null).map((one) => readObject(one, "a receipt")),
   )
   for (const raw of listed) {
     const hash = String(raw["transactionHash"]).toLowerCase()
-    if (search.missing.has(hash)) yield* keep(provider, search, hash, raw)
+    if (search.missing.has(hash)) yield* keep(node, search, hash, raw)
   }
   if (!isOpen(search)) return "receipts"
   // A list proves that a receipt is absent only if all of it can be read.
-  const receipts = yield* provider.client.read(() => listed.map(readReceipt))
+  const receipts = yield* node.client.read(() => listed.map(readReceipt))
   return receipts.some(({ blockHash }) => blockHash === search.header.hash) ? "receipts" : "empty"
 })
 
 const readSingly = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   searches: ReadonlyArray<Search>,
 ): Effect.fn.Return<void, RpcFailure> {
   const missing = searches.flatMap((search) => [...search.missing.keys()].map((hash) => ({ search, hash })))
-  const answers = yield* provider.client.batch(missing.map(({ hash }) => transactionReceipt(hash)))
+  const answers = yield* node.client.batch(missing.map(({ hash }) => transactionReceipt(hash)))
   for (const [i, { search, hash }] of missing.entries()) {
     const answer = yield* Effect.fromResult(answers[i]!)
-    if (answer !== null) yield* keep(provider, search, hash, answer)
+    if (answer !== null) yield* keep(node, search, hash, answer)
   }
 })
 
 /** Keeps a receipt of this block. Of one at another height only the height is kept: some chains repeat a hash. */
 const keep = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   { header, found, missing }: Search,
   hash: string,
   answer: unknown,
 ): Effect.fn.Return<void, RpcFailure> {
-  const receipt = yield* provider.client.read(() => readReceipt(answer))
+  const receipt = yield* node.client.read(() => readReceipt(answer))
   if (receipt.hash !== hash)
-    return yield* provider.client.failure(
+    return yield* node.client.failure(
       "malformed",
       `the receipt of ${receipt.hash} was answered where that of ${hash} was asked for`,
     )
@@ -192,6 +191,6 @@ const keep = Effect.fnUntraced(function* (
     return
   }
   if (receipt.blockNumber === null || receipt.blockNumber === header.number)
-    return yield* changed(provider, `the receipts of block ${header.number} belong to another block of that number`)
+    return yield* changed(node, `the receipts of block ${header.number} belong to another block of that number`)
   missing.set(hash, receipt.blockNumber)
 })

@@ -38,7 +38,7 @@ export class Creations {
   discover(logs: ReadonlyArray<Log>): { readonly records: ReadonlyArray<SourceRecord>; readonly undecodable: number } {
     const records: Array<SourceRecord> = []
     let undecodable = 0
-    for (const { children, child } of this.#told(logs)) {
+    for (const { children, child } of this.#childrenIn(logs)) {
       if (child === null) undecodable++
       else if (this.#factories.add(children, child)) records.push(recordOf(children, child))
     }
@@ -48,14 +48,14 @@ export class Creations {
   /** The same for logs of blocks that were handed over already. The next batch, too, will hold the records. */
   discoverLate(logs: ReadonlyArray<Log>): ReadonlyArray<SourceRecord> {
     const records: Array<SourceRecord> = []
-    for (const { children, child } of this.#told(logs))
+    for (const { children, child } of this.#childrenIn(logs))
       if (child !== null && children.followed && this.#factories.addPast(children, child))
         records.push(recordOf(children, child))
     return records
   }
 
   /** The contracts that logs tell of; null for one that they do not tell. */
-  *#told(logs: ReadonlyArray<Log>): Iterable<{ readonly children: Children; readonly child: Child | null }> {
+  *#childrenIn(logs: ReadonlyArray<Log>): Iterable<{ readonly children: Children; readonly child: Child | null }> {
     const aligned = new Set<string>()
     let rawTopic: string | undefined
     let topic0: string | undefined

@@ -14,24 +14,24 @@ export interface Child extends LogPosition {
 }
 
 /** A child with the factory that made it. */
-export interface Birth extends Child {
+export interface Origin extends Child {
   readonly by: Children
   index: number
   transaction: number | null
 }
 
 /** Whether a transaction is that of a birth, or comes behind it. Where that of the birth is not known it counts as the first. */
-export const isBornBy = (birth: Child, block: number, transaction: number): boolean =>
-  birth.block < block || (birth.block === block && (birth.transaction ?? 0) <= transaction)
+export const existsAt = (origin: Child, block: number, transaction: number): boolean =>
+  origin.block < block || (origin.block === block && (origin.transaction ?? 0) <= transaction)
 
 /** The contracts by address, each with the factories that made it. */
-export type Births = ReadonlyMap<string, ReadonlyArray<Birth>>
+export type Origins = ReadonlyMap<string, ReadonlyArray<Origin>>
 
 /** What is known of the contracts that one factory made. */
 export class Children {
   readonly key: string
   /** Those of all factories. */
-  readonly births: Births
+  readonly origins: Origins
   /** In the order in which they were made. */
   readonly list: Array<Child> = []
   /** Counts what changes the list. */
@@ -41,9 +41,9 @@ export class Children {
   /** Until then: the last block of the past that was read. */
   scanned: number | null = null
 
-  constructor(key: string, births: Births) {
+  constructor(key: string, origins: Origins) {
     this.key = key
-    this.births = births
+    this.origins = origins
   }
 }
 
@@ -60,7 +60,7 @@ const AT_ONCE = 1000
  */
 export class Factories {
   readonly #known = new Map<string, Children>()
-  readonly #births = new Map<string, ReadonlyArray<Birth>>()
+  readonly #origins = new Map<string, ReadonlyArray<Origin>>()
   #used: ReadonlyMap<string, WatchedFactory> = new Map()
   #records: Array<SourceRecord> = []
   #forget: Array<RecordId> = []
@@ -105,7 +105,7 @@ export class Factories {
 
   /** Adds a child, or learns that one was made earlier than was known; false if there is nothing new. */
   add(children: Children, child: Child): boolean {
-    const known = this.#births.get(child.address)?.find(({ by }) => by === children)
+    const known = this.#origins.get(child.address)?.find(({ by }) => by === children)
     if (known !== undefined) {
       if (!isBefore(child, known)) return false
       this.#remove(children, child.address)
@@ -119,7 +119,7 @@ export class Factories {
    * number differently, and records do not keep the transaction.
    */
   align(children: Children, child: Child): void {
-    const known = this.#births.get(child.address)?.find(({ by }) => by === children)
+    const known = this.#origins.get(child.address)?.find(({ by }) => by === children)
     if (known?.block !== child.block || child.index < known.index) return
     known.index = child.index
     known.transaction = child.transaction
@@ -154,14 +154,14 @@ export class Factories {
   }
 
   /** Drops what was found behind a position, in pieces that were not handed over. */
-  forgetBehind(cursor: Cursor): void {
+  forgetAfter(cursor: Cursor): void {
     for (const children of this.#known.values()) {
       while (children.list.length > 0 && isAfter(cursorOfLog(children.list.at(-1)!), cursor)) this.#pop(children)
     }
   }
 
   /** Whether there is more to be recorded than one batch should hold. */
-  get isMuch(): boolean {
+  get exceedsBatch(): boolean {
     return this.#records.length > AT_ONCE
   }
 
@@ -182,7 +182,7 @@ export class Factories {
 
   #of(key: string): Children {
     let children = this.#known.get(key)
-    if (children === undefined) this.#known.set(key, (children = new Children(key, this.#births)))
+    if (children === undefined) this.#known.set(key, (children = new Children(key, this.#origins)))
     return children
   }
 
@@ -191,7 +191,7 @@ export class Factories {
     const last = list.findLastIndex((one) => !isBefore(child, one))
     list.splice(last + 1, 0, child)
     children.changes++
-    this.#births.set(child.address, [...(this.#births.get(child.address) ?? []), { ...child, by: children }])
+    this.#origins.set(child.address, [...(this.#origins.get(child.address) ?? []), { ...child, by: children }])
   }
 
   #pop(children: Children): string {
@@ -206,9 +206,9 @@ export class Factories {
       1,
     )
     children.changes++
-    const others = this.#births.get(address)!.filter(({ by }) => by !== children)
-    if (others.length === 0) this.#births.delete(address)
-    else this.#births.set(address, others)
+    const others = this.#origins.get(address)!.filter(({ by }) => by !== children)
+    if (others.length === 0) this.#origins.delete(address)
+    else this.#origins.set(address, others)
   }
 }
 

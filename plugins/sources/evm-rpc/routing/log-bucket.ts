@@ -3,7 +3,7 @@ import type { DecodeArguments } from "../wire/decode.ts"
 import type { Fits } from "../wire/fit.ts"
 import { isBefore } from "../wire/log-position.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
-import type { Birth, Births, Children } from "./factories.ts"
+import type { Children, Origin, Origins } from "./factories.ts"
 
 /** What every log of one event with the same argument names is read as. */
 export interface LogShape {
@@ -33,11 +33,11 @@ type Routes = ReadonlyArray<Route<LogShape>>
 
 export const NO_ROUTES: Routes = []
 
-const NO_BIRTHS: Births = new Map()
+const NO_ORIGINS: Origins = new Map()
 
 /** A contract counts from the transaction that creates it: its constructor logs before its factory does. */
-const isSince = (log: Log, birth: Birth): boolean =>
-  !isBefore(log, birth) || (log.block === birth.block && transactionOf(log)?.index === birth.transaction)
+const isSince = (log: Log, origin: Origin): boolean =>
+  !isBefore(log, origin) || (log.block === origin.block && transactionOf(log)?.index === origin.transaction)
 
 /** Routes of several lists, those of one shape as one. */
 const joinRoutes = (lists: ReadonlyArray<Routes>): Routes => {
@@ -81,7 +81,7 @@ export class Bucket {
   readonly #at = new Map<string, Routes>()
   readonly #byTopic: ReadonlyArray<ByTopic>
   readonly #ofFactory: ReadonlyMap<Children, Routes>
-  readonly #births: Births
+  readonly #origins: Origins
 
   constructor(listed: ReadonlyArray<ListedEvent>, position: number) {
     const firstWanted = ({ event }: ListedEvent) =>
@@ -103,22 +103,22 @@ export class Bucket {
     byFactory.delete(null)
     this.#ofFactory = new Map([...byFactory].map(([children, members]) => [children!, this.#group(members)]))
     const [made] = this.#ofFactory.keys()
-    this.#births = made?.births ?? NO_BIRTHS
+    this.#origins = made?.origins ?? NO_ORIGINS
   }
 
   /** The routes of a log. */
   routes(log: Log): Routes {
     const here = this.#freeAt(log.address)
-    const births = this.#births === NO_BIRTHS ? undefined : this.#births.get(log.address)
-    const free = births === undefined ? here : this.#withChildren(here, births, log)
+    const origins = this.#origins === NO_ORIGINS ? undefined : this.#origins.get(log.address)
+    const free = origins === undefined ? here : this.#withChildren(here, origins, log)
     return this.#byTopic.length === 0 ? free : this.#withTopics(free, log)
   }
 
-  #withChildren(here: Routes, births: ReadonlyArray<Birth>, log: Log): Routes {
+  #withChildren(here: Routes, origins: ReadonlyArray<Origin>, log: Log): Routes {
     const lists = [here]
-    for (const birth of births) {
-      const routes = this.#ofFactory.get(birth.by)
-      if (routes !== undefined && isSince(log, birth)) lists.push(routes)
+    for (const origin of origins) {
+      const routes = this.#ofFactory.get(origin.by)
+      if (routes !== undefined && isSince(log, origin)) lists.push(routes)
     }
     if (lists.length === 1) return here
     return lists.length === 2 && here.length === 0 ? lists[1]! : joinRoutes(lists)

@@ -7,7 +7,7 @@ type Bits = () => BloomBits
 /** Logs of one event that interests wait for: of certain addresses, or with certain values in a topic, or any. */
 interface Expectation {
   /** What tells these logs apart, by the keys of logs that have it. Each is expected by itself. */
-  readonly told: Map<string, string>
+  readonly markers: Map<string, string>
   readonly keys: () => ReadonlyArray<string>
   readonly bits: Bits
   /** The bits of what else such a log has; of each list the bloom of a block with such a log holds one. */
@@ -23,11 +23,11 @@ const lazily = <A>(compute: () => A): (() => A) => {
 }
 
 const expectationOf = (others: ReadonlyArray<ReadonlyArray<string>>): Expectation => {
-  const told = new Map<string, string>()
+  const markers = new Map<string, string>()
   return {
-    told,
-    keys: lazily(() => [...told.keys()]),
-    bits: lazily(() => bloomBits([...told.values()])),
+    markers,
+    keys: lazily(() => [...markers.keys()]),
+    bits: lazily(() => bloomBits([...markers.values()])),
     others: others.map((values) => lazily(() => bloomBits(values))),
   }
 }
@@ -45,24 +45,26 @@ const keysOf = ({ address, topics }: Log): ReadonlyArray<string> => {
 }
 
 /** The place of the last topic that tells logs of an event apart; -1 if none does beside their first. */
-const tellingPlace = ({ topic0, filter }: ListedEvent["event"]): number => {
-  const place = filter.findLastIndex((values) => values !== null)
-  return place > 0 || (place === 0 && topic0 === null) ? place : -1
+const markerPosition = ({ topic0, filter }: ListedEvent["event"]): number => {
+  const position = filter.findLastIndex((values) => values !== null)
+  return position > 0 || (position === 0 && topic0 === null) ? position : -1
 }
 
 /** What tells the logs of an event apart, by the keys of logs that have it: the last topic that does, else their addresses. */
-const toldBy = ({ event, addresses }: ListedEvent): ReadonlyArray<readonly [key: string, value: string]> => {
+const markersOf = ({ event, addresses }: ListedEvent): ReadonlyArray<readonly [key: string, value: string]> => {
   const topic0 = event.topic0 ?? ""
-  const place = tellingPlace(event)
-  if (place !== -1) return event.filter[place]!.map((value) => [`${place}${value}${topic0}`, value])
+  const position = markerPosition(event)
+  if (position !== -1) return event.filter[position]!.map((value) => [`${position}${value}${topic0}`, value])
   return addresses === null ? [[topic0, topic0]] : addresses.map((address) => [`${topic0}${address}`, address])
 }
 
 /** Everything else that a log of the event has. */
 const otherLists = ({ event, addresses }: ListedEvent): ReadonlyArray<ReadonlyArray<string>> => {
-  const place = tellingPlace(event)
-  const isAddress = place === -1 && addresses !== null
-  return [...event.filter.filter((_, i) => i !== place), isAddress ? null : addresses].filter((list) => list !== null)
+  const position = markerPosition(event)
+  const isAddress = position === -1 && addresses !== null
+  return [...event.filter.filter((_, i) => i !== position), isAddress ? null : addresses].filter(
+    (list) => list !== null,
+  )
 }
 
 /** Tells from a block's bloom that logs are missing. Only a hint: a bloom can announce what is not there. */
@@ -75,13 +77,13 @@ export class LogExpectations {
     const byOthers = new Map<string, Expectation>()
     for (const one of listed) {
       const others = otherLists(one)
-      const key = JSON.stringify([others, tellingPlace(one.event), one.event.topic0])
+      const key = JSON.stringify([others, markerPosition(one.event), one.event.topic0])
       let expectation = byOthers.get(key)
       if (expectation === undefined) byOthers.set(key, (expectation = expectationOf(others)))
-      for (const [key, value] of toldBy(one)) expectation.told.set(key, value)
+      for (const [key, value] of markersOf(one)) expectation.markers.set(key, value)
     }
     this.#expectations = [...byOthers.values()]
-    this.values = this.#expectations.reduce((sum, { told }) => sum + told.size, 0)
+    this.values = this.#expectations.reduce((sum, { markers }) => sum + markers.size, 0)
   }
 
   /** Whether the bloom of a block announces logs that some interest wants and of which none is among these. */
@@ -90,8 +92,8 @@ export class LogExpectations {
     const bloom = new Bloom(hex)
     const { byChance } = bloom
     const seen = lazily(() => new Set(logs.flatMap(keysOf)))
-    return this.#expectations.some(({ told, keys, bits, others }) => {
-      if (told.size * byChance > BY_CHANCE || others.some((bits) => bloom.find(bits()) === -1)) return false
+    return this.#expectations.some(({ markers, keys, bits, others }) => {
+      if (markers.size * byChance > BY_CHANCE || others.some((bits) => bloom.find(bits()) === -1)) return false
       for (let i = bloom.find(bits()); i !== -1; i = bloom.find(bits(), i + 1)) if (!seen().has(keys()[i]!)) return true
       return false
     })

@@ -3,7 +3,7 @@ import type { WatchedTransactions } from "../selectors/transaction.ts"
 import { formName } from "../wire/abi.ts"
 import { compileArguments, type DecodeArguments } from "../wire/decode.ts"
 import { SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
-import { type Births, type Children, isBornBy } from "./factories.ts"
+import { type Children, existsAt, type Origins } from "./factories.ts"
 import type { Route } from "./log-bucket.ts"
 
 /** What every call of one function with the same argument names is read as. */
@@ -31,7 +31,7 @@ export interface InterestInCalls {
   readonly children: Children | null
 }
 
-const NO_BIRTHS: Births = new Map()
+const NO_ORIGINS: Origins = new Map()
 
 const addTo = <Key>(lists: Map<Key, Array<ListedCall>>, key: Key, call: ListedCall): void => {
   const here = lists.get(key)
@@ -44,26 +44,28 @@ class CallBucket {
   readonly #anywhere: Array<ListedCall> = []
   readonly #at = new Map<string, Array<ListedCall>>()
   readonly #ofFactory = new Map<Children, Array<ListedCall>>()
-  #births: Births = NO_BIRTHS
+  #origins: Origins = NO_ORIGINS
 
   add({ watched: { addresses }, children }: InterestInCalls, call: ListedCall): void {
     if (children !== null) {
       addTo(this.#ofFactory, children, call)
-      this.#births = children.births
+      this.#origins = children.origins
     } else if (addresses === null) this.#anywhere.push(call)
     else for (const address of addresses) addTo(this.#at, address, call)
   }
 
   get hasFactories(): boolean {
-    return this.#births !== NO_BIRTHS
+    return this.#origins !== NO_ORIGINS
   }
 
   /** Those that a call in transaction `index` of a block concerns. */
   listed(to: string, block: number, index: number): ReadonlyArray<ListedCall> {
     const here = this.#at.get(to)
-    const births = this.#births.get(to)
-    if (births === undefined) return here === undefined ? this.#anywhere : [...this.#anywhere, ...here]
-    const made = births.flatMap((birth) => (isBornBy(birth, block, index) ? (this.#ofFactory.get(birth.by) ?? []) : []))
+    const origins = this.#origins.get(to)
+    if (origins === undefined) return here === undefined ? this.#anywhere : [...this.#anywhere, ...here]
+    const made = origins.flatMap((origin) =>
+      existsAt(origin, block, index) ? (this.#ofFactory.get(origin.by) ?? []) : [],
+    )
     return [...this.#anywhere, ...(here ?? []), ...made]
   }
 }

@@ -30,12 +30,12 @@ export interface RpcClient {
 /** Makes the clients of a network's nodes. Each sends at most `perSecond` calls a second. */
 export const makeClients = (
   egress: Egress["Service"],
-  nodes: ReadonlyArray<Endpoint>,
+  endpoints: ReadonlyArray<Endpoint>,
   perSecond: number | undefined,
 ): ReadonlyArray<RpcClient> =>
-  nodes.map((endpoint) => {
+  endpoints.map((endpoint) => {
     const { send, failure } = makeTransport(egress, endpoint)
-    const batcher = new Batcher(send, perSecond, nodes.length === 1)
+    const batcher = new Batcher(send, perSecond, endpoints.length === 1)
 
     const read = <A>(read: () => A): Effect.Effect<A, RpcFailure> =>
       Effect.suspend(() => {

@@ -66,7 +66,7 @@ export class RpcFailure extends Schema.TaggedError<RpcFailure>()("RpcFailure", {
 }
 
 /** An error as a provider answered it. `code` is null when only HTTP said no. */
-export interface ProviderError {
+export interface NodeError {
   readonly status: number
   readonly code: number | null
   readonly message: string
@@ -161,7 +161,7 @@ const suggested = (message: string): RangeHint | null => {
   return null
 }
 
-const byCode = ({ status, code, message }: ProviderError): FailureKind => {
+const byCode = ({ status, code, message }: NodeError): FailureKind => {
   if (status === 429) return "quota"
   if (code === -32601 || UNSUPPORTED.test(message)) return "unsupported"
   if (code === -32700) return "malformed"
@@ -173,7 +173,7 @@ const byCode = ({ status, code, message }: ProviderError): FailureKind => {
 }
 
 /** Tells what a provider's error means: by its words first, as codes mean different things at different providers. */
-export const classify = (error: ProviderError): Classified => {
+export const classify = (error: NodeError): Classified => {
   const { message } = error
   const hint = suggested(message)
   const limit = structural(message)

@@ -44,13 +44,11 @@ export const afterSuccess = (health: Health): Health => {
 }
 
 /** Failures that say that the provider is not well; the others concern one request. */
-export const isTrouble = (kind: FailureKind): boolean =>
+export const isNodeFault = (kind: FailureKind): boolean =>
   kind === "unreachable" || kind === "malformed" || kind === "quota" || kind === "overload" || kind === "refused"
 
 /** The order in which providers are tried: the healthy ones as configured, then the benched, soonest over first. */
-export const inOrderOfHealth = <P extends { readonly health: Health }>(
-  providers: ReadonlyArray<P>,
-): ReadonlyArray<P> => [
-  ...providers.filter(({ health }) => !health.benched),
-  ...providers.filter(({ health }) => health.benched).toSorted((a, b) => a.health.benchedUntil - b.health.benchedUntil),
+export const inOrderOfHealth = <P extends { readonly health: Health }>(nodes: ReadonlyArray<P>): ReadonlyArray<P> => [
+  ...nodes.filter(({ health }) => !health.benched),
+  ...nodes.filter(({ health }) => health.benched).toSorted((a, b) => a.health.benchedUntil - b.health.benchedUntil),
 ]

@@ -3,12 +3,12 @@ import { type SourceError, SourceRefused, SourceUnavailable } from "../../../../
 import { readQuantity } from "../wire/values.ts"
 import type { RpcClient } from "./client.ts"
 import { RpcFailure } from "./errors.ts"
-import { afterFailure, afterSuccess, type Health, healthy, inOrderOfHealth, isTrouble } from "./health.ts"
+import { afterFailure, afterSuccess, type Health, healthy, inOrderOfHealth, isNodeFault } from "./health.ts"
 import { LogTraits } from "./log-traits.ts"
 import { RangeLimit } from "./range.ts"
 
 /** A node with what was learned about it. */
-export interface Provider {
+export interface RpcNode {
   readonly client: RpcClient
   health: Health
   readonly range: RangeLimit
@@ -26,17 +26,17 @@ export interface Provider {
   /** The newest block that it told; -1 until it did. */
   head: number
   /** Left aside because it was behind others: it is preferred again when it has caught up with them. */
-  behind: boolean
+  isLagging: boolean
   /** On another fork than the nodes that are followed: it only takes part in votes. */
   isForked: boolean
 }
 
 /** Whether a node can take over from another one. */
-export const isUsable = ({ health, isForked }: Provider): boolean => !health.benched && !isForked
+export const isUsable = ({ health, isForked }: RpcNode): boolean => !health.benched && !isForked
 
 export interface Choice {
   /** Asked last: they gave the answer that is in doubt. */
-  readonly avoid?: ReadonlySet<Provider>
+  readonly avoid?: ReadonlySet<RpcNode>
   /** The lowest block that is asked for. */
   readonly from?: number
   /** Whether those that know the tags are asked first. */
@@ -44,29 +44,26 @@ export interface Choice {
 }
 
 /** The nodes of a network, tried in order of health. */
-export interface Providers {
-  readonly list: ReadonlyArray<Provider>
+export interface Nodes {
+  readonly list: ReadonlyArray<RpcNode>
   /** Runs `ask` on one provider after the other until one succeeds; fails with all reasons, if none does. */
   readonly use: <A>(
-    ask: (provider: Provider) => Effect.Effect<A, RpcFailure>,
+    ask: (node: RpcNode) => Effect.Effect<A, RpcFailure>,
     choice?: Choice,
   ) => Effect.Effect<A, RpcFailure | SourceRefused>
   /** Runs `ask` on this provider. */
-  readonly on: <A>(
-    provider: Provider,
-    ask: (provider: Provider) => Effect.Effect<A, RpcFailure>,
-  ) => Effect.Effect<A, RpcFailure>
+  readonly on: <A>(node: RpcNode, ask: (node: RpcNode) => Effect.Effect<A, RpcFailure>) => Effect.Effect<A, RpcFailure>
   /** Like `on`, for a node's opinion: an answer does not end its time on the bench, and one that is down is not waited for. */
-  readonly consult: Providers["on"]
+  readonly consult: Nodes["on"]
   /** Gives up waiting for a node, which then counts as unreachable. */
-  readonly timedOut: (provider: Provider) => Effect.Effect<never, RpcFailure>
-  readonly setForked: (provider: Provider, isForked: boolean) => Effect.Effect<void>
+  readonly timedOut: (node: RpcNode) => Effect.Effect<never, RpcFailure>
+  readonly setForked: (node: RpcNode, isForked: boolean) => Effect.Effect<void>
   /** Leaves the provider aside for a while, for what it answered; one that is `behind` also until it has caught up. */
-  readonly bench: (provider: Provider, reason: string, behind?: boolean) => Effect.Effect<void>
+  readonly bench: (node: RpcNode, reason: string, isLagging?: boolean) => Effect.Effect<void>
   /** The one that would be asked now. */
-  readonly preferred: Effect.Effect<Provider>
+  readonly preferred: Effect.Effect<RpcNode>
   /** Those that are well and known to serve the chain from that block on, in the order in which `use` would ask them. */
-  readonly ready: (choice: Choice) => ReadonlyArray<Provider>
+  readonly ready: (choice: Choice) => ReadonlyArray<RpcNode>
   /** Asks anew for the chain that is served; succeeds with the first provider of the right one. */
   readonly verify: Effect.Effect<void, SourceError>
 }
@@ -78,7 +75,7 @@ const CAUGHT_UP_BLOCKS = 1
 
 const heads = Metric.gauge("blockwatcher_rpc_node_head", { description: "The newest block that a node told" })
 
-const leftAside = Metric.counter("blockwatcher_rpc_nodes_left_aside_total", {
+const timesBenched = Metric.counter("blockwatcher_rpc_nodes_left_aside_total", {
   description:
     "Times that a node was left aside for what it answered: it stood still, was behind, or contradicted others",
   incremental: true,
@@ -88,34 +85,34 @@ const forked = Metric.gauge("blockwatcher_rpc_node_forked", {
   description: "1 while a node is on another fork than the nodes that are followed, else 0",
 })
 
-const setForked: Providers["setForked"] = (provider, isForked) => {
-  provider.isForked = isForked
-  return Metric.update(Metric.withAttributes(forked, { node: provider.client.label }), Number(isForked))
+const setForked: Nodes["setForked"] = (node, isForked) => {
+  node.isForked = isForked
+  return Metric.update(Metric.withAttributes(forked, { node: node.client.label }), Number(isForked))
 }
 
 /** Takes note of the newest block that a provider told. */
-export const noteHead = (provider: Provider, head: number): Effect.Effect<void> => {
-  provider.head = head
-  return Metric.update(Metric.withAttributes(heads, { node: provider.client.label }), head)
+export const noteHead = (node: RpcNode, head: number): Effect.Effect<void> => {
+  node.head = head
+  return Metric.update(Metric.withAttributes(heads, { node: node.client.label }), head)
 }
 
 /** Those that `wanted` holds for before the others. */
-const first = (
-  providers: ReadonlyArray<Provider>,
-  wanted: (provider: Provider) => boolean,
-): ReadonlyArray<Provider> => [...providers.filter(wanted), ...providers.filter((provider) => !wanted(provider))]
+const first = (nodes: ReadonlyArray<RpcNode>, wanted: (node: RpcNode) => boolean): ReadonlyArray<RpcNode> => [
+  ...nodes.filter(wanted),
+  ...nodes.filter((node) => !wanted(node)),
+]
 /** It is probed as if it were away, but every 8 s at least: who moved a node to another chain may move it back. */
 const afterWrongChain = (health: Health, now: number): Health =>
   afterFailure({ ...health, failures: Math.min(health.failures, 3) }, now)
 
 /** Makes the providers of a chain; probes of benched ones run in the scope. */
-export const makeProviders = Effect.fnUntraced(function* (
+export const makeNodes = Effect.fnUntraced(function* (
   clients: ReadonlyArray<RpcClient>,
   chainId: number,
   maxRange: number,
-): Effect.fn.Return<Providers, never, Scope.Scope> {
+): Effect.fn.Return<Nodes, never, Scope.Scope> {
   const scope = yield* Effect.scope
-  const list = clients.map((client): Provider => ({
+  const list = clients.map((client): RpcNode => ({
     client,
     health: healthy,
     range: new RangeLimit(maxRange),
@@ -126,125 +123,125 @@ export const makeProviders = Effect.fnUntraced(function* (
     blockReceipts: "unknown",
     knowsTags: true,
     head: -1,
-    behind: false,
+    isLagging: false,
     isForked: false,
   }))
-  const probing = new Set<Provider>()
+  const probing = new Set<RpcNode>()
   /** Whether any of them was seen to serve the chain. */
   let isServed = false
 
-  const wrongChain = (provider: Provider): RpcFailure =>
-    provider.client.failure(
+  const wrongChain = (node: RpcNode): RpcFailure =>
+    node.client.failure(
       "wrong-chain",
-      `the node serves chain ${provider.chainId}, but chain_id is ${chainId}; correct chain_id or the URL`,
+      `the node serves chain ${node.chainId}, but chain_id is ${chainId}; correct chain_id or the URL`,
     )
 
-  const askChain = Effect.fnUntraced(function* (provider: Provider) {
-    const before = provider.chainId
-    const answer = yield* provider.client.call({ method: "eth_chainId", params: [] })
-    provider.chainId = yield* provider.client.read(() => readQuantity(answer, "the chain id"))
-    if (provider.chainId === chainId) {
+  const askChain = Effect.fnUntraced(function* (node: RpcNode) {
+    const before = node.chainId
+    const answer = yield* node.client.call({ method: "eth_chainId", params: [] })
+    node.chainId = yield* node.client.read(() => readQuantity(answer, "the chain id"))
+    if (node.chainId === chainId) {
       isServed = true
       return
     }
-    provider.health = afterWrongChain(provider.health, yield* Clock.currentTimeMillis)
-    if (before !== provider.chainId) yield* Effect.logError(`left out: ${wrongChain(provider).reason}`)
+    node.health = afterWrongChain(node.health, yield* Clock.currentTimeMillis)
+    if (before !== node.chainId) yield* Effect.logError(`left out: ${wrongChain(node).reason}`)
   })
 
-  const note = Effect.fnUntraced(function* (provider: Provider, failure: RpcFailure) {
-    if (failure.lowest !== undefined) provider.lowest = Math.max(provider.lowest, failure.lowest)
-    if (!isTrouble(failure.kind)) return
-    if (failure.kind === "unreachable") provider.chainId = null // another node may answer there next time
+  const recordFailure = Effect.fnUntraced(function* (node: RpcNode, failure: RpcFailure) {
+    if (failure.lowest !== undefined) node.lowest = Math.max(node.lowest, failure.lowest)
+    if (!isNodeFault(failure.kind)) return
+    if (failure.kind === "unreachable") node.chainId = null // another node may answer there next time
     const now = yield* Clock.currentTimeMillis
-    provider.health = afterFailure(provider.health, now, failure.retryAfterMs)
+    node.health = afterFailure(node.health, now, failure.retryAfterMs)
     if (list.length > 1) yield* Effect.logDebug(`leaving a node aside: ${failure.reason}`)
   })
 
-  const on: Providers["on"] = Effect.fnUntraced(function* (provider, ask) {
+  const on: Nodes["on"] = Effect.fnUntraced(function* (node, ask) {
     const asked = Effect.gen(function* () {
-      if (provider.chainId === null) yield* askChain(provider)
-      if (provider.chainId !== chainId) return yield* wrongChain(provider)
-      return yield* ask(provider)
+      if (node.chainId === null) yield* askChain(node)
+      if (node.chainId !== chainId) return yield* wrongChain(node)
+      return yield* ask(node)
     })
-    const { benchedUntil } = provider.health
-    yield* Effect.annotateCurrentSpan("blockwatcher.rpc.node", provider.client.label)
+    const { benchedUntil } = node.health
+    yield* Effect.annotateCurrentSpan("blockwatcher.rpc.node", node.client.label)
     const result = yield* Effect.result(asked)
     if (Result.isFailure(result)) {
-      yield* note(provider, result.failure)
+      yield* recordFailure(node, result.failure)
       return yield* result.failure
     }
     // An answer to what was asked before it was left aside does not bring it back.
-    const isOlder = provider.health.benchedUntil > benchedUntil
-    if (!provider.behind && !isOlder) provider.health = afterSuccess(provider.health)
+    const isOlder = node.health.benchedUntil > benchedUntil
+    if (!node.isLagging && !isOlder) node.health = afterSuccess(node.health)
     return result.success
   })
 
-  const isBack = Effect.fnUntraced(function* (provider: Provider) {
-    yield* askChain(provider)
-    if (isWrong(provider)) return false
-    if (!provider.behind) return true
-    const answer = yield* provider.client.call({ method: "eth_blockNumber", params: [] })
-    yield* noteHead(provider, yield* provider.client.read(() => readQuantity(answer, "the block number")))
-    const others = list.filter((other) => other !== provider && isUsable(other))
-    if (others.some(({ head }) => provider.head < head - CAUGHT_UP_BLOCKS)) return false
-    provider.behind = false
+  const isBack = Effect.fnUntraced(function* (node: RpcNode) {
+    yield* askChain(node)
+    if (isWrong(node)) return false
+    if (!node.isLagging) return true
+    const answer = yield* node.client.call({ method: "eth_blockNumber", params: [] })
+    yield* noteHead(node, yield* node.client.read(() => readQuantity(answer, "the block number")))
+    const others = list.filter((other) => other !== node && isUsable(other))
+    if (others.some(({ head }) => node.head < head - CAUGHT_UP_BLOCKS)) return false
+    node.isLagging = false
     return true
   })
 
   /** Finds out in the background whether a provider is back, so that no request waits for one that is not. */
-  const probe = Effect.fnUntraced(function* (provider: Provider) {
-    const result = yield* Effect.result(Effect.timeoutOption(isBack(provider), PROBE_TIMEOUT))
+  const probe = Effect.fnUntraced(function* (node: RpcNode) {
+    const result = yield* Effect.result(Effect.timeoutOption(isBack(node), PROBE_TIMEOUT))
     const back = Result.isSuccess(result) && Option.getOrElse(result.success, () => false)
     const now = yield* Clock.currentTimeMillis
-    if (back) provider.health = { ...provider.health, benched: false }
-    else provider.health = (isWrong(provider) ? afterWrongChain : afterFailure)(provider.health, now)
+    if (back) node.health = { ...node.health, benched: false }
+    else node.health = (isWrong(node) ? afterWrongChain : afterFailure)(node.health, now)
   })
 
   const startProbes = Effect.gen(function* () {
     if (list.length === 1) return
     const now = yield* Clock.currentTimeMillis
-    for (const provider of list) {
-      if (!provider.health.benched || provider.health.benchedUntil > now || probing.has(provider)) continue
-      probing.add(provider)
-      yield* probe(provider).pipe(Effect.ensuring(Effect.sync(() => probing.delete(provider))), Effect.forkIn(scope))
+    for (const node of list) {
+      if (!node.health.benched || node.health.benchedUntil > now || probing.has(node)) continue
+      probing.add(node)
+      yield* probe(node).pipe(Effect.ensuring(Effect.sync(() => probing.delete(node))), Effect.forkIn(scope))
     }
   })
 
-  const isWrong = (provider: Provider) => provider.chainId !== null && provider.chainId !== chainId
+  const isWrong = (node: RpcNode) => node.chainId !== null && node.chainId !== chainId
 
-  const order = (choice: Choice): ReadonlyArray<Provider> => {
+  const order = (choice: Choice): ReadonlyArray<RpcNode> => {
     const { avoid, from, tags } = choice
-    const serving = list.filter((provider) => !isWrong(provider))
+    const serving = list.filter((node) => !isWrong(node))
     const followed = serving.filter(({ isForked }) => !isForked)
     const healthiest = inOrderOfHealth(followed.length > 0 ? followed : serving)
     const usable =
       tags === true ? first(healthiest, ({ knowsTags, health }) => knowsTags && !health.benched) : healthiest
     // What lacked old blocks once is asked last: a node may be filled up, and an address may have several behind it.
     const ordered = from === undefined ? usable : first(usable, ({ lowest }) => lowest <= from)
-    return avoid === undefined ? ordered : first(ordered, (provider) => !avoid.has(provider))
+    return avoid === undefined ? ordered : first(ordered, (node) => !avoid.has(node))
   }
 
-  const refusal = (wrong: ReadonlyArray<Provider>) =>
-    new SourceRefused({ reason: wrong.map((provider) => wrongChain(provider).reason).join("; ") })
+  const refusal = (wrong: ReadonlyArray<RpcNode>) =>
+    new SourceRefused({ reason: wrong.map((node) => wrongChain(node).reason).join("; ") })
 
   /** The provider asked to be left alone for a while, which is not over. */
-  const mustWait = (provider: Provider, now: number): RpcFailure | null => {
-    const retryAfterMs = provider.health.notBefore - now
+  const mustWait = (node: RpcNode, now: number): RpcFailure | null => {
+    const retryAfterMs = node.health.notBefore - now
     if (retryAfterMs <= 0) return null
-    const reason = `${provider.client.label}: it asked to be left alone for ${Math.ceil(retryAfterMs / 1000)} s more`
+    const reason = `${node.client.label}: it asked to be left alone for ${Math.ceil(retryAfterMs / 1000)} s more`
     return new RpcFailure({ kind: "quota", reason, retryAfterMs })
   }
 
-  const use: Providers["use"] = Effect.fnUntraced(function* (ask, choice = {}) {
+  const use: Nodes["use"] = Effect.fnUntraced(function* (ask, choice = {}) {
     yield* startProbes
     const failures: Array<RpcFailure> = []
-    for (const provider of order(choice)) {
-      const waiting = mustWait(provider, yield* Clock.currentTimeMillis)
+    for (const node of order(choice)) {
+      const waiting = mustWait(node, yield* Clock.currentTimeMillis)
       if (waiting !== null) {
         failures.push(waiting)
         continue
       }
-      const result = yield* Effect.result(on(provider, ask))
+      const result = yield* Effect.result(on(node, ask))
       if (Result.isSuccess(result)) return result.success
       if (result.failure.kind !== "wrong-chain") failures.push(result.failure)
     }
@@ -257,37 +254,37 @@ export const makeProviders = Effect.fnUntraced(function* (
     })
   })
 
-  const consult: Providers["consult"] = Effect.fnUntraced(function* (provider, ask) {
-    if (!provider.health.benched) return yield* on(provider, ask)
-    if (provider.chainId !== chainId) return yield* provider.client.failure("unreachable", "the node is not back yet")
-    return yield* mustWait(provider, yield* Clock.currentTimeMillis) ?? ask(provider)
+  const consult: Nodes["consult"] = Effect.fnUntraced(function* (node, ask) {
+    if (!node.health.benched) return yield* on(node, ask)
+    if (node.chainId !== chainId) return yield* node.client.failure("unreachable", "the node is not back yet")
+    return yield* mustWait(node, yield* Clock.currentTimeMillis) ?? ask(node)
   })
 
-  const timedOut: Providers["timedOut"] = Effect.fnUntraced(function* (provider) {
-    const failure = provider.client.failure("unreachable", "the node answers much later than the others")
-    yield* note(provider, failure)
+  const timedOut: Nodes["timedOut"] = Effect.fnUntraced(function* (node) {
+    const failure = node.client.failure("unreachable", "the node answers much later than the others")
+    yield* recordFailure(node, failure)
     return yield* failure
   })
 
-  const bench: Providers["bench"] = Effect.fnUntraced(function* (provider, reason, behind = false) {
-    provider.behind ||= behind
+  const bench: Nodes["bench"] = Effect.fnUntraced(function* (node, reason, isLagging = false) {
+    node.isLagging ||= isLagging
     const now = yield* Clock.currentTimeMillis
-    provider.health = afterFailure(provider.health, now)
-    yield* Metric.update(Metric.withAttributes(leftAside, { node: provider.client.label }), 1)
-    yield* Effect.logWarning(`leaving ${provider.client.label} aside for a while: ${reason}`)
+    node.health = afterFailure(node.health, now)
+    yield* Metric.update(Metric.withAttributes(timesBenched, { node: node.client.label }), 1)
+    yield* Effect.logWarning(`leaving ${node.client.label} aside for a while: ${reason}`)
   })
 
   const verify = Effect.gen(function* () {
     isServed = false
-    for (const provider of list) provider.chainId = null
+    for (const node of list) node.chainId = null
     yield* use(() => Effect.void)
-    for (const provider of list)
-      if (provider.chainId === null) yield* Effect.forkIn(Effect.ignore(on(provider, () => Effect.void)), scope)
+    for (const node of list)
+      if (node.chainId === null) yield* Effect.forkIn(Effect.ignore(on(node, () => Effect.void)), scope)
   }).pipe(Effect.catchTag("RpcFailure", ({ reason }) => Effect.fail(new SourceUnavailable({ reason }))))
 
   const preferred = Effect.sync(() => order({})[0] ?? list[0]!)
 
-  const ready: Providers["ready"] = (choice) =>
+  const ready: Nodes["ready"] = (choice) =>
     order(choice).filter(
       ({ chainId: served, health, lowest }) =>
         served === chainId && !health.benched && lowest <= (choice.from ?? lowest),

@@ -26,8 +26,8 @@ export const shrinkRange = (
   failure: Pick<RpcFailure, "kind" | "hint">,
 ): RangeSize => {
   const { hint } = failure
-  const told = hint?.from === from && hint.to !== undefined ? hint.to - from + 1 : hint?.blocks
-  const blocks = told !== undefined && told >= 1 && told < asked ? told : half(asked)
+  const hinted = hint?.from === from && hint.to !== undefined ? hint.to - from + 1 : hint?.blocks
+  const blocks = hinted !== undefined && hinted >= 1 && hinted < asked ? hinted : half(asked)
   return {
     blocks: Math.min(range.blocks, blocks),
     cap: failure.kind === "range" ? Math.min(range.cap, blocks) : range.cap,

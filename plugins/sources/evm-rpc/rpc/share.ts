@@ -5,33 +5,33 @@ export interface Share {
   /** How many it is sent at once. */
   readonly limit: number
   /** How many are under way. */
-  readonly underWay: number
+  readonly inFlight: number
   /** Answers since it last had too much. */
   readonly successes: number
   /** It is sent none before this time. */
-  readonly restsUntil: number
+  readonly pausedUntil: number
 }
 
 /** Requests that no provider gets more of at once. */
-const MOST = 16
+const MAX_IN_FLIGHT = 16
 
 /** A provider that may be asked so often a second keeps this part of a second free for other requests. */
 const PACED_PART = 4
 
-const REST_MS = 1000
+const PAUSE_MS = 1000
 
 /** A node that lacks blocks is behind the others: it has them some time later. */
-const BEHIND_MS = 10_000
+const LAGGING_PAUSE_MS = 10_000
 
 /** The greatest limit where `perSecond` requests are allowed. */
 export const greatestLimit = (perSecond: number | undefined): number =>
-  perSecond === undefined ? MOST : Math.min(MOST, Math.max(1, Math.floor(perSecond / PACED_PART)))
+  perSecond === undefined ? MAX_IN_FLIGHT : Math.min(MAX_IN_FLIGHT, Math.max(1, Math.floor(perSecond / PACED_PART)))
 
 export const initialShare = (greatest: number): Share => ({
   limit: greatest,
-  underWay: 0,
+  inFlight: 0,
   successes: 0,
-  restsUntil: 0,
+  pausedUntil: 0,
 })
 
 /** After an answer: one more after as many answers as the limit. */
@@ -49,11 +49,11 @@ export const afterRefusal = (share: Share, kind: FailureKind, now: number, retry
       ...share,
       limit: Math.max(1, share.limit >> 1),
       successes: 0,
-      restsUntil: Math.max(share.restsUntil, now + Math.max(REST_MS, retryAfterMs)),
+      pausedUntil: Math.max(share.pausedUntil, now + Math.max(PAUSE_MS, retryAfterMs)),
     }
-  return kind === "missing" ? { ...share, restsUntil: Math.max(share.restsUntil, now + BEHIND_MS) } : share
+  return kind === "missing" ? { ...share, pausedUntil: Math.max(share.pausedUntil, now + LAGGING_PAUSE_MS) } : share
 }
 
 /** Whether it may be sent one more. */
-export const hasRoom = ({ limit, underWay, restsUntil }: Share, now: number): boolean =>
-  underWay < limit && restsUntil <= now
+export const hasRoom = ({ limit, inFlight, pausedUntil }: Share, now: number): boolean =>
+  inFlight < limit && pausedUntil <= now

@@ -7,7 +7,7 @@ import { waitAfter } from "./backoff.ts"
 import { separateCredentials } from "./credentials.ts"
 
 /** Who listens to a subscription. */
-export interface SubscriptionListener<Told> {
+export interface SubscriptionListener<Notification> {
   /** What it is told of, in the log: "new blocks". */
   readonly what: string
   /** How that is found out while the connection is lost, in the log. */
@@ -19,8 +19,8 @@ export interface SubscriptionListener<Told> {
   /** So many messages may wait until they are heard; more end the connection. */
   readonly maxWaiting: number
   /** Reads what a notification holds. Throws `MalformedAnswer` for what is something else, which is then passed over. */
-  readonly read: (result: unknown) => Told
-  readonly hear: (told: Told) => Effect.Effect<void>
+  readonly read: (result: unknown) => Notification
+  readonly receive: (notification: Notification) => Effect.Effect<void>
   /** A connection is open and subscribed. */
   readonly opened: () => void
   /** It is over, or could not be made. `reason` holds nothing secret. */
@@ -86,20 +86,24 @@ const ask = Effect.fnUntraced(function* (
 })
 
 /** Subscribes in the first way that the node takes. */
-const subscribe = (socket: OpenSocket, ways: ReadonlyArray<ReadonlyArray<unknown>>, id = 2): ReturnType<typeof ask> =>
-  ask(socket, id, "eth_subscribe", ways[0]!).pipe(
+const subscribe = (
+  socket: OpenSocket,
+  variants: ReadonlyArray<ReadonlyArray<unknown>>,
+  id = 2,
+): ReturnType<typeof ask> =>
+  ask(socket, id, "eth_subscribe", variants[0]!).pipe(
     Effect.catchIf(
-      ({ _tag }) => _tag === "SocketLost" && ways.length > 1,
-      () => subscribe(socket, ways.slice(1), id + 1),
+      ({ _tag }) => _tag === "SocketLost" && variants.length > 1,
+      () => subscribe(socket, variants.slice(1), id + 1),
     ),
   )
 
 /** Opens the connection and subscribes, if the node serves the right chain. */
-const open = Effect.fnUntraced(function* <Told>(
+const open = Effect.fnUntraced(function* <Notification>(
   egress: Egress["Service"],
   endpoint: Endpoint,
   chainId: number,
-  { maxBytes, maxWaiting, subscriptions }: SubscriptionListener<Told>,
+  { maxBytes, maxWaiting, subscriptions }: SubscriptionListener<Notification>,
 ): Effect.fn.Return<OpenSocket, SocketLost, Scope.Scope> {
   const opening = Effect.gen(function* () {
     const { url, headers } = separateCredentials(Redacted.value(endpoint.url))
@@ -133,24 +137,24 @@ const open = Effect.fnUntraced(function* <Told>(
  * Keeps a WebSocket open that tells `listener` of what it subscribes to, with growing waits between attempts; never ends.
  * A loss and a return are logged once each: it is back when what it tells is true.
  */
-export const followSubscription = Effect.fnUntraced(function* <Told>(
+export const followSubscription = Effect.fnUntraced(function* <Notification>(
   egress: Egress["Service"],
   endpoint: Endpoint,
   chainId: number,
-  listener: SubscriptionListener<Told>,
+  listener: SubscriptionListener<Notification>,
 ): Effect.fn.Return<never> {
   const { label, secrets } = endpoint
   const { what } = listener
   const attributes = { node: label }
-  const show = Metric.withAttributes(isOpen, attributes)
+  const openGauge = Metric.withAttributes(isOpen, attributes)
   let isLost = false
   let failures = 0
 
-  const hear = (text: string): Effect.Effect<void> => {
-    const told = readMessage(text, ({ method, params }) =>
+  const receive = (text: string): Effect.Effect<void> => {
+    const notification = readMessage(text, ({ method, params }) =>
       method === "eth_subscription" ? listener.read(readObject(params, "the parameters")["result"]) : undefined,
     )
-    return told === undefined ? Effect.void : listener.hear(told)
+    return notification === undefined ? Effect.void : listener.receive(notification)
   }
 
   const noteReturn = Effect.gen(function* () {
@@ -164,16 +168,16 @@ export const followSubscription = Effect.fnUntraced(function* <Told>(
   const listen = Effect.gen(function* () {
     const socket = yield* open(egress, endpoint, chainId, listener)
     listener.opened()
-    yield* Metric.update(show, 1)
-    const hearing = Effect.forever(Effect.flatMap(socket.receive, hear)).pipe(
+    yield* Metric.update(openGauge, 1)
+    const receiving = Effect.forever(Effect.flatMap(socket.receive, receive)).pipe(
       Effect.mapError(({ reason }) => new SocketLost({ cause: "ended", reason })),
     )
     const silence = Effect.andThen(
       listener.silence,
       Effect.fail(new SocketLost({ cause: "silent", reason: `it is open, but announced none of the last ${what}` })),
     )
-    return yield* Effect.raceAllFirst([hearing, silence, Effect.andThen(noteReturn, Effect.never)])
-  }).pipe(Effect.scoped, Effect.ensuring(Metric.update(show, 0)))
+    return yield* Effect.raceAllFirst([receiving, silence, Effect.andThen(noteReturn, Effect.never)])
+  }).pipe(Effect.scoped, Effect.ensuring(Metric.update(openGauge, 0)))
 
   for (;;) {
     const { cause, reason } = yield* Effect.flip(listen)

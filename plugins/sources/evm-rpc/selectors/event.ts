@@ -3,7 +3,7 @@ import type { Problem } from "../../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"
 import { formName, recordOfAny } from "../wire/abi.ts"
 import { ArgumentFilter } from "./arguments.ts"
-import { areMade, Contracts, readContracts, type WatchedContracts } from "./factory.ts"
+import { Contracts, isFactory, readContracts, type WatchedContracts } from "./factory.ts"
 import { blockFields, transactionFields } from "./fields.ts"
 import { Abi, type Item, readItems, Signatures } from "./items.ts"
 import { readEvent, type WatchedEvent } from "./log-event.ts"
@@ -33,11 +33,11 @@ const distinct = (
   events: ReadonlyArray<WatchedEvent>,
   problems: Array<Problem>,
 ): ReadonlyArray<WatchedEvent> => {
-  const byLook = new Map<string, WatchedEvent>()
+  const byTopics = new Map<string, WatchedEvent>()
   for (const [i, event] of events.entries()) {
-    const look = `${event.topic0 ?? "anonymous"} ${event.topics}`
-    const other = byLook.get(look)
-    if (other === undefined) byLook.set(look, event)
+    const key = `${event.topic0 ?? "anonymous"} ${event.topics}`
+    const other = byTopics.get(key)
+    if (other === undefined) byTopics.set(key, event)
     else if (formName(other.signature, other.parameters) !== formName(event.signature, event.parameters))
       problems.push({
         path: items[i]!.path,
@@ -47,7 +47,7 @@ const distinct = (
             : `${event.signature} is listed before with other names or other indexed arguments; leave one out`,
       })
   }
-  return [...byLook.values()]
+  return [...byTopics.values()]
 }
 
 /** Understands a selector, or tells everything that is wrong with it. */
@@ -63,7 +63,7 @@ export const readEvents = (selector: EventSelector): WatchedEvents | { readonly 
       path: "address",
       message: `is missing: ${anonymous.name} is anonymous, and only the address of its contract tells its logs from others`,
     })
-  if (anonymous !== undefined && areMade(selector.address))
+  if (anonymous !== undefined && isFactory(selector.address))
     problems.push({
       path: "address",
       message: `${anonymous.name} is anonymous: once a factory has made many contracts, nothing tells its logs from all others; list addresses`,

@@ -85,11 +85,12 @@ export interface WatchedContracts {
 }
 
 /** Whether the contracts are those that a factory made. */
-export const areMade = (address: Contracts | undefined): address is Extract<Contracts, { readonly factory: Factory }> =>
-  typeof address === "object" && "factory" in address
+export const isFactory = (
+  address: Contracts | undefined,
+): address is Extract<Contracts, { readonly factory: Factory }> => typeof address === "object" && "factory" in address
 
 /** Understands the contracts of a selector's `address`, or adds everything that is wrong with it to `problems`. */
 export const readContracts = (address: Contracts | undefined, problems: Array<Problem>): WatchedContracts =>
-  areMade(address)
+  isFactory(address)
     ? { addresses: [], factory: readFactory("address.factory", address.factory, problems) }
     : { addresses: readAddresses("address", address, problems), factory: null }

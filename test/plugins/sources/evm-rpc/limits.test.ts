@@ -5,7 +5,7 @@ import { Egress, HttpFailure } from "../../../../core/plugin/egress.ts"
 import { logsInPieces } from "../../../../plugins/sources/evm-rpc/reading/logs/range-splitting.ts"
 import { type Call, makeClients } from "../../../../plugins/sources/evm-rpc/rpc/client.ts"
 import { classify } from "../../../../plugins/sources/evm-rpc/rpc/errors.ts"
-import { makeProviders } from "../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
+import { makeNodes } from "../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { answerThrough, type NodeFault } from "../../../../server/devnet/simulated/fault.ts"
 import * as capacity from "../../../../server/devnet/simulated/faults/capacity.ts"
@@ -47,7 +47,7 @@ const setUp = Effect.fnUntraced(function* (fault: NodeFault | null, perSecond?: 
   })
   const egress = yield* Effect.provide(Egress, Layer.mock(Egress, { request }))
   const endpoint = { label: "node", url: Redacted.make(new URL("http://127.0.0.1")), secrets: [] }
-  const provider = (yield* makeProviders(makeClients(egress, [endpoint], perSecond), 1, 1000)).list[0]!
+  const provider = (yield* makeNodes(makeClients(egress, [endpoint], perSecond), 1, 1000)).list[0]!
   const { client } = provider
   const headers = (count: number) =>
     client.batch(numbers(count).map(header)).pipe(

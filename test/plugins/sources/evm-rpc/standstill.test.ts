@@ -4,11 +4,11 @@ import { TestClock } from "effect/testing"
 import { startOf } from "../../../../core/model/cursor.ts"
 import { Config } from "../../../../plugins/sources/evm-rpc/config.ts"
 import type { Header } from "../../../../plugins/sources/evm-rpc/wire/header.ts"
-import type { Provider } from "../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
+import type { RpcNode } from "../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
 import { Standstill } from "../../../../plugins/sources/evm-rpc/head/standstill.ts"
 import { HashWindow } from "../../../../plugins/sources/evm-rpc/forks/hash-window.ts"
 
-const node = { client: { label: "node" } } as Provider
+const node = { client: { label: "node" } } as RpcNode
 
 /** Polls a network with 12 confirmations that started at `start`. */
 const poller = (start: number) => {

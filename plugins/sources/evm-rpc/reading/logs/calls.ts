@@ -2,7 +2,7 @@ import { Effect, Metric, Result } from "effect"
 import type { LogFilter } from "../../routing/log-filter.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import { withRemedy } from "../../rpc/errors.ts"
-import type { Provider } from "../../rpc/nodes.ts"
+import type { RpcNode } from "../../rpc/nodes.ts"
 import { joinAnswers, type Log, readLogs } from "../../wire/logs.ts"
 
 export const getLogs = (filter: LogFilter, where: Readonly<Record<string, string>>): Call => ({
@@ -22,16 +22,16 @@ const duplicates = Metric.counter("blockwatcher_rpc_duplicate_logs_total", {
 })
 
 /** Reads the answer of `eth_getLogs`, and counts the repeats in it. */
-const readAnswer = Effect.fnUntraced(function* (provider: Provider, raw: unknown, from: number, to: number) {
-  const read = yield* provider.client.read(() => readLogs(raw, from, to))
+const readAnswer = Effect.fnUntraced(function* (node: RpcNode, raw: unknown, from: number, to: number) {
+  const read = yield* node.client.read(() => readLogs(raw, from, to))
   if (read.duplicates > 0)
-    yield* Metric.update(Metric.withAttributes(duplicates, { node: provider.client.label }), read.duplicates)
+    yield* Metric.update(Metric.withAttributes(duplicates, { node: node.client.label }), read.duplicates)
   return read.logs
 })
 
 /** Reads the answers of one piece of the chain, one for each filter. */
 export const readAnswers = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   answers: ReadonlyArray<Answer>,
   from: number,
   to: number,
@@ -40,7 +40,7 @@ export const readAnswers = Effect.fnUntraced(function* (
   for (const answer of answers) {
     if (Result.isFailure(answer))
       return yield* from === to ? withRemedy(answer.failure, `the logs of block ${from}`) : answer.failure
-    lists.push(yield* readAnswer(provider, answer.success, from, to))
+    lists.push(yield* readAnswer(node, answer.success, from, to))
   }
-  return lists.length === 1 ? lists[0]! : yield* provider.client.read(() => joinAnswers(lists))
+  return lists.length === 1 ? lists[0]! : yield* node.client.read(() => joinAnswers(lists))
 })

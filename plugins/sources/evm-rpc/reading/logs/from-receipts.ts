@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { Answer } from "../../rpc/client.ts"
 import { RpcFailure } from "../../rpc/errors.ts"
-import type { Provider } from "../../rpc/nodes.ts"
+import type { RpcNode } from "../../rpc/nodes.ts"
 import { type Log, numberedByBlock, readLogs } from "../../wire/logs.ts"
 import { blockReceipts } from "../../wire/receipt.ts"
 import { MalformedAnswer, readHash, readObject } from "../../wire/values.ts"
@@ -22,53 +22,50 @@ export interface KnownBlocks {
  * hash is not known, the provider must have the known end of its range.
  */
 export const logsOfReceipts = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   { from, to, end, hashes }: KnownBlocks,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
-  if (provider.blockReceipts === "lacks") return yield* provider.client.failure("unsupported", NO_RECEIPTS)
+  if (node.blockReceipts === "lacks") return yield* node.client.failure("unsupported", NO_RECEIPTS)
   const numbers = Array.from({ length: to - from + 1 }, (_, i) => from + i)
   const areKnown = numbers.every((number) => hashes.has(number))
-  const answers = yield* provider.client.batch([
-    ...numbers.map(blockReceipts),
-    ...(areKnown ? [] : [blockByNumber(end)]),
-  ])
+  const answers = yield* node.client.batch([...numbers.map(blockReceipts), ...(areKnown ? [] : [blockByNumber(end)])])
   if (!areKnown) {
-    const header = yield* heightReader(provider)(answers.at(-1)!, end)
-    if (header === null) return yield* lacks(provider, end)
-    if (header.hash !== hashes.get(end)) return yield* changed(provider, `the node has another block ${end}`)
+    const header = yield* heightReader(node)(answers.at(-1)!, end)
+    if (header === null) return yield* lacks(node, end)
+    if (header.hash !== hashes.get(end)) return yield* changed(node, `the node has another block ${end}`)
   }
   const logs: Array<Log> = []
   for (const [i, number] of numbers.entries())
-    logs.push(...(yield* blockLogs(provider, answers[i]!, number, hashes.get(number))))
+    logs.push(...(yield* blockLogs(node, answers[i]!, number, hashes.get(number))))
   return logs
 })
 
 const NO_RECEIPTS = "eth_getBlockReceipts: the node does not have the method"
 
 const blockLogs = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   answer: Answer,
   number: number,
   hash: string | undefined,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
-  if (yield* isOfSkippedHeight(provider, answer, number)) return []
+  if (yield* isOfSkippedHeight(node, answer, number)) return []
   const receipts = yield* Effect.fromResult(answer).pipe(
     Effect.catchIf(
       ({ kind }) => kind === "refused" || kind === "unsupported",
       ({ kind, reason }) => {
         // What is refused of one that has the method is that block: nothing is wrong with the rest that it answers.
-        if (kind === "refused" && provider.blockReceipts === "answers")
+        if (kind === "refused" && node.blockReceipts === "answers")
           return Effect.fail(new RpcFailure({ kind: "missing", reason }))
-        provider.blockReceipts = "lacks"
-        return Effect.fail(provider.client.failure("unsupported", NO_RECEIPTS))
+        node.blockReceipts = "lacks"
+        return Effect.fail(node.client.failure("unsupported", NO_RECEIPTS))
       },
     ),
   )
-  provider.blockReceipts = "answers"
-  if (receipts === null) return yield* lacks(provider, number)
-  const { logs, blockHash } = yield* provider.client.read(() => readReceiptLogs(receipts, number))
+  node.blockReceipts = "answers"
+  if (receipts === null) return yield* lacks(node, number)
+  const { logs, blockHash } = yield* node.client.read(() => readReceiptLogs(receipts, number))
   if (hash !== undefined && blockHash !== null && blockHash !== hash)
-    return yield* changed(provider, `the receipts of block ${number} belong to another block of that number`)
+    return yield* changed(node, `the receipts of block ${number} belong to another block of that number`)
   return logs
 })
 

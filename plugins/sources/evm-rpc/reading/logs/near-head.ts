@@ -3,7 +3,7 @@ import type { SourceRefused } from "../../../../../core/plugin/error.ts"
 import { type LogFilter, passes } from "../../routing/log-filter.ts"
 import type { LogRouting } from "../../routing/log-routing.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
-import type { Provider, Providers } from "../../rpc/nodes.ts"
+import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
 import { joinLogs } from "../../wire/log-identity.ts"
 import { type Log, numberedByBlock } from "../../wire/logs.ts"
@@ -21,7 +21,7 @@ import { isRefusal, logsInReceipts, NO_FILTER, sendChecks } from "./whole-blocks
 /** Logs of blocks, and who answered them first; null if no logs are wanted. */
 export interface BlockLogs {
   readonly logs: ReadonlyArray<Log>
-  readonly by: Provider | null
+  readonly by: RpcNode | null
   /** Set if a second answer, perhaps of another node, added to them. */
   readonly isJoined?: boolean
 }
@@ -29,7 +29,7 @@ export interface BlockLogs {
 /** Logs of some blocks, and the node that answered them. */
 export interface AnsweredLogs {
   readonly logs: ReadonlyArray<Log>
-  readonly by: Provider
+  readonly by: RpcNode
 }
 
 const UNFILTERED = [NO_FILTER]
@@ -52,40 +52,40 @@ const WAITS = { long: [50, 100, 200, 400, 800, 1600], short: [50, 150, 300] } as
 /** Logs that are missing this far below a node's head are not late but pruned. */
 const LATE_BLOCKS = 16
 
-const readsWhole = ({ logs }: Provider): boolean => logs.forcedChecks >= FORCED_CHECKS && !logs.needsFilter
+const readsWhole = ({ logs }: RpcNode): boolean => logs.forcedChecks >= FORCED_CHECKS && !logs.needsFilter
 
 /** The filters with which to ask this node for new blocks. */
-export const filtersAtHead = (provider: Provider, { filters }: LogRouting): ReadonlyArray<LogFilter> =>
-  filters.length > 0 && readsWhole(provider) ? UNFILTERED : filters
+export const filtersAtHead = (node: RpcNode, { filters }: LogRouting): ReadonlyArray<LogFilter> =>
+  filters.length > 0 && readsWhole(node) ? UNFILTERED : filters
 
 const byBlock = (logs: ReadonlyArray<Log>) => Map.groupBy(logs, ({ block }) => block)
 
 const wanted = (logs: ReadonlyArray<Log>, { filters }: LogRouting): ReadonlyArray<Log> =>
   logs.filter((log) => filters.some((filter) => passes(filter, log)))
 
-const readFiltered = (provider: Provider, blocks: ReadonlyArray<Header>, { filters }: LogRouting) =>
-  Effect.flatMap(logsOfBlocks(provider, blocks, filters), (logs) => renumber(provider, logs))
+const readFiltered = (node: RpcNode, blocks: ReadonlyArray<Header>, { filters }: LogRouting) =>
+  Effect.flatMap(logsOfBlocks(node, blocks, filters), (logs) => renumber(node, logs))
 
 /** All logs of the blocks; only the wanted ones if the node insists on a filter. */
 const readWhole = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   blocks: ReadonlyArray<Header>,
   routing: LogRouting,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
-  if (provider.logs.needsFilter) return yield* readFiltered(provider, blocks, routing)
-  const whole = yield* Effect.result(logsOfBlocks(provider, blocks, UNFILTERED))
+  if (node.logs.needsFilter) return yield* readFiltered(node, blocks, routing)
+  const whole = yield* Effect.result(logsOfBlocks(node, blocks, UNFILTERED))
   if (Result.isSuccess(whole)) return [...byBlock(whole.success).values()].flatMap(numberedByBlock)
   if (!isRefusal(whole.failure)) return yield* whole.failure
-  const logs = yield* readFiltered(provider, blocks, routing)
-  provider.logs.needsFilter = true
+  const logs = yield* readFiltered(node, blocks, routing)
+  node.logs.needsFilter = true
   return logs
 })
 
 /** Whether the node answers `[]` for a block that it does not have, where most answer an error. It is asked once. */
-const answersEarly = Effect.fnUntraced(function* (provider: Provider, { filters }: LogRouting) {
-  const traits = provider.logs
+const answersEarly = Effect.fnUntraced(function* (node: RpcNode, { filters }: LogRouting) {
+  const traits = node.logs
   if (traits.answersEarly !== null) return traits.answersEarly
-  const answer = (yield* sendChecks(provider, callsForBlock(UNKNOWN_HASH, filters.slice(0, 1))))[0]!
+  const answer = (yield* sendChecks(node, callsForBlock(UNKNOWN_HASH, filters.slice(0, 1))))[0]!
   if (Result.isFailure(answer) && (answer.failure.kind === "unreachable" || answer.failure.kind === "quota"))
     return true
   traits.answersEarly = Result.isSuccess(answer) && Array.isArray(answer.success)
@@ -93,7 +93,7 @@ const answersEarly = Effect.fnUntraced(function* (provider: Provider, { filters 
 })
 
 /** The blocks whose logs are read again: all that probably lack some, and as many of those that may as the node deserves. */
-const blocksInDoubt = Effect.fnUntraced(function* (
+const suspectBlocks = Effect.fnUntraced(function* (
   blocks: ReadonlyArray<Header>,
   { logs, by }: AnsweredLogs,
   routing: LogRouting,
@@ -119,24 +119,24 @@ const blocksInDoubt = Effect.fnUntraced(function* (
 
 /** The logs of a block for which even the unfiltered answer was empty. Fails if the node lacks them. */
 const explainEmpty = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   block: Header,
   routing: LogRouting,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
-  const traits = provider.logs
-  const receipts = yield* logsInReceipts(provider, block)
+  const traits = node.logs
+  const receipts = yield* logsInReceipts(node, block)
   const isAnnounced = block.bloom !== null
   if (typeof receipts !== "string") {
     traits.hasFalseBlooms ||= isAnnounced && receipts.length === 0
     return receipts
   }
-  const isOld = block.number < provider.head - LATE_BLOCKS
+  const isOld = block.number < node.head - LATE_BLOCKS
   // Without a bloom, no receipts may also mean that no transaction ran: that is waited for only a while.
   const lacksReceipts = receipts === "none" && hasTransactions(block)
   if (lacksReceipts && isAnnounced) {
     traits.wasLate = true
-    if (isOld) return yield* failPruned(provider, block.number)
-    return yield* provider.client.failure(
+    if (isOld) return yield* failPruned(node, block.number)
+    return yield* node.client.failure(
       "missing",
       `the node has the header of block ${block.number} but not its logs; if this lasts, add another node to urls`,
     )
@@ -146,17 +146,17 @@ const explainEmpty = Effect.fnUntraced(function* (
   const waits = isOld ? [] : expectsLogs || lacksReceipts ? WAITS.long : traits.wasLate ? WAITS.short : []
   for (const ms of waits) {
     yield* Effect.sleep(ms)
-    const logs = yield* readWhole(provider, [block], routing)
+    const logs = yield* readWhole(node, [block], routing)
     if (logs.length > 0) return logs
   }
-  if (expectsLogs && (yield* looksPruned(provider, block))) return yield* failPruned(provider, block.number)
+  if (expectsLogs && (yield* looksPruned(node, block))) return yield* failPruned(node, block.number)
   traits.hasFalseBlooms ||= isAnnounced && hasNoTransactions
   return []
 })
 
 /** Reads blocks in doubt again, whole; answers the wanted logs of all answers together. */
 const readAgain = Effect.fnUntraced(function* (
-  providers: Providers,
+  nodes: Nodes,
   blocks: ReadonlyArray<Header>,
   first: AnsweredLogs,
   routing: LogRouting,
@@ -173,8 +173,8 @@ const readAgain = Effect.fnUntraced(function* (
     )
   for (let i = 0, open = blocks; i < RETRIES && open.length > 0; i++) {
     // A spot check is about the node that answered; for logs that are probably missing, another one is the better source.
-    const avoid = i === 0 && !open.some(lacksLogs) ? new Set(providers.list.filter((node) => node !== first.by)) : asked
-    const again = yield* providers.use((by) => Effect.map(readWhole(by, open, routing), (logs) => ({ logs, by })), {
+    const avoid = i === 0 && !open.some(lacksLogs) ? new Set(nodes.list.filter((node) => node !== first.by)) : asked
+    const again = yield* nodes.use((by) => Effect.map(readWhole(by, open, routing), (logs) => ({ logs, by })), {
       from: open[0]!.number,
       avoid,
     })
@@ -183,11 +183,11 @@ const readAgain = Effect.fnUntraced(function* (
     const answered = byBlock(again.logs)
     for (const block of open)
       if (answered.has(block.number) && empty.delete(block) && i > 0) first.by.logs.wasLate = true
-    const hasOthers = asked.size < providers.list.length
+    const hasOthers = asked.size < nodes.list.length
     open = open.filter((block) => (empty.has(block) ? hasOthers || lacksLogs(block) : hasOthers && lacksLogs(block)))
   }
   for (const block of empty) {
-    const found = yield* providers.use((provider) => explainEmpty(provider, block, routing), { from: block.number })
+    const found = yield* nodes.use((node) => explainEmpty(node, block, routing), { from: block.number })
     if (found.length > 0 && !first.by.logs.needsFilter) first.by.logs.wasLate = true
     logs = joinLogs(logs, wanted(found, routing))
   }
@@ -197,13 +197,13 @@ const readAgain = Effect.fnUntraced(function* (
 
 /** The logs of exactly these blocks. `known` covers all of them, and is checked like any other answer. */
 export const logsOfHeaders = Effect.fnUntraced(function* (
-  providers: Providers,
+  nodes: Nodes,
   blocks: ReadonlyArray<Header>,
   routing: LogRouting,
   known: AnsweredLogs | null,
 ): Effect.fn.Return<BlockLogs, RpcFailure | SourceRefused> {
   if (routing.filters.length === 0) return { logs: [], by: null }
-  const read = providers.use(
+  const read = nodes.use(
     (by) => Effect.map((readsWhole(by) ? readWhole : readFiltered)(by, blocks, routing), (logs) => ({ logs, by })),
     { from: blocks[0]!.number },
   )
@@ -215,18 +215,18 @@ export const logsOfHeaders = Effect.fnUntraced(function* (
       )
   const { by } = first
   const { wasLate } = by.logs
-  const doubtful = yield* blocksInDoubt(blocks, first, routing)
+  const suspects = yield* suspectBlocks(blocks, first, routing)
   const own = wanted(first.logs, routing)
-  if (doubtful.length === 0) return { logs: own, by }
-  let logs = yield* readAgain(providers, doubtful, first, routing)
+  if (suspects.length === 0) return { logs: own, by }
+  let logs = yield* readAgain(nodes, suspects, first, routing)
   // The blocks that the spot check left out cannot be trusted either.
   if (by.logs.wasLate && !wasLate) {
-    const rest = yield* blocksInDoubt(
-      blocks.filter((block) => !doubtful.includes(block)),
+    const rest = yield* suspectBlocks(
+      blocks.filter((block) => !suspects.includes(block)),
       first,
       routing,
     )
-    logs = yield* readAgain(providers, rest, { logs, by }, routing)
+    logs = yield* readAgain(nodes, rest, { logs, by }, routing)
   }
   return { logs, by, isJoined: logs.length > own.length }
 })

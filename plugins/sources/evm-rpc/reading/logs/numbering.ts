@@ -1,7 +1,7 @@
 import { Array as Arr, Effect } from "effect"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { LogTraits } from "../../rpc/log-traits.ts"
-import type { Provider } from "../../rpc/nodes.ts"
+import type { RpcNode } from "../../rpc/nodes.ts"
 import { identityOf, pairLogs } from "../../wire/log-identity.ts"
 import { compareLogs, type Log, numberedByBlock, transactionIndexOf } from "../../wire/logs.ts"
 import { logsInReceipts, unfilteredLogs } from "./whole-blocks.ts"
@@ -44,8 +44,8 @@ const blockOf = (logs: ReadonlyArray<Log>) => ({ number: logs[0]!.block, hash: l
 const haveSameIndexes = (logs: ReadonlyArray<Log>, others: ReadonlyArray<Log>): boolean =>
   logs.every(({ index }, i) => index === others[i]!.index)
 
-const inReceipts = (provider: Provider, logs: ReadonlyArray<Log>) =>
-  Effect.map(logsInReceipts(provider, blockOf(logs)), (found) => (typeof found === "string" ? [] : found))
+const inReceipts = (node: RpcNode, logs: ReadonlyArray<Log>) =>
+  Effect.map(logsInReceipts(node, blockOf(logs)), (found) => (typeof found === "string" ? [] : found))
 
 /** Whether the indexes run from 0 without a gap through three transactions, which is hardly chance. */
 const countsThroughTransactions = (logs: ReadonlyArray<Log>): boolean =>
@@ -54,39 +54,35 @@ const countsThroughTransactions = (logs: ReadonlyArray<Log>): boolean =>
 
 /** Finds out from the logs of one block how the node numbers; `unknown` if they would be the same either way. */
 const numberingOf = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   logs: ReadonlyArray<Log>,
 ): Effect.fn.Return<LogTraits["numbering"], RpcFailure> {
   if (numberedByBlock(logs) !== logs) return "transaction"
   if (countsThroughTransactions(logs)) return "block"
-  const receipts = yield* inReceipts(provider, logs)
+  const receipts = yield* inReceipts(node, logs)
   const expected = withIndexesOf(receipts, logs)
   if (expected !== null && haveSameIndexes(logs, expected))
     return transactionIndexOf(receipts[0]!) === transactionIndexOf(logs.at(-1)!) ? "unknown" : "block"
   // Receipts may differ for another reason: they may count system transactions that `eth_getLogs` leaves out.
-  const whole = (yield* unfilteredLogs(provider, [blockOf(logs)]))[0] ?? []
+  const whole = (yield* unfilteredLogs(node, [blockOf(logs)]))[0] ?? []
   if (whole.length === 0) return expected === null ? "unknown" : "transaction"
   if (numberedByBlock(whole) !== whole) return "transaction"
   return new Set(whole.map(transactionIndexOf)).size > 1 ? "block" : "unknown"
 })
 
 /** Renumbers the logs of one block of a node that numbers per transaction. */
-const correct = Effect.fnUntraced(function* (
-  provider: Provider,
-  logs: ReadonlyArray<Log>,
-  unfiltered: ReadonlyArray<Log>,
-) {
+const correct = Effect.fnUntraced(function* (node: RpcNode, logs: ReadonlyArray<Log>, unfiltered: ReadonlyArray<Log>) {
   const corrected =
-    withIndexesOf(numberedByBlock(unfiltered), logs) ?? withIndexesOf(yield* inReceipts(provider, logs), logs)
+    withIndexesOf(numberedByBlock(unfiltered), logs) ?? withIndexesOf(yield* inReceipts(node, logs), logs)
   if (corrected !== null) return corrected
-  return yield* provider.client.failure(
+  return yield* node.client.failure(
     "missing",
     `the node numbers logs per transaction and does not serve all logs of block ${logs[0]!.block}, which renumbering needs; add a node to urls that answers eth_getBlockReceipts, or eth_getLogs without a filter`,
   )
 })
 
-const learn = (provider: Provider, numbering: LogTraits["numbering"]): Effect.Effect<void> => {
-  const traits = provider.logs
+const learn = (node: RpcNode, numbering: LogTraits["numbering"]): Effect.Effect<void> => {
+  const traits = node.logs
   traits.numberingChecks++
   if (numbering === "unknown" || numbering === traits.numbering || traits.numbering === "transaction")
     return Effect.void
@@ -94,28 +90,25 @@ const learn = (provider: Provider, numbering: LogTraits["numbering"]): Effect.Ef
   traits.numberingChecks = 0
   return numbering === "block"
     ? Effect.void
-    : Effect.logInfo(
-        `${provider.client.label} numbers logs per transaction; its blocks are read whole to renumber them`,
-      )
+    : Effect.logInfo(`${node.client.label} numbers logs per transaction; its blocks are read whole to renumber them`)
 }
 
 /** The logs of one answer, numbered through each block. For an ordinary node this costs a few requests in all. */
 export const renumber = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   logs: ReadonlyArray<Log>,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
-  const traits = provider.logs
+  const traits = node.logs
   const isSuspect = (some: ReadonlyArray<Log>) => some.some((log, i) => needsCheck(traits, some[i - 1], log))
   if (!isSuspect(logs)) return logs
   const blocks = Map.groupBy(logs, ({ block }) => block)
   for (const block of blocks.values())
-    if (traits.numbering !== "transaction" && isSuspect(block))
-      yield* learn(provider, yield* numberingOf(provider, block))
+    if (traits.numbering !== "transaction" && isSuspect(block)) yield* learn(node, yield* numberingOf(node, block))
   if (traits.numbering !== "transaction") return logs
   for (const due of Arr.chunksOf(blocks.values().filter(isSuspect), AT_ONCE)) {
-    const unfiltered = yield* unfilteredLogs(provider, due.map(blockOf))
+    const unfiltered = yield* unfilteredLogs(node, due.map(blockOf))
     for (const [i, block] of due.entries())
-      blocks.set(block[0]!.block, [...(yield* correct(provider, block, unfiltered[i] ?? []))])
+      blocks.set(block[0]!.block, [...(yield* correct(node, block, unfiltered[i] ?? []))])
   }
   return [...blocks.values()].flat()
 })

@@ -2,7 +2,7 @@ import { Effect, Result } from "effect"
 import { type LogFilter, passes } from "../../routing/log-filter.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import { RpcFailure } from "../../rpc/errors.ts"
-import type { Provider } from "../../rpc/nodes.ts"
+import type { RpcNode } from "../../rpc/nodes.ts"
 import { Bloom } from "../../wire/bloom.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Log } from "../../wire/logs.ts"
@@ -30,37 +30,37 @@ const EVIDENCE = 2
 /** Asks with a filter, because some nodes prune only the index that filters use. */
 const filterFor = (log: Log): LogFilter => ({ address: [log.address], topics: log.topics.map((topic) => [topic]) })
 
-const witnessCall = ({ logsByHash }: Provider, log: Log): Call =>
+const witnessCall = ({ logsByHash }: RpcNode, log: Log): Call =>
   getLogs(filterFor(log), logsByHash ? { blockHash: log.blockHash } : onlyBlock(log.block))
 
 /** The call to send after those for a range; none if the range is likely to prove itself, or there is no witness for it. */
-export const witnessCheck = (provider: Provider, from: number): ReadonlyArray<Call> => {
-  const { witness, needsWitness } = provider.logs
-  return needsWitness && witness !== null && witness.block <= from ? [witnessCall(provider, witness)] : []
+export const witnessCheck = (node: RpcNode, from: number): ReadonlyArray<Call> => {
+  const { witness, needsWitness } = node.logs
+  return needsWitness && witness !== null && witness.block <= from ? [witnessCall(node, witness)] : []
 }
 
-const send = (provider: Provider, call: Call): Effect.Effect<Answer> =>
-  Effect.map(sendChecks(provider, [call]), (answers) => answers[0]!)
+const send = (node: RpcNode, call: Call): Effect.Effect<Answer> =>
+  Effect.map(sendChecks(node, [call]), (answers) => answers[0]!)
 
-const askByNumber = (provider: Provider, log: Log) => send(provider, getLogs(filterFor(log), onlyBlock(log.block)))
+const askByNumber = (node: RpcNode, log: Log) => send(node, getLogs(filterFor(log), onlyBlock(log.block)))
 
 const hasLogs = (result: unknown): boolean => Array.isArray(result) && result.length > 0
 
-const keepWitness = (provider: Provider, log: Log): void => {
-  const traits = provider.logs
+const keepWitness = (node: RpcNode, log: Log): void => {
+  const traits = node.logs
   // Copied, because its strings may keep the whole answer in memory.
   if (traits.witness === null || log.block < traits.witness.block) traits.witness = structuredClone(log)
-  provider.lowest = Math.min(provider.lowest, log.block)
+  node.lowest = Math.min(node.lowest, log.block)
   traits.prunedBefore = Math.min(traits.prunedBefore, log.block)
   traits.searchedHeaders = 0
   traits.searchedBlocks = 0
 }
 
 /** The headers that the node has at these heights. */
-const headersAt = Effect.fnUntraced(function* (provider: Provider, numbers: ReadonlyArray<number>) {
-  const answers = yield* sendChecks(provider, numbers.map(blockByNumber))
+const headersAt = Effect.fnUntraced(function* (node: RpcNode, numbers: ReadonlyArray<number>) {
+  const answers = yield* sendChecks(node, numbers.map(blockByNumber))
   const headers = yield* Effect.forEach(numbers, (number, i) =>
-    headerAt(provider, answers[i]!, number).pipe(
+    headerAt(node, answers[i]!, number).pipe(
       Effect.catchIf(
         ({ kind }) => kind === "missing" || kind === "refused",
         () => Effect.succeed(null),
@@ -76,14 +76,14 @@ export const hasTransactions = ({ transactions }: Header): boolean => (transacti
 
 /** The first wanted header from `from` to `to`, read in growing batches. */
 const findHeader = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   from: number,
   to: number,
   isWanted: (header: Header) => boolean,
 ) {
   for (let at = from, size = 4; at <= to; at += size, size = Math.min(HEADERS_AT_ONCE, 5 * size)) {
     const numbers = Array.from({ length: Math.min(size, to - at + 1) }, (_, i) => at + i)
-    const found = (yield* headersAt(provider, numbers)).find(isWanted)
+    const found = (yield* headersAt(node, numbers)).find(isWanted)
     if (found !== undefined) return found
   }
   return null
@@ -94,14 +94,14 @@ const findHeader = Effect.fnUntraced(function* (
  * so. `useless`: it has no logs, or the node does not let us find out.
  */
 const probe = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   block: Header,
 ): Effect.fn.Return<Log | "pruned" | "unexplained" | "useless", RpcFailure> {
   // Receipts may hold logs that are neither in the bloom nor in `eth_getLogs`, such as Polygon's state syncs.
-  const receipts = hasBloom(block) ? yield* logsInReceipts(provider, block) : "unusable"
-  const [logs] = typeof receipts === "string" ? yield* unfilteredLogs(provider, [block]) : [receipts]
+  const receipts = hasBloom(block) ? yield* logsInReceipts(node, block) : "unusable"
+  const [logs] = typeof receipts === "string" ? yield* unfilteredLogs(node, [block]) : [receipts]
   const log = logs?.[0]
-  if (log !== undefined && hasLogs(yield* Effect.fromResult(yield* askByNumber(provider, log)))) return log
+  if (log !== undefined && hasLogs(yield* Effect.fromResult(yield* askByNumber(node, log)))) return log
   if (log !== undefined) return "pruned"
   if (!hasBloom(block) || typeof receipts !== "string") return "useless"
   if (receipts === "none" && hasTransactions(block)) return "pruned"
@@ -113,24 +113,24 @@ const probe = Effect.fnUntraced(function* (
  * boundary: no logs before it, and all announced logs after it.
  */
 export const looksPruned = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   block: Header,
 ): Effect.fn.Return<boolean, RpcFailure> {
-  const traits = provider.logs
+  const traits = node.logs
   if (block.number < traits.prunedBefore) return true
   if (traits.hasFalseBlooms) return false
   const { number } = block
-  const head = yield* headOf(provider)
+  const head = yield* headOf(node)
   const around = (center: number) => Array.from({ length: HEADERS_AT_ONCE }, (_, i) => center - HEADERS_AT_ONCE / 2 + i)
   // The newest block is left out: its logs may be on their way.
   const numbers = [...new Set([...around(number), ...around(Math.max(number, head - HEADERS_AT_ONCE / 2))])].filter(
     (n) => n >= 0 && n < head && n !== number,
   )
-  const announcing = (yield* headersAt(provider, numbers)).filter(hasBloom)
+  const announcing = (yield* headersAt(node, numbers)).filter(hasBloom)
   const before = announcing.filter((other) => other.number < number).slice(-4)
   const after = announcing.filter((other) => other.number > number)
   const samples = [...new Set([...before, block, ...after.slice(0, 4), ...after.slice(-8)])]
-  const answered = (yield* unfilteredLogs(provider, samples)).map((logs) => logs === null || logs.length > 0)
+  const answered = (yield* unfilteredLogs(node, samples)).map((logs) => logs === null || logs.length > 0)
   const boundary = answered.indexOf(true)
   const isPruned = boundary >= EVIDENCE && boundary > before.length && !answered.includes(false, boundary)
   traits.hasFalseBlooms = boundary === -1 || answered.includes(false, boundary)
@@ -138,18 +138,18 @@ export const looksPruned = Effect.fnUntraced(function* (
 })
 
 /** A node that only serves ranges has not been asked for its head yet. */
-const headOf = Effect.fnUntraced(function* (provider: Provider) {
-  const [answer] = yield* sendChecks(provider, [blockByNumber("latest")])
-  return (yield* latestHeader(provider, answer!)).number
+const headOf = Effect.fnUntraced(function* (node: RpcNode) {
+  const [answer] = yield* sendChecks(node, [blockByNumber("latest")])
+  return (yield* latestHeader(node, answer!)).number
 })
 
 /** The block after the last one whose logs the node lacks, by bisection from one that it lacks. */
-const findBoundary = Effect.fnUntraced(function* (provider: Provider, lacking: number) {
+const findBoundary = Effect.fnUntraced(function* (node: RpcNode, lacking: number) {
   let low = lacking + 1
-  for (let high = yield* headOf(provider); low <= high;) {
+  for (let high = yield* headOf(node); low <= high;) {
     const middle = Math.floor((low + high) / 2)
-    const block = yield* findHeader(provider, middle, Math.min(high, middle + HEADERS_AT_ONCE), hasBloom)
-    const found = block === null ? "useless" : yield* probe(provider, block)
+    const block = yield* findHeader(node, middle, Math.min(high, middle + HEADERS_AT_ONCE), hasBloom)
+    const found = block === null ? "useless" : yield* probe(node, block)
     if (found === "pruned" || found === "unexplained") low = block!.number + 1
     else high = middle - 1
   }
@@ -158,14 +158,14 @@ const findBoundary = Effect.fnUntraced(function* (provider: Provider, lacking: n
 
 /** Fails for a block whose logs the node has pruned, and finds out from which block on it can be asked. */
 export const failPruned = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   number: number,
 ): Effect.fn.Return<never, RpcFailure> {
-  const { logs: traits, client } = provider
+  const { logs: traits, client } = node
   yield* Effect.gen(function* () {
     if (number < traits.prunedBefore) return
     const isNews = traits.prunedBefore === 0
-    traits.prunedBefore = yield* findBoundary(provider, number)
+    traits.prunedBefore = yield* findBoundary(node, number)
     if (isNews) yield* Effect.logWarning(`${client.label} has no logs before block ${traits.prunedBefore}`)
   }).pipe(traits.boundarySearch.withPermits(1))
   const lowest = traits.prunedBefore
@@ -189,15 +189,12 @@ export interface AnsweredRange {
 }
 
 /** Whether the first log comes so early that the blooms before it can show that nothing wanted is missing. */
-const startsComplete = Effect.fnUntraced(function* (
-  provider: Provider,
-  { from, filters, first, headers }: AnsweredRange,
-) {
+const startsComplete = Effect.fnUntraced(function* (node: RpcNode, { from, filters, first, headers }: AnsweredRange) {
   if (first === undefined || first.block - from > SHORT_GAP) return false
   const known = headers.filter(({ number }) => number < first.block)
   const gap = Array.from({ length: first.block - from }, (_, i) => from + i)
   const rest = yield* headersAt(
-    provider,
+    node,
     gap.filter((number) => !known.some((header) => header.number === number)),
   )
   return [...known, ...rest].every((header) =>
@@ -209,10 +206,10 @@ const startsComplete = Effect.fnUntraced(function* (
 
 /** Looks for a witness in the blocks before the first log of the answer. */
 const searchWitness = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   { from, to, filters, first, headers }: AnsweredRange,
 ) {
-  const traits = provider.logs
+  const traits = node.logs
   const last = first === undefined ? to : first.block - 1
   traits.hasBlooms ||= headers.some(hasBloom)
   // Where blooms are all zeros, a block with transactions is the best guess.
@@ -223,55 +220,55 @@ const searchWitness = Effect.fnUntraced(function* (
     if (known !== undefined && mayHaveLogs(known)) return known
     const start = known === undefined ? at : at + 1
     const end = Math.min(last, start + SEARCH.headers - traits.searchedHeaders - 1)
-    const found = yield* findHeader(provider, start, end, mayHaveLogs)
+    const found = yield* findHeader(node, start, end, mayHaveLogs)
     traits.searchedHeaders += Math.max(0, (found?.number ?? end) - start + 1)
     return found ?? headers.find((header) => header.number >= at && header.number <= last && hasBloom(header)) ?? null
   })
   for (let at = from; at <= last && traits.searchedBlocks < SEARCH.blocks;) {
     const block = yield* candidateFrom(at)
     if (block === null) break
-    const found = yield* probe(provider, block)
+    const found = yield* probe(node, block)
     if (typeof found !== "string") {
-      keepWitness(provider, found)
+      keepWitness(node, found)
       // One URL may lead to several nodes, of which only some are pruned.
       if (!filters.some((filter) => passes(filter, found))) return
-      return yield* provider.client.failure(
+      return yield* node.client.failure(
         "missing",
         `the node left out logs of block ${block.number} that it has; add another node to urls`,
       )
     }
-    if (found === "pruned" || (found === "unexplained" && (yield* looksPruned(provider, block)))) {
+    if (found === "pruned" || (found === "unexplained" && (yield* looksPruned(node, block)))) {
       traits.searchedHeaders = 0
-      return yield* failPruned(provider, block.number)
+      return yield* failPruned(node, block.number)
     }
     traits.searchedBlocks++
     at = block.number + 1
   }
   const gaveUp = traits.searchedHeaders >= SEARCH.headers || traits.searchedBlocks >= SEARCH.blocks
-  if (gaveUp && from < traits.prunedBefore) return yield* failPruned(provider, from)
-  if (first !== undefined) keepWitness(provider, first)
+  if (gaveUp && from < traits.prunedBefore) return yield* failPruned(node, from)
+  if (first !== undefined) keepWitness(node, first)
 })
 
 /** Fails if the node has pruned logs of a range that it answered. Every range is checked, because the boundary moves. */
 export const checkNotPruned = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   range: AnsweredRange,
 ): Effect.fn.Return<void, RpcFailure> {
-  const traits = provider.logs
+  const traits = node.logs
   const { from, first, check } = range
   traits.needsWitness = first?.block !== from
-  if (first?.block === from) return keepWitness(provider, first)
+  if (first?.block === from) return keepWitness(node, first)
   const { witness } = traits
   if (witness !== null && witness.block <= from) {
-    let answer = check ?? (yield* send(provider, witnessCall(provider, witness)))
-    if (Result.isFailure(answer) && isRefusal(answer.failure) && provider.logsByHash) {
-      answer = yield* askByNumber(provider, witness)
-      if (Result.isSuccess(answer)) provider.logsByHash = false
+    let answer = check ?? (yield* send(node, witnessCall(node, witness)))
+    if (Result.isFailure(answer) && isRefusal(answer.failure) && node.logsByHash) {
+      answer = yield* askByNumber(node, witness)
+      if (Result.isSuccess(answer)) node.logsByHash = false
     }
     if (Result.isSuccess(answer) && hasLogs(answer.success)) return
     if (Result.isFailure(answer) && answer.failure.kind === "quota") return yield* answer.failure
     traits.witness = null
   }
-  if (first !== undefined && (yield* startsComplete(provider, range))) return keepWitness(provider, first)
-  yield* searchWitness(provider, range)
+  if (first !== undefined && (yield* startsComplete(node, range))) return keepWitness(node, first)
+  yield* searchWitness(node, range)
 })

@@ -2,7 +2,7 @@ import { Effect, Result } from "effect"
 import type { LogFilter } from "../../routing/log-filter.ts"
 import type { Answer, Call, Unread } from "../../rpc/client.ts"
 import { type RpcFailure, withRemedy } from "../../rpc/errors.ts"
-import type { Provider } from "../../rpc/nodes.ts"
+import type { RpcNode } from "../../rpc/nodes.ts"
 import type { Retry } from "../../rpc/range.ts"
 import type { Log } from "../../wire/logs.ts"
 import { toQuantity } from "../../wire/values.ts"
@@ -10,7 +10,7 @@ import { getLogs, readAnswers } from "./calls.ts"
 
 /** A piece of a range that was asked for. */
 export interface Asked {
-  readonly provider: Provider
+  readonly node: RpcNode
   /** The last block of the piece. */
   readonly end: number
   readonly unread: Unread
@@ -18,7 +18,7 @@ export interface Asked {
 
 /** Asks for as much of a range as the provider wants; the calls `last` go along with the last piece. */
 export const askForPiece = (
-  provider: Provider,
+  node: RpcNode,
   from: number,
   to: number,
   filters: ReadonlyArray<LogFilter>,
@@ -26,11 +26,11 @@ export const askForPiece = (
   maxBlocks = Number.POSITIVE_INFINITY,
 ): Effect.Effect<Asked> =>
   Effect.suspend(() => {
-    const end = from + provider.range.take(Math.min(to - from + 1, maxBlocks)) - 1
+    const end = from + node.range.take(Math.min(to - from + 1, maxBlocks)) - 1
     const where = { fromBlock: toQuantity(from), toBlock: toQuantity(end) }
     const logs = filters.map((filter) => getLogs(filter, where))
-    const unread = provider.client.ask(end === to ? [...logs, ...last] : logs)
-    return Effect.map(unread, (unread) => ({ provider, end, unread }))
+    const unread = node.client.ask(end === to ? [...logs, ...last] : logs)
+    return Effect.map(unread, (unread) => ({ node, end, unread }))
   })
 
 /** The answers to a piece. Fails if one of the first `count`, which are for logs, is a failure. */
@@ -44,7 +44,7 @@ const answersOf = ({ unread }: Asked, count: number): Unread =>
  * @param asked the first piece, if it was asked for already
  */
 export const logsInPieces = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   from: number,
   to: number,
   filters: ReadonlyArray<LogFilter>,
@@ -56,20 +56,20 @@ export const logsInPieces = Effect.fnUntraced(function* (
   let ahead = asked
   let retry: Retry | null = null
   for (let at = from; at <= to;) {
-    const piece: Asked = ahead ?? (yield* askForPiece(provider, at, to, filters, last, retry?.blocks))
+    const piece: Asked = ahead ?? (yield* askForPiece(node, at, to, filters, last, retry?.blocks))
     const { end } = piece
     ahead = null
     const blocks = end - at + 1
     const result = yield* Effect.result(answersOf(piece, filters.length))
     if (Result.isFailure(result)) {
       const { failure } = result
-      retry = provider.range.failed(at, blocks, failure, retry)
+      retry = node.range.failed(at, blocks, failure, retry)
       if (retry !== null) continue
       return yield* blocks === 1 ? withRemedy(failure, `the logs of block ${at}`) : failure
     }
     const answers = result.success
-    const logs = yield* readAnswers(provider, answers.slice(0, filters.length), at, end)
-    provider.range.answered(at, blocks, logs.length, retry)
+    const logs = yield* readAnswers(node, answers.slice(0, filters.length), at, end)
+    node.range.answered(at, blocks, logs.length, retry)
     retry = null
     pieces.push(logs)
     more = answers.slice(filters.length)

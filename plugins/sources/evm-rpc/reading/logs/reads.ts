@@ -2,7 +2,7 @@ import { Effect, Result } from "effect"
 import type { LogFilter } from "../../routing/log-filter.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
-import type { Provider } from "../../rpc/nodes.ts"
+import type { RpcNode } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Log } from "../../wire/logs.ts"
 import { blockByNumber, changed, headerAt, lacks } from "../block-reads.ts"
@@ -12,14 +12,10 @@ import { renumber } from "./numbering.ts"
 import { checkNotPruned, witnessCheck } from "./pruned.ts"
 import { type Asked, askForPiece, logsInPieces } from "./range-splitting.ts"
 
-const checkHash = (
-  provider: Provider,
-  log: Log,
-  block: Pick<Header, "number" | "hash">,
-): Effect.Effect<void, RpcFailure> =>
+const checkHash = (node: RpcNode, log: Log, block: Pick<Header, "number" | "hash">): Effect.Effect<void, RpcFailure> =>
   log.blockHash === block.hash
     ? Effect.void
-    : Effect.fail(changed(provider, `the logs of block ${log.block} belong to another block of that number`))
+    : Effect.fail(changed(node, `the logs of block ${log.block} belong to another block of that number`))
 
 /** The calls for the logs of one block. */
 export const callsForBlock = (hash: string, filters: ReadonlyArray<LogFilter>): ReadonlyArray<Call> =>
@@ -27,28 +23,28 @@ export const callsForBlock = (hash: string, filters: ReadonlyArray<LogFilter>): 
 
 /** Reads the answers to the calls for the logs of a block. */
 export const readBlockLogs = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   answers: ReadonlyArray<Answer>,
   block: Pick<Header, "number" | "hash">,
 ) {
-  const logs = yield* readAnswers(provider, answers, block.number, block.number)
-  for (const log of logs) yield* checkHash(provider, log, block)
+  const logs = yield* readAnswers(node, answers, block.number, block.number)
+  for (const log of logs) yield* checkHash(node, log, block)
   return logs
 })
 
 /** The logs of exactly these blocks, which follow each other. */
 export const logsOfBlocks = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   blocks: ReadonlyArray<Header>,
   filters: ReadonlyArray<LogFilter>,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
-  if (!provider.logsByHash) return yield* logsByRange(provider, blocks, filters)
-  return yield* logsByHash(provider, blocks, filters).pipe(
+  if (!node.logsByHash) return yield* logsByRange(node, blocks, filters)
+  return yield* logsByHash(node, blocks, filters).pipe(
     Effect.catchIf(
       (failure: RpcFailure) => failure.kind === "refused" || failure.kind === "unsupported",
       () =>
-        Effect.tap(logsByRange(provider, blocks, filters), () => {
-          provider.logsByHash = false
+        Effect.tap(logsByRange(node, blocks, filters), () => {
+          node.logsByHash = false
           return Effect.void
         }),
     ),
@@ -59,52 +55,52 @@ const isEmpty = (answer: Answer): boolean =>
   Result.isSuccess(answer) && Array.isArray(answer.success) && answer.success.length === 0
 
 const logsByHash = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   blocks: ReadonlyArray<Header>,
   filters: ReadonlyArray<LogFilter>,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
   const last = blocks.at(-1)!
-  const [header, ...answers] = yield* provider.client.batch([
+  const [header, ...answers] = yield* node.client.batch([
     blockByNumber(last.number),
     ...blocks.flatMap(({ hash }) => callsForBlock(hash, filters)),
   ])
   // Some nodes answer `[]` for a hash that they do not know.
   if (answers.some(isEmpty)) {
-    const own = yield* headerAt(provider, header!, last.number)
-    if (own === null) return yield* lacks(provider, last.number)
-    if (own.hash !== last.hash) return yield* changed(provider, `the node has another block ${last.number}`)
+    const own = yield* headerAt(node, header!, last.number)
+    if (own === null) return yield* lacks(node, last.number)
+    if (own.hash !== last.hash) return yield* changed(node, `the node has another block ${last.number}`)
   }
   const logs: Array<Log> = []
   for (const [i, block] of blocks.entries()) {
     const own = answers.slice(i * filters.length, (i + 1) * filters.length)
-    for (const log of yield* readBlockLogs(provider, own, block)) logs.push(log)
+    for (const log of yield* readBlockLogs(node, own, block)) logs.push(log)
   }
   return logs
 })
 
 /** For nodes that take no block hash: the node must have the wanted blocks before and after it answers. */
 const logsByRange = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   blocks: ReadonlyArray<Header>,
   filters: ReadonlyArray<LogFilter>,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
   const wanted = new Map(blocks.map((block) => [block.number, block]))
   const [first, last] = [blocks[0]!.number, blocks.at(-1)!.number]
   const hasBlocks = Effect.gen(function* () {
-    const answers = yield* provider.client.batch(blocks.map(({ number }) => blockByNumber(number)))
+    const answers = yield* node.client.batch(blocks.map(({ number }) => blockByNumber(number)))
     for (const [i, { number, hash }] of blocks.entries()) {
-      const block = yield* headerAt(provider, answers[i]!, number)
-      if (block?.hash !== hash) return yield* changed(provider, `the node has another block ${number}`)
+      const block = yield* headerAt(node, answers[i]!, number)
+      if (block?.hash !== hash) return yield* changed(node, `the node has another block ${number}`)
     }
   })
   yield* hasBlocks
-  const { logs } = yield* logsInPieces(provider, first, last, filters, [], null)
+  const { logs } = yield* logsInPieces(node, first, last, filters, [], null)
   yield* hasBlocks
   const kept: Array<Log> = []
   for (const log of logs) {
     const block = wanted.get(log.block)
     if (block === undefined) continue
-    yield* checkHash(provider, log, block)
+    yield* checkHash(node, log, block)
     kept.push(log)
   }
   return kept
@@ -126,15 +122,15 @@ const endsOf = (from: number, to: number): ReadonlyArray<Call> => (from === to ?
 
 /** Asks for what `logsOfRange` reads first. */
 export const askForRange = (
-  provider: Provider,
+  node: RpcNode,
   from: number,
   to: number,
   filters: ReadonlyArray<LogFilter>,
 ): Effect.Effect<Asked> => {
   const last = endsOf(from, to)
   return filters.length === 0
-    ? Effect.map(provider.client.ask(last), (unread) => ({ provider, end: to, unread }))
-    : askForPiece(provider, from, to, filters, [...last, ...witnessCheck(provider, from)])
+    ? Effect.map(node.client.ask(last), (unread) => ({ node, end: to, unread }))
+    : askForPiece(node, from, to, filters, [...last, ...witnessCheck(node, from)])
 }
 
 /**
@@ -143,35 +139,35 @@ export const askForRange = (
  * @param asked what `askForRange` asked of the provider; null to ask now
  */
 export const logsOfRange = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   from: number,
   to: number,
   filters: ReadonlyArray<LogFilter>,
   asked: Asked | null,
 ): Effect.fn.Return<RangeOfLogs, RpcFailure> {
-  const ahead = asked ?? (yield* askForRange(provider, from, to, filters))
+  const ahead = asked ?? (yield* askForRange(node, from, to, filters))
   const ends = endsOf(from, to)
   const { logs, more } =
     filters.length === 0
       ? { logs: [], more: yield* ahead.unread }
-      : yield* logsInPieces(provider, from, to, filters, [...ends, ...witnessCheck(provider, from)], ahead)
-  const heightAt = heightReader(provider)
+      : yield* logsInPieces(node, from, to, filters, [...ends, ...witnessCheck(node, from)], ahead)
+  const heightAt = heightReader(node)
   const end = yield* heightAt(more[0]!, to)
   // a node that lacks the last block answers the range as far as it has it
-  if (end === null) return yield* lacks(provider, to)
+  if (end === null) return yield* lacks(node, to)
   const begin = from === to ? end : yield* heightAt(more[1]!, from)
-  if (begin === null) return yield* lacks(provider, from)
+  if (begin === null) return yield* lacks(node, from)
   const [first, last] = [logs[0], logs.at(-1)]
-  if (first?.block === from) yield* checkHash(provider, first, begin)
-  if (last?.block === to) yield* checkHash(provider, last, end)
+  if (first?.block === from) yield* checkHash(node, first, begin)
+  if (last?.block === to) yield* checkHash(node, last, end)
   if (filters.length > 0)
-    yield* checkNotPruned(provider, { from, to, filters, first, headers: [begin, end], check: more[ends.length] })
-  const timestamps = yield* timestampsOf(provider, logs, [begin, end])
-  return { logs: yield* renumber(provider, logs), timestamps, end, parentHash: begin.parentHash }
+    yield* checkNotPruned(node, { from, to, filters, first, headers: [begin, end], check: more[ends.length] })
+  const timestamps = yield* timestampsOf(node, logs, [begin, end])
+  return { logs: yield* renumber(node, logs), timestamps, end, parentHash: begin.parentHash }
 })
 
 const timestampsOf = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   logs: ReadonlyArray<Log>,
   known: ReadonlyArray<Header>,
 ) {
@@ -180,15 +176,15 @@ const timestampsOf = Effect.fnUntraced(function* (
   const timestamps = new Map<number, number | null>()
   const headers = new Map(known.map((header) => [header.number, header]))
   const numbers = [...untimed.keys()].filter((number) => !headers.has(number))
-  const answers = yield* provider.client.batch(numbers.map(blockByNumber))
+  const answers = yield* node.client.batch(numbers.map(blockByNumber))
   for (const [i, number] of numbers.entries()) {
-    const block = yield* headerAt(provider, answers[i]!, number)
-    if (block === null) return yield* lacks(provider, number)
+    const block = yield* headerAt(node, answers[i]!, number)
+    if (block === null) return yield* lacks(node, number)
     headers.set(number, block)
   }
   for (const [number, log] of untimed) {
     const block = headers.get(number)!
-    yield* checkHash(provider, log, block)
+    yield* checkHash(node, log, block)
     timestamps.set(number, block.timestamp)
   }
   return timestamps

@@ -3,7 +3,7 @@ import type { LogFilter } from "../../routing/log-filter.ts"
 import { Allowance } from "../../rpc/allowance.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
-import type { Provider } from "../../rpc/nodes.ts"
+import type { RpcNode } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
 import { type Log, readLogs } from "../../wire/logs.ts"
 import { blockReceipts } from "../../wire/receipt.ts"
@@ -19,8 +19,8 @@ export const isRefusal = ({ kind }: RpcFailure): boolean =>
   kind === "refused" || kind === "unsupported" || kind === "too-many" || kind === "range"
 
 /** Sends calls that check an answer. Their answers are dropped at once, so they do not count against the memory of a range. */
-export const sendChecks = (provider: Provider, calls: ReadonlyArray<Call>): Effect.Effect<ReadonlyArray<Answer>> =>
-  provider.client.batch(calls).pipe(
+export const sendChecks = (node: RpcNode, calls: ReadonlyArray<Call>): Effect.Effect<ReadonlyArray<Answer>> =>
+  node.client.batch(calls).pipe(
     Effect.catch((failure) => Effect.succeed(calls.map(() => Result.fail(failure)))),
     Effect.provideService(Allowance, null),
   )
@@ -32,11 +32,11 @@ export const NO_FILTER: LogFilter = { address: null, topics: [] }
 
 /** All logs of each block, as the node numbers them; null where it refuses. */
 export const unfilteredLogs = Effect.fnUntraced(function* (
-  provider: Provider,
+  node: RpcNode,
   blocks: ReadonlyArray<BlockId>,
 ): Effect.fn.Return<ReadonlyArray<ReadonlyArray<Log> | null>, RpcFailure> {
   const answers = yield* sendChecks(
-    provider,
+    node,
     blocks.map(({ number }) => getLogs(NO_FILTER, onlyBlock(number))),
   )
   return yield* Effect.forEach(
@@ -44,9 +44,9 @@ export const unfilteredLogs = Effect.fnUntraced(function* (
     Effect.fnUntraced(function* ({ number, hash }, i) {
       const answer = answers[i]!
       if (Result.isFailure(answer)) return isRefusal(answer.failure) ? null : yield* answer.failure
-      const { logs } = yield* provider.client.read(() => readLogs(answer.success, number, number))
+      const { logs } = yield* node.client.read(() => readLogs(answer.success, number, number))
       if (logs.some(({ blockHash }) => blockHash !== hash))
-        return yield* changed(provider, `the logs of block ${number} belong to another block of that number`)
+        return yield* changed(node, `the logs of block ${number} belong to another block of that number`)
       return logs
     }),
   )
@@ -58,13 +58,13 @@ export const unfilteredLogs = Effect.fnUntraced(function* (
  */
 export const logsInReceipts = Effect.fnUntraced(
   function* (
-    provider: Provider,
+    node: RpcNode,
     { number, hash }: BlockId,
   ): Effect.fn.Return<ReadonlyArray<Log> | "none" | "unusable", RpcFailure> {
-    if (provider.blockReceipts === "lacks") return "unusable"
-    const [answer] = yield* sendChecks(provider, [blockReceipts(number)])
+    if (node.blockReceipts === "lacks") return "unusable"
+    const [answer] = yield* sendChecks(node, [blockReceipts(number)])
     const receipts = yield* Effect.fromResult(answer!)
-    const { logs, blockHash } = yield* provider.client.read(() => readReceiptLogs(receipts ?? [], number))
+    const { logs, blockHash } = yield* node.client.read(() => readReceiptLogs(receipts ?? [], number))
     if (blockHash === null) return "none"
     return blockHash === hash ? logs : "unusable"
   },
