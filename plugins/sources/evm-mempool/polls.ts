@@ -1,17 +1,15 @@
 import { Effect, Result } from "effect"
-import type { RpcFailure } from "../evm-rpc/rpc/errors.ts"
+import { mayBeUnsupported, type RpcFailure } from "../evm-rpc/rpc/errors.ts"
 import type { RpcNode } from "../evm-rpc/rpc/nodes.ts"
 import { readChanges, readPool, type Sighting } from "./sighting.ts"
 
 /** How a node tells what is pending when it is asked: by a filter for news, or by all that is in its pool. */
 type Method = { readonly _tag: "Filter"; readonly id: unknown } | { readonly _tag: "Pool" }
 
-const isUnsupported = ({ kind }: RpcFailure): boolean => kind === "unsupported" || kind === "refused"
-
 const askPool = (node: RpcNode) =>
   node.client.call({ method: "txpool_content", params: [] }).pipe(
     Effect.flatMap((answer) => node.client.read(() => readPool(answer))),
-    Effect.catchIf(isUnsupported, ({ reason }) =>
+    Effect.catchIf(mayBeUnsupported, ({ reason }) =>
       node.client.failure(
         "unsupported",
         `the node does not tell what is pending: it offers neither eth_newPendingTransactionFilter nor txpool_content (${reason}); use a node that does, or name a WebSocket in ws_url`,
@@ -34,7 +32,7 @@ export class Polls {
       if (Result.isSuccess(sightings)) return sightings.success
       // A node forgets a filter that nobody asked for a while, and all of them when it starts.
       this.#methods.delete(node)
-      if (!isUnsupported(sightings.failure)) return yield* sightings.failure
+      if (!mayBeUnsupported(sightings.failure)) return yield* sightings.failure
     }
     const pollMethod = yield* this.#open(node)
     const sightings = yield* this.#askBy(pollMethod, node)
@@ -45,7 +43,7 @@ export class Polls {
   readonly #open = Effect.fnUntraced(function* ({ client }: RpcNode): Effect.fn.Return<Method, RpcFailure> {
     const filter = yield* Effect.result(client.call({ method: "eth_newPendingTransactionFilter", params: [] }))
     if (Result.isSuccess(filter)) return { _tag: "Filter", id: filter.success }
-    if (!isUnsupported(filter.failure)) return yield* filter.failure
+    if (!mayBeUnsupported(filter.failure)) return yield* filter.failure
     return { _tag: "Pool" }
   })
 

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { blockByNumber, latestHeader } from "../evm-rpc/reading/block-reads.ts"
+import { fetchLatestHeader } from "../evm-rpc/reading/block-reads.ts"
 import { headersInRange } from "../evm-rpc/reading/gaps.ts"
 import type { Nodes } from "../evm-rpc/rpc/nodes.ts"
 
@@ -54,7 +54,7 @@ export class SilenceWatch {
   readonly #countBlocks = Effect.gen({ self: this }, function* () {
     const node = yield* this.#nodes.preferred
     if (node.health.benched) return
-    const latest = yield* latestHeader(node, yield* Effect.result(node.client.call(blockByNumber("latest"))))
+    const latest = yield* fetchLatestHeader(node)
     const from = Math.max(this.#checked ?? latest.number, latest.number - MAX_HEADERS) + 1
     const mined = from > latest.number ? [] : [...(yield* headersInRange(node, from, latest.number - 1)), latest]
     if (this.#hasNews) return

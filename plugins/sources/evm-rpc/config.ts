@@ -33,6 +33,12 @@ const urlOrReference = (kind: UrlKind) =>
     }),
   )
 
+export const hasNodeUrl = Schema.makeFilter((config: { readonly url?: unknown; readonly urls?: unknown }) =>
+  config.url === undefined && config.urls === undefined
+    ? { path: ["urls"], issue: "expected at least one URL of a node, in urls (a list) or url" }
+    : undefined,
+)
+
 const expectedStart = { message: 'expected "latest", "latest-N", "earliest" or a block number' }
 
 const Start = Schema.Union([
@@ -64,13 +70,7 @@ export const Config = Schema.Struct({
     Schema.Finite.check(Schema.isGreaterThan(0), Schema.isLessThanOrEqualTo(100_000)),
   ),
   audit: Schema.optionalKey(Schema.Literal("receipts").annotate({ message: 'expected "receipts"' })),
-}).check(
-  Schema.makeFilter((config) =>
-    config.url === undefined && config.urls === undefined
-      ? { path: ["urls"], issue: "expected at least one URL of a node, in urls (a list) or url" }
-      : undefined,
-  ),
-)
+}).check(hasNodeUrl)
 export type Config = typeof Config.Type
 
 /** Where a node answers. `label` names it in logs and errors and holds nothing secret. */

@@ -11,7 +11,7 @@ import { HashWindow } from "./forks/hash-window.ts"
 import type { HeadAnnouncements } from "./head/announcements.ts"
 import { Confirmations, KNOWN_TAGS } from "./head/confirmations.ts"
 import { type LagWatch, makeLagWatch } from "./head/lag-watch.ts"
-import { HeadPoller, NEAR_BATCH, type Poll } from "./head/poller.ts"
+import { HeadPoller, type Poll } from "./head/poller.ts"
 import { proveHead } from "./head/proven-head.ts"
 import { Standstill } from "./head/standstill.ts"
 import { FactoryPast } from "./past/factory-past.ts"
@@ -19,6 +19,7 @@ import { deepBatch, nearBatch, type ReadBatch } from "./reading/batches.ts"
 import { changed } from "./reading/block-reads.ts"
 import type { Chain } from "./reading/chain.ts"
 import { prefetchedLogs } from "./reading/head-read.ts"
+import { NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./reading/near-blocks.ts"
 import { RangesAhead, type ReadRange } from "./reading/ranges-ahead.ts"
 import { Factories } from "./routing/factories.ts"
 import { type Routing, routingOf } from "./routing/routing.ts"
@@ -31,9 +32,6 @@ import type { Header } from "./wire/header.ts"
 /** Hashes of handed-over blocks that are kept at least, to find where a fork began. */
 const KEPT_HASHES = 2048
 
-/** Blocks this close to the head are read one by one, with their parent hashes checked. */
-export const NEAR_BLOCKS = 64
-
 /** Ranges that are read before the head is asked for again. */
 const ROUND_RANGES = 64
 
@@ -45,10 +43,6 @@ type Step = SourceOutcome | { readonly _tag: "Advanced" | "Idle"; readonly error
 
 const advanced: Step = { _tag: "Advanced", error: null }
 const idle: Step = { _tag: "Idle", error: null }
-
-/** How many blocks below the head are read one by one. */
-export const nearBlocks = ({ confirmations }: Pick<Config, "confirmations">): number =>
-  Math.max(NEAR_BLOCKS, typeof confirmations === "number" ? confirmations : 0)
 
 interface FollowerParts {
   readonly chain: Chain

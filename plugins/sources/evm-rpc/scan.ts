@@ -6,6 +6,7 @@ import { type Config, readStart } from "./config.ts"
 import { FactoryPast } from "./past/factory-past.ts"
 import { deepBatch, nearBatch } from "./reading/batches.ts"
 import type { Chain } from "./reading/chain.ts"
+import { NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./reading/near-blocks.ts"
 import { checkLink } from "./reading/range-reads.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
 import { Factories } from "./routing/factories.ts"
@@ -13,10 +14,8 @@ import { routingOf } from "./routing/routing.ts"
 import { waitAfter } from "./rpc/backoff.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
 import type { Nodes } from "./rpc/nodes.ts"
-import { NEAR_BLOCKS, nearBlocks } from "./run.ts"
 import type { Selector } from "./selectors/selector.ts"
 
-const NEAR_BATCH = 32
 /** A person waits for the answer, so the reads of a scan are not repeated for ever. */
 const ATTEMPTS = 4
 

@@ -4,12 +4,12 @@ import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Anchor, SourceRecord, SourceRun } from "../../../../core/plugin/source.ts"
 import type { Config } from "../config.ts"
 import type { ReadBatch } from "../reading/batches.ts"
-import { blockByNumber, changed, headerAt, lacks } from "../reading/block-reads.ts"
 import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
+import { timestampsOf } from "../reading/logs/reads.ts"
 import { toEvents } from "../routing/log-events.ts"
 import type { Routing } from "../routing/routing.ts"
 import { waitAfter } from "../rpc/backoff.ts"
-import type { RpcFailure } from "../rpc/errors.ts"
+import { isTransient, type RpcFailure } from "../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { fingerprint } from "../wire/log-identity.ts"
@@ -117,7 +117,7 @@ export class Audit {
       const { failure } = result
       if (this.#withReceipts.length === 0) return yield* this.#turnOff
       this.#failures++
-      if (failure._tag === "RpcFailure" && isFinal(failure) && this.#failures >= TRIES) {
+      if (failure._tag === "RpcFailure" && !isTransient(failure) && this.#failures >= TRIES) {
         this.#failures = 0
         this.#queue.advance(due)
         yield* this.#skip(due.to - due.from + 1, failure.reason)
@@ -213,7 +213,7 @@ export class Audit {
           piece,
           logs.filter((log) => isWanted(log, routing)),
         )
-        return { missed, timestamps: yield* timestampsOf(node, missed) }
+        return { missed, timestamps: yield* timestampsOf(node, missed, []) }
       }),
       { from, ...(by === null || !others ? {} : { avoid: new Set([by]) }) },
     )
@@ -230,25 +230,4 @@ export class Audit {
   })
 }
 
-/** Whether asking again soon is of no use. */
-const isFinal = ({ kind }: RpcFailure): boolean => kind !== "quota" && kind !== "overload" && kind !== "unreachable"
-
 const isWanted = (log: Log, { logs }: Routing): boolean => logs.routes(log.topics[0]?.toLowerCase(), log).length > 0
-
-/** Timestamps of blocks whose logs do not tell it. */
-const timestampsOf = Effect.fnUntraced(function* (
-  node: RpcNode,
-  logs: ReadonlyArray<Log>,
-): Effect.fn.Return<ReadonlyMap<number, number | null>, RpcFailure> {
-  const untimed = [...new Map(logs.flatMap((log) => (log.timestamp === null ? [[log.block, log]] : []))).values()]
-  const answers = yield* node.client.batch(untimed.map(({ block }) => blockByNumber(block)))
-  const timestamps = new Map<number, number | null>()
-  for (const [i, { block, blockHash }] of untimed.entries()) {
-    const header = yield* headerAt(node, answers[i]!, block)
-    if (header === null) return yield* lacks(node, block)
-    if (header.hash !== blockHash)
-      return yield* changed(node, `the receipts of block ${block} belong to another block of that number`)
-    timestamps.set(block, header.timestamp)
-  }
-  return timestamps
-})

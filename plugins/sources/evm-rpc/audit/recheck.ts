@@ -1,14 +1,14 @@
 import { Effect, Option, Result, Stream } from "effect"
 import { startOf } from "../../../../core/model/cursor.ts"
-import { type SourceError, type SourceRefused, SourceUnavailable } from "../../../../core/plugin/error.ts"
+import { type SourceError, SourceUnavailable } from "../../../../core/plugin/error.ts"
 import type { Anchor, RecheckedPiece, RecheckRequest } from "../../../../core/plugin/source.ts"
 import { nearBatch } from "../reading/batches.ts"
-import type { Chain } from "../reading/chain.ts"
+import type { Chain, Reading } from "../reading/chain.ts"
 import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
 import { Factories } from "../routing/factories.ts"
 import { Routing } from "../routing/routing.ts"
 import { waitAfter } from "../rpc/backoff.ts"
-import { RpcFailure } from "../rpc/errors.ts"
+import { isTransient, RpcFailure } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 import type { Header } from "../wire/header.ts"
@@ -23,10 +23,6 @@ const REQUESTS = 4
 
 /** A person waits for the answer, so a read is not repeated for ever. */
 const ATTEMPTS = 4
-
-type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
-
-const isTransient = ({ kind }: RpcFailure): boolean => kind === "quota" || kind === "overload" || kind === "unreachable"
 
 const withRetries = <A>(read: Reading<A>, attempt = 1): Reading<A> =>
   Effect.catchTag(read, "RpcFailure", (failure) =>

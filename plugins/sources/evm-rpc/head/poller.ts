@@ -3,6 +3,7 @@ import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Config } from "../config.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { Expected, Head } from "../reading/head-read.ts"
+import { NEAR_BATCH } from "../reading/near-blocks.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Header } from "../wire/header.ts"
@@ -10,9 +11,6 @@ import type { HeadAnnouncements } from "./announcements.ts"
 import type { Confirmations } from "./confirmations.ts"
 import { PollSchedule } from "./poll-schedule.ts"
 import { RecentHeaders } from "./recent-headers.ts"
-
-/** The most blocks near the head that are read and emitted together. */
-export const NEAR_BATCH = 32
 
 /** The most confirmed blocks that are left for the next poll. */
 const DEFERRED = 4

@@ -3,18 +3,17 @@ import { startOf } from "../../../../core/model/cursor.ts"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Anchor, SourceBatch } from "../../../../core/plugin/source.ts"
 import { deepBatch, nearBatch } from "../reading/batches.ts"
+import { chainChanged } from "../reading/block-reads.ts"
 import type { Chain } from "../reading/chain.ts"
+import { NEAR_BATCH } from "../reading/near-blocks.ts"
 import { RangesAhead } from "../reading/ranges-ahead.ts"
 import { addressIn, undecodableCreations } from "../routing/creations.ts"
 import type { Factories } from "../routing/factories.ts"
 import { Routing } from "../routing/routing.ts"
-import { RpcFailure } from "../rpc/errors.ts"
+import type { RpcFailure } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { positionOf } from "../wire/log-position.ts"
-
-/** Near blocks that are read at once. */
-const NEAR = 32
 
 /** How far the past of a factory is to be read, and from which block on a reorganisation may reach it. */
 export interface Extent {
@@ -62,7 +61,7 @@ export const readPast = Effect.fnUntraced(function* (
     const { batch } = yield* readNear(
       chain,
       routing,
-      { from, to: Math.min(extent.end, from + NEAR - 1) },
+      { from, to: Math.min(extent.end, from + NEAR_BATCH - 1) },
       extent.hashOf,
     )
     yield* take(batch)
@@ -88,10 +87,6 @@ const readNear = Effect.fnUntraced(function* (
 ) {
   const headers = yield* chain.headers(from, to)
   const other = headers.find(({ number, hash }) => (hashOf(number) ?? hash) !== hash)
-  if (other !== undefined)
-    return yield* new RpcFailure({
-      kind: "missing",
-      reason: `block ${other.number} is another one than was read; the chain changed while it was read`,
-    })
+  if (other !== undefined) return yield* chainChanged(`block ${other.number} is not the one that was read`)
   return yield* nearBatch(chain, headers, routing, startOf(from))
 })

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import type { Answer, Call } from "../rpc/client.ts"
-import type { RpcFailure } from "../rpc/errors.ts"
+import { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import { type Header, readHeader, readHeaderAt } from "../wire/header.ts"
 import { toQuantity } from "../wire/values.ts"
@@ -10,6 +10,8 @@ export const blockByNumber = (tag: string | number): Call => ({
   method: "eth_getBlockByNumber",
   params: [typeof tag === "number" ? toQuantity(tag) : tag, false],
 })
+
+export const blockByHash = (hash: string): Call => ({ method: "eth_getBlockByHash", params: [hash, false] })
 
 /** The call for a block with its transactions. */
 export const fullBlockByNumber = (number: number): Call => ({
@@ -23,6 +25,10 @@ export const fullBlockByHash = (hash: string): Call => ({ method: "eth_getBlockB
 /** The provider's answers do not belong to one chain; reading again mends it. */
 export const changed = (node: RpcNode, what: string): RpcFailure =>
   node.client.failure("missing", `${what}; the chain changed while it was read`)
+
+/** Like `changed`, for answers that may come from several nodes. */
+export const chainChanged = (what: string): RpcFailure =>
+  new RpcFailure({ kind: "missing", reason: `${what}; the chain changed while it was read` })
 
 export const lacks = (node: RpcNode, number: number): RpcFailure =>
   node.client.failure("missing", `the node does not have block ${number}`)
@@ -44,3 +50,10 @@ export const latestHeader = Effect.fnUntraced(function* (
   if (latest === null) return yield* node.client.failure("malformed", "the node has no newest block")
   return latest
 })
+
+export const fetchLatestHeader = (node: RpcNode): Effect.Effect<Header, RpcFailure> =>
+  Effect.flatMap(Effect.result(node.client.call(blockByNumber("latest"))), (answer) => latestHeader(node, answer))
+
+/** The numbers `from` to `to`, both included; empty if `to` is lower. */
+export const blockNumbers = (from: number, to: number): ReadonlyArray<number> =>
+  Array.from({ length: to - from + 1 }, (_, i) => from + i)

@@ -6,7 +6,7 @@ import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import type { Receipt } from "../wire/receipt.ts"
 import { readTransactions, type Transaction } from "../wire/transactions.ts"
-import { changed, fullBlockByHash, fullBlockByNumber, lacks } from "./block-reads.ts"
+import { blockNumbers, changed, fullBlockByHash, fullBlockByNumber, lacks } from "./block-reads.ts"
 import { heightReader, isBlock } from "./gaps.ts"
 import { receiptsOf } from "./receipts.ts"
 
@@ -115,7 +115,7 @@ export const blocksInRange = Effect.fnUntraced(function* (
   to: number,
   routing: TransactionRouting,
 ): Effect.fn.Return<ReadonlyArray<Block>, RpcFailure> {
-  const numbers = Array.from({ length: to - from + 1 }, (_, i) => from + i)
+  const numbers = blockNumbers(from, to)
   const blocks = yield* readBlocks(
     node,
     numbers.map((number) => ({ number, call: fullBlockByNumber(number) })),

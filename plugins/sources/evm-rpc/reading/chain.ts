@@ -14,7 +14,7 @@ import { logsOfRange, type RangeOfLogs } from "./logs/reads.ts"
 import { type Range, type RangeContents, readRange } from "./range-reads.ts"
 import { type Receipts, receiptsOf, type TransactionsOfBlock } from "./receipts.ts"
 
-type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
+export type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
 
 /** Reads blocks and logs from whichever provider serves them. Every answer is checked. */
 export interface Chain {

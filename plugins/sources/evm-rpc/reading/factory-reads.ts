@@ -3,12 +3,13 @@ import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { SourceRecord } from "../../../../core/plugin/source.ts"
 import { undecodableCreations } from "../routing/creations.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
-import { RpcFailure } from "../rpc/errors.ts"
+import type { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { joinLogs } from "../wire/log-identity.ts"
 import { joinAnswers, type Log } from "../wire/logs.ts"
 import { MalformedAnswer } from "../wire/values.ts"
+import { chainChanged } from "./block-reads.ts"
 import type { Chain } from "./chain.ts"
 import type { BlockLogs } from "./logs/near-head.ts"
 import { checkSameFork, type RangeContents } from "./range-reads.ts"
@@ -35,9 +36,6 @@ const after = <A extends Followed>(earlier: ReadonlyArray<SourceRecord>, followe
   records: [...earlier, ...followed.records],
 })
 
-const changed = (what: string) =>
-  new RpcFailure({ kind: "missing", reason: `${what}; the chain changed while it was read` })
-
 const join = (logs: ReadonlyArray<Log>, more: ReadonlyArray<Log>) =>
   Effect.suspend(() => {
     try {
@@ -45,7 +43,7 @@ const join = (logs: ReadonlyArray<Log>, more: ReadonlyArray<Log>) =>
       return Effect.succeed(joinAnswers([joinLogs(logs, more)]))
     } catch (error) {
       if (!(error instanceof MalformedAnswer)) throw error
-      return Effect.fail(changed(error.message))
+      return Effect.fail(chainChanged(error.message))
     }
   })
 
@@ -68,7 +66,7 @@ export const followRange = Effect.fnUntraced(function* (
   // Two nodes may number logs differently, so the logs of a contract and its creation must come from one.
   const all = answer.by === by ? null : routing.refreshed()
   const more = all === null ? answer : yield* chain.logsBetween({ from, to: end.number }, all, answer.by)
-  if (more.end.hash !== end.hash) return yield* changed(`there are two blocks ${end.number}`)
+  if (more.end.hash !== end.hash) return yield* chainChanged(`there are two blocks ${end.number}`)
   yield* checkSameFork(contents.blocks, more.logs, end)
   if (all !== null) return after(records, yield* followRange(chain, all, from, { ...contents, ...more }))
   return {

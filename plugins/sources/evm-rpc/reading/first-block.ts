@@ -4,7 +4,7 @@ import type { Call } from "../rpc/client.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
-import { blockByNumber, headerOfTag, lacks, latestHeader } from "./block-reads.ts"
+import { blockByHash, blockByNumber, fetchLatestHeader, headerOfTag, lacks } from "./block-reads.ts"
 
 /** The start is kept for good, so a block counts as absent only after this many more answers. */
 const RETRIES = 3
@@ -37,7 +37,7 @@ const bisect = Effect.fnUntraced(function* (node: RpcNode, present: Header) {
 const earlierThan = Effect.fnUntraced(function* (node: RpcNode, block: Header) {
   for (let i = 0; i < RETRIES && block.number > 0; i++) {
     if (i > 0) yield* Effect.sleep(RETRY_AFTER)
-    const parent = yield* headerOrNull(node, { method: "eth_getBlockByHash", params: [block.parentHash, false] })
+    const parent = yield* headerOrNull(node, blockByHash(block.parentHash))
     // Only a block that is served by number can be read.
     const header = yield* headerOrNull(node, blockByNumber(parent?.number ?? block.number - 1))
     if (header !== null && header.number < block.number) return header
@@ -50,7 +50,7 @@ const earlierThan = Effect.fnUntraced(function* (node: RpcNode, block: Header) {
 const oldestAt = Effect.fnUntraced(function* (node: RpcNode): Effect.fn.Return<Header, RpcFailure> {
   const genesis = yield* headerOrNull(node, blockByNumber(0))
   if (genesis?.number === 0) return genesis
-  let present = yield* latestHeader(node, Result.succeed(yield* node.client.call(blockByNumber("latest"))))
+  let present = yield* fetchLatestHeader(node)
   while (true) {
     const oldest = yield* bisect(node, present)
     const earlier = yield* earlierThan(node, oldest)

@@ -3,7 +3,16 @@ import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
-import { blockByNumber, changed, headerAt, headerOfTag, lacks, latestHeader } from "./block-reads.ts"
+import {
+  blockByHash,
+  blockByNumber,
+  blockNumbers,
+  changed,
+  fetchLatestHeader,
+  headerAt,
+  headerOfTag,
+  lacks,
+} from "./block-reads.ts"
 
 /*
  * Some chains skip block numbers. A height is skipped only if a later block names an earlier one as its parent: a node that
@@ -58,7 +67,7 @@ const blockAfter = Effect.fnUntraced(function* (node: RpcNode, height: number, b
 const oldestBlocks = new WeakMap<RpcNode, Header>()
 
 const parentOf = Effect.fnUntraced(function* (node: RpcNode, child: Header) {
-  const parent = yield* headerOrNull(node, { method: "eth_getBlockByHash", params: [child.parentHash, false] })
+  const parent = yield* headerOrNull(node, blockByHash(child.parentHash))
   return parent?.hash === child.parentHash && parent.number < child.number ? parent : null
 })
 
@@ -70,7 +79,7 @@ const linkOver = Effect.fnUntraced(
       // It may also have been reorganised away since.
       if ((yield* headerOrNull(node, blockByNumber(oldest.number)))?.hash === oldest.hash) return null
     }
-    let bound = latest ?? (yield* latestHeader(node, yield* Effect.result(node.client.call(blockByNumber("latest")))))
+    let bound = latest ?? (yield* fetchLatestHeader(node))
     while (bound.number > height) {
       const child = yield* blockAfter(node, height, bound)
       const parent = yield* parentOf(node, child)
@@ -131,7 +140,7 @@ export const readLinkedHeaders = Effect.fnUntraced(function* (
 
 /** The calls for the headers `from` to `to`. */
 export const callsForHeaders = (from: number, to: number): ReadonlyArray<Call> =>
-  Array.from({ length: to - from + 1 }, (_, i) => blockByNumber(from + i))
+  blockNumbers(from, to).map(blockByNumber)
 
 /** The headers `from` to `to`, skipped heights included, each linked to the one before. */
 export const headersInRange = (

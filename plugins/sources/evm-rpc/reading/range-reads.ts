@@ -5,6 +5,7 @@ import { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import type { Log } from "../wire/logs.ts"
+import { chainChanged } from "./block-reads.ts"
 import { type Block, blocksInRange } from "./blocks.ts"
 import { headersInRange } from "./gaps.ts"
 import { askForRange, logsOfRange, type RangeOfLogs } from "./logs/reads.ts"
@@ -106,10 +107,7 @@ export const checkSameFork = Effect.fnUntraced(function* (
     ({ block, blockHash }) => hashes.get(block) !== blockHash,
   )
   if (other !== undefined)
-    return yield* new RpcFailure({
-      kind: "missing",
-      reason: `the logs of block ${other.block} belong to another block of that number; the chain changed while it was read`,
-    })
+    return yield* chainChanged(`the logs of block ${other.block} belong to another block of that number`)
 })
 
 /** Fails if what is read next does not go on from the last block that was read. */

@@ -1,5 +1,5 @@
 import { Clock, Effect, Metric, Result } from "effect"
-import type { RpcFailure } from "../rpc/errors.ts"
+import { mayBeUnsupported, type RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { blockReceipts, readReceipt, type Receipt, transactionReceipt } from "../wire/receipt.ts"
@@ -129,7 +129,7 @@ const readTogether = Effect.fnUntraced(function* (
     const answers = yield* node.client.batch(some.map(({ header }) => blockReceipts(header.number)))
     for (const [j, answer] of answers.entries()) {
       if (Result.isFailure(answer)) {
-        if (answer.failure.kind === "refused" || answer.failure.kind === "unsupported") return
+        if (mayBeUnsupported(answer.failure)) return
         if (answer.failure.kind !== "too-many") return yield* answer.failure
         // The node has the method; only this block exceeds its response limit.
         node.blockReceipts = "answers"

@@ -2,6 +2,7 @@ import { Metric } from "effect"
 import type { SourceRecord } from "../../../../core/plugin/source.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
+import { ZERO_ADDRESS } from "../wire/values.ts"
 import { type Child, type Children, type Factories, recordOf } from "./factories.ts"
 import type { ListedEvent } from "./log-bucket.ts"
 import { LogMatcher, makeShapes } from "./log-matcher.ts"
@@ -12,12 +13,17 @@ export const undecodableCreations = Metric.counter("blockwatcher_undecodable_cre
   incremental: true,
 })
 
-/** The event of a factory as something to look for, under the factory's key. */
-export const listCreations = (
-  factories: ReadonlyArray<WatchedFactory>,
-  shapeOf: ReturnType<typeof makeShapes> = makeShapes(),
-): ReadonlyArray<ListedEvent> =>
-  factories.map(({ key, addresses, event }) => ({ id: key, addresses, children: null, event, shape: shapeOf(event) }))
+/** The creation events of factories, each listed under its factory's key. */
+const listCreations = (factories: ReadonlyArray<WatchedFactory>): ReadonlyArray<ListedEvent> => {
+  const shapeOf = makeShapes()
+  return factories.map(({ key, addresses, event }) => ({
+    id: key,
+    addresses,
+    children: null,
+    event,
+    shape: shapeOf(event),
+  }))
+}
 
 /** Finds the contracts that factories make in the logs of these. */
 export class Creations {
@@ -83,13 +89,11 @@ export class Creations {
   }
 }
 
-const ZERO = `0x${"0".repeat(40)}`
-
 /** The address that is read; null if it does not decode, or names no contract. */
 export const addressIn = (read: () => unknown): string | null => {
   try {
     const address = read()
-    return typeof address === "string" && address !== ZERO ? address : null
+    return typeof address === "string" && address !== ZERO_ADDRESS ? address : null
   } catch {
     return null
   }

@@ -4,6 +4,7 @@ import type { Fits } from "../wire/fit.ts"
 import { isBefore } from "../wire/log-position.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
 import type { Children, Origin, Origins } from "./factories.ts"
+import { addTo } from "./multimap.ts"
 
 /** What every log of one event with the same argument names is read as. */
 export interface LogShape {
@@ -60,12 +61,7 @@ interface ByTopic {
 
 const byTopicOf = (listed: ReadonlyArray<ListedEvent>, position: number): ByTopic => {
   const byValue = new Map<string, Array<ListedEvent>>()
-  for (const one of listed)
-    for (const value of one.event.filter[position]!) {
-      const here = byValue.get(value)
-      if (here === undefined) byValue.set(value, [one])
-      else here.push(one)
-    }
+  for (const one of listed) for (const value of one.event.filter[position]!) addTo(byValue, value, one)
   return { position, listed: byValue, buckets: new Map() }
 }
 
@@ -92,12 +88,7 @@ export class Bucket {
     this.#anywhere = free.filter(({ addresses }) => addresses === null)
     this.#any = this.#group(this.#anywhere)
     const at = new Map<string, Array<ListedEvent>>()
-    for (const one of free)
-      for (const address of one.addresses ?? []) {
-        const here = at.get(address)
-        if (here === undefined) at.set(address, [one])
-        else here.push(one)
-      }
+    for (const one of free) for (const address of one.addresses ?? []) addTo(at, address, one)
     this.#listedAt = at
     const byFactory = Map.groupBy(free, ({ children }) => children)
     byFactory.delete(null)

@@ -5,6 +5,7 @@ import { compileArguments, type DecodeArguments } from "../wire/decode.ts"
 import { SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
 import { type Children, existsAt, type Origins } from "./factories.ts"
 import type { Route } from "./log-bucket.ts"
+import { addTo } from "./multimap.ts"
 
 /** What every call of one function with the same argument names is read as. */
 export interface CallShape {
@@ -32,12 +33,6 @@ export interface InterestInCalls {
 }
 
 const NO_ORIGINS: Origins = new Map()
-
-const addTo = <Key>(lists: Map<Key, Array<ListedCall>>, key: Key, call: ListedCall): void => {
-  const here = lists.get(key)
-  if (here === undefined) lists.set(key, [call])
-  else here.push(call)
-}
 
 /** All interests in calls of one function, by the contract that is called. */
 class CallBucket {
@@ -86,11 +81,7 @@ class ByReceiver {
     const { to, creation } = listed
     const receivers = to ?? (creation === true ? [null] : null)
     if (receivers === null) this.#anyone.push(listed)
-    for (const receiver of receivers ?? []) {
-      const here = this.#to.get(receiver)
-      if (here === undefined) this.#to.set(receiver, [listed])
-      else here.push(listed)
-    }
+    for (const receiver of receivers ?? []) addTo(this.#to, receiver, listed)
   }
 
   collect({ to, value }: Transaction, interests: Array<string>): void {

@@ -220,3 +220,10 @@ export const withRemedy = (failure: RpcFailure, what: string): RpcFailure =>
         reason: `${failure.reason}; the node does not serve ${what}; if this lasts, add a node with higher limits to urls`,
       })
     : failure
+
+/** Whether the same call may succeed after a wait. */
+export const isTransient = ({ kind }: Pick<RpcFailure, "kind">): boolean =>
+  kind === "quota" || kind === "overload" || kind === "unreachable"
+
+/** Whether the node may lack the method or parameter. Not all nodes use the standard error for that. */
+export const mayBeUnsupported = ({ kind }: RpcFailure): boolean => kind === "unsupported" || kind === "refused"

@@ -1,4 +1,4 @@
-import type { FailureKind } from "./errors.ts"
+import { type FailureKind, isTransient } from "./errors.ts"
 
 /** What a provider takes of the requests that are sent before their answers are needed. Times are in ms since 1970. */
 export interface Share {
@@ -44,7 +44,7 @@ export const afterAnswer = (share: Share, greatest: number): Share => {
 
 /** After a failure: half as many and a rest, if it had too much; a rest if it lacks the blocks. */
 export const afterRefusal = (share: Share, kind: FailureKind, now: number, retryAfterMs = 0): Share => {
-  if (kind === "quota" || kind === "overload" || kind === "unreachable")
+  if (isTransient({ kind }))
     return {
       ...share,
       limit: Math.max(1, share.limit >> 1),

@@ -1,4 +1,4 @@
-import { Clock, Effect, Redacted, Result } from "effect"
+import { Clock, Effect, Predicate, Redacted, Result } from "effect"
 import type { Egress, HttpResponse } from "../../../../core/plugin/egress.ts"
 import type { Endpoint } from "../config.ts"
 import { Allowance } from "./allowance.ts"
@@ -36,12 +36,9 @@ const retryAfter = (response: HttpResponse, now: number): number | undefined => 
 
 const parse = (body: Uint8Array): unknown => parseBody(Buffer.from(body.buffer, body.byteOffset, body.byteLength))
 
-const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === "object" && value !== null && !Array.isArray(value)
-
 /** Whether a call asks for the logs of several blocks, so that its caller can ask for fewer. */
 export const spansBlocks = ({ params: [filter] }: Call): boolean =>
-  isObject(filter) && filter["fromBlock"] !== filter["toBlock"]
+  Predicate.isObject(filter) && filter["fromBlock"] !== filter["toBlock"]
 
 export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Transport => {
   const { label } = endpoint
@@ -84,7 +81,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
   })
 
   const answerError = (response: HttpResponse, error: unknown, method: string, now: number): RpcFailure => {
-    const { code, message, data } = isObject(error) ? error : { code: null, message: error, data: undefined }
+    const { code, message, data } = Predicate.isObject(error) ? error : { code: null, message: error, data: undefined }
     const words = [message, data].filter((part) => typeof part === "string" && part !== "").join(": ")
     const text = words === "" ? (JSON.stringify(error) ?? "an error without a message") : words
     const found = classify({
@@ -121,7 +118,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
   }
 
   const readAnswer = (response: HttpResponse, item: unknown, id: number, method: string, now: number): Answer => {
-    if (!isObject(item)) return Result.fail(transportError(response, method, now))
+    if (!Predicate.isObject(item)) return Result.fail(transportError(response, method, now))
     const hasError = item["error"] !== undefined && item["error"] !== null
     const hasResult = item["result"] !== undefined
     if (hasError && (item["id"] === id || item["id"] === null || item["id"] === undefined))
@@ -149,12 +146,12 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
     }
     if (!Array.isArray(body))
       return Result.fail(
-        isObject(body) && body["error"] !== undefined
+        Predicate.isObject(body) && body["error"] !== undefined
           ? answerError(response, body["error"], method, now)
           : transportError(response, method, now),
       )
     const byId = new Map<unknown, unknown>()
-    for (const item of body) if (isObject(item)) byId.set(item["id"] ?? null, item)
+    for (const item of body) if (Predicate.isObject(item)) byId.set(item["id"] ?? null, item)
     const answers = calls.map(({ method }, i): Answer => {
       // An error without an id explains the calls that have no answer.
       const item = byId.get(first + i) ?? byId.get(null)

@@ -1,5 +1,5 @@
 import { optionalAddress, optionalQuantity } from "./optional.ts"
-import { readHash, readObject, toQuantity } from "./values.ts"
+import { readHash, readObject, toQuantity, ZERO_ADDRESS } from "./values.ts"
 
 /** What came of a transaction. */
 export interface Receipt {
@@ -15,8 +15,6 @@ export interface PlacedReceipt extends Receipt {
   readonly blockHash: string
   readonly blockNumber: number | null
 }
-
-const ZERO_ADDRESS = `0x${"0".repeat(40)}`
 
 const readStatus = (value: unknown): Receipt["status"] => {
   const status = typeof value === "boolean" ? Number(value) : optionalQuantity(value)

@@ -25,6 +25,8 @@ export const areDigits = (text: string, start = 0): boolean => {
 export const HASH_LENGTH = 66
 const ADDRESS_LENGTH = 42
 
+export const ZERO_ADDRESS = `0x${"0".repeat(40)}`
+
 const show = (value: unknown): string => {
   const text = JSON.stringify(value) ?? "nothing"
   return text.length > 80 ? `${text.slice(0, 80)}…` : text

@@ -1,11 +1,11 @@
 import { Effect } from "effect"
 import type { Answer } from "../../rpc/client.ts"
-import { RpcFailure } from "../../rpc/errors.ts"
+import { mayBeUnsupported, RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import { type Log, numberedByBlock, readLogs } from "../../wire/logs.ts"
 import { blockReceipts } from "../../wire/receipt.ts"
 import { MalformedAnswer, readHash, readObject } from "../../wire/values.ts"
-import { blockByNumber, changed, lacks } from "../block-reads.ts"
+import { blockByNumber, blockNumbers, changed, lacks } from "../block-reads.ts"
 import { heightReader, isOfSkippedHeight } from "../gaps.ts"
 
 /** Blocks that follow each other, of a range whose last block's hash is known, and maybe those of others. */
@@ -26,7 +26,7 @@ export const logsOfReceipts = Effect.fnUntraced(function* (
   { from, to, end, hashes }: KnownBlocks,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
   if (node.blockReceipts === "lacks") return yield* node.client.failure("unsupported", NO_RECEIPTS)
-  const numbers = Array.from({ length: to - from + 1 }, (_, i) => from + i)
+  const numbers = blockNumbers(from, to)
   const areKnown = numbers.every((number) => hashes.has(number))
   const answers = yield* node.client.batch([...numbers.map(blockReceipts), ...(areKnown ? [] : [blockByNumber(end)])])
   if (!areKnown) {
@@ -50,16 +50,13 @@ const blockLogs = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
   if (yield* isOfSkippedHeight(node, answer, number)) return []
   const receipts = yield* Effect.fromResult(answer).pipe(
-    Effect.catchIf(
-      ({ kind }) => kind === "refused" || kind === "unsupported",
-      ({ kind, reason }) => {
-        // What is refused of one that has the method is that block: nothing is wrong with the rest that it answers.
-        if (kind === "refused" && node.blockReceipts === "answers")
-          return Effect.fail(new RpcFailure({ kind: "missing", reason }))
-        node.blockReceipts = "lacks"
-        return Effect.fail(node.client.failure("unsupported", NO_RECEIPTS))
-      },
-    ),
+    Effect.catchIf(mayBeUnsupported, ({ kind, reason }) => {
+      // What is refused of one that has the method is that block: nothing is wrong with the rest that it answers.
+      if (kind === "refused" && node.blockReceipts === "answers")
+        return Effect.fail(new RpcFailure({ kind: "missing", reason }))
+      node.blockReceipts = "lacks"
+      return Effect.fail(node.client.failure("unsupported", NO_RECEIPTS))
+    }),
   )
   node.blockReceipts = "answers"
   if (receipts === null) return yield* lacks(node, number)

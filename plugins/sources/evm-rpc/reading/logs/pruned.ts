@@ -6,7 +6,7 @@ import type { RpcNode } from "../../rpc/nodes.ts"
 import { Bloom } from "../../wire/bloom.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Log } from "../../wire/logs.ts"
-import { blockByNumber, headerAt, latestHeader } from "../block-reads.ts"
+import { blockByNumber, blockNumbers, headerAt, latestHeader } from "../block-reads.ts"
 import { admits } from "./bloom-check.ts"
 import { getLogs } from "./calls.ts"
 import { isRefusal, logsInReceipts, onlyBlock, sendChecks, unfilteredLogs } from "./whole-blocks.ts"
@@ -192,7 +192,7 @@ export interface AnsweredRange {
 const startsComplete = Effect.fnUntraced(function* (node: RpcNode, { from, filters, first, headers }: AnsweredRange) {
   if (first === undefined || first.block - from > SHORT_GAP) return false
   const known = headers.filter(({ number }) => number < first.block)
-  const gap = Array.from({ length: first.block - from }, (_, i) => from + i)
+  const gap = blockNumbers(from, first.block - 1)
   const rest = yield* headersAt(
     node,
     gap.filter((number) => !known.some((header) => header.number === number)),

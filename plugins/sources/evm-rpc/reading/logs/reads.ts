@@ -1,7 +1,7 @@
 import { Effect, Result } from "effect"
 import type { LogFilter } from "../../routing/log-filter.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
-import type { RpcFailure } from "../../rpc/errors.ts"
+import { mayBeUnsupported, type RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Log } from "../../wire/logs.ts"
@@ -40,13 +40,11 @@ export const logsOfBlocks = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
   if (!node.logsByHash) return yield* logsByRange(node, blocks, filters)
   return yield* logsByHash(node, blocks, filters).pipe(
-    Effect.catchIf(
-      (failure: RpcFailure) => failure.kind === "refused" || failure.kind === "unsupported",
-      () =>
-        Effect.tap(logsByRange(node, blocks, filters), () => {
-          node.logsByHash = false
-          return Effect.void
-        }),
+    Effect.catchIf(mayBeUnsupported, () =>
+      Effect.tap(logsByRange(node, blocks, filters), () => {
+        node.logsByHash = false
+        return Effect.void
+      }),
     ),
   )
 })
@@ -166,7 +164,8 @@ export const logsOfRange = Effect.fnUntraced(function* (
   return { logs: yield* renumber(node, logs), timestamps, end, parentHash: begin.parentHash }
 })
 
-const timestampsOf = Effect.fnUntraced(function* (
+/** Fetches the timestamps of blocks whose logs have none, unless their headers are `known`. */
+export const timestampsOf = Effect.fnUntraced(function* (
   node: RpcNode,
   logs: ReadonlyArray<Log>,
   known: ReadonlyArray<Header>,
