@@ -1,0 +1,319 @@
+import { Effect } from "effect"
+import { compareCursors, type Cursor, endOf, minCursor, nextOf, startOf } from "../../../core/model/cursor.ts"
+import type { SourceRefused } from "../../../core/plugin/error.ts"
+import type { RecordId, SourceBatch, SourceOutcome, SourceRun } from "../../../core/plugin/source.ts"
+import { within } from "../../../core/plugin/tracing.ts"
+import { Audit } from "./audit/audit.ts"
+import type { Config } from "./config.ts"
+import { Agreement } from "./forks/agreement.ts"
+import { ForkDetector } from "./forks/detector.ts"
+import { HashWindow } from "./forks/hash-window.ts"
+import type { HeadAnnouncements } from "./head/announcements.ts"
+import { Confirmations, KNOWN_TAGS } from "./head/confirmations.ts"
+import type { LagWatch } from "./head/lag-watch.ts"
+import { HeadPoller, type Poll } from "./head/poller.ts"
+import { proveHead } from "./head/proven-head.ts"
+import { Standstill } from "./head/standstill.ts"
+import { FactoryPast } from "./past/factory-past.ts"
+import { deepBatch, nearBatch, type ReadBatch } from "./reading/batches.ts"
+import { changed } from "./reading/block-reads.ts"
+import type { Chain } from "./reading/chain.ts"
+import { prefetchedLogs } from "./reading/head-read.ts"
+import { NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./reading/near-blocks.ts"
+import { RangesAhead, type ReadRange } from "./reading/ranges-ahead.ts"
+import { Factories } from "./routing/factories.ts"
+import { type Routing, routingOf } from "./routing/routing.ts"
+import type { RpcFailure } from "./rpc/errors.ts"
+import type { Nodes, RpcNode } from "./rpc/nodes.ts"
+import type { Selector } from "./selectors/selector.ts"
+import type { Header } from "./wire/header.ts"
+
+/** Hashes of handed-over blocks that are kept at least, to find where a fork began. */
+const KEPT_HASHES = 2048
+
+/** Ranges that are read before the head is asked for again. */
+const ROUND_RANGES = 64
+
+/** What one step came to: the run's end, or whether there may be more to read at once. */
+type Step = SourceOutcome | { readonly _tag: "Advanced" | "Idle"; readonly error: string | null }
+
+const advanced: Step = { _tag: "Advanced", error: null }
+const idle: Step = { _tag: "Idle", error: null }
+
+interface FollowerParts {
+  readonly chain: Chain
+  readonly nodes: Nodes
+  readonly config: Config
+  readonly announcements: HeadAnnouncements
+  readonly watch: LagWatch
+  readonly ahead: RangesAhead
+  readonly run: SourceRun<Selector>
+}
+
+/** The state of one run. */
+export class Follower {
+  readonly #chain: Chain
+  readonly #nodes: Nodes
+  readonly #config: Config
+  readonly #announcements: HeadAnnouncements
+  readonly #run: SourceRun<Selector>
+  readonly #factories: Factories
+  readonly #past: FactoryPast
+  readonly #routing: Effect.Effect<Routing>
+  readonly #known: HashWindow
+  readonly #confirmations: Confirmations
+  readonly #poller: HeadPoller
+  readonly #watch: LagWatch
+  readonly #forks: ForkDetector
+  readonly #standstill: Standstill
+  readonly #ahead: RangesAhead
+  readonly agreement: Agreement
+  /** Null without one. */
+  readonly audit: Audit | null
+  #cursor: Cursor
+  #verified = false
+  /** Whether the newest block that was handed over lies deeper than a reorganisation is expected to reach. */
+  #isDeep = false
+  #lastSeen: Header | undefined = undefined
+  #highest = -1
+  /** Whether every confirmed block was read, and the node has them all. */
+  #isSettled = false
+
+  constructor({ chain, nodes, config, announcements, watch, ahead, run }: FollowerParts) {
+    this.#chain = chain
+    this.#nodes = nodes
+    this.#config = config
+    this.#announcements = announcements
+    this.#run = run
+    this.#factories = new Factories(run.resume.records.filter(({ key }) => key !== KNOWN_TAGS))
+    const start = run.resume.start ?? startOf(0)
+    this.#past = new FactoryPast(chain, nodes, this.#factories, start, config.requests_per_second)
+    this.#routing = routingOf(run.interests, this.#factories)
+    // Near the head each block has a hash: what can be taken back lies within as many as that.
+    this.#known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
+    this.#confirmations = new Confirmations(config.confirmations, nodes, run.resume.records, (id) => this.#record(id))
+    this.#poller = new HeadPoller(chain, config, announcements, this.#confirmations)
+    this.agreement = new Agreement(chain, nodes, this.#known, watch.pace, config.poll_interval_ms)
+    this.#forks = new ForkDetector({
+      chain,
+      nodes,
+      known: this.#known,
+      agreement: this.agreement,
+      pause: this.#poller.pause,
+      begin: run.resume.cursor,
+    })
+    this.#standstill = new Standstill(config, run, this.#known)
+    this.#watch = watch
+    this.#ahead = ahead
+    this.audit = config.audit === undefined ? null : new Audit(nodes, config, run, this.#routing)
+    this.#cursor = run.resume.cursor
+  }
+
+  /** The first block that was not handed over whole. */
+  get #next(): number {
+    return nextOf(this.#cursor)
+  }
+
+  /** Waits until the next poll or vote is due. */
+  get wait(): Effect.Effect<void> {
+    return Effect.raceFirst(this.#poller.wait(this.#isSettled), this.agreement.due)
+  }
+
+  /** Looks at the head once and reads the next piece behind it, if there is one. */
+  readonly step: Effect.Effect<Step, RpcFailure | SourceRefused> = Effect.gen({ self: this }, function* () {
+    this.#isSettled = false
+    if (!this.#verified || this.agreement.isDue) {
+      const invalidated = yield* this.#verified ? this.#forks.check : this.#forks.verify
+      if (invalidated !== null) return invalidated
+      this.#verified = true
+    }
+    const poll = yield* this.#poller.poll(this.#next, yield* this.#routing)
+    const { latest, by, target } = poll
+    if (latest.number > this.#highest + NEAR_BLOCKS) yield* proveHead(this.#chain, this.#nodes, by, latest)
+    const prove = this.#prove(by, latest)
+    this.agreement.polled(by, latest)
+    yield* this.#reportHead(latest)
+    if (yield* this.#watch.polled(by, latest, this.#announcements.isOverdue)) return advanced // others are asked at once
+    if (this.#isSuspect(latest)) {
+      const invalidated = yield* this.#forks.check
+      if (invalidated !== null) return invalidated
+      if (by.isForked) return idle
+    }
+    this.#lastSeen = latest
+    yield* this.#routing
+    this.#past.settle(this.#cursor)
+    if (!this.#past.isKnown && this.#isAtStart) return yield* this.#readPast(latest, null)
+    const deepEnd = Math.min(target, latest.number - nearBlocks(this.#config))
+    const read =
+      this.#next > target
+        ? this.#waiting
+        : this.#next <= deepEnd && poll.prefetched.logs === null
+          ? this.#readDeep(deepEnd)
+          : this.#readNear(poll, prove)
+    const taken = yield* read.pipe(
+      Effect.tapError((failure) => (failure._tag === "RpcFailure" && failure.kind === "missing" ? prove : Effect.void)),
+    )
+    this.#isSettled = this.#next > target && this.#next <= latest.number + 1 && this.#past.isKnown
+    const standstill = yield* this.#standstill.check(by, latest, this.#next, target)
+    const step = taken._tag === "Idle" ? { ...taken, error: standstill ?? taken.error } : taken
+    return this.#past.isKnown || step._tag === "Invalidated" ? step : yield* this.#readPast(latest, step)
+  })
+
+  /** Whether nothing was ever handed over, so that nobody is kept waiting. */
+  get #isAtStart(): boolean {
+    const { start } = this.#run.resume
+    return start !== null && compareCursors(this.#cursor, start) === 0
+  }
+
+  /** Reads a piece of the past of factories, beside the `step` that was taken; in its place if there is none. */
+  readonly #readPast = Effect.fnUntraced(function* (this: Follower, latest: Header, step: Step | null) {
+    const deepEnd = latest.number - nearBlocks(this.#config)
+    const before = yield* this.#routing
+    const read = yield* this.#past.read(this.#cursor, { deepEnd, hashOf: (block) => this.#known.hashOf(block) })
+    const hasRead = read !== null
+    if (hasRead) {
+      const empty = { events: [], upTo: this.#cursor }
+      // A monitor takes effect with the last of these, which says that all is known: none may be before what it stands for.
+      while (this.#factories.exceedsBatch)
+        yield* this.#emit({ ...empty, resume: [], interests: before.version, pending: before.pending }, "some")
+      const { version, pending } = yield* this.#routing
+      // What was handed over before has its hashes; what lies before the first of it has none yet.
+      const resume = step === null ? read : []
+      yield* this.#emit({ ...empty, resume, interests: version, pending }, "all")
+    }
+    if (step === null) return { _tag: hasRead ? "Advanced" : "Idle", error: this.#past.error } satisfies Step
+    return hasRead && step._tag === "Idle" ? { ...step, _tag: "Advanced" as const } : step
+  })
+
+  get #waiting(): Effect.Effect<Step> {
+    return Effect.map(this.#watch.error, (stall) => ({ _tag: "Idle", error: this.#confirmations.error ?? stall }))
+  }
+
+  /** Stores a fact about the chain. It lies at the network's start, so that no reorganisation removes it. */
+  readonly #record = Effect.fnUntraced(function* (this: Follower, id: RecordId) {
+    const { version, pending } = yield* this.#routing
+    const records = [{ ...id, cursor: minCursor(this.#run.resume.start ?? startOf(0), this.#cursor) }]
+    yield* this.#emit({ events: [], upTo: this.#cursor, resume: [], interests: version, pending, records }, "all")
+  })
+
+  /** A lower head is no reorganisation; another hash at a height that was handed over, or in place of the head, may be. */
+  #isSuspect(latest: Header): boolean {
+    const ours = this.#known.hashOf(latest.number)
+    if (ours !== undefined) return ours !== latest.hash
+    const last = this.#lastSeen
+    return last !== undefined && latest.hash !== last.hash && latest.number <= last.number
+  }
+
+  /** Checks a head when blocks up to it cannot be read: who made it up is left aside, and what was told of it is void. */
+  #prove(by: RpcNode, latest: Header): Effect.Effect<void, RpcFailure> {
+    return Effect.suspend(() => {
+      const count = Math.max(0, Math.min(NEAR_BATCH, latest.number - this.#next))
+      const below = Array.from({ length: count }, (_, i) => this.#next + i)
+      return proveHead(this.#chain, this.#nodes, by, latest, below)
+    }).pipe(
+      Effect.ensuring(
+        Effect.sync(() => {
+          if (by.health.benched) this.#highest = -1
+        }),
+      ),
+    )
+  }
+
+  #reportHead(latest: Header): Effect.Effect<void> {
+    if (latest.number <= this.#highest) return Effect.void
+    this.#highest = latest.number
+    this.audit?.head(latest.number)
+    return this.#run.head(endOf(latest.number))
+  }
+
+  #emitRead(read: ReadBatch): Effect.Effect<void> {
+    const [from, after] = [this.#next, this.#cursor]
+    const emitted = within(read.span, this.#emit(read.batch, "all"))
+    return Effect.flatMap(emitted, () => this.audit?.add(read, from, after) ?? Effect.void)
+  }
+
+  /** Hands a batch over, with what is to be recorded of factories. */
+  #emit(batch: SourceBatch, how: "all" | "some"): Effect.Effect<void> {
+    const { records, forget } = this.#factories.drain(how)
+    const whole = {
+      ...batch,
+      records: [...records, ...(batch.records ?? [])],
+      forget,
+      pending: this.#past.explain(batch.pending),
+    }
+    return Effect.map(this.#run.emit(whole), () => {
+      for (const anchor of batch.resume) this.#known.put(anchor)
+      this.#cursor = batch.upTo
+    })
+  }
+
+  /** No variable of a loop holds what was read: the garbage collector would copy it while the next range is read. */
+  #emitNextRange(deepEnd: number): Effect.Effect<SourceOutcome | null, RpcFailure | SourceRefused> {
+    return this.#ahead.next({ from: this.#next, to: deepEnd }, this.#routing).pipe(
+      Effect.flatMap((read) => {
+        const { parentHash, by } = read.contents
+        return this.#linksToEmitted(this.#next, parentHash) ? this.#emitRange(read) : this.#checkUnlinked(by)
+      }),
+    )
+  }
+
+  #emitRange(read: ReadRange): Effect.Effect<null, RpcFailure | SourceRefused> {
+    const keptFrom = this.#highest - this.#run.resume.depth
+    const batch = deepBatch(this.#chain, read, this.#next, this.#cursor, keptFrom)
+    return Effect.as(
+      Effect.flatMap(batch, (read) => this.#emitRead(read)),
+      null,
+    )
+  }
+
+  /** What a provider read does not go on from what was handed over: one of the two is of a fork. */
+  readonly #checkUnlinked = Effect.fnUntraced(function* (this: Follower, by: RpcNode) {
+    const what = `its block ${this.#next} does not go on from the block before it that was read`
+    return (yield* this.#forks.checkUnlinked(by, what)) ?? (yield* changed(by, what))
+  })
+
+  readonly #readDeep = Effect.fnUntraced(function* (this: Follower, deepEnd: number) {
+    if (!this.#isDeep) {
+      // The chain went far ahead while nobody could look: a fork of what was handed over shows at once.
+      const invalidated = yield* this.#forks.check
+      if (invalidated !== null) return invalidated
+      this.#isDeep = true
+    }
+    this.#factories.forgetAfter(this.#cursor)
+    for (let i = 0; i < ROUND_RANGES && this.#next <= deepEnd; i++) {
+      if (this.audit !== null) yield* this.audit.room
+      const invalidated = yield* this.#emitNextRange(deepEnd)
+      if (invalidated !== null) return invalidated
+    }
+    return advanced
+  })
+
+  readonly #readNear = Effect.fnUntraced(function* (
+    this: Follower,
+    poll: Poll,
+    prove: Effect.Effect<void, RpcFailure>,
+  ) {
+    const from = this.#next
+    const to = Math.min(poll.last, from + NEAR_BATCH - 1)
+    const headers = yield* this.#poller.headers(poll, from, to)
+    const first = headers[0]!
+    const isOther = (this.#known.hashOf(first.number) ?? first.hash) !== first.hash
+    if (isOther || !this.#linksToEmitted(first.number, first.parentHash)) {
+      const invalidated = yield* this.#forks.check
+      if (invalidated !== null) return invalidated
+      yield* prove
+      return idle
+    }
+    this.#factories.forgetAfter(this.#cursor)
+    const routing = yield* this.#routing
+    const known = prefetchedLogs(poll.prefetched, headers, routing)
+    this.#isDeep = false
+    yield* this.#emitRead(yield* nearBatch(this.#chain, headers, routing, this.#cursor, known))
+    return this.#next <= poll.last ? advanced : idle
+  })
+
+  /** Whether a block of such a parent goes on where the known ones end. */
+  #linksToEmitted(block: number, parentHash: string): boolean {
+    return (this.#known.hashOf(block - 1) ?? parentHash) === parentHash
+  }
+}
