@@ -12,7 +12,7 @@ const expectedStart = { message: "expected the number of a block" }
  * A contract that makes others and tells their addresses in an event. `start` is the block from which on it has done so,
  * the network's first unless told.
  */
-export const Factory = Schema.Struct({
+const Factory = Schema.Struct({
   address: Addresses,
   event: Signature,
   param: Schema.String,
@@ -21,7 +21,7 @@ export const Factory = Schema.Struct({
     Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER }, expectedStart)),
   ),
 })
-export type Factory = typeof Factory.Type
+type Factory = typeof Factory.Type
 
 /** Contracts: by their addresses, or those that a factory made. */
 export const Contracts = Schema.Union([Schema.String, Schema.Array(Schema.String), Schema.Struct({ factory: Factory })])
@@ -51,7 +51,7 @@ const keyOf = ({ addresses, event, param, start }: Omit<WatchedFactory, "key">):
 }
 
 /** Understands a factory, or adds everything that is wrong with it to `problems`. */
-export const readFactory = (path: string, factory: Factory, problems: Array<Problem>): WatchedFactory | null => {
+const readFactory = (path: string, factory: Factory, problems: Array<Problem>): WatchedFactory | null => {
   const { param, args = {}, start = null } = factory
   const wrong: Array<Problem> = []
   const addresses = readAddresses("address", factory.address, wrong) ?? []

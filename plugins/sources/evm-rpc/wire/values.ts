@@ -45,12 +45,6 @@ export const readQuantity = (value: unknown, what: string): number => {
   throw new MalformedAnswer(`${what} should be a hex quantity, but is ${show(value)}`)
 }
 
-/** An integer of a quantity, whatever its size; leading zeros are accepted. */
-export const readInteger = (value: unknown, what: string): bigint => {
-  if (typeof value === "string" && value.length > 2 && value.length <= HASH_LENGTH && isHex(value)) return BigInt(value)
-  throw new MalformedAnswer(`${what} should be a hex quantity, but is ${show(value)}`)
-}
-
 export const toQuantity = (number: number): string => `0x${number.toString(16)}`
 
 /** 32 bytes, in lower case. */
@@ -63,12 +57,6 @@ export const readHash = (value: unknown, what: string): string => {
 export const readAddress = (value: unknown, what: string): string => {
   if (typeof value === "string" && value.length === ADDRESS_LENGTH && isHex(value)) return value.toLowerCase()
   throw new MalformedAnswer(`${what} should be an address of 20 bytes, but is ${show(value)}`)
-}
-
-/** Hex of whole bytes, as it came. */
-export const readBytes = (value: unknown, what: string): string => {
-  if (typeof value === "string" && value.length % 2 === 0 && isHex(value)) return value
-  throw new MalformedAnswer(`${what} should be bytes in hex, but is ${show(value)}`)
 }
 
 /** 32 bytes in hex, as they came. */
