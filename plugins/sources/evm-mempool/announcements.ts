@@ -2,26 +2,26 @@ import { Effect, Latch } from "effect"
 import type { SubscriptionListener } from "../evm-rpc/rpc/subscription.ts"
 import { readSighting, type Sighting } from "./sighting.ts"
 
-/** A transaction as it is told: 128 KiB at most where nodes have the usual limit, in hex. */
+/** Nodes usually limit a transaction to 128 KiB, and hex doubles that. */
 const MAX_BYTES = 2 ** 20
 
-/** Messages of a burst, as after a block. */
+/** Enough for a burst of messages, such as after a block. */
 const MAX_WAITING = 8192
 
-/** Transactions that wait to be taken: while more do, nothing is heard, until the connection ends. */
+/** With this many transactions buffered, the socket is not read until they are taken or the connection ends. */
 const MAX_BUFFERED = 20_000
 
-/** Polls in a row that bring what the open connection did not tell: it is silent. */
+/** The connection counts as silent after this many polls in a row found transactions that it did not announce. */
 const UNANNOUNCED = 3
 
-/** Connections in a row that were lost until that is told as trouble. */
+/** An error is reported after this many lost connections in a row. */
 const SILENT_LOSSES = 3
 
-/** What a subscription to pending transactions told, weighed against what polls find. */
+/** Buffers what a subscription to pending transactions announces, and checks it against the results of polls. */
 export class PendingAnnouncements implements SubscriptionListener<Sighting> {
   readonly what = "pending transactions"
   readonly otherwise = "nodes are asked what is pending until it is back"
-  /** Whole transactions spare a request for each; not all nodes have them. */
+  /** Whole transactions save a request each, but not all nodes send them. */
   readonly subscriptions = [["newPendingTransactions", true], ["newPendingTransactions"]]
   readonly maxBytes = MAX_BYTES
   readonly maxWaiting = MAX_WAITING
@@ -33,7 +33,7 @@ export class PendingAnnouncements implements SubscriptionListener<Sighting> {
   #sightings: Array<Sighting> = []
   #isOpen = false
   #isDown = false
-  /** Whether it told anything since the last poll. */
+  /** Whether anything was announced since the last poll. */
   #hasAnnounced = false
   #unannounced = 0
   #losses = 0
@@ -47,22 +47,22 @@ export class PendingAnnouncements implements SubscriptionListener<Sighting> {
     return this.#silent.await
   }
 
-  /** Completes when there is something to take, or when the connection comes or goes. */
+  /** Completes when there is something to take, or when the connection opens or closes. */
   get change(): Effect.Effect<void> {
     return this.#changed.await
   }
 
-  /** Whether it is lost, or could not be opened. */
+  /** Whether the connection is lost or could not be opened. */
   get isDown(): boolean {
     return this.#isDown
   }
 
-  /** Whether it tells what is pending, as far as anyone knows. */
+  /** Whether the connection is open and the last poll did not find it silent. */
   get isTrusted(): boolean {
     return this.#isOpen && this.#unannounced === 0
   }
 
-  /** What is wrong with it, once it has been for a while; null if nothing is. */
+  /** Set once the connection has failed several times in a row. */
   get error(): string | null {
     return this.#losses < SILENT_LOSSES ? null : `${this.#reason}; ${this.otherwise}`
   }
@@ -96,7 +96,7 @@ export class PendingAnnouncements implements SubscriptionListener<Sighting> {
     })
   }
 
-  /** What was told since it was taken last. */
+  /** Returns the buffered announcements and empties the buffer. */
   take(): ReadonlyArray<Sighting> {
     const sightings = this.#sightings
     this.#sightings = []
@@ -105,7 +105,7 @@ export class PendingAnnouncements implements SubscriptionListener<Sighting> {
     return sightings
   }
 
-  /** A node was asked; whether it knew of anything that nobody had told. */
+  /** @param hasNews whether the poll found a transaction that was not seen before */
   polled(hasNews: boolean): void {
     if (!this.#isOpen) return
     if (hasNews && !this.#hasAnnounced) {

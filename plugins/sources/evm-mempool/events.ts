@@ -37,7 +37,7 @@ const callFields = (
   transaction: transactionOf(pending),
 })
 
-/** The events of a transaction that is the `arrival`th of its network. */
+/** @param arrival the transaction's number in the network's order of arrival */
 export const eventsOf = (
   pending: PendingTransaction,
   arrival: number,

@@ -10,27 +10,27 @@ import { Polls } from "./polls.ts"
 import { hashOf, type Sighting } from "./sighting.ts"
 import { SilenceWatch } from "./silence.ts"
 
-/** Hashes of transactions that were handed over, so that each is handed over once. */
+/** How many hashes of emitted transactions are kept to drop duplicates. */
 const REMEMBERED = 200_000
 
-/** How long nodes are asked again for a transaction that one told of and none knows, in ms. */
+/** How long an announced transaction is retried while no node returns it. */
 const PATIENCE_MS = 10_000
 
-/** The wait before it is asked for again, in ms: twice as long each time, up to the poll interval. */
+/** The first wait between those retries. It doubles, up to the poll interval. */
 const FIRST_WAIT_MS = 20
 
-/** Intervals between two polls while a WebSocket tells what is pending: what it leaves out is found, late. */
+/** Poll intervals between polls while the WebSocket works. These polls find what it omits. */
 const INTERVALS_WITH_SOCKET = 10
 
-/** A transaction of which only the hash was told. Times are in ms since 1970. */
+/** A transaction of which only the hash is known. Times are in ms since 1970. */
 interface Awaited {
   readonly since: number
-  /** Not asked for before. */
+  /** When to fetch it next. */
   readonly at: number
   readonly wait: number
 }
 
-/** Finds pending transactions that were not seen before: those that a subscription tells and those that polls find. */
+/** Finds new pending transactions, through a subscription and by polling. */
 export class PendingFeed {
   readonly silence: SilenceWatch
   readonly #nodes: Nodes
@@ -39,10 +39,10 @@ export class PendingFeed {
   readonly #polls = new Polls()
   readonly #seen = new Recent(REMEMBERED)
   readonly #awaited = new Map<string, Awaited>()
-  /** Those that were not handed over yet: a request that fails loses nothing. */
+  /** Transactions that were not emitted yet. They are kept here so that a failed request loses none. */
   readonly #fresh = new Map<string, PendingTransaction>()
   #polledAt = Number.NEGATIVE_INFINITY
-  /** No node is asked before. */
+  /** No request is sent before this time. */
   #notBefore = 0
   #failures = 0
   #failure: string | null = null
@@ -54,7 +54,7 @@ export class PendingFeed {
     this.silence = new SilenceWatch(nodes, pollMs)
   }
 
-  /** What came since the last time. What goes wrong meanwhile is told by `trouble`, and tried again by the next ones. */
+  /** The transactions found since the last call. A failed request shows in `error`, and later calls retry it. */
   readonly next: Effect.Effect<ReadonlyArray<PendingTransaction>, SourceRefused> = Effect.gen(
     { self: this },
     function* () {
@@ -74,7 +74,6 @@ export class PendingFeed {
     },
   )
 
-  /** What is wrong, or null. */
   get error(): string | null {
     const reasons = [this.#failure ?? this.silence.error, this.#announcements?.error ?? null].filter(
       (reason) => reason !== null,
@@ -82,7 +81,7 @@ export class PendingFeed {
     return reasons.length === 0 ? null : reasons.join("; ")
   }
 
-  /** Waits until there may be something. */
+  /** Waits until a request is due or a transaction is announced. */
   readonly wait: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
     const now = yield* Clock.currentTimeMillis
     let at = this.#nextPoll
@@ -95,7 +94,7 @@ export class PendingFeed {
     return this.#polledAt + this.#pollMs * (this.#announcements?.isTrusted === true ? INTERVALS_WITH_SOCKET : 1)
   }
 
-  /** Takes what is news; answers whether anything is. */
+  /** Keeps the new transactions, and returns whether there were any. */
   #take(sightings: ReadonlyArray<Sighting>, now: number): boolean {
     let hasNews = false
     for (const one of sightings) {
@@ -111,7 +110,7 @@ export class PendingFeed {
     return hasNews
   }
 
-  /** Asks for what is due. */
+  /** Sends the requests that are due. */
   readonly #ask = Effect.fnUntraced(function* (
     this: PendingFeed,
     now: number,
@@ -123,7 +122,7 @@ export class PendingFeed {
     yield* Effect.fromResult(polled)
   })
 
-  /** Nodes that cannot be polled are no trouble as long as a subscription tells what is pending. */
+  /** Nodes need not support polling while the subscription works. */
   readonly #poll = Effect.gen({ self: this }, function* () {
     const sightings = yield* this.#nodes
       .use((node) => this.#polls.ask(node))
@@ -140,7 +139,7 @@ export class PendingFeed {
     this.#announcements?.polled(hasNews)
   })
 
-  /** Asks for the transactions of which only the hash was told. */
+  /** Fetches the transactions of which only the hash is known. */
   readonly #fetch = Effect.fnUntraced(function* (
     this: PendingFeed,
     { client }: RpcNode,

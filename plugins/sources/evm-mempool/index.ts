@@ -14,7 +14,7 @@ import { PendingFeed } from "./feed.ts"
 import { runMempool } from "./run.ts"
 import { describeSelector, Selector } from "./selector.ts"
 
-/** Blocks are never asked for in ranges. */
+/** This source reads no ranges. */
 const NO_RANGE = 1
 
 /** Watches transactions and calls of an EVM chain while they wait to be mined. */

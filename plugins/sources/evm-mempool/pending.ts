@@ -2,13 +2,13 @@ import { optionalInteger, optionalQuantity } from "../evm-rpc/wire/optional.ts"
 import { readTransaction, type Transaction } from "../evm-rpc/wire/transactions.ts"
 import { readObject } from "../evm-rpc/wire/values.ts"
 
-/** A transaction that waits to be mined, as its sender signed it. What its type does not have is null. */
+/** A signed transaction that is not mined yet. Fields that its type lacks are null. */
 export interface PendingTransaction {
   readonly hash: string
   /** The transaction itself, or each call of a batch. */
   readonly calls: ReadonlyArray<Transaction>
   readonly nonce: number | null
-  /** The most gas that it may use. */
+  /** The gas limit. */
   readonly gas: bigint | null
   /** In wei, like the two below. */
   readonly gasPrice: bigint | null
@@ -16,7 +16,7 @@ export interface PendingTransaction {
   readonly maxPriorityFeePerGas: bigint | null
 }
 
-/** Reads a transaction as a node tells it. Throws `MalformedAnswer`. */
+/** Throws `MalformedAnswer`. */
 export const readPending = (answer: unknown): PendingTransaction => {
   const raw = readObject(answer, "a pending transaction")
   const calls = readTransaction(raw, 0)

@@ -3,7 +3,7 @@ import { mayBeUnsupported, type RpcFailure } from "../evm-rpc/rpc/errors.ts"
 import type { RpcNode } from "../evm-rpc/rpc/nodes.ts"
 import { readChanges, readPool, type Sighting } from "./sighting.ts"
 
-/** How a node tells what is pending when it is asked: by a filter for news, or by all that is in its pool. */
+/** How a node is polled: for the changes of a filter, or for its whole pool. */
 type Method = { readonly _tag: "Filter"; readonly id: unknown } | { readonly _tag: "Pool" }
 
 const askPool = (node: RpcNode) =>
@@ -17,11 +17,11 @@ const askPool = (node: RpcNode) =>
     ),
   )
 
-/** Asks nodes what is pending, each in the way that it offers. */
+/** Polls each node for pending transactions with the method that it supports. */
 export class Polls {
   readonly #methods = new Map<RpcNode, Method>()
 
-  /** What came since the node was asked last, or all that is pending. */
+  /** Returns the transactions since the node's last poll, or its whole pool. */
   readonly ask = Effect.fnUntraced(function* (
     this: Polls,
     node: RpcNode,
@@ -30,7 +30,7 @@ export class Polls {
     if (known !== undefined) {
       const sightings = yield* Effect.result(this.#askBy(known, node))
       if (Result.isSuccess(sightings)) return sightings.success
-      // A node forgets a filter that nobody asked for a while, and all of them when it starts.
+      // A node drops filters that are unused for a while, and all filters when it restarts.
       this.#methods.delete(node)
       if (!mayBeUnsupported(sightings.failure)) return yield* sightings.failure
     }

@@ -8,12 +8,12 @@ import type { PendingTransaction } from "./pending.ts"
 import { compileRouting, type Routing } from "./routing.ts"
 import type { Selector } from "./selector.ts"
 
-/** Transactions of one batch. */
+/** Transactions per batch. */
 const BATCH = 1000
 
 /**
- * Hands over pending transactions as they arrive, numbered from behind `resume`. A number is a place in this run's order
- * of arrival and nothing more: what was pending while nobody looked is not seen.
+ * Emits pending transactions as they arrive, numbered on from `resume`. The number only gives the order of arrival:
+ * transactions that were pending while the network was stopped are missed.
  */
 export const runMempool = Effect.fnUntraced(function* (
   feed: PendingFeed,

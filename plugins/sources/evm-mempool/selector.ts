@@ -11,11 +11,11 @@ import {
   type WatchedTransactions,
 } from "../evm-rpc/selectors/transaction.ts"
 
-/** What a monitor looks for among pending transactions: written as for `evm-rpc`. */
+/** Selectors have the same form as those of `evm-rpc`. */
 export const Selector = Schema.Union([CallSelector, TransactionSelector])
 export type Selector = typeof Selector.Type
 
-/** Understands a selector, or tells everything that is wrong with it. */
+/** Parses a selector, or returns all its problems. */
 export const readSelector = (
   selector: Selector,
 ): WatchedCalls | WatchedTransactions | { readonly problems: ReadonlyArray<Problem> } => {
@@ -30,7 +30,7 @@ export const readSelector = (
   return { problems: "problems" in watched ? [...watched.problems, problem] : [problem] }
 }
 
-/** The transaction of an event: it has no place on the chain yet, but it says what it pays to get one. */
+/** A pending transaction has no position on the chain yet, but has the fees that it offers. */
 const transaction: RecordType = {
   kind: "record",
   fields: {
@@ -53,7 +53,7 @@ const transactionDescription: SelectorDescription = {
   identity: ["transaction.hash"],
 }
 
-/** Checks a selector and says what it yields. */
+/** Checks a selector and describes the fields of its events. */
 export const describeSelector = (
   selector: Selector,
 ): SelectorDescription | { readonly problems: ReadonlyArray<Problem> } => {

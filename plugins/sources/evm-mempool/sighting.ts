@@ -1,16 +1,16 @@
 import { MalformedAnswer, readHash, readObject } from "../evm-rpc/wire/values.ts"
 import { type PendingTransaction, readPending } from "./pending.ts"
 
-/** What a node says of a transaction: its hash, or all of it. */
+/** A pending transaction as a node reports it: its hash, or the whole transaction. */
 export type Sighting = string | PendingTransaction
 
 export const hashOf = (sighting: Sighting): string => (typeof sighting === "string" ? sighting : sighting.hash)
 
-/** Throws `MalformedAnswer`, like those below. */
+/** Throws `MalformedAnswer`, like the other readers in this file. */
 export const readSighting = (one: unknown): Sighting =>
   typeof one === "string" ? readHash(one, "the hash of a transaction") : readPending(one)
 
-/** What a filter answers. */
+/** Reads the result of `eth_getFilterChanges`. */
 export const readChanges = (answer: unknown): ReadonlyArray<Sighting> => {
   if (!Array.isArray(answer))
     throw new MalformedAnswer("the changes of a filter should be a list, but are something else")

@@ -7,8 +7,8 @@ import type { Nodes } from "../evm-rpc/rpc/nodes.ts"
 const INTERVALS = 5
 
 /**
- * Blocks with transactions that must pass. Nodes that have shown a pending transaction get more: a quiet chain may have
- * only system or private transactions for a while.
+ * Blocks with transactions that are mined before the silence is an error. The limit is higher once a pending
+ * transaction was seen: a quiet chain may have only system or private transactions for a while.
  */
 const BLOCKS = { neverSeen: 3, seenBefore: 20 } as const
 
@@ -21,7 +21,7 @@ export class SilenceWatch {
   readonly #pollMs: number
   #limit: number = BLOCKS.neverSeen
   #hasNews = false
-  /** The newest block that was checked in this silence. */
+  /** The newest block checked since the last pending transaction. */
   #checked: number | null = null
   #blocks = 0
 
@@ -46,7 +46,7 @@ export class SilenceWatch {
   readonly run: Effect.Effect<never> = Effect.gen({ self: this }, function* () {
     const isSilent = !this.#hasNews
     this.#hasNews = false
-    // The feed reports nodes that fail; one that only serves no blocks is still good for it.
+    // The feed reports failing nodes itself, and does not need a node to serve blocks.
     if (isSilent && this.error === null) yield* Effect.ignore(this.#countBlocks)
     yield* Effect.sleep(INTERVALS * this.#pollMs)
   }).pipe(Effect.forever)

@@ -10,7 +10,6 @@ const orElse =
 
 const between = (minimum: number, maximum: number) => Schema.Int.check(Schema.isBetween({ minimum, maximum }))
 
-/** A kind of URL that the config may name. */
 interface UrlKind {
   readonly schemes: ReadonlyArray<string>
   readonly words: string
@@ -54,8 +53,8 @@ const Confirmations = Schema.Union([
 ])
 
 /**
- * The config of an `evm-rpc` network. `start` is the first block that is watched; `ws_url` tells of new blocks early; with
- * `audit` the logs of blocks that were handed over are compared with the blocks' receipts.
+ * The config of an `evm-rpc` network. `start` is the first block to watch. `ws_url` announces new blocks between polls.
+ * `audit` compares emitted logs with the receipts of their blocks.
  */
 export const Config = Schema.Struct({
   chain_id: between(1, Number.MAX_SAFE_INTEGER),
@@ -73,11 +72,11 @@ export const Config = Schema.Struct({
 }).check(hasNodeUrl)
 export type Config = typeof Config.Type
 
-/** Where a node answers. `label` names it in logs and errors and holds nothing secret. */
+/** The address of a node. `label` names it in logs and errors and contains no secret. */
 export interface Endpoint {
   readonly label: string
   readonly url: Redacted.Redacted<URL>
-  /** Parts of the URL that may be keys; they are cut out of everything that a node or the network says. */
+  /** Parts of the URL that may be API keys. They are redacted from all messages. */
   readonly secrets: ReadonlyArray<string>
 }
 
@@ -111,15 +110,14 @@ const resolveEndpoint = Effect.fnUntraced(function* (
   return { label: text, url: Redacted.make(url), secrets: secretsOf(url, true) }
 })
 
-/** Where a network's chain is read. */
 export interface Endpoints {
-  /** In the order in which they are preferred. */
+  /** The nodes, in order of preference. */
   readonly http: ReadonlyArray<Endpoint>
-  /** The WebSocket that tells of new blocks; null without one. */
+  /** Null without `ws_url`. */
   readonly socket: Endpoint | null
 }
 
-/** Resolves `url`, `urls` and `ws_url`; all problems are refused together. */
+/** Resolves `url`, `urls` and `ws_url`. Fails with all problems at once. */
 export const resolveEndpoints = Effect.fnUntraced(function* (
   config: Pick<Config, "url" | "urls" | "ws_url">,
 ): Effect.fn.Return<Endpoints, PluginRefused, Secrets> {
@@ -136,7 +134,7 @@ export const resolveEndpoints = Effect.fnUntraced(function* (
   return { http, socket: sockets[0] ?? null }
 })
 
-/** Where `start` lies: a block number, or so many blocks behind the newest. */
+/** A parsed `start`: a block number, or a number of blocks before the head. */
 export type StartAt =
   | { readonly _tag: "Block"; readonly number: number }
   | { readonly _tag: "BeforeHead"; readonly blocks: number }

@@ -28,13 +28,13 @@ import type { Nodes, RpcNode } from "./rpc/nodes.ts"
 import type { Selector } from "./selectors/selector.ts"
 import type { Header } from "./wire/header.ts"
 
-/** Hashes of handed-over blocks that are kept at least, to find where a fork began. */
+/** The minimum number of emitted block hashes that are kept to find where a fork began. */
 const KEPT_HASHES = 2048
 
 /** Ranges that are read before the head is asked for again. */
 const ROUND_RANGES = 64
 
-/** What one step came to: the run's end, or whether there may be more to read at once. */
+/** The result of a step: the run's outcome, `Advanced` if more may be ready to read, or `Idle`. */
 type Step = SourceOutcome | { readonly _tag: "Advanced" | "Idle"; readonly error: string | null }
 
 const advanced: Step = { _tag: "Advanced", error: null }
@@ -50,7 +50,7 @@ interface FollowerParts {
   readonly run: SourceRun<Selector>
 }
 
-/** The state of one run. */
+/** Follows the chain for one run. Each `step` polls the head, checks for a reorganisation and emits the next blocks. */
 export class Follower {
   readonly #chain: Chain
   readonly #nodes: Nodes
@@ -68,11 +68,10 @@ export class Follower {
   readonly #standstill: Standstill
   readonly #ahead: RangesAhead
   readonly agreement: Agreement
-  /** Null without one. */
   readonly audit: Audit | null
   #cursor: Cursor
   #verified = false
-  /** Whether the newest block that was handed over lies deeper than a reorganisation is expected to reach. */
+  /** Whether the newest block that was emitted lies deeper than a reorganisation is expected to reach. */
   #isDeep = false
   #lastSeen: Header | undefined = undefined
   #highest = -1
@@ -89,7 +88,7 @@ export class Follower {
     const start = run.resume.start ?? startOf(0)
     this.#past = new FactoryPast(chain, nodes, this.#factories, start, config.requests_per_second)
     this.#routing = routingOf(run.interests, this.#factories)
-    // Near the head each block has a hash: what can be taken back lies within as many as that.
+    // Keep a hash for every block whose matches can still be retracted.
     this.#known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
     this.#confirmations = new Confirmations(config.confirmations, nodes, run.resume.records, (id) => this.#record(id))
     this.#poller = new HeadPoller(chain, config, announcements, this.#confirmations)
@@ -109,7 +108,7 @@ export class Follower {
     this.#cursor = run.resume.cursor
   }
 
-  /** The first block that was not handed over whole. */
+  /** The first block that is not completely emitted. */
   get #next(): number {
     return nextOf(this.#cursor)
   }
@@ -119,7 +118,7 @@ export class Follower {
     return Effect.raceFirst(this.#poller.wait(this.#isSettled), this.agreement.due)
   }
 
-  /** Looks at the head once and reads the next piece behind it, if there is one. */
+  /** Polls the head once and reads the next confirmed blocks, if there are any. */
   readonly step: Effect.Effect<Step, RpcFailure | SourceRefused> = Effect.gen({ self: this }, function* () {
     this.#isSettled = false
     if (!this.#verified || this.agreement.isDue) {
@@ -159,13 +158,13 @@ export class Follower {
     return this.#past.isKnown || step._tag === "Invalidated" ? step : yield* this.#readPast(latest, step)
   })
 
-  /** Whether nothing was ever handed over, so that nobody is kept waiting. */
+  /** Whether nothing was emitted yet. If so, factories are scanned first, since that interrupts no monitor. */
   get #isAtStart(): boolean {
     const { start } = this.#run.resume
     return start !== null && compareCursors(this.#cursor, start) === 0
   }
 
-  /** Reads a piece of the past of factories, beside the `step` that was taken; in its place if there is none. */
+  /** Scans a piece of the factories' past after `step`, or in place of a step if that is null. */
   readonly #readPast = Effect.fnUntraced(function* (this: Follower, latest: Header, step: Step | null) {
     const deepEnd = latest.number - nearBlocks(this.#config)
     const before = yield* this.#routing
@@ -173,11 +172,11 @@ export class Follower {
     const hasRead = read !== null
     if (hasRead) {
       const empty = { events: [], upTo: this.#cursor }
-      // A monitor takes effect with the last of these, which says that all is known: none may be before what it stands for.
+      // The last batch marks the scan as complete and activates the monitor, so all children must be stored by then.
       while (this.#factories.exceedsBatch)
         yield* this.#emit({ ...empty, resume: [], interests: before.version, pending: before.pending }, "some")
       const { version, pending } = yield* this.#routing
-      // What was handed over before has its hashes; what lies before the first of it has none yet.
+      // Emitted blocks already have anchors. Blocks before the network's start have none yet.
       const resume = step === null ? read : []
       yield* this.#emit({ ...empty, resume, interests: version, pending }, "all")
     }
@@ -189,14 +188,17 @@ export class Follower {
     return Effect.map(this.#watch.error, (stall) => ({ _tag: "Idle", error: this.#confirmations.error ?? stall }))
   }
 
-  /** Stores a fact about the chain. It lies at the network's start, so that no reorganisation removes it. */
+  /** Stores a fact about the chain. Its cursor is the network's start, so that no reorganisation removes it. */
   readonly #record = Effect.fnUntraced(function* (this: Follower, id: RecordId) {
     const { version, pending } = yield* this.#routing
     const records = [{ ...id, cursor: minCursor(this.#run.resume.start ?? startOf(0), this.#cursor) }]
     yield* this.#emit({ events: [], upTo: this.#cursor, resume: [], interests: version, pending, records }, "all")
   })
 
-  /** A lower head is no reorganisation; another hash at a height that was handed over, or in place of the head, may be. */
+  /**
+   * A different hash at an emitted height, or in place of the last head, may be a reorganisation. A lower head alone is
+   * not.
+   */
   #isSuspect(latest: Header): boolean {
     const ours = this.#known.hashOf(latest.number)
     if (ours !== undefined) return ours !== latest.hash
@@ -204,7 +206,7 @@ export class Follower {
     return last !== undefined && latest.hash !== last.hash && latest.number <= last.number
   }
 
-  /** Checks a head when blocks up to it cannot be read: who made it up is left aside, and what was told of it is void. */
+  /** Checks a head whose blocks cannot be read. If the node is benched for it, that head is discarded. */
   #prove(by: RpcNode, latest: Header): Effect.Effect<void, RpcFailure> {
     return Effect.suspend(() => {
       const count = Math.max(0, Math.min(NEAR_BATCH, latest.number - this.#next))
@@ -232,7 +234,7 @@ export class Follower {
     return Effect.flatMap(emitted, () => this.audit?.add(read, from, after) ?? Effect.void)
   }
 
-  /** Hands a batch over, with what is to be recorded of factories. */
+  /** Emits a batch together with the waiting records of factories. */
   #emit(batch: SourceBatch, how: "all" | "some"): Effect.Effect<void> {
     const { records, forget } = this.#factories.drain(how)
     const whole = {
@@ -247,7 +249,10 @@ export class Follower {
     })
   }
 
-  /** No variable of a loop holds what was read: the garbage collector would copy it while the next range is read. */
+  /**
+   * A separate method, so that no loop variable keeps a range alive for the garbage collector to copy during the next
+   * read.
+   */
   #emitNextRange(deepEnd: number): Effect.Effect<SourceOutcome | null, RpcFailure | SourceRefused> {
     return this.#ahead.next({ from: this.#next, to: deepEnd }, this.#routing).pipe(
       Effect.flatMap((read) => {
@@ -266,7 +271,7 @@ export class Follower {
     )
   }
 
-  /** What a provider read does not go on from what was handed over: one of the two is of a fork. */
+  /** Handles a range that does not link to the emitted blocks. One of the two is on an orphaned fork. */
   readonly #checkUnlinked = Effect.fnUntraced(function* (this: Follower, by: RpcNode) {
     const what = `its block ${this.#next} does not go on from the block before it that was read`
     return (yield* this.#forks.checkUnlinked(by, what)) ?? (yield* changed(by, what))
@@ -274,7 +279,7 @@ export class Follower {
 
   readonly #readDeep = Effect.fnUntraced(function* (this: Follower, deepEnd: number) {
     if (!this.#isDeep) {
-      // The chain went far ahead while nobody could look: a fork of what was handed over shows at once.
+      // The chain advanced far since the last read, so check the emitted blocks for a reorganisation first.
       const invalidated = yield* this.#forks.check
       if (invalidated !== null) return invalidated
       this.#isDeep = true
@@ -312,7 +317,7 @@ export class Follower {
     return this.#next <= poll.last ? advanced : idle
   })
 
-  /** Whether a block of such a parent goes on where the known ones end. */
+  /** True unless the block before this one was emitted with a hash other than `parentHash`. */
   #linksToEmitted(block: number, parentHash: string): boolean {
     return (this.#known.hashOf(block - 1) ?? parentHash) === parentHash
   }

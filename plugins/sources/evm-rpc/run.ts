@@ -14,7 +14,7 @@ import type { Selector } from "./selectors/selector.ts"
 /** Reads fail while the chain reorganises, so missing blocks are reported only after this many failures in a row. */
 const SILENT_FAILURES = 3
 
-/** Follows the chain behind `resume` until a fork cuts into what was handed over. Waits out whatever else goes wrong. */
+/** Follows the chain after `resume` until a reorganisation replaces emitted blocks. Reports and retries RPC failures. */
 export const runChain = Effect.fnUntraced(function* (
   chain: Chain,
   nodes: Nodes,

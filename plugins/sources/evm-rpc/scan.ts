@@ -16,7 +16,7 @@ import type { RpcFailure } from "./rpc/errors.ts"
 import type { Nodes } from "./rpc/nodes.ts"
 import type { Selector } from "./selectors/selector.ts"
 
-/** A person waits for the answer, so the reads of a scan are not repeated for ever. */
+/** A user waits for the result, so retries are limited. */
 const ATTEMPTS = 4
 
 /** The blocks `from` to `to`, both included. */
@@ -29,8 +29,8 @@ interface Range {
 }
 
 /**
- * Reads a closed range in order. What a reorganisation replaces meanwhile is read again, a few times. Fails if the range is
- * not on the chain yet, a provider stays away, or blocks that were yielded are not there any more.
+ * Reads an inclusive range in order, with a few retries if the chain reorganises meanwhile. Fails if the range is not
+ * mined yet, the nodes stay unavailable, or blocks that were already yielded are replaced.
  */
 export const scanChain = (
   chain: Chain,
@@ -54,7 +54,7 @@ const scanOnce = (
   /** The last block that was yielded. */
   let last: Anchor | undefined
 
-  /** Blocks that a reorganisation may replace are yielded together, once all of them are of one chain. */
+  /** Blocks that a reorganisation may replace are yielded together, once all are known to be on one fork. */
   const near = Effect.fnUntraced(function* (head: number) {
     const next = Math.min(range.to, at + NEAR_BATCH - 1)
     const end = next <= head - NEAR_BLOCKS ? next : range.to
@@ -80,7 +80,7 @@ const scanOnce = (
       )
     })
 
-  /** Makes the contracts known that factories made before the range. */
+  /** Finds the children that factories created before the range. */
   const readPast = Effect.fnUntraced(function* (deepEnd: number) {
     yield* routing
     const before = startOf(range.from)
@@ -101,7 +101,7 @@ const scanOnce = (
     }
   })
 
-  /** What is left, by what the head is now. */
+  /** Reads the next part of the range, depending on the current head. */
   const rest = Effect.gen(function* () {
     const { latest } = yield* chain.tagged([])
     if (latest.number < range.to)
@@ -115,7 +115,7 @@ const scanOnce = (
     return Stream.fromIterableEffect(near(latest.number))
   })
 
-  /** Batches until one read fails; then again behind the last batch. */
+  /** Streams batches, and resumes after the last one when a read fails. */
   const pull = (failures: number): Stream.Stream<SourceBatch, SourceError> =>
     Stream.suspend(() => {
       if (at > range.to) return Stream.empty

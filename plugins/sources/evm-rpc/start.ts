@@ -14,7 +14,7 @@ const isMissing = (error: RpcFailure | SourceRefused): boolean =>
 
 const unavailable = ({ reason }: RpcFailure) => Effect.fail(new SourceUnavailable({ reason }))
 
-/** `start` in one spelling, so that 0 in place of "earliest" is no change. */
+/** Normalises `start`, so that replacing "earliest" with 0 does not count as a change. */
 export const configuredStart = (config: Config): ConfiguredStart => {
   const start = readStart(config.start)
   return start._tag === "Block"
@@ -32,7 +32,7 @@ export const resolveStart = Effect.fnUntraced(function* (
   const start = readStart(config.start)
   const earliest = findFirstBlock(nodes).pipe(Effect.map(startOf), Effect.catchTag("RpcFailure", unavailable))
   if (start._tag === "Block") return start.number === 0 ? yield* earliest : startOf(start.number)
-  // The start is kept for good: a head from nowhere would leave out everything up to it.
+  // The start is stored permanently, and a false head would skip every block up to it.
   const { latest } = yield* chain.tagged([]).pipe(
     Effect.tap(({ latest, by }) => proveHead(chain, nodes, by, latest)),
     Effect.retry({ times: nodes.list.length - 1, while: isMissing }),

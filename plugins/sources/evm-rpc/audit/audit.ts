@@ -16,16 +16,16 @@ import { fingerprint } from "../wire/log-identity.ts"
 import type { Log } from "../wire/logs.ts"
 import { AuditQueue, type Due, emittedByEarlierRun, emittedRange, type EmittedRange, unseen } from "./queue.ts"
 
-/** Blocks whose receipts are asked for in one request: those of one can be a megabyte. */
+/** Blocks per request. The receipts of one block can take a megabyte. */
 const AT_ONCE = 8
 
-/** Requests that are under way at the same time while there is much to compare. */
+/** Concurrent requests for receipts. */
 const REQUESTS = 4
 
-/** Blocks this close to the head are left alone: a node may have a block before it has its receipts. */
+/** Blocks this close to the head are audited later: a node may have a block before it has its receipts. */
 const LAG = 3
 
-/** Blocks that no node has as they were handed over are asked for so often. */
+/** Attempts before a block is skipped because no node serves its emitted version. */
 const TRIES = 5
 
 const omitted = Metric.counter("blockwatcher_rpc_omitted_logs_total", {
@@ -38,16 +38,15 @@ const unaudited = Metric.counter("blockwatcher_rpc_unaudited_blocks_total", {
   incremental: true,
 })
 
-/** What the receipts of blocks hold beyond what was handed over. */
+/** The logs that receipts contain and that were not emitted. */
 interface Comparison {
   readonly missed: ReadonlyArray<Log>
   readonly timestamps: ReadonlyMap<number, number | null>
 }
 
 /**
- * Compares the logs that were handed over with the receipts of their blocks, and hands over what was left out. It keeps a
- * few blocks behind the head, and is in nobody's way but that of ranges far from the head, which wait for it as long as it
- * makes progress.
+ * Compares emitted logs with the receipts of their blocks, and emits the missing ones late. The audit trails the head
+ * by a few blocks. Only a backfill waits for it, and only while the audit makes progress.
  */
 export class Audit {
   readonly #nodes: Nodes
@@ -57,7 +56,7 @@ export class Audit {
   readonly #queue = new AuditQueue()
   readonly #arrived = Latch.makeUnsafe(false)
   readonly #room = Latch.makeUnsafe(true)
-  /** Contracts of factories that nobody knew of, with the hashes of their blocks, until they are handed over. */
+  /** Newly found children of factories, with the hashes of their blocks, until they are emitted. */
   #made: ReadonlyArray<{ readonly record: SourceRecord; readonly anchor: Anchor }> = []
   #highest = -1
   #failures = 0
@@ -72,18 +71,18 @@ export class Audit {
     if (before !== null) this.#queue.add(before)
   }
 
-  /** Completes when there is room for more; at once if the audit makes no progress. */
+  /** Completes when the queue has room, or at once if the audit is failing. */
   get room(): Effect.Effect<void> {
     return this.#room.await
   }
 
-  /** The newest block of the chain, which never falls. */
+  /** Sets the head of the chain. */
   head(number: number): void {
     this.#highest = number - LAG
     this.#arrived.openUnsafe()
   }
 
-  /** Takes note of a batch that was handed over. */
+  /** Queues an emitted batch. */
   add(read: ReadBatch, from: number, after: Cursor): Effect.Effect<void> {
     if (this.#isOff || read.routing.logs.filters.length === 0) return Effect.void
     this.#queue.add(emittedRange(read, from, after))
@@ -96,10 +95,10 @@ export class Audit {
     return this.#skip(this.#queue.dropOldest(), "the audit is too far behind")
   }
 
-  /** Compares until no node can be asked any more. */
+  /** Runs the audit. Ends only if no node supports receipts. */
   readonly compare: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
     for (;;) {
-      // Blocks that cannot be compared are found one by one.
+      // After a failure, go block by block to isolate the one that cannot be compared.
       const due = this.#queue.next(this.#failures === 0 ? AT_ONCE * REQUESTS : 1, this.#highest)
       if (due === null) {
         this.#arrived.closeUnsafe()
@@ -162,7 +161,7 @@ export class Audit {
     const compared = yield* Effect.forEach(groups, (group) => this.#compareOn(group, routing), {
       concurrency: REQUESTS,
     })
-    // The logs of contracts that nobody knew of concern someone, too: from their creation on, in these blocks and later ones.
+    // New children were found, so their logs in these blocks are wanted too.
     if (this.#made.length > before) return yield* this.#compareBlocks(due)
     const missed = compared.flatMap((one) => one.missed)
     const made = this.#made
@@ -186,13 +185,13 @@ export class Audit {
     return routing === null ? this.#routing : Effect.succeed(routing)
   }
 
-  /** So few that the other requests of a provider that may be asked seldom need not wait long. */
+  /** Fewer under a rate limit, so that the node's other requests do not wait long. */
   get #blocksAtOnce(): number {
     const { requests_per_second: perSecond } = this.#config
     return perSecond === undefined ? AT_ONCE : Math.min(AT_ONCE, Math.max(1, Math.floor(perSecond / 4)))
   }
 
-  /** Asks another provider than the one whose answer is compared, if one is well. */
+  /** Prefers a healthy node other than the one whose answer is audited. */
   #compareOn({ piece, from, to }: Due, routing: Routing): Effect.Effect<Comparison, RpcFailure | SourceRefused> {
     const blocks = { from, to, end: piece.to, hashes: piece.hashes }
     const { by } = piece

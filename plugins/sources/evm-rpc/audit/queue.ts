@@ -8,31 +8,30 @@ import { identityOf, type LogIdentity, newLogs } from "../wire/log-identity.ts"
 import { cursorOfLog, FIRST_LOG } from "../wire/log-position.ts"
 import type { Log } from "../wire/logs.ts"
 
-/** Blocks that were handed over, and what is known about them. */
 export interface EmittedRange extends Range {
-  /** Null for what an earlier run handed over: for the interests of today. */
+  /** Null for blocks that an earlier run emitted. They are audited with the current interests. */
   readonly routing: Routing | null
-  /** The hashes that are known; that of the last block always is. */
+  /** The known hashes, always including that of the last block. */
   readonly hashes: ReadonlyMap<number, string>
   /** Logs at or before it belong to an earlier batch. */
   readonly after: Cursor
-  /** The logs that concerned someone, by block; null if nobody knows any more. */
+  /** The emitted logs by block; null if an earlier run emitted them. */
   readonly seen: ReadonlyMap<number, ReadonlyArray<LogIdentity>> | null
-  /** Who answered them. */
+  /** The node that returned the logs. */
   readonly by: RpcNode | null
 }
 
-/** The next blocks to compare, of one piece. */
+/** The next blocks to compare, all from one emitted range. */
 export interface Due extends Range {
   readonly piece: EmittedRange
 }
 
-/** Blocks whose comparison may be outstanding, unless they are of one range. */
+/** How many blocks the queue holds. A single range may exceed this. */
 const CAPACITY = 1024
 
 /**
- * So many blocks that an earlier run handed over last are compared anew: of those near the head, whose hashes are all recorded,
- * fewer, since the comparison keeps up there.
+ * How many of an earlier run's last blocks are audited again. Fewer are needed near the head, where every hash is
+ * stored and the audit keeps up.
  */
 const RECHECKED = { near: 64, deep: CAPACITY } as const
 
@@ -42,7 +41,7 @@ const positionOf = (block: number, index: number): number => block * 2 ** 22 + i
 export const unseen = ({ seen }: EmittedRange, logs: ReadonlyArray<Log>): ReadonlyArray<Log> =>
   [...Map.groupBy(logs, ({ block }) => block)].flatMap(([block, own]) => newLogs(seen?.get(block) ?? [], own))
 
-/** What was handed over in a batch that began at `from`. */
+/** Describes an emitted batch that began at `from`. */
 export const emittedRange = ({ batch, logs, by, routing }: ReadBatch, from: number, after: Cursor): EmittedRange => {
   const positions = new Set<number>()
   for (const { cursor } of batch.events)
@@ -66,8 +65,8 @@ export const emittedRange = ({ batch, logs, by, routing }: ReadBatch, from: numb
 }
 
 /**
- * What an earlier run handed over and may not have compared; null if nothing is known. Blocks at and below the oldest
- * recorded hash are left out: their matches may be pruned, and would be taken for new ones.
+ * The blocks that an earlier run emitted and may not have audited; null if unknown. Blocks up to the oldest anchor are
+ * excluded: their matches may be pruned, and would then look new.
  */
 export const emittedByEarlierRun = (anchors: ReadonlyArray<Anchor>): EmittedRange | null => {
   const newest = anchors[0]
@@ -86,7 +85,7 @@ export const emittedByEarlierRun = (anchors: ReadonlyArray<Anchor>): EmittedRang
   }
 }
 
-/** What was handed over and is still to be compared, in order. */
+/** The emitted blocks that are still to be audited, in order. */
 export class AuditQueue {
   readonly #pieces: Array<EmittedRange> = []
   /** Blocks of the first piece that are done. */
@@ -102,7 +101,7 @@ export class AuditQueue {
     return this.#pieces.length > 1 && this.#blocks > CAPACITY
   }
 
-  /** The next blocks, at most so many and none above `highest`; null if there are none. */
+  /** Up to `most` next blocks, none after `highest`; null if there are none. */
   next(most: number, highest: number): Due | null {
     const piece = this.#pieces[0]
     if (piece === undefined) return null
@@ -111,7 +110,7 @@ export class AuditQueue {
     return to < from ? null : { piece, from, to }
   }
 
-  /** These blocks are done with. */
+  /** Marks these blocks as done. */
   advance({ piece, from, to }: Due): void {
     if (this.#pieces[0] !== piece) return
     const blocks = to - from + 1
@@ -122,7 +121,7 @@ export class AuditQueue {
     this.#done = 0
   }
 
-  /** Leaves out the oldest pieces until there is room; answers how many blocks that were. */
+  /** Drops the oldest pieces until there is room. Returns the number of dropped blocks. */
   dropOldest(): number {
     const before = this.#blocks
     while (this.isFull) {

@@ -18,10 +18,10 @@ import type { Log } from "../wire/logs.ts"
 /** Blocks that are read together. */
 const BLOCKS = 32
 
-/** Requests for receipts that run at the same time. */
+/** Concurrent requests for receipts. */
 const REQUESTS = 4
 
-/** A person waits for the answer, so a read is not repeated for ever. */
+/** A user waits for the result, so retries are limited. */
 const ATTEMPTS = 4
 
 const withRetries = <A>(read: Reading<A>, attempt = 1): Reading<A> =>

@@ -9,18 +9,18 @@ import { askNodes, type Ballot, collectBallots } from "./ballots.ts"
 import type { HashWindow } from "./hash-window.ts"
 import { describeDispute, type Dispute, Majority } from "./majority.ts"
 
-/** The other nodes are compared with the polled one this often while blocks come: the shorter of the two. */
+/** How often the other nodes are compared with the polled one while the head moves. The shorter time applies. */
 const SURVEY = { ms: 5000, polls: 50 } as const
 
-/** The first repeat of a disputed vote, as a part of the survey's interval. It doubles up to twice that interval. */
+/** The wait before a disputed vote is repeated, as a fraction of the survey interval. It doubles, up to two intervals. */
 const FIRST_REPEAT = 0.04
 
-/** Nodes see a reorganisation at different moments: a dispute is reported once it has lasted this part of the interval. */
+/** Nodes see a reorganisation at different times, so a dispute is reported only after this fraction of the interval. */
 const REPORTED_AFTER = 0.5
 
 /** The result of a vote. */
 export interface Verdict {
-  /** The nodes whose fork replaces emitted blocks; none if those blocks stand. */
+  /** The nodes whose fork replaces emitted blocks; empty if those blocks are still canonical. */
   readonly replacing: ReadonlyArray<RpcNode>
   /** A node that contradicted emitted blocks at first, and then did not. */
   readonly wavering: RpcNode | undefined
@@ -58,7 +58,7 @@ export class Agreement {
     return this.#due.isOpen()
   }
 
-  /** Which nodes disagree; null if none has for long. */
+  /** Describes a lasting dispute; null if there is none. */
   get error(): string | null {
     return this.#error
   }

@@ -11,7 +11,7 @@ export type Invalidated = Extract<SourceOutcome, { readonly _tag: "Invalidated" 
 /** The most blocks that are compared in one request. */
 const STEP = 32
 
-/** Compares emitted blocks with a node's, from `highest` back to the first that the node has too. */
+/** Compares emitted blocks with a node's, from `highest` back to the first block that they share. */
 export const compareOn = Effect.fnUntraced(function* (
   chain: Chain,
   node: RpcNode,
@@ -21,7 +21,7 @@ export const compareOn = Effect.fnUntraced(function* (
   let rest = known.newestFirst.filter(({ primary }) => primary <= highest)
   const compared: Array<Comparison> = []
   while (rest.length > 0 && compareHistory(compared).common === undefined) {
-    // Usually one of the first two still stands. One call of a request is for the head.
+    // Usually one of the first two is still canonical. Each request also needs one call for the head.
     const step = rest.slice(0, compared.length === 0 ? 2 : Math.min(STEP, Math.max(3, node.client.batchSize - 1)))
     const { latest, headers } = yield* chain.headersOn(
       node,

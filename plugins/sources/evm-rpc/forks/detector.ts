@@ -9,7 +9,7 @@ import type { Agreement } from "./agreement.ts"
 import { compareOn, type Invalidated, invalidation } from "./common-ancestor.ts"
 import type { Divergence, HashWindow } from "./hash-window.ts"
 
-/** Null if the emitted blocks stand, or no reorganisation is confirmed yet. */
+/** Null if the emitted blocks are canonical, or no reorganisation is confirmed yet. */
 type Check = Effect.Effect<Invalidated | null, RpcFailure | SourceRefused>
 
 interface ForkDetectorParts {
@@ -83,7 +83,7 @@ export class ForkDetector {
     )
   }
 
-  /** Finds where the fork of `nodes` begins. */
+  /** Finds where the fork of `reporters` begins. */
   readonly #confirm = Effect.fnUntraced(function* (
     this: ForkDetector,
     reporters: ReadonlyArray<RpcNode>,
@@ -98,7 +98,8 @@ export class ForkDetector {
     )
     if (found.intact) return yield* this.#notConfirmed(by)
     const outcome = invalidation([found, ...earlier], known)
-    // Nothing of this run would stay: the node may alternate between two forks, and may have ended the last run as well.
+    // This would invalidate the whole run. The node may alternate between two forks, and may have ended the last run
+    // too.
     if (reporters.length === 1 && !this.#hasAskedAnother && compareCursors(outcome.from, begin) === 0) {
       this.#hasAskedAnother = yield* this.#preferAnother(by, "every block since the last reorganisation is gone again")
       if (this.#hasAskedAnother) return null

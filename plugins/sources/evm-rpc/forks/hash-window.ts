@@ -1,6 +1,6 @@
 import type { Anchor } from "../../../../core/plugin/source.ts"
 
-/** The hashes of blocks that were handed over, newest last; the oldest are forgotten beyond the limit. */
+/** The hashes of emitted blocks, newest last. The oldest are dropped at the limit. */
 export class HashWindow {
   readonly #hashes = new Map<number, string>()
   readonly #limit: number
@@ -11,7 +11,7 @@ export class HashWindow {
     for (const anchor of anchors.toSorted((a, b) => a.primary - b.primary)) this.put(anchor)
   }
 
-  /** Adds the hash of a block that is higher than all before. */
+  /** Adds the hash of a block after all known ones. */
   put({ primary, hash }: Anchor): void {
     this.#newest = { primary, hash }
     this.#hashes.delete(primary)
@@ -36,7 +36,7 @@ export class HashWindow {
   }
 }
 
-/** A hash that is known beside the one that a provider answers now; null if it does not have the block. */
+/** The emitted hash and a node's current hash at one height. `theirs` is null if the node lacks the block. */
 export interface Comparison {
   readonly primary: number
   readonly ours: string
@@ -44,8 +44,8 @@ export interface Comparison {
 }
 
 /**
- * What comparisons say, newest first: `intact` unless a height that both have holds another hash. `common` is the
- * newest height with the same hash, undefined as long as none was compared.
+ * The result of comparing hashes. `intact` means that none differs. `common` is the newest height with the same hash,
+ * or undefined if none was found.
  */
 export interface Divergence {
   readonly intact: boolean
@@ -54,7 +54,7 @@ export interface Divergence {
   readonly common: number | undefined
 }
 
-/** Compares down to the newest common height; a block that the provider does not have proves nothing. */
+/** Compares down to the newest common height; a block that the node does not have proves nothing. */
 export const compareHistory = (newestFirst: ReadonlyArray<Comparison>): Divergence => {
   let lowestOther: Comparison | undefined
   for (const comparison of newestFirst) {

@@ -55,7 +55,7 @@ export class Majority {
   }
 
   /**
-   * Counts ballots. Returns the nodes whose fork replaces emitted blocks; none if those blocks stand.
+   * Counts ballots. Returns the nodes whose fork replaces emitted blocks; none if those blocks are still canonical.
    *
    * @param stallMs how long a fork may go without a new block before it counts as dead
    */
@@ -97,7 +97,7 @@ export class Majority {
     return isGrowing || rival.reach >= Math.min(ours.reach, this.#known.newest!.primary)
   }
 
-  /** The followed nodes keep their vote while they do not answer: an outage must not hand the network to the minority. */
+  /** Followed nodes keep their vote while they are down, so that an outage does not let the minority win. */
   #absent(ballots: ReadonlyArray<Ballot>): ReadonlyArray<Voter> {
     const votes = this.#disputes.flatMap(({ height, followed: { nodes, hash } }) =>
       nodes.map((node) => ({ node, height, hash })),

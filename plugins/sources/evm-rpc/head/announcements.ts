@@ -1,7 +1,6 @@
 import { Effect, Latch } from "effect"
 import { Recent } from "./recent.ts"
 
-/** A block as it is told that it is the newest. */
 export interface HeadId {
   readonly number: number
   readonly hash: string
@@ -11,13 +10,13 @@ export interface AnnouncedHead extends HeadId {
   readonly parentHash: string | null
 }
 
-/** Waits, in ms, before the polls that follow one which did not find an announced block: the node may be a moment late. */
+/** The waits between polls that do not find an announced block. The polled node may be slightly late. */
 const REPOLL_MS = [20, 40, 80, 160, 320, 640]
 
-/** Polls beyond those of the interval that may bring nothing until an announcement is found to be true. */
+/** Announcements are ignored after this many extra polls found nothing, until one proves true. */
 const TRUST = 16
 
-/** New blocks in a row that polls found and nobody announced: the socket is silent, or speaks of something else. */
+/** The socket counts as silent after polls found this many unannounced blocks in a row. */
 const UNANNOUNCED = 3
 
 /** Announced blocks that are remembered. */
@@ -28,8 +27,8 @@ const replaces = (head: AnnouncedHead, last: HeadId): boolean =>
   head.number <= last.number || (head.number === last.number + 1 && (head.parentHash ?? last.hash) !== last.hash)
 
 /**
- * What a WebSocket announces, weighed against what polls find. Announcements only end a wait early: what is not true of
- * them costs a few polls, then they are ignored until one of them is found by an ordinary poll.
+ * Checks the heads that a WebSocket announces against the results of polls. An announcement only ends a wait early.
+ * False ones cost a few polls; after that all are ignored until a regular poll confirms one.
  */
 export class HeadAnnouncements {
   readonly #announced = new Recent(REMEMBERED)
@@ -41,7 +40,7 @@ export class HeadAnnouncements {
   #isOpen = false
   /** Whether a poll began since the connection opened: blocks before that are never announced. */
   #isCaughtUp = false
-  /** Whether a block was not announced since the last one that was. It outlasts the connection. */
+  /** Whether a block went unannounced since the last confirmed announcement. Kept across connections. */
   #hasMissed = false
   #lastAnnounced: HeadId | null = null
   #polled: HeadId | null = null
@@ -55,17 +54,17 @@ export class HeadAnnouncements {
   #isEarly = false
   #isOverdue = false
 
-  /** Completes when an announcement of the present connection was found to be true. */
+  /** Completes when a poll confirms an announcement of the current connection. */
   get proof(): Effect.Effect<void> {
     return this.#proven.await
   }
 
-  /** An announced block that the next poll may find; null if there is none that is worth looking for. */
+  /** The announced block that the next poll may find; null if there is none or announcements are ignored. */
   get awaited(): HeadId | null {
     return this.#trust > 0 ? this.#awaited : null
   }
 
-  /** Whether an announced block could not be found since the last new one. */
+  /** Whether polls gave up on an announced block since the head last changed. */
   get isOverdue(): boolean {
     return this.#isOverdue
   }
@@ -85,7 +84,6 @@ export class HeadAnnouncements {
     return this.#silent.await
   }
 
-  /** A connection is open. */
   opened(): void {
     this.#isOpen = true
     this.#unannounced = 0
@@ -94,7 +92,6 @@ export class HeadAnnouncements {
     this.#silent.closeUnsafe()
   }
 
-  /** It is over. */
   closed(): void {
     if (this.isWorking) this.#lost.openUnsafe()
     this.#isOpen = false
@@ -102,7 +99,6 @@ export class HeadAnnouncements {
     this.#awaited = null
   }
 
-  /** The connection tells of a new block. */
   announce(head: AnnouncedHead): void {
     const last = this.#lastAnnounced ?? this.#polled
     const isFork = last !== null && !this.#announced.has(head.hash) && replaces(head, last)
@@ -118,7 +114,7 @@ export class HeadAnnouncements {
     }
   }
 
-  /** A poll begins: it answers all that was announced before. */
+  /** Called when a poll begins. That poll covers all earlier announcements. */
   polling(): void {
     this.#isCaughtUp = this.#isOpen
     this.#reorganised.closeUnsafe()
@@ -126,7 +122,7 @@ export class HeadAnnouncements {
     this.#arrived.closeUnsafe()
   }
 
-  /** A poll found this block to be the newest. */
+  /** Called with the head that a poll found. */
   polled(head: HeadId): void {
     const isNew = this.#polled?.hash !== head.hash
     if (isNew && this.#isOpen && this.#polled !== null && !this.#announced.has(head.hash)) this.#hasMissed = true

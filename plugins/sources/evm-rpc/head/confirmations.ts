@@ -44,7 +44,7 @@ export class Confirmations {
     return typeof this.#wanted === "number" ? [] : [this.#wanted]
   }
 
-  /** Whether the tag is missing and it is too early to tell why. */
+  /** Whether the tag is missing and it is too early to know why. */
   get isUndecided(): boolean {
     return this.#omissions > 0 && this.#omissions < OMISSIONS
   }
@@ -67,7 +67,7 @@ export class Confirmations {
     [tagged]: ReadonlyArray<Header | null>,
   ): Effect.fn.Return<number> {
     const wanted = this.#wanted
-    // Not kept from one poll to the next: an invented head must not count for longer than it is reported.
+    // Computed for each poll, so that a false head has no effect once the node stops reporting it.
     if (typeof wanted === "number") return latest.number - wanted
     if (tagged) {
       if (!this.#isKnown) yield* this.#record({ key: KNOWN_TAGS, value: wanted })

@@ -4,26 +4,26 @@ import { isUsable, type Nodes, type RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { HeadPace } from "./pace.ts"
 
-/** Polls after which other providers are asked where they are although the head moves: the one that is polled may be behind. */
+/** Poll intervals between checks of the other nodes while the head moves. The polled node may be lagging. */
 const CHECK_POLLS = 60
-/** The same where a block was announced that the polled one does not have. */
+/** The same while the polled node lacks an announced block. */
 const CHECK_POLLS_OVERDUE = 5
 
-/** Notices heads that stand still or stay behind. */
+/** Detects a head that has stalled, or that lags the other nodes. */
 export interface LagWatch {
   readonly pace: HeadPace
   /**
-   * Takes note of what a poll found. Now and then it asks the others, and leaves the polled one
-   * aside if they are further; answers whether it did.
+   * Records the result of a poll. Periodically asks the other nodes, and benches the polled one if they are ahead.
+   * Returns whether it was benched.
    */
   readonly polled: (by: RpcNode, latest: Header, isOverdue: boolean) => Effect.Effect<boolean>
-  /** What is wrong with the head that is known, or null. */
+  /** Describes a stalled head; null while the head moves. */
   readonly error: Effect.Effect<string | null>
 }
 
 const seconds = (ms: number): string => (ms < 10_000 ? `${(ms / 1000).toFixed(1)} s` : `${Math.round(ms / 1000)} s`)
 
-/** Makes the watch of one run; its metric ends with the scope. */
+/** Makes the lag watch of one run. Its metric is removed when the scope closes. */
 export const makeLagWatch = Effect.fnUntraced(function* (
   chain: Chain,
   nodes: Nodes,
@@ -33,14 +33,14 @@ export const makeLagWatch = Effect.fnUntraced(function* (
   const started = clock.currentTimeMillisUnsafe()
   const pace = new HeadPace(pollMs, started)
   let checkedAt = started
-  /** How long the head has to stand still until the others are asked next. */
+  /** How long the head must be stalled before the other nodes are asked again. */
   let checkAfterMs = 0
   let newest: { readonly head: number; readonly by: RpcNode } | null = null
   let isReported = false
 
   yield* exposeAge(() => pace.stillFor(clock.currentTimeMillisUnsafe()))
 
-  /** Another provider has a block: leaves the polled one aside if that does not have it by now. */
+  /** Benches the polled node if it still lacks a block that `other` has. */
   const benchIfLagging = Effect.fnUntraced(function* (by: RpcNode, head: number, other: RpcNode, block: number) {
     const again = yield* Effect.result(nodes.on(by, () => chain.headersOn(by, [])))
     if (Result.isSuccess(again) && again.success.latest.number >= block) return false // blocks came in between
@@ -48,7 +48,7 @@ export const makeLagWatch = Effect.fnUntraced(function* (
     return true
   })
 
-  /** Asks another provider for a block: what it says is its newest one proves little; the block itself does. */
+  /** Fetches the block itself, because the head that a node claims proves little. */
   const blockOf = (other: RpcNode, block: number): Effect.Effect<Header | null> =>
     nodes
       .on(other, () => chain.headersOn(other, [block]))
@@ -59,7 +59,7 @@ export const makeLagWatch = Effect.fnUntraced(function* (
 
   const othersThan = (by: RpcNode) => nodes.list.filter((other) => other !== by && isUsable(other))
 
-  /** Asks the others for a block that the polled provider should have by now. */
+  /** Asks the others for a block that the polled node should have by now. */
   const askOthers = Effect.fnUntraced(function* (by: RpcNode, head: number, block: number) {
     for (const other of othersThan(by))
       if ((yield* blockOf(other, block)) !== null) return yield* benchIfLagging(by, head, other, block)
@@ -105,7 +105,7 @@ export const makeLagWatch = Effect.fnUntraced(function* (
   return { pace, polled, error }
 })
 
-/** Shows for how long no new block was found, read when it is asked for. */
+/** Registers a gauge for the time since the last new block, computed when it is read. */
 const exposeAge = (ms: () => number) =>
   Effect.acquireRelease(
     Effect.map(Effect.context<never>(), (context) =>

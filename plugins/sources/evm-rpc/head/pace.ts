@@ -1,24 +1,27 @@
-/** Polls without a new block after which that is looked into, where nothing is known of the chain's pace. */
+/** Polls without a new block before other nodes are asked, while the block time is unknown. */
 const STILL_POLLS = 15
-/** The fewest polls without a new block after which that is looked into. */
+/** The minimum of such polls once the block time is known. */
 const FEWEST_POLLS = 3
-/** So many times the usual time between blocks may pass before that is looked into. */
+/** Block times without a new block before other nodes are asked. */
 const STILL_BLOCKS = 2.5
 
-/** The shortest time without a new block that is told as trouble, the time where the pace is not known, and its multiple. */
+/**
+ * When a stalled head becomes an error: the minimum, the time if the block time is unknown, and the number of block
+ * times.
+ */
 const ERROR_MS = 60_000
 const ERROR_UNKNOWN_PACE_MS = 300_000
 const ERROR_BLOCKS = 10
 
-/** How much of the pace each new block makes up. */
+/** The weight of each new block in the moving average of the block time. */
 const WEIGHT = 0.2
 
-/** Polls during which a provider may be behind without being left aside, told in blocks by the pace. */
+/** Poll intervals by which a node may lag without being benched. */
 const TOLERATED_POLLS = 5
-/** Blocks by which providers differ all the time. */
+/** A lag of this many blocks is always normal. */
 const TOLERATED_BLOCKS = 2
 
-/** How the head moves, as polls see it. All times are in ms. */
+/** Estimates the block time from polls. All times are in ms. */
 export class HeadPace {
   readonly #pollMs: number
   #highest = -1
@@ -31,10 +34,10 @@ export class HeadPace {
     this.#movedAt = now
   }
 
-  /** A poll found this head; whether it is higher than all before. */
+  /** Records a polled head. Returns whether it is the highest so far. */
   polled(head: number, now: number): boolean {
     if (head <= this.#highest) return false
-    // How long the first head had been there already is not known.
+    // The age of the first head is unknown.
     if (this.#moves > 0) {
       const each = Math.max(1, (now - this.#movedAt) / (head - this.#highest))
       this.#msPerBlock = this.#msPerBlock === null ? each : this.#msPerBlock + WEIGHT * (each - this.#msPerBlock)
@@ -45,34 +48,32 @@ export class HeadPace {
     return true
   }
 
-  /** The usual time between two blocks; null as long as it is not known. */
+  /** The average block time; null until it is known. */
   get msPerBlock(): number | null {
     return this.#msPerBlock
   }
 
-  /** When the head moved last. */
   get movedAt(): number {
     return this.#movedAt
   }
 
-  /** For how long the head has not moved. */
   stillFor(now: number): number {
     return now - this.#movedAt
   }
 
-  /** After how long without a new block other providers are asked. */
+  /** The time without a new block after which other nodes are asked. */
   get suspiciousMs(): number {
     return this.#msPerBlock === null
       ? STILL_POLLS * this.#pollMs
       : Math.max(FEWEST_POLLS * this.#pollMs, STILL_BLOCKS * this.#msPerBlock)
   }
 
-  /** After how long without a new block that is told as trouble. */
+  /** The time without a new block after which an error is reported. */
   get errorAfterMs(): number {
     return this.#msPerBlock === null ? ERROR_UNKNOWN_PACE_MS : Math.max(ERROR_MS, ERROR_BLOCKS * this.#msPerBlock)
   }
 
-  /** By how many blocks a provider may be behind others. */
+  /** How many blocks a node may lag the others. */
   get toleratedBlocks(): number {
     const inPolls = this.#msPerBlock === null ? 0 : Math.ceil((TOLERATED_POLLS * this.#pollMs) / this.#msPerBlock)
     return Math.max(TOLERATED_BLOCKS, inPolls)

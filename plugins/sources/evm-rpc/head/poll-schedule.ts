@@ -6,13 +6,13 @@ const SPACING_MS = 600
 /** A `poll_interval_ms` up to this is shortened on fast chains. A longer one was chosen to save requests, and is kept. */
 const DEFAULT_POLL_MS = 1000
 
-/** Announcements that are followed at once before the spacing applies. */
+/** Announcements that trigger a poll immediately before the spacing applies. */
 const BURST = 6
 
 /** Block intervals that the pace is computed from. */
 const SAMPLES = 16
 
-/** A chain is regular if this part of its block intervals is within `TOLERANCE` of their median. */
+/** A chain is regular if this fraction of its block intervals is within `TOLERANCE` of their median. */
 const REGULAR_PART = 2 / 3
 const TOLERANCE = 1 / 3
 
@@ -25,7 +25,7 @@ const LONGEST = 30
 /** The shortest wait with a working WebSocket, in poll intervals, and the wait in block intervals. */
 const WITH_SOCKET = { polls: 2, blocks: 1.5 } as const
 
-/** A wait for some blocks of a fast chain is this much longer than they usually take, so that the last one exists. */
+/** On a fast chain, wait slightly longer than the expected blocks take, so that the last one exists. */
 const MARGIN = 1.06
 
 interface Sample {
@@ -75,7 +75,7 @@ export class PollSchedule {
     this.#movedAt = at
   }
 
-  /** Whether the timestamps of the newest blocks can tell the pace: they must be in step with the clock. */
+  /** Whether the pace can be taken from block timestamps. They must agree with the local clock. */
   canLearnFrom({ timestamp }: Header, now: number): boolean {
     const age = now - (timestamp ?? 0) * 1000
     return this.#movedAt === null && age >= -this.#pollMs && age < LONGEST * this.#pollMs
@@ -127,7 +127,7 @@ export class PollSchedule {
     const blockMs = this.#regularMs
     if (blockMs === null) return this.#pollMs
     const step = Math.max(this.#pollMs, blockMs / OVERDUE_POLLS)
-    // A block that the first poll finds may have been there for long: each such poll moves the next one earlier.
+    // A block found by the first poll may have existed for a while, so each such poll moves the next one earlier.
     const early = (step / 2) * 2 ** Math.max(0, this.#hits - 1)
     const untilDue = this.#movedAt! + blockMs - early - now
     return Math.min(longest, Math.max(step, untilDue))

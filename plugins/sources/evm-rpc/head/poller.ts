@@ -15,10 +15,10 @@ import { RecentHeaders } from "./recent-headers.ts"
 /** The most confirmed blocks that are left for the next poll. */
 const DEFERRED = 4
 
-/** Blocks whose timestamps tell the chain's pace at the start of a run. */
+/** How many block timestamps give the chain's pace at the start of a run. */
 const PACE_BLOCKS = 6
 
-/** The longest wait before a node is asked again for something that it may simply have got wrong once. */
+/** The longest wait before repeating a request whose answer may have been a one-time error. */
 const ASK_AGAIN_MS = 500
 
 /** What a poll found. */
@@ -29,7 +29,7 @@ export interface Poll extends Head {
   readonly last: number
 }
 
-/** Polls the head as seldom as the chain allows, and asks in the same request for the blocks that it expects to be new. */
+/** Polls the head as rarely as the chain allows, and prefetches the expected new blocks in the same request. */
 export class HeadPoller {
   readonly #chain: Chain
   readonly #config: Config

@@ -5,10 +5,10 @@ import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 
 /**
- * Asks a provider for the block that it says is its newest one. One that does not have it is left aside, so that a claim
- * from nowhere neither moves what counts as deep nor keeps the run waiting for blocks that nobody has.
+ * Checks that a node serves the head that it claims, and benches it if not. A false head would make recent blocks look
+ * safe from reorganisations, and would keep the run waiting for blocks that do not exist.
  *
- * @param below blocks below that could not be read: the provider must have them as well, if another one can be asked
+ * @param below earlier blocks that could not be read. If there is another node, this one must serve them too.
  */
 export const proveHead = Effect.fnUntraced(function* (
   chain: Chain,
@@ -17,7 +17,7 @@ export const proveHead = Effect.fnUntraced(function* (
   latest: Header,
   below: ReadonlyArray<number> = [],
 ): Effect.fn.Return<void, RpcFailure> {
-  if (by.health.benched) return // it is left aside already, and a good answer would bring it back
+  if (by.health.benched) return // a successful answer would end its benching
   const { headers } = yield* nodes.on(by, () => chain.headersOn(by, [latest.number, ...below]))
   const isAlone = nodes.list.length === 1
   const says = `the node says that its newest block is ${latest.number} (${latest.hash}), and does not have`

@@ -1,9 +1,8 @@
 import type { Header } from "../wire/header.ts"
 
-/** Headers that are remembered. */
 const KEPT = 256
 
-/** The newest headers that polls saw: what lies between one and an older one need not be asked for again. */
+/** Caches the headers that polls returned, so that they need not be fetched again. */
 export class RecentHeaders {
   readonly #byNumber = new Map<number, Header>()
 

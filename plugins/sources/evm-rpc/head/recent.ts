@@ -1,4 +1,4 @@
-/** Remembers the newest of the keys that it was given: nodes tell of a block or a transaction more than once. */
+/** A bounded set of the newest keys. Nodes report a block or transaction more than once. */
 export class Recent {
   readonly #keys = new Set<string>()
   readonly #most: number

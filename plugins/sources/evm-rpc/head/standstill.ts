@@ -9,15 +9,15 @@ import type { Header } from "../wire/header.ts"
 /** The default chain ids of anvil, Hardhat, Ganache and `geth --dev`. */
 const DEVELOPMENT_CHAINS = new Set([31_337, 1337])
 
-/** A chain with fewer blocks is taken for a local one, and is cheap to read from its beginning. */
+/** A chain with fewer blocks is assumed to be local, and is cheap to read from its beginning. */
 const SHORT_CHAIN = 10_000
 
-/** A node may lack blocks that were read for this many poll intervals, and at most this long, before that is an error. */
+/** How long a node may lack emitted blocks before that is an error. The shorter time applies. */
 const LOWER_HEAD = { polls: 10, ms: 4000 }
 
 /**
- * Time without a block after which a local chain counts as idle, in ms: if it mines only for transactions, at least on any
- * other, and while its pace is unknown (longer than two missed 12 s slots).
+ * The time without a block after which a local chain is idle: `automine` if it mines only for transactions,
+ * `unknownPace` (more than two missed 12 s slots) until its pace is known, and otherwise at least `least`.
  */
 const IDLE_MS = { automine: 5000, least: 15_000, unknownPace: 40_000 }
 
@@ -81,7 +81,7 @@ export class Standstill {
 
   #stillFor({ number }: Header, now: number): number {
     if (this.#head?.number !== number) {
-      // How old the first head is, is not known.
+      // The age of the first head is unknown.
       if (this.#head !== null) this.#arrivals = [...this.#arrivals, now].slice(-RECENT_BLOCKS)
       this.#head = { number, since: now }
     }
@@ -107,7 +107,7 @@ export class Standstill {
     return this.#isLocal(latest) ? `${wait}; on a local chain, mine more blocks or set confirmations to 0` : wait
   }
 
-  /** Only for local chains: the head watch reports a public one, with more patience. */
+  /** Only for local chains. `LagWatch` reports a stalled public chain, after a longer time. */
   readonly #isIdle = Effect.fnUntraced(function* (this: Standstill, by: RpcNode, latest: Header, stillMs: number) {
     if (stillMs < IDLE_MS.automine || !this.#isLocal(latest)) return false
     this.#automines ??= DEVELOPMENT_CHAINS.has(this.#config.chain_id) && (yield* automines(by))
@@ -128,7 +128,7 @@ export class Standstill {
   #lastToKeep({ number, hash }: Header): number {
     if (this.#known.hashOf(number) === hash) return number
     if (number < SHORT_CHAIN) return 0
-    // A local fork of a public chain: nobody wants that read from block 0.
+    // A local fork of a public chain is too long to read from block 0.
     return Math.max(0, Math.min(number, this.#run.resume.start?.primary ?? number))
   }
 }

@@ -6,7 +6,7 @@ import type { AnnouncedHead, HeadAnnouncements } from "./announcements.ts"
 /** A header is a few kilobytes; some chains put much into `extraData`. */
 const MAX_BYTES = 256 * 1024
 
-/** Blocks that may wait: each ends a wait, so few ever do. */
+/** Each announcement is handled at once, so few are ever queued. */
 const MAX_WAITING = 256
 
 const readHead = (result: unknown): AnnouncedHead => {
@@ -18,7 +18,7 @@ const readHead = (result: unknown): AnnouncedHead => {
   }
 }
 
-/** Subscribes to new blocks, which are announced to `hints`. */
+/** Passes the notifications of a `newHeads` subscription to `announcements`. */
 export const headListener = (announcements: HeadAnnouncements): SubscriptionListener<AnnouncedHead> => ({
   what: "new blocks",
   otherwise: "new blocks are found by polling until it is back",

@@ -10,7 +10,7 @@ import type { Nodes } from "../rpc/nodes.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { type Extent, readPast } from "./factory-scan.ts"
 
-/** Ranges of the past that are read before the head is looked at again. */
+/** Ranges that are read between two polls of the head. */
 const RANGES = 8
 
 /** Why the last piece of a factory's past could not be read, and when it is tried again. */
@@ -20,12 +20,11 @@ interface Failure {
   readonly again: number
 }
 
-/** What the past of factories is read with. */
 type Reach = Pick<Extent, "deepEnd" | "hashOf">
 
 /**
- * Reads the past of factories, a piece at a time. It is over for a factory when it meets the position of the run, which
- * stands still meanwhile.
+ * Finds the contracts that factories created before the run's cursor, one piece at a time. A factory is done when its
+ * scan reaches the cursor, which does not move while a piece is read.
  */
 export class FactoryPast {
   readonly #chain: Chain
@@ -36,7 +35,7 @@ export class FactoryPast {
   readonly #failures = new Map<string, Failure>()
   #end = 0
 
-  /** @param perSecond requests that a provider may be sent in a second, if that is limited */
+  /** @param perSecond the rate limit per node, if any */
   constructor(chain: Chain, nodes: Nodes, factories: Factories, networkStart: Cursor, perSecond: number | undefined) {
     this.#chain = chain
     this.#nodes = nodes
@@ -50,7 +49,7 @@ export class FactoryPast {
     return this.#factories.unknown.length === 0
   }
 
-  /** How far it is, for a person. */
+  /** The progress of the scan, as shown to the user; null when it is done. */
   get error(): string | null {
     const [factory] = this.#factories.unknown
     if (factory === undefined) return null
@@ -61,28 +60,28 @@ export class FactoryPast {
     return `looks for the contracts that the factory ${factory.addresses.join(", ")} made in blocks ${this.#startOf(factory)} to ${this.#end}${at}${why}`
   }
 
-  /** What pending interests wait for, as it is now. */
+  /** Replaces the reasons of pending interests with the current progress. */
   explain(pending: ReadonlyMap<string, string> = new Map()): ReadonlyMap<string, string> {
     const { error } = this
     return error === null || pending.size === 0 ? pending : new Map([...pending.keys()].map((id) => [id, error]))
   }
 
-  /** Follows the factories whose past ends before what is read next. */
+  /** Starts following each factory whose scan has reached the cursor. */
   settle(cursor: Cursor): void {
     for (const factory of this.#factories.unknown) {
       const children = this.#factories.of(factory)
       const start = startOf(this.#startOf(factory))
       const known = Math.max(start.primary, children.scanned ?? -1)
       if (known < nextOf(cursor) - 1) continue
-      // A rewind that reaches further than this takes something back that is not read again by going on from there.
+      // A rewind to before `since` removes children that the run would not find again, so it must restart the scan.
       const since = compareCursors(start, this.#networkStart) < 0 ? this.#networkStart : start
       this.#factories.follow(children, minCursor(since, cursor))
     }
   }
 
   /**
-   * Reads the next piece of a factory whose past is not known, and answers the hashes that show it; null if there is
-   * nothing to read at present. What fails is tried again after a while: nobody else has to wait for it.
+   * Reads the next piece of an unfinished scan and returns its anchors; null if nothing can be read now. A failed piece
+   * is retried later and does not delay other monitors.
    */
   readonly read = Effect.fnUntraced(function* (
     this: FactoryPast,

@@ -15,25 +15,25 @@ import type { Nodes } from "../rpc/nodes.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { positionOf } from "../wire/log-position.ts"
 
-/** How far the past of a factory is to be read, and from which block on a reorganisation may reach it. */
+/** The bounds of a factory scan. */
 export interface Extent {
-  /** The block that it begins with. */
+  /** The first block. */
   readonly start: number
-  /** The block that it ends with. */
+  /** The last block. */
   readonly end: number
   /** The last block that no reorganisation is expected to reach. */
   readonly deepEnd: number
-  /** At most so many blocks at once. */
+  /** The most blocks per piece. */
   readonly blocks: number
-  /** Requests that a provider may be sent in a second, if that is limited. */
+  /** The rate limit per node, if any. */
   readonly perSecond: number | undefined
   /** The hash that a block is known to have. */
   readonly hashOf: (block: number) => string | undefined
 }
 
 /**
- * Reads the next piece of the past of a factory and makes the contracts known that it tells of. Answers the hashes of the
- * blocks that a reorganisation may reach. What was read before a failure stays known.
+ * Reads the next piece of a factory's past and adds the children that it finds. Returns the hashes of the blocks that a
+ * reorganisation may reach. Children found before a failure are kept.
  */
 export const readPast = Effect.fnUntraced(function* (
   chain: Chain,
@@ -78,7 +78,7 @@ export const readPast = Effect.fnUntraced(function* (
   return []
 }, Effect.scoped)
 
-/** Reads blocks that a reorganisation may reach: they must be those that are known. */
+/** Reads blocks that a reorganisation may reach, and checks them against the known hashes. */
 const readNear = Effect.fnUntraced(function* (
   chain: Chain,
   routing: Routing,

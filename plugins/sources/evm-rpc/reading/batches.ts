@@ -16,19 +16,19 @@ import type { AnsweredLogs } from "./logs/near-head.ts"
 import type { ReadRange } from "./ranges-ahead.ts"
 import { inReadSpan } from "./read-span.ts"
 
-/** A batch, and whom its logs came from; null if that was nobody, or several. */
+/** A batch with its logs. `by` is the node that returned them, or null if no single node did. */
 export interface ReadBatch {
   readonly batch: SourceBatch
   readonly logs: ReadonlyArray<Log>
   readonly by: RpcNode | null
   readonly routing: Routing
-  /** In which it was read, if anybody reads spans. */
+  /** The span of the read; null without tracing. */
   readonly span: Tracer.Span | null
 }
 
 /**
- * The batch of a range far from the head that begins at `from`. Of its blocks only some hashes are known: from `keptFrom`
- * on they are kept, so that what was told of a fork is known for it also where the feed goes back into the range.
+ * Builds the batch of a range far from the head that begins at `from`. Only some block hashes are known. Those from
+ * `keptFrom` on become anchors, so that a fork is still detected after a rewind into the range.
  */
 export const deepBatch = Effect.fnUntraced(function* (
   chain: Chain,
@@ -55,7 +55,7 @@ export const deepBatch = Effect.fnUntraced(function* (
   return read
 })
 
-/** The hashes of the blocks from `first` on, as far as they are known; that of `end` in any case. */
+/** The known hashes of the blocks from `first` on, always including that of `end`. */
 const hashesFrom = (
   first: number,
   blocks: ReadonlyArray<Block>,
@@ -74,14 +74,14 @@ const hashesFrom = (
     .toSorted((a, b) => a.primary - b.primary)
 }
 
-/** Two lists in the order of their cursors as one. */
+/** Merges two lists by cursor. */
 const inOrder = (a: ReadonlyArray<SourceEvent>, b: ReadonlyArray<SourceEvent>): ReadonlyArray<SourceEvent> => {
   if (a.length === 0) return b
   if (b.length === 0) return a
   return [...a, ...b].toSorted((x, y) => compareCursors(x.cursor, y.cursor))
 }
 
-/** Reads what is wanted of blocks near the head, each by its hash. `known` are their logs, if the poll brought them. */
+/** Reads the batch of blocks near the head, each by its hash. `known` are their logs, if the poll prefetched them. */
 export const nearBatch = (
   chain: Chain,
   headers: ReadonlyArray<Header>,

@@ -9,7 +9,7 @@ import { argumentsOf, inputOf } from "../wire/transactions.ts"
 import type { Block, WantedTransaction } from "./blocks.ts"
 import { isBlock } from "./gaps.ts"
 
-/** The secondary of transaction 0; 0 is the block. */
+/** The cursor's `secondary` for transaction 0. The block itself has 0. */
 const FIRST_TRANSACTION = 1
 
 const blockOf = ({ number, hash, timestamp }: Header) => ({ number, hash, timestamp })

@@ -19,10 +19,9 @@ export const fullBlockByNumber = (number: number): Call => ({
   params: [toQuantity(number), true],
 })
 
-/** The same for exactly this block. */
 export const fullBlockByHash = (hash: string): Call => ({ method: "eth_getBlockByHash", params: [hash, true] })
 
-/** The provider's answers do not belong to one chain; reading again mends it. */
+/** The node's answers belong to different forks. Reading again resolves that. */
 export const changed = (node: RpcNode, what: string): RpcFailure =>
   node.client.failure("missing", `${what}; the chain changed while it was read`)
 
@@ -33,11 +32,11 @@ export const chainChanged = (what: string): RpcFailure =>
 export const lacks = (node: RpcNode, number: number): RpcFailure =>
   node.client.failure("missing", `the node does not have block ${number}`)
 
-/** The block that was asked for by number; null if the provider does not have it. */
+/** The block that was asked for by number; null if the node does not have it. */
 export const headerAt = (node: RpcNode, answer: Answer, number: number): Effect.Effect<Header | null, RpcFailure> =>
   Effect.flatMap(Effect.fromResult(answer), (block) => node.client.read(() => readHeaderAt(block, number)))
 
-/** The block that was asked for by a tag; null if the provider does not have it. */
+/** The block that was asked for by a tag; null if the node does not have it. */
 export const headerOfTag = (node: RpcNode, answer: Answer): Effect.Effect<Header | null, RpcFailure> =>
   Effect.flatMap(Effect.fromResult(answer), (block) => node.client.read(() => readHeader(block)))
 

@@ -10,7 +10,7 @@ import { blockNumbers, changed, fullBlockByHash, fullBlockByNumber, lacks } from
 import { heightReader, isBlock } from "./gaps.ts"
 import { receiptsOf } from "./receipts.ts"
 
-/** A transaction that some interest wants, and what came of it. */
+/** A transaction that an interest wants, with its receipt. */
 export interface WantedTransaction {
   readonly transaction: Transaction
   readonly routes: TransactionRoutes
@@ -21,16 +21,16 @@ export interface WantedTransaction {
 export interface Block {
   readonly header: Header
   readonly transactions: ReadonlyArray<WantedTransaction>
-  /** Calls that some interest wants if a factory turns out to have made what they call. */
+  /** Calls that are wanted if their target turns out to be a factory's child. */
   readonly candidates: ReadonlyArray<Transaction>
 }
 
-/** Full blocks that are asked for in one request: each can be several hundred kilobytes. */
+/** Full blocks per request. Each can take several hundred kilobytes. */
 const AT_ONCE = 8
 
 type Found = Pick<WantedTransaction, "transaction" | "routes">
 
-/** A block whose receipts were not asked for yet; of its transactions only the wanted ones are kept. */
+/** A block with its wanted transactions, before their receipts are fetched. */
 interface Unproven extends Pick<Block, "header" | "candidates"> {
   readonly found: ReadonlyArray<Found>
 }
@@ -56,7 +56,7 @@ const readBlock = Effect.fnUntraced(function* (
   return { header, found, candidates }
 })
 
-/** Asks for blocks a few at a time, so that no more of them than that are held whole. */
+/** Fetches a few blocks at a time, to limit how many full blocks are in memory. */
 const readBlocks = Effect.fnUntraced(function* (
   node: RpcNode,
   calls: ReadonlyArray<{ readonly number: number; readonly call: Call }>,
@@ -91,7 +91,7 @@ const withReceipts = (
       })),
   )
 
-/** Exactly these blocks, which follow each other, with their wanted transactions. */
+/** Reads these consecutive blocks by hash, with their wanted transactions. */
 export const blocksOfHeaders = Effect.fnUntraced(function* (
   node: RpcNode,
   headers: ReadonlyArray<Header>,

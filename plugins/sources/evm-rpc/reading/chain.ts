@@ -16,42 +16,41 @@ import { type Receipts, receiptsOf, type TransactionsOfBlock } from "./receipts.
 
 export type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
 
-/** Reads blocks and logs from whichever provider serves them. Every answer is checked. */
+/** Reads blocks and logs from whichever node serves them. Every answer is checked. */
 export interface Chain {
   /** The newest block and those of `tags`, and in the same request what is `expected` to be read next. */
   readonly tagged: (tags: ReadonlyArray<string>, expected?: Expected) => Reading<Head>
-  /** The newest block of one provider, and its blocks of these numbers; null for those that it lacks. */
+  /** The newest block of one node, and its blocks of these numbers; null for those that it lacks. */
   readonly headersOn: (
     node: RpcNode,
     numbers: ReadonlyArray<number>,
   ) => Effect.Effect<{ readonly latest: Header; readonly headers: ReadonlyArray<Header | null> }, RpcFailure>
-  /** The blocks `from` to `to`, each the parent of the next. Fails if a provider does not have them all. */
+  /** The blocks `from` to `to`, each the parent of the next. Fails if a node does not have them all. */
   readonly headers: (from: number, to: number) => Reading<ReadonlyArray<Header>>
-  /** The logs of exactly these blocks, with doubts about missing ones cleared up. What is `known` is not asked for. */
+  /** The logs of exactly these blocks, read again where some may be missing. `known` logs replace the first request. */
   readonly logsOf: (
     headers: ReadonlyArray<Header>,
     routing: LogRouting,
     known: AnsweredLogs | null,
   ) => Reading<BlockLogs>
   /**
-   * What `routing` needs of a range that no reorganisation is expected to reach, from one provider.
+   * What `routing` needs of a range that no reorganisation is expected to reach, from one node.
    *
    * @param avoid asked last
    */
   readonly range: (range: Range, routing: Routing, avoid: RpcNode | null) => Reading<RangeContents>
-  /** The logs of a range like that of `range`, from `by` if it answers, and who did. */
+  /** Like `range`, for logs only. Prefers `by`, and returns the node that answered. */
   readonly logsBetween: (
     range: Range,
     routing: LogRouting,
     by: RpcNode,
   ) => Reading<RangeOfLogs & { readonly by: RpcNode }>
-  /** What `routing` needs of exactly these blocks beside their logs; none if it needs nothing. */
+  /** The headers or transactions that `routing` needs of exactly these blocks; empty if it needs neither. */
   readonly blocksOf: (headers: ReadonlyArray<Header>, routing: Routing) => Reading<ReadonlyArray<Block>>
   /** The receipts of transactions of these blocks. */
   readonly receiptsOf: (blocks: ReadonlyArray<TransactionsOfBlock>) => Reading<Receipts>
 }
 
-/** Makes the reader of a chain. */
 export const makeChain = (nodes: Nodes): Chain => {
   const tagged: Chain["tagged"] = (tags, expected) => readHead(nodes, tags, expected)
 

@@ -6,8 +6,8 @@ import type { Block } from "./blocks.ts"
 import type { Chain } from "./chain.ts"
 
 /**
- * Settles which calls of blocks are of contracts that a factory made, once all that it made up to their end is known: others
- * were not known when the blocks were asked for, and some are not there after all.
+ * Routes calls again once all children up to the last block are known. Children may have been added or removed since
+ * the blocks were fetched.
  */
 export const followCalls = Effect.fnUntraced(function* (
   chain: Chain,

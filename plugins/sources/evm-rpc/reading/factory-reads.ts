@@ -14,13 +14,13 @@ import type { Chain } from "./chain.ts"
 import type { BlockLogs } from "./logs/near-head.ts"
 import { checkSameFork, type RangeContents } from "./range-reads.ts"
 
-/** What the logs tell of new contracts, to be recorded with them, and who answered the logs. */
+/** The records of new children, and the node that returned the logs. */
 interface Followed {
   readonly records: ReadonlyArray<SourceRecord>
   readonly by: RpcNode | null
 }
 
-/** Takes up the contracts that the logs tell of. To be called in the order of the chain. */
+/** Adds the children that the logs announce. Must be called in chain order. */
 const discover = Effect.fnUntraced(function* (routing: LogRouting, logs: ReadonlyArray<Log>) {
   if (routing.creations === null) return []
   const { records, undecodable } = routing.creations.discover(logs)
@@ -48,8 +48,8 @@ const join = (logs: ReadonlyArray<Log>, more: ReadonlyArray<Log>) =>
   })
 
 /**
- * Adds to what a range holds, which begins at `from`, the logs of the contracts that were made since it was asked for: in
- * it, or in ranges before it that were asked for ahead. Answers what is to be recorded of them as well.
+ * Completes the range that begins at `from` with the logs of children that were unknown when it was requested. They
+ * were created in this range, or in an earlier one that was still in flight. Also returns the records of new children.
  */
 export const followRange = Effect.fnUntraced(function* (
   chain: Chain,

@@ -6,11 +6,11 @@ import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { blockByHash, blockByNumber, fetchLatestHeader, headerOfTag, lacks } from "./block-reads.ts"
 
-/** The start is kept for good, so a block counts as absent only after this many more answers. */
+/** The start is stored permanently, so a block counts as absent only after this many retries. */
 const RETRIES = 3
 const RETRY_AFTER = "100 millis"
 
-/** Null also for an error: nodes refuse a block that they lack in any words, and with any HTTP status. */
+/** Also null for most errors: nodes use any message and HTTP status for a block that they lack. */
 const headerOrNull = (node: RpcNode, call: Call): Effect.Effect<Header | null, RpcFailure> =>
   node.client.call(call).pipe(
     Effect.flatMap((block) => headerOfTag(node, Result.succeed(block))),
@@ -33,7 +33,7 @@ const bisect = Effect.fnUntraced(function* (node: RpcNode, present: Header) {
   return lowest
 })
 
-/** Bisection also ends at a passing error and at a gap in the block numbers. This finds the block before either. */
+/** Bisection also stops at a transient error or a gap in the block numbers. This finds the block before either. */
 const earlierThan = Effect.fnUntraced(function* (node: RpcNode, block: Header) {
   for (let i = 0; i < RETRIES && block.number > 0; i++) {
     if (i > 0) yield* Effect.sleep(RETRY_AFTER)

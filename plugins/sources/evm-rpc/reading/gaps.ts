@@ -51,7 +51,7 @@ const headerOrNull = Effect.fnUntraced(function* (node: RpcNode, call: Call) {
   return mayBeSkipped(answer) ? null : yield* headerOfTag(node, answer)
 })
 
-/** A block after `height` that follows a height without one. It gallops, then bisects: most gaps are short. */
+/** Finds a block after `height` whose previous height is empty. Uses exponential search, because most gaps are short. */
 const blockAfter = Effect.fnUntraced(function* (node: RpcNode, height: number, bound: Header) {
   let [low, high] = [height, bound]
   for (let step = 1; high.number - low > 1; step *= 2) {

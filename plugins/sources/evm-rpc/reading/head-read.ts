@@ -24,7 +24,7 @@ interface PrefetchedLogs extends AnsweredLogs {
   readonly routing: Routing
 }
 
-/** What arrived of the expected blocks. Whatever did not, or could not be used, is asked for in the usual way. */
+/** The expected blocks that came with a poll. Missing or unusable ones are fetched in the usual way. */
 export interface Prefetched {
   /** Consecutive and linked. */
   readonly headers: ReadonlyArray<Header>
@@ -58,7 +58,7 @@ const callsFor = (node: RpcNode, expected: Expected): ReadonlyArray<Call> => {
   if (expected._tag === "Block") return node.logsByHash ? callsForBlock(expected.hash, filters) : []
   const { from, to } = expected
   const where = { fromBlock: toQuantity(from), toBlock: toQuantity(to) }
-  // Headers first: a node that lacks the last blocks of a range answers its logs without them.
+  // Headers come first: a node that lacks the last blocks of a range silently omits their logs.
   const logs = to - from < node.range.blocks ? filters.map((filter) => getLogs(filter, where)) : []
   return [...callsForHeaders(from, to), ...logs]
 }
@@ -88,7 +88,7 @@ const readExpected = Effect.fnUntraced(function* (
   return { headers, logs: logs !== null && areOfHeaders ? { by, logs, routing, hashes } : null }
 })
 
-/** Some nodes answer an error for a tag that they do not know. */
+/** Some nodes return an error for a tag that they do not know. */
 const readTag = (node: RpcNode, answer: Answer) =>
   headerOfTag(node, answer).pipe(
     Effect.catchIf(

@@ -16,14 +16,17 @@ export interface Range {
   readonly to: number
 }
 
-/** What the interests need of a range, all from one provider. */
+/** What the interests need of a range, all from one node. */
 export interface RangeContents extends RangeOfLogs {
-  /** What is needed of its blocks beside their logs, each the parent of the next; none if nothing is. */
+  /** The linked blocks of the range; empty if only logs are needed. */
   readonly blocks: ReadonlyArray<Block>
   readonly by: RpcNode
 }
 
-/** The last block of a range comes with its logs; where all its blocks are read, nobody asks for logs that nobody wants. */
+/**
+ * The read of logs also fetches the range's last header. It can be skipped only if no logs are wanted and blocks are
+ * read.
+ */
 const needsLogs = ({ logs, need }: Routing): boolean => logs.filters.length > 0 || need === "nothing"
 
 const NO_LOGS: ReadonlyArray<Log> = []
@@ -55,7 +58,7 @@ const contentsOf = Effect.fnUntraced(function* (
   return { logs, timestamps, end, parentHash, blocks, by }
 })
 
-/** Reads a range of one provider. Fails if the provider does not have it whole. */
+/** Reads a range from one node. Fails if the node lacks part of it. */
 export const readRange = Effect.fnUntraced(function* (
   node: RpcNode,
   range: Range,
@@ -72,10 +75,10 @@ export const readRange = Effect.fnUntraced(function* (
 })
 
 /**
- * Asks one provider for a range. A long answer with logs stays bytes until the effect that comes back is run: what is
- * parsed then is dropped again before the garbage collector copies it.
+ * Requests a range from one node. A long answer stays unparsed until the returned effect runs, so that the parsed logs
+ * are short-lived and the garbage collector need not copy them.
  *
- * @param isLong whether what came is long, asked when it is there
+ * @param isLong called once the answer has arrived
  */
 export const readRangeAhead = Effect.fnUntraced(function* (
   node: RpcNode,
@@ -95,7 +98,7 @@ export const readRangeAhead = Effect.fnUntraced(function* (
   return Effect.flatMap(logs, (read) => contentsOf(node, blocks, read))
 })
 
-/** Blocks and logs may come from different machines of a provider: they must be of one chain. */
+/** Blocks and logs may come from different machines at one URL, so their hashes must be compared. */
 export const checkSameFork = Effect.fnUntraced(function* (
   blocks: ReadonlyArray<Block>,
   logs: ReadonlyArray<Log>,
@@ -110,7 +113,7 @@ export const checkSameFork = Effect.fnUntraced(function* (
     return yield* chainChanged(`the logs of block ${other.block} belong to another block of that number`)
 })
 
-/** Fails if what is read next does not go on from the last block that was read. */
+/** Fails if the next block is not a child of the last block that was read. */
 export const checkLink = (last: Anchor | undefined, parentHash: string): Effect.Effect<void, RpcFailure> =>
   last === undefined || last.hash === parentHash
     ? Effect.void

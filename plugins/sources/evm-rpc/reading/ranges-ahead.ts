@@ -13,53 +13,53 @@ import { inReadSpan } from "./read-span.ts"
 export interface ReadRange {
   readonly routing: Routing
   readonly contents: RangeContents
-  /** In which it was read, if anybody reads spans. */
+  /** The span of the read; null without tracing. */
   readonly span: Tracer.Span | null
 }
 
-/** Ranges that are asked for at the same time: so many at first, and as long as nobody waits for them; and at most. */
+/** The bounds of the window: how many ranges are requested ahead. It starts at the minimum. */
 const MIN_WINDOW = 3
 const MAX_WINDOW = 32
 
-/** Who waits so long for the next range, in ms, can use more of them at once. */
+/** The window grows when the consumer has waited this long for a range. */
 const WAIT_MS = 5
 
 const MIB = 2 ** 20
 
 /**
- * Bytes of answers that wait for their turn or are under way, if these are more ranges than the fewest. Megabytes of logs
- * keep whoever reads them busy for longer than a node needs, and what waits costs the garbage collector; of full blocks most
- * is dropped as they come.
+ * The most bytes that are buffered or in flight once the window exceeds its minimum. Logs get less: processing
+ * megabytes of them takes longer than fetching more, and buffering burdens the garbage collector. Most of a full block
+ * is dropped on arrival.
  */
 const BUDGET = { nothing: 16 * MIB, headers: 16 * MIB, transactions: 128 * MIB } as const
 
-/** Bytes that a range may bring: at least, at most, and while nothing is known about the blocks. Beyond, it waits for its turn. */
+/** The byte allowance per range: minimum, maximum, and without an estimate. A larger range is read when it is next. */
 const EACH = { least: MIB, most: 32 * MIB, unknown: 8 * MIB } as const
 
-/** An answer of more bytes waits unparsed. */
+/** A longer answer is buffered unparsed. */
 const LONG = 64 * 1024
 
-/** Times that a range is asked for ahead; then it waits for its turn. */
+/** Attempts to read a range ahead. After that it is read when it is next. */
 const TRIES = 2
 
-/** Blocks that are read at once where more than their logs is needed. */
+/** The most blocks per range, by what is needed in addition to logs. */
 const BLOCKS_AT_ONCE = { nothing: Number.POSITIVE_INFINITY, headers: 100, transactions: 32 } as const
 
-/** A range on its way. */
+/** A range in the window. */
 interface Piece extends Range {
   readonly routing: Routing
   state: "waits" | "asked" | "answered"
   by: RpcNode | null
   tries: number
-  /** Bytes that are held for it. */
+  /** Bytes reserved for it. */
   bytes: number
   answer: Exit.Exit<Effect.Effect<RangeContents, RpcFailure>, RpcFailure> | null
   span: Tracer.Span | null
 }
 
 /**
- * Reads ranges in order, several at the same time: as many as whoever takes them can use, as the providers can serve and as
- * fit in memory. The answers come from all providers that are well, each asked for as many blocks as it serves at once.
+ * Reads ranges concurrently and returns them in order. Concurrency adapts to the consumer, the nodes and the memory
+ * budget. All healthy nodes are used, each with its own range size.
  */
 export class RangesAhead {
   readonly #chain: Chain
@@ -82,8 +82,8 @@ export class RangesAhead {
   #defect: Cause.Cause<never> | null = null
 
   /**
-   * @param scope in which requests run
-   * @param perSecond requests that a provider may be sent in a second, if that is limited
+   * @param scope the scope in which requests run
+   * @param perSecond the rate limit per node, if any
    */
   constructor(chain: Chain, nodes: Nodes, scope: Scope.Scope, perSecond: number | undefined) {
     this.#chain = chain
@@ -93,11 +93,11 @@ export class RangesAhead {
   }
 
   /**
-   * Reads the range that begins at `from`, and asks for those behind it up to `to`. After a failure the same range is read
-   * anew, with what was asked for behind it kept, unless it was asked for before a factory was followed that is by now:
-   * the answers may lack what it makes.
+   * Returns the range that begins at `from`, and requests later ones up to `to`. After a failure, the next call reads
+   * the same range again and keeps the later ones. Ranges requested before a factory was followed are dropped, because
+   * they may lack its children.
    *
-   * @param routing is read for each range
+   * @param routing evaluated for each range
    */
   readonly next = Effect.fnUntraced(function* (
     this: RangesAhead,
@@ -115,7 +115,7 @@ export class RangesAhead {
       yield* this.#settled.await
     }
     const waited = (yield* Clock.currentTimeMillis) - begun
-    // Whoever was given the range before has a turn before the next one is parsed.
+    // Let the consumer process the previous range before the next one is parsed.
     yield* Effect.yieldNow
     const contents = yield* this.#contents(piece)
     this.#pieces.shift()
@@ -125,7 +125,7 @@ export class RangesAhead {
     return { routing: piece.routing, contents, span: piece.span }
   })
 
-  /** Asks those that nobody needed yet for their chain, without which nothing is asked of them. */
+  /** Checks the chain id of unused nodes in the background. A node gets no ranges before that. */
   get #checkChainIds(): Effect.Effect<void> {
     this.#hasCheckedChainIds = true
     const unchecked = this.#nodes.list.filter(({ chainId }) => chainId === null)
@@ -136,7 +136,7 @@ export class RangesAhead {
     )
   }
 
-  /** Drops what does not lie behind `from`, or lies behind `to`, or does not follow all factories. */
+  /** Drops the pieces that do not continue at `from`, that end after `to`, or that miss a followed factory. */
   #align(from: number, to: number, { logs }: Routing): void {
     this.#to = to
     const isOther = (piece: Piece) => piece.to > to || !piece.routing.logs.follows(logs)
@@ -156,7 +156,7 @@ export class RangesAhead {
       yield* Effect.forkIn(Effect.onExit(this.#ask(piece, routing), this.#forwardDefect), this.#scope)
   })
 
-  /** What breaks in a request's own fiber breaks whoever waits: nobody else would answer. */
+  /** Passes a defect in a request's fiber to the consumer, which would otherwise wait forever. */
   readonly #forwardDefect = (exit: Exit.Exit<void>): Effect.Effect<void> =>
     Effect.sync(() => {
       if (Exit.isSuccess(exit) || Exit.hasInterrupts(exit)) return
@@ -164,7 +164,7 @@ export class RangesAhead {
       this.#settled.openUnsafe()
     })
 
-  /** Chooses what is asked for now, and from whom. */
+  /** Chooses the ranges to request now, and a node for each. */
   #launch(routing: Routing, now: number): ReadonlyArray<Piece> {
     const launched: Array<Piece> = []
     const assign = (piece: Piece, by: RpcNode) => {
@@ -188,7 +188,7 @@ export class RangesAhead {
     return launched
   }
 
-  /** Whether the next range fits in memory beside the others. */
+  /** Whether another range fits in the memory budget. */
   #hasRoom(by: RpcNode, routing: Routing): boolean {
     const bytes = this.#allowance(this.#size(by, routing), routing)
     return this.#pieces.length < MIN_WINDOW || this.#held + bytes <= BUDGET[routing.need]
@@ -198,7 +198,7 @@ export class RangesAhead {
     return Math.min(range.blocks, BLOCKS_AT_ONCE[need])
   }
 
-  /** The bytes that so many blocks may bring: twice what those before them did. */
+  /** The byte allowance for this many blocks: twice the size of earlier ones. */
   #allowance(blocks: number, { need }: Routing): number {
     if (need !== this.#need) {
       this.#need = need
@@ -235,7 +235,7 @@ export class RangesAhead {
     return share
   }
 
-  /** The provider that has the most room, the preferred one of several; null if none has any. */
+  /** The least loaded node, the preferred one in a tie; null if all are busy. */
   #choose(from: number, now: number, avoid: RpcNode | null): RpcNode | null {
     const ready = this.#nodes.ready({ from })
     const free = ready.filter((node) => hasRoom(this.#share(node), now))
@@ -291,7 +291,7 @@ export class RangesAhead {
     this.#bytesPerBlock = this.#bytesPerBlock === null ? seen : Math.max(seen, (this.#bytesPerBlock + seen) / 2)
   }
 
-  /** What a range holds whose turn it is: as it came, or asked for now. */
+  /** The contents of the next range, from its buffered answer or from a new request. */
   readonly #contents = Effect.fnUntraced(function* (
     this: RangesAhead,
     piece: Piece,
@@ -300,7 +300,7 @@ export class RangesAhead {
     piece.answer = null
     if (answer !== null && Exit.isFailure(answer)) {
       const failure = failureOf(answer)
-      // A defect is not hidden by another try.
+      // A retry must not hide a defect.
       if (failure === null) return yield* Effect.failCause(answer.cause)
       const others = this.#nodes.ready({ from: piece.from }).some((node) => node !== by)
       if (!others && (failure.kind === "quota" || failure.kind === "overload")) return yield* failure
@@ -327,7 +327,10 @@ export class RangesAhead {
     return contents
   })
 
-  /** Asks for more at once while it is waited for what cannot come in longer ranges, and for less while all is there. */
+  /**
+   * Grows the window when the consumer waits although ranges have their full size. Shrinks it when all answers are
+   * ready.
+   */
   #adapt(piece: Piece, by: RpcNode, waitedMs: number): void {
     const isWhole = piece.to - piece.from + 1 >= this.#size(by, piece.routing)
     if (waitedMs >= WAIT_MS && isWhole) this.#window = Math.min(MAX_WINDOW, this.#window * 2)

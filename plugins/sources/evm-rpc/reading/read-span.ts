@@ -2,7 +2,7 @@ import { Effect, type Tracer } from "effect"
 import { inSpan } from "../../../../core/plugin/tracing.ts"
 import { Allowance } from "../rpc/allowance.ts"
 
-/** Runs the read of the blocks `from` to `to` within its allowance, in a span of its own if anybody reads it. */
+/** Runs a read of the blocks `from` to `to` within its allowance, in its own span if tracing is on. */
 export const inReadSpan = <A, E, R>(
   { from, to }: { readonly from: number; readonly to: number },
   allowance: Allowance,

@@ -8,13 +8,12 @@ import { readObject } from "../wire/values.ts"
 import { changed } from "./block-reads.ts"
 import { type Listing, type MissingReceipts, neverRan } from "./never-ran.ts"
 
-/** Transactions of a block that are asked about. */
 export interface TransactionsOfBlock {
   readonly header: Header
   readonly transactions: ReadonlyArray<Transaction>
 }
 
-/** What came of each transaction. One that never ran in its block has no entry. */
+/** The receipt of each transaction. One that never ran in its block has no entry. */
 export type Receipts = ReadonlyMap<Transaction, Receipt>
 
 /** The search for the receipts of one block. */
@@ -51,8 +50,8 @@ const skipped = Metric.counter("blockwatcher_rpc_skipped_transactions_total", {
 const isOpen = ({ missing }: Search): boolean => missing.size > 0
 
 /**
- * The receipts of transactions, each checked to be of its block. Where several of a block are wanted they come with all
- * of the block in one call, if the node has that method; the rest are asked for one by one.
+ * Fetches receipts and checks that each belongs to its block. Several of one block are fetched with
+ * `eth_getBlockReceipts` if the node has it; the rest are fetched one by one.
  */
 export const receiptsOf = Effect.fnUntraced(function* (
   node: RpcNode,
@@ -79,7 +78,7 @@ export const receiptsOf = Effect.fnUntraced(function* (
   return receipts
 })
 
-/** Lets the receipts of their blocks decide about transactions whose receipt was not found by hash. */
+/** Uses block receipts to resolve transactions whose receipt was not found by hash. */
 const settleMissing = Effect.fnUntraced(function* (
   node: RpcNode,
   searches: ReadonlyArray<Search>,
@@ -121,7 +120,7 @@ const readTogether = Effect.fnUntraced(function* (
   node: RpcNode,
   searches: ReadonlyArray<Search>,
 ): Effect.fn.Return<void, RpcFailure> {
-  // The first refusal stands for all blocks that are left.
+  // The first refusal applies to all remaining blocks.
   for (const search of searches) search.listing = "refused"
   if (node.blockReceipts === "lacks") return
   for (let i = 0; i < searches.length; i += AT_ONCE) {
@@ -172,7 +171,7 @@ const readSingly = Effect.fnUntraced(function* (
   }
 })
 
-/** Keeps a receipt of this block. Of one at another height only the height is kept: some chains repeat a hash. */
+/** Keeps a receipt of this block. For a receipt of another block, keeps only the height: some chains repeat a hash. */
 const keep = Effect.fnUntraced(function* (
   node: RpcNode,
   { header, found, missing }: Search,

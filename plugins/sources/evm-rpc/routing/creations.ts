@@ -7,7 +7,6 @@ import { type Child, type Children, type Factories, recordOf } from "./factories
 import type { ListedEvent } from "./log-bucket.ts"
 import { LogMatcher, makeShapes } from "./log-matcher.ts"
 
-/** Counts logs of factories that tell of no contract. */
 export const undecodableCreations = Metric.counter("blockwatcher_undecodable_creations_total", {
   description: "Logs of factories that tell of no contract: they did not decode, or name the address 0",
   incremental: true,
@@ -25,9 +24,9 @@ const listCreations = (factories: ReadonlyArray<WatchedFactory>): ReadonlyArray<
   }))
 }
 
-/** Finds the contracts that factories make in the logs of these. */
+/** Finds the children of factories in the factories' logs. */
 export class Creations {
-  /** What nodes are asked for. */
+  /** The events to request from nodes. */
   readonly listed: ReadonlyArray<ListedEvent>
   readonly #factories: Factories
   readonly #matcher: LogMatcher
@@ -40,7 +39,7 @@ export class Creations {
     for (const factory of used) this.#made.set(factory.key, { children: factories.of(factory), param: factory.param })
   }
 
-  /** Makes the contracts known that logs in their order tell of; answers the records of those that were not. */
+  /** Adds the children that these ordered logs announce. Returns the records of the new ones. */
   discover(logs: ReadonlyArray<Log>): { readonly records: ReadonlyArray<SourceRecord>; readonly undecodable: number } {
     const records: Array<SourceRecord> = []
     let undecodable = 0
@@ -51,7 +50,7 @@ export class Creations {
     return { records, undecodable }
   }
 
-  /** The same for logs of blocks that were handed over already. The next batch, too, will hold the records. */
+  /** Like `discover`, for blocks that were already emitted. The next batch will contain the records too. */
   discoverLate(logs: ReadonlyArray<Log>): ReadonlyArray<SourceRecord> {
     const records: Array<SourceRecord> = []
     for (const { children, child } of this.#childrenIn(logs))
@@ -60,7 +59,7 @@ export class Creations {
     return records
   }
 
-  /** The contracts that logs tell of; null for one that they do not tell. */
+  /** The children that the logs announce. `child` is null for a log without a usable address. */
   *#childrenIn(logs: ReadonlyArray<Log>): Iterable<{ readonly children: Children; readonly child: Child | null }> {
     const aligned = new Set<string>()
     let rawTopic: string | undefined
@@ -89,7 +88,7 @@ export class Creations {
   }
 }
 
-/** The address that is read; null if it does not decode, or names no contract. */
+/** Null if the address does not decode or is zero. */
 export const addressIn = (read: () => unknown): string | null => {
   try {
     const address = read()

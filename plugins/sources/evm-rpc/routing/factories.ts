@@ -3,42 +3,45 @@ import type { RecordId, SourceRecord } from "../../../../core/plugin/source.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { cursorOfLog, isBefore, type LogPosition, positionOf } from "../wire/log-position.ts"
 
-/** A contract that a factory made, and where the log is that tells it. */
+/** A contract that a factory created, with the position of its creation log. */
 export interface Child extends LogPosition {
   readonly address: string
   /**
-   * The place of the log's transaction in its block; null if it has none, or if an earlier run read the log: that run handed
-   * over the transactions of its block, too, for their cursors are lower.
+   * The index of the log's transaction. Null if it has none, or if an earlier run read the log. That run also emitted
+   * the block's transactions, because their cursors come before those of logs.
    */
   readonly transaction: number | null
 }
 
-/** A child with the factory that made it. */
+/** A child with the factory that created it. */
 export interface Origin extends Child {
   readonly by: Children
   index: number
   transaction: number | null
 }
 
-/** Whether a transaction is that of a birth, or comes behind it. Where that of the birth is not known it counts as the first. */
+/**
+ * Whether a child was created in this transaction or before it. An unknown creating transaction counts as the block's
+ * first.
+ */
 export const existsAt = (origin: Child, block: number, transaction: number): boolean =>
   origin.block < block || (origin.block === block && (origin.transaction ?? 0) <= transaction)
 
-/** The contracts by address, each with the factories that made it. */
+/** The origins of each child, by its address. */
 export type Origins = ReadonlyMap<string, ReadonlyArray<Origin>>
 
-/** What is known of the contracts that one factory made. */
+/** The known children of one factory. */
 export class Children {
   readonly key: string
-  /** Those of all factories. */
+  /** Shared by all factories. */
   readonly origins: Origins
-  /** In the order in which they were made. */
+  /** In order of creation. */
   readonly list: Array<Child> = []
-  /** Counts what changes the list. */
+  /** Incremented whenever `list` changes. */
   changes = 0
-  /** Whether all are known up to where the run stands, and whatever is read from there on tells the others. */
+  /** Whether all children up to the run's cursor are known, so that the run itself finds the later ones. */
   followed = false
-  /** Until then: the last block of the past that was read. */
+  /** The last block that was scanned, until the factory is followed. */
   scanned: number | null = null
 
   constructor(key: string, origins: Origins) {
@@ -47,16 +50,16 @@ export class Children {
   }
 }
 
-/** Values of records beside the children's addresses. */
+/** Record values that mark a factory's state. All other values are addresses of children. */
 const FOLLOWED = "followed"
 const SCANNED = "scanned"
 
-/** Records that are written or forgotten with one batch. */
+/** Records that are written or deleted per batch. */
 const AT_ONCE = 1000
 
 /**
- * What a run knows of factories. A factory is followed from when all of its past is read, which a record says; what is
- * found of one that no interest names is forgotten, that record first.
+ * The factories of a run. A factory is followed once its whole past is scanned, and a record marks that. When no
+ * interest names a factory any more, its records are deleted, the marker first.
  */
 export class Factories {
   readonly #known = new Map<string, Children>()
@@ -75,7 +78,7 @@ export class Factories {
     }
   }
 
-  /** Takes up the factories that the interests of a version name; others are not followed any more. */
+  /** Sets the factories that the current interests name, and stops following all others. */
   use(factories: Iterable<WatchedFactory>): void {
     const used = new Map<string, WatchedFactory>()
     for (const factory of factories) {
@@ -103,7 +106,7 @@ export class Factories {
     return [...this.#used.values()].filter((factory) => !this.of(factory).followed)
   }
 
-  /** Adds a child, or learns that one was made earlier than was known; false if there is nothing new. */
+  /** Adds a child, or moves a known one to an earlier position. Returns false if nothing changed. */
   add(children: Children, child: Child): boolean {
     const known = this.#origins.get(child.address)?.find(({ by }) => by === children)
     if (known !== undefined) {
@@ -132,7 +135,7 @@ export class Factories {
     return isNew
   }
 
-  /** Says that the past was read up to and with a block. */
+  /** Records that the scan has read up to and including this block. */
   scannedTo(children: Children, block: number): void {
     children.scanned = block
     this.#records = this.#records.filter(({ key, value }) => key !== children.key || value !== SCANNED)
@@ -140,9 +143,9 @@ export class Factories {
   }
 
   /**
-   * Follows a factory from where the run stands on: all that it made is known.
+   * Starts following a factory whose children up to the run's cursor are all known.
    *
-   * @param since what is taken back behind it leaves known what was made before
+   * @param since the factory stays followed after a rollback to this cursor or a later one
    */
   follow(children: Children, since: Cursor): void {
     const { key } = children
@@ -153,19 +156,19 @@ export class Factories {
     children.scanned = null
   }
 
-  /** Drops what was found behind a position, in pieces that were not handed over. */
+  /** Drops the children after the cursor. They were found in reads that were never emitted. */
   forgetAfter(cursor: Cursor): void {
     for (const children of this.#known.values()) {
       while (children.list.length > 0 && isAfter(cursorOfLog(children.list.at(-1)!), cursor)) this.#pop(children)
     }
   }
 
-  /** Whether there is more to be recorded than one batch should hold. */
+  /** Whether more records are waiting than fit in one batch. */
   get exceedsBatch(): boolean {
     return this.#records.length > AT_ONCE
   }
 
-  /** What is to be written with the next batch: all that is to be recorded, or as much as one batch should hold. */
+  /** Takes the records to write and delete with the next batch. `some` limits them to the size of one batch. */
   drain(how: "all" | "some"): {
     readonly records: ReadonlyArray<SourceRecord>
     readonly forget: ReadonlyArray<RecordId>
@@ -212,7 +215,6 @@ export class Factories {
   }
 }
 
-/** The record of a child. */
 export const recordOf = ({ key }: Children, child: Child): SourceRecord => ({
   key,
   value: child.address,

@@ -27,7 +27,7 @@ function* choices(count: number, from: number, end: number): Generator<ReadonlyA
 const format = (parameters: ReadonlyArray<NamedParameter>): string => {
   const written = parameters.map(({ name, type, indexed, components }) => {
     const full = type.replace("tuple", () => format(components))
-    // A parameter without a name is named by its place.
+    // An unnamed parameter has its index as its name.
     return `${full}${indexed ? " indexed" : ""}${/^\d/.test(name) ? "" : ` ${name}`}`
   })
   return `(${written.join(", ")})`

@@ -6,22 +6,22 @@ import { type Log, transactionOf } from "../wire/logs.ts"
 import type { Children, Origin, Origins } from "./factories.ts"
 import { addTo } from "./multimap.ts"
 
-/** What every log of one event with the same argument names is read as. */
+/** How to decode the logs of one event. Interests with the same argument names share it. */
 export interface LogShape {
   readonly name: string
   readonly signature: string
   readonly decode: DecodeArguments
-  /** For an anonymous event, whether a log may be one at all. */
+  /** For an anonymous event, tests whether a log can be that event. */
   readonly fits: Fits | null
 }
 
-/** The interests of one shape that something concerns. */
+/** The interests that want a log or call and decode it in the same way. */
 export interface Route<Shape> {
   readonly shape: Shape
   readonly interests: ReadonlyArray<string>
 }
 
-/** An event that an interest wants, at addresses, at the children of a factory or at any. */
+/** An event that an interest wants: at given addresses, at the children of a factory, or at any address. */
 export interface ListedEvent {
   readonly id: string
   readonly addresses: ReadonlyArray<string> | null
@@ -40,7 +40,7 @@ const NO_ORIGINS: Origins = new Map()
 const isSince = (log: Log, origin: Origin): boolean =>
   !isBefore(log, origin) || (log.block === origin.block && transactionOf(log)?.index === origin.transaction)
 
-/** Routes of several lists, those of one shape as one. */
+/** Merges lists of routes into one route per shape. */
 const joinRoutes = (lists: ReadonlyArray<Routes>): Routes => {
   const byShape = new Map<LogShape, Array<string>>()
   for (const { shape, interests } of lists.flat()) {
@@ -51,11 +51,11 @@ const joinRoutes = (lists: ReadonlyArray<Routes>): Routes => {
   return [...byShape].map(([shape, interests]) => ({ shape, interests }))
 }
 
-/** Those among them that want certain values in one topic, by the value. */
+/** The interests that filter on one topic, indexed by the wanted value. */
 interface ByTopic {
   readonly position: number
   readonly listed: ReadonlyMap<string, ReadonlyArray<ListedEvent>>
-  /** Made at the first log that has the value. */
+  /** Built lazily, for the first log with each value. */
   readonly buckets: Map<string, Bucket>
 }
 
@@ -66,14 +66,14 @@ const byTopicOf = (listed: ReadonlyArray<ListedEvent>, position: number): ByTopi
 }
 
 /**
- * All interests in logs with one count of topics that agree in the topics before `position`. A log finds those that it
- * concerns by its address and its topics, however many others there are.
+ * An index of interests that have the same number of topics and the same values before `position`. A lookup by a log's
+ * address and topics does not slow down with the number of other interests.
  */
 export class Bucket {
   readonly #anywhere: ReadonlyArray<ListedEvent>
   readonly #any: Routes
   readonly #listedAt: ReadonlyMap<string, ReadonlyArray<ListedEvent>>
-  /** Joined at the first log of an address, so that what is held does not grow with addresses times monitors. */
+  /** Built lazily per address, so that memory does not grow with addresses times monitors. */
   readonly #at = new Map<string, Routes>()
   readonly #byTopic: ReadonlyArray<ByTopic>
   readonly #ofFactory: ReadonlyMap<Children, Routes>
@@ -97,7 +97,6 @@ export class Bucket {
     this.#origins = made?.origins ?? NO_ORIGINS
   }
 
-  /** The routes of a log. */
   routes(log: Log): Routes {
     const here = this.#freeAt(log.address)
     const origins = this.#origins === NO_ORIGINS ? undefined : this.#origins.get(log.address)

@@ -13,8 +13,8 @@ type BlockFields = { readonly number: number; readonly hash: string; readonly ti
 export const timeOf = ({ timestamp }: BlockFields): number | null => (timestamp === null ? null : timestamp * 1000)
 
 /**
- * An event and its fields in one object, each field read when someone asks for it: most events are looked at in one
- * argument by one predicate, and an object less for each is what the garbage collector notices.
+ * An event and its lazily computed fields in one object. Usually a predicate reads just one argument, and one object
+ * less per event noticeably reduces garbage collection.
  */
 class LogEvent implements SourceEvent {
   readonly index = 0
@@ -74,9 +74,9 @@ class LogEvent implements SourceEvent {
 }
 
 /**
- * The events of logs in order, for the interests of `routing` and behind `after`.
+ * The events that `routing` wants of these ordered logs, starting after the cursor `after`.
  *
- * @param timestampOf the timestamp of a block whose logs do not tell it
+ * @param timestampOf the timestamp of a block whose logs have none
  */
 export const toEvents = (
   logs: ReadonlyArray<Log>,
@@ -91,7 +91,7 @@ export const toEvents = (
   for (const log of logs) {
     if (log.block < after.primary || (log.block === after.primary && FIRST_LOG + log.index <= after.secondary)) continue
     const first = log.topics[0]
-    // The logs of a range share few first topics: each is brought to lower case once in a row.
+    // Consecutive logs often share their first topic, so it is lower-cased only when it changes.
     if (first !== rawTopic) {
       rawTopic = first
       topic0 = first?.toLowerCase()

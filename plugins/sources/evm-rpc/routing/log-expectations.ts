@@ -4,17 +4,17 @@ import type { ListedEvent } from "./log-bucket.ts"
 
 type Bits = () => BloomBits
 
-/** Logs of one event that interests wait for: of certain addresses, or with certain values in a topic, or any. */
+/** The wanted logs of one event: those of certain addresses, those with certain values in a topic, or all. */
 interface Expectation {
-  /** What tells these logs apart, by the keys of logs that have it. Each is expected by itself. */
+  /** The values that distinguish these logs, by log key (see `keysOf`). Each is checked separately. */
   readonly markers: Map<string, string>
   readonly keys: () => ReadonlyArray<string>
   readonly bits: Bits
-  /** The bits of what else such a log has; of each list the bloom of a block with such a log holds one. */
+  /** The bits of the log's other values. A bloom with such a log contains one value of each list. */
   readonly others: ReadonlyArray<Bits>
 }
 
-/** Where a bloom is expected to hold so many of the values by chance, it says nothing about them. */
+/** A bloom is ignored if more than this many false positives are expected among the values. */
 const BY_CHANCE = 1
 
 const lazily = <A>(compute: () => A): (() => A) => {
@@ -32,7 +32,7 @@ const expectationOf = (others: ReadonlyArray<ReadonlyArray<string>>): Expectatio
   }
 }
 
-/** What a log says, by its address and by each of its topics, as keys; what is known by its first topic goes with that. */
+/** The keys of a log: its address and each topic, both alone and combined with its first topic. */
 const keysOf = ({ address, topics }: Log): ReadonlyArray<string> => {
   const values = topics.map((topic) => topic.toLowerCase())
   const topic0 = values[0] ?? ""
@@ -44,13 +44,13 @@ const keysOf = ({ address, topics }: Log): ReadonlyArray<string> => {
   ]
 }
 
-/** The place of the last topic that tells logs of an event apart; -1 if none does beside their first. */
+/** The position of the last filtered topic, not counting the signature; -1 if there is none. */
 const markerPosition = ({ topic0, filter }: ListedEvent["event"]): number => {
   const position = filter.findLastIndex((values) => values !== null)
   return position > 0 || (position === 0 && topic0 === null) ? position : -1
 }
 
-/** What tells the logs of an event apart, by the keys of logs that have it: the last topic that does, else their addresses. */
+/** The values that distinguish an event's logs, by log key: those of the last filtered topic, or else the addresses. */
 const markersOf = ({ event, addresses }: ListedEvent): ReadonlyArray<readonly [key: string, value: string]> => {
   const topic0 = event.topic0 ?? ""
   const position = markerPosition(event)
@@ -58,7 +58,7 @@ const markersOf = ({ event, addresses }: ListedEvent): ReadonlyArray<readonly [k
   return addresses === null ? [[topic0, topic0]] : addresses.map((address) => [`${topic0}${address}`, address])
 }
 
-/** Everything else that a log of the event has. */
+/** The event's filter lists other than its markers. */
 const otherLists = ({ event, addresses }: ListedEvent): ReadonlyArray<ReadonlyArray<string>> => {
   const position = markerPosition(event)
   const isAddress = position === -1 && addresses !== null
@@ -67,7 +67,7 @@ const otherLists = ({ event, addresses }: ListedEvent): ReadonlyArray<ReadonlyAr
   )
 }
 
-/** Tells from a block's bloom that logs are missing. Only a hint: a bloom can announce what is not there. */
+/** Uses a block's bloom to detect missing logs. This is only a hint, because blooms have false positives. */
 export class LogExpectations {
   readonly #expectations: ReadonlyArray<Expectation>
   /** How many values a bloom is searched for. */
@@ -86,7 +86,7 @@ export class LogExpectations {
     this.values = this.#expectations.reduce((sum, { markers }) => sum + markers.size, 0)
   }
 
-  /** Whether the bloom of a block announces logs that some interest wants and of which none is among these. */
+  /** Whether the bloom announces a wanted log that is not among `logs`. */
   misses(hex: string, logs: ReadonlyArray<Log>): boolean {
     if (this.#expectations.length === 0) return false
     const bloom = new Bloom(hex)

@@ -1,7 +1,7 @@
 import type { Log } from "../wire/logs.ts"
 import type { ListedEvent } from "./log-bucket.ts"
 
-/** What is asked of a node: addresses, and what each topic may be; null for any. */
+/** A filter of `eth_getLogs`: the addresses and the allowed values of each topic. Null allows any. */
 export interface LogFilter {
   readonly address: ReadonlyArray<string> | null
   readonly topics: ReadonlyArray<ReadonlyArray<string> | null>
@@ -9,13 +9,13 @@ export interface LogFilter {
 
 type Entries = ReadonlyArray<string> | null
 
-/** Nodes refuse long lists; beyond this many entries the list is left out and logs are chosen here. */
+/** Nodes refuse long lists. A longer list is omitted from the request, and the logs are filtered locally. */
 export const MAX_FILTER_ENTRIES = 500
 
-/** Each filter is a call of its own for each piece of the chain. */
+/** Each filter costs one call per range. */
 const MAX_FILTERS = 4
 
-/** What each topic may be; those behind the last are free. */
+/** The allowed values of each topic, without trailing wildcards. */
 const topicsOf = ({ event: { filter } }: ListedEvent): LogFilter["topics"] =>
   filter.slice(0, filter.findLastIndex((values) => values !== null) + 1)
 
@@ -28,7 +28,7 @@ const unite = (lists: ReadonlyArray<Entries>): Entries => {
   return all.size > MAX_FILTER_ENTRIES ? null : [...all]
 }
 
-/** The filter that lets through what any of these events needs. */
+/** One filter that covers all these events. */
 const filterOf = (listed: ReadonlyArray<ListedEvent>): LogFilter => {
   const filters = listed.map(topicsOf)
   const shortest = Math.min(...filters.map((topics) => topics.length))
@@ -43,11 +43,11 @@ const holds = (wide: Entries, narrow: Entries): boolean => {
   return narrow.every((entry) => entries.has(entry))
 }
 
-/** Whether everything that `narrow` lets through comes with `wide` as well. */
+/** Whether every log that passes `narrow` also passes `wide`. */
 export const covers = (wide: LogFilter, narrow: LogFilter): boolean =>
   holds(wide.address, narrow.address) && wide.topics.every((topic, i) => holds(topic, narrow.topics[i] ?? null))
 
-/** Addresses or none, and the topics by which a node can choose: what differs in it would widen what is asked for. */
+/** Groups events by which of address and topics they filter on. Merging different groups would widen the filter. */
 const fine = (listed: ListedEvent): string =>
   `${listed.addresses === null} ${topicsOf(listed)
     .map((values) => values !== null)
@@ -56,8 +56,8 @@ const fine = (listed: ListedEvent): string =>
 const coarse = ({ addresses, event }: ListedEvent): string => `${addresses === null} ${event.topic0 === null}`
 
 /**
- * The filters that together let through what the events need, and little else: one that names no address or no value of
- * an argument does not open the others.
+ * Filters that together cover the events and little else. An event without addresses or argument values does not widen
+ * the filters of the others.
  */
 export const filtersOf = (listed: ReadonlyArray<ListedEvent>): ReadonlyArray<LogFilter> => {
   const finely = Map.groupBy(listed, fine)
@@ -77,6 +77,6 @@ const allows = (entries: Entries, value: string | undefined): boolean => {
   return value !== undefined && set.has(value.toLowerCase())
 }
 
-/** Whether a node answers this log to the filter. */
+/** Whether a node would return this log for the filter. */
 export const passes = ({ address, topics }: LogFilter, log: Log): boolean =>
   allows(address, log.address) && topics.every((entries, i) => allows(entries, log.topics[i]))

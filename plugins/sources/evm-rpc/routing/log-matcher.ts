@@ -5,7 +5,7 @@ import { compileFit } from "../wire/fit.ts"
 import type { Log } from "../wire/logs.ts"
 import { Bucket, type ListedEvent, type LogShape, NO_ROUTES, type Route } from "./log-bucket.ts"
 
-/** The shapes of events; what is decoded alike is one shape. */
+/** Makes a cache of shapes, so that events that decode alike share one. */
 export const makeShapes = (): ((event: WatchedEvent) => LogShape) => {
   const shapes = new Map<string, LogShape>()
   return ({ name, signature, parameters, topic0 }) => {
@@ -33,7 +33,7 @@ const bucketsOf = (listed: ReadonlyArray<ListedEvent>, position: number): Readon
   return counts
 }
 
-/** Finds the interests that a log concerns, in constant time. */
+/** Finds the interests that want a log, in constant time. */
 export class LogMatcher {
   readonly #named = new Map<string, ReadonlyArray<Bucket | undefined>>()
   readonly #anonymous: ReadonlyArray<Bucket | undefined>
@@ -50,7 +50,7 @@ export class LogMatcher {
       if (event.topic0 !== null) this.#alsoNamed.get(id)?.add(`${event.topic0} ${event.topics}`)
   }
 
-  /** The routes of a log; `topic0`, its first topic, in lower case. */
+  /** @param topic0 the log's first topic in lower case */
   routes(topic0: string | undefined, log: Log): ReadonlyArray<Route<LogShape>> {
     const count = log.topics.length
     const named = topic0 === undefined ? undefined : this.#named.get(topic0)?.[count]
@@ -59,7 +59,7 @@ export class LogMatcher {
     return anonymous === undefined ? routes : [...routes, ...this.#anonymousRoutes(anonymous, topic0, log)]
   }
 
-  /** A log that is a named event of an interest is none of its anonymous ones. */
+  /** A log that matches a named event of an interest does not also match its anonymous events. */
   #anonymousRoutes(bucket: Bucket, topic0: string | undefined, log: Log): ReadonlyArray<Route<LogShape>> {
     const name = `${topic0} ${log.topics.length}`
     return bucket.routes(log).flatMap(({ shape, interests }) => {

@@ -8,7 +8,7 @@ import { LogExpectations } from "./log-expectations.ts"
 import { covers, filtersOf, type LogFilter, MAX_FILTER_ENTRIES } from "./log-filter.ts"
 import { LogMatcher, makeShapes } from "./log-matcher.ts"
 
-/** What the interests of one version in logs are compiled to. */
+/** The compiled log interests of one version. */
 interface Compiled {
   readonly listed: ReadonlyArray<ListedEvent>
   readonly children: ReadonlyArray<Children>
@@ -16,7 +16,7 @@ interface Compiled {
   readonly creations: Creations | null
 }
 
-/** Compiles interests in logs, among them those in what `followed` make: factories whose children are known. */
+/** Compiles log interests. `followed` are the factories whose children are known. */
 export const compileLogs = (
   wanted: ReadonlyArray<{ readonly id: string; readonly watched: WatchedEvents }>,
   followed: ReadonlyArray<WatchedFactory>,
@@ -38,7 +38,10 @@ export const compileLogs = (
 
 const all = ({ list }: Children): ReadonlyArray<Child> => list
 
-/** What is asked for: of each factory its event, and the events of some of its children. */
+/**
+ * The events to request: each factory's creation event, and the wanted events, limited to `some` of a factory's
+ * children.
+ */
 const askedOf = (
   { listed, creations }: Compiled,
   some: (children: Children) => ReadonlyArray<Child>,
@@ -61,13 +64,13 @@ const askedOf = (
   return creations === null ? asked : [...asked, ...creations.listed]
 }
 
-/** The interests in logs of one version, as nodes are asked for them at one time. */
+/** The log interests of one version, with filters for the children that were known when it was built. */
 export class LogRouting {
-  /** What nodes are asked for; empty when nobody wants any log. */
+  /** Empty if no logs are wanted. */
   readonly filters: ReadonlyArray<LogFilter>
   readonly #compiled: Compiled
   readonly #asked: ReadonlyArray<ListedEvent>
-  /** The children that each factory had at that time, null for too many to name, and the count of their changes. */
+  /** Each factory's children and change count when the filters were built. `addresses` is null if too many to list. */
   readonly #had: ReadonlyMap<Children, { readonly addresses: ReadonlySet<string> | null; readonly changes: number }>
   #expectations: LogExpectations | undefined = undefined
 
@@ -84,12 +87,12 @@ export class LogRouting {
     )
   }
 
-  /** The routes of a log; `topic0`, its first topic, in lower case. */
+  /** @param topic0 the log's first topic in lower case */
   routes(topic0: string | undefined, log: Log): ReadonlyArray<Route<LogShape>> {
     return this.#compiled.matcher.routes(topic0, log)
   }
 
-  /** Whether the bloom of a block announces logs that some interest wants and of which none is among these. */
+  /** Whether the bloom announces a wanted log that is not among `logs`. */
   misses(bloom: string, logs: ReadonlyArray<Log>): boolean {
     this.#expectations ??= new LogExpectations(this.#asked)
     return this.#expectations.misses(bloom, logs)
@@ -101,17 +104,17 @@ export class LogRouting {
     return this.#expectations.values
   }
 
-  /** What tells of new children; null where there is no factory. */
+  /** Finds new children; null if there is no factory. */
   get creations(): Creations | null {
     return this.#compiled.creations
   }
 
-  /** Whether it takes note of all that the factories of `other` make. */
+  /** Whether this routing follows every factory that `other` follows. */
   follows(other: LogRouting): boolean {
     return other.#compiled === this.#compiled || other.#compiled.children.every((children) => this.#had.has(children))
   }
 
-  /** The same as nodes are to be asked now: the very same unless it is other children by now. */
+  /** A routing with filters for the current children; this one if they have not changed. */
   refreshed(): LogRouting {
     const isOther = [...this.#had].some(
       ([{ list, changes }, had]) =>
@@ -120,7 +123,7 @@ export class LogRouting {
     return isOther ? new LogRouting(this.#compiled, askedOf(this.#compiled, all)) : this
   }
 
-  /** What is to be asked for beside it, as children came since that its filters do not let through; null if nothing is. */
+  /** A routing for the new children that these filters do not cover; null if there are none. */
   get unasked(): LogRouting | null {
     if ([...this.#had.keys()].every((children) => this.#since(children).length === 0)) return null
     const compiled = { ...this.#compiled, creations: null }
@@ -131,13 +134,13 @@ export class LogRouting {
     return more.filters.every((filter) => this.filters.some((wide) => covers(wide, filter))) ? null : more
   }
 
-  /** The lowest block in which a child came since. */
+  /** The first block in which a new child was created. */
   get firstUnasked(): number {
     const since = [...this.#had.keys()].flatMap((children) => this.#since(children).slice(0, 1))
     return Math.min(...since.map(({ block }) => block))
   }
 
-  /** The children that came since it was made. */
+  /** The children that were added after the filters were built. */
   #since(children: Children): ReadonlyArray<Child> {
     const { addresses, changes } = this.#had.get(children)!
     if (addresses === null || children.changes === changes) return []

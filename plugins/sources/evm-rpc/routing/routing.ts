@@ -7,10 +7,10 @@ import { compileLogs, type LogRouting } from "./log-routing.ts"
 import { SignatureCheck } from "./signature-check.ts"
 import { TransactionRouting } from "./transaction-routing.ts"
 
-/** How much of each block the interests need beside its logs. */
+/** What the interests need of each block in addition to its logs. */
 export type BlockNeed = "nothing" | "headers" | "transactions"
 
-/** An interest whose selector was understood. */
+/** An interest with its parsed selector. */
 interface WatchedInterest {
   readonly id: string
   readonly watched: Watched
@@ -71,7 +71,7 @@ export class Routing {
     return this.blocks.length > 0 ? "headers" : "nothing"
   }
 
-  /** The same as nodes are to be asked now, when factories may have made more than was known before. */
+  /** A routing with filters for the current children of factories. */
   refreshed(): Routing {
     const logs = this.logs.refreshed()
     if (logs === this.logs) return this
@@ -82,7 +82,7 @@ export class Routing {
 const waitsFor = ({ addresses }: WatchedFactory): string =>
   `waits until the contracts that the factory ${addresses.join(", ")} has made before are known`
 
-/** The compiled interests of the version that is current when it is read, as nodes are to be asked now. */
+/** Returns the routing for the current interests and children. It is compiled again only when they change. */
 export const routingOf = (
   interests: Effect.Effect<InterestSet<Selector>>,
   factories: Factories,

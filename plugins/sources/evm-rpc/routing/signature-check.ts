@@ -11,7 +11,7 @@ import { makeShapes } from "./log-matcher.ts"
 
 type Wanted = Omit<ListedEvent, "shape">
 
-/** A bucket that begins after the last topic chooses by address alone. */
+/** A bucket that begins after the last topic selects by address alone. */
 const AFTER_ALL_TOPICS = 4
 
 const TOKEN_EVENTS = new Set(["Transfer(address,address,uint256)", "Approval(address,address,uint256)"])
@@ -80,8 +80,8 @@ class TopicCheck {
 }
 
 /**
- * Finds event signatures that have the right first topic and fit none of its logs: `indexed` is not part of that topic. A
- * signature is checked until its first log decodes, and logs are not looked at once that holds for all.
+ * Finds event signatures that have the right first topic but decode none of its logs, since `indexed` is not part of
+ * that topic. Each signature is checked only until one of its logs decodes.
  */
 export class SignatureCheck {
   /** By first topic. */
@@ -106,7 +106,7 @@ export class SignatureCheck {
     this.#wanted = Map.groupBy(checked, ({ event }) => event.topic0)
   }
 
-  /** All that these and earlier logs have shown, because a batch that was read may never be emitted. */
+  /** Returns the findings of these logs and all earlier ones, because an earlier batch may not have been emitted. */
   check(logs: ReadonlyArray<Log>): ReadonlyArray<Decoding> {
     const news: Array<Decoding> = []
     let topic: string | undefined

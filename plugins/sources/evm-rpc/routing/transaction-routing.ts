@@ -7,14 +7,14 @@ import { type Children, existsAt, type Origins } from "./factories.ts"
 import type { Route } from "./log-bucket.ts"
 import { addTo } from "./multimap.ts"
 
-/** What every call of one function with the same argument names is read as. */
+/** How to decode the calls of one function. Interests with the same argument names share it. */
 export interface CallShape {
   readonly name: string
   readonly signature: string
   readonly decode: DecodeArguments
 }
 
-/** The interests that a transaction concerns: as such, and as a call. */
+/** The interests that want a transaction itself, and those that want it as a call. */
 export interface TransactionRoutes {
   readonly interests: ReadonlyArray<string>
   readonly calls: ReadonlyArray<Route<CallShape>>
@@ -53,7 +53,7 @@ class CallBucket {
     return this.#origins !== NO_ORIGINS
   }
 
-  /** Those that a call in transaction `index` of a block concerns. */
+  /** The interests that want a call to `to` in transaction `index` of a block. */
   listed(to: string, block: number, index: number): ReadonlyArray<ListedCall> {
     const here = this.#at.get(to)
     const origins = this.#origins.get(to)
@@ -71,7 +71,10 @@ interface ListedTransactions extends WatchedTransactions {
 
 const compare = (a: bigint, b: bigint): number => (a < b ? -1 : a > b ? 1 : 0)
 
-/** Interests in the transactions of one sender, or of any, by the receiver. Added with the least values first. */
+/**
+ * Interests in the transactions of one sender, or of any, by receiver. They must be added in ascending order of
+ * `minValue`.
+ */
 class ByReceiver {
   readonly #anyone: Array<ListedTransactions> = []
   /** Null for the creation of a contract, which has no receiver. */
@@ -96,10 +99,10 @@ class ByReceiver {
 
 const NO_CALLS: ReadonlyArray<Route<CallShape>> = []
 
-/** The interests in transactions of one version; a transaction finds those that it concerns by its sender and receiver. */
+/** The transaction and call interests of one version, indexed by sender and receiver. */
 export class TransactionRouting {
   readonly isEmpty: boolean
-  /** Whether some want the calls of what a factory makes. */
+  /** Whether any interest wants calls to a factory's children. */
   readonly hasFactories: boolean
   readonly #calls = new Map<string, CallBucket>()
   readonly #from = new Map<string, ByReceiver>()
@@ -136,7 +139,7 @@ export class TransactionRouting {
     }
   }
 
-  /** Whom a transaction of a block concerns; null for nobody. `block` is left out for one that is in none yet. */
+  /** The interests that want a transaction; null if none does. Omit `block` for a pending transaction. */
   routes(transaction: Transaction, block = Number.POSITIVE_INFINITY): TransactionRoutes | null {
     const interests = this.#interests(transaction)
     const calls = this.#callRoutes(transaction, block)
@@ -150,7 +153,7 @@ export class TransactionRouting {
     return interests
   }
 
-  /** Whether it is a call that concerns someone if a factory turns out to have made what it calls. */
+  /** Whether the call is wanted if its target turns out to be a factory's child. */
   mayConcern({ to, input }: Transaction): boolean {
     return this.hasFactories && to !== null && this.#bucketOf(input)?.hasFactories === true
   }

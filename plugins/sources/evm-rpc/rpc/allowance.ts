@@ -1,16 +1,15 @@
 import { Context } from "effect"
 
-/** Bytes of answers that a piece of work may take in, how many came, and how many requests were sent for it. */
+/** How many bytes a read may receive, with counters of its received bytes and its requests. */
 export interface Allowance {
   readonly bytes: number
   received: number
   requests: number
 }
 
-/** An allowance without a bound of its own. */
 export const unbounded = (): Allowance => ({ bytes: Number.POSITIVE_INFINITY, received: 0, requests: 0 })
 
-/** That of the work in whose fiber a request is sent; null where only the bound of each answer holds. */
+/** The allowance of the current read; null if only the limit per response applies. */
 export const Allowance = Context.Reference<Allowance | null>("blockwatcher/evm-rpc/Allowance", {
   defaultValue: () => null,
 })

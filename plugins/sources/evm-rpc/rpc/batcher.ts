@@ -14,7 +14,7 @@ const SINGLE_CALLS_AT_ONCE = 4
 /** How often in a row a call waits for the rate limit before its failure is reported. */
 const MAX_PAUSES = 4
 
-/** How long an error that a call also got alone is believed without another check. */
+/** How long an error is trusted without another check, after the call also got it when sent alone. */
 const CONFIRMED_MS = 60_000
 
 /** A call and its answer; null until the answer is final. */
@@ -96,7 +96,7 @@ export class Batcher {
     })
   }
 
-  /** Sends the first request. The effect that comes back reads its response and sends the others. */
+  /** Sends the first request. The returned effect reads its response and sends the others. */
   ask(calls: ReadonlyArray<Call>): Effect.Effect<Unread> {
     return Effect.suspend(() => {
       if (calls.length === 0) return Effect.succeed(Effect.succeed([]))
@@ -145,7 +145,8 @@ export class Batcher {
     if (first.kind === "quota") {
       if (!isWhole && !this.#shouldRetry(job, slots, first, now)) return giveUp(job, first)
       if (first.retryAfterMs !== undefined) {
-        // After the wait a single call succeeds under either limit, so earlier batches have to tell which it is.
+        // After the wait a single call succeeds under a batch limit and a rate limit alike, so earlier batches decide
+        // which it is.
         if (served > 0 || slots.length <= this.#largestServed) this.#pause(job, slots[0]!, first, now)
         else this.#rate.pause(now, first.retryAfterMs)
       }

@@ -1,17 +1,17 @@
 import { randomUUID } from "node:crypto"
 
-/** Bytes of a long list that are parsed at once: below what the engine counts as a large object. */
+/** Bytes of a long list that are parsed at once. This is below V8's threshold for large objects. */
 const PIECE = 32 * 1024
 
-/** How the answer of `eth_getLogs` begins where there are logs. */
+/** The start of a non-empty `eth_getLogs` result. */
 const LIST = Buffer.from('"result":[{')
 
-/** Stands for the list that was cut out of the answers; no node can know it. */
+/** Replaces the list that is cut out of the body. It is random, so no node can send it. */
 const PLACEHOLDER = randomUUID()
 
 /**
- * Parses the body of an answer, or of the answers to a batch, as `JSON.parse` does; undefined if it is no JSON. A long
- * list of objects is parsed in pieces: a text of megabytes is garbage that the collector notices at once.
+ * Parses a response body like `JSON.parse`; undefined if it is not JSON. A long list of objects is parsed in pieces,
+ * because a string of several megabytes triggers garbage collection.
  */
 export const parseBody = (body: Buffer): unknown =>
   (body.length > 2 * PIECE ? parseInPieces(body) : undefined) ?? parseText(body.toString("utf8"))
@@ -25,8 +25,8 @@ const parseText = (text: string): unknown => {
 }
 
 /**
- * Cuts where a list of objects seems to end, and between its objects. All cuts were right if every piece between two is a
- * list by itself and the list is found as a result in what is left; if not, the answer is undefined.
+ * Cuts the body at the apparent end of a list and between its objects. The cuts are valid if every piece parses as a
+ * list and the placeholder is a `result` in the remainder. Returns undefined otherwise.
  */
 const parseInPieces = (body: Buffer): unknown => {
   const found = body.indexOf(LIST)
@@ -62,8 +62,8 @@ const parseList = (body: Buffer, start: number, end: number): ReadonlyArray<unkn
 }
 
 /**
- * Gives a long body's memory back at once, after which it is empty. Bodies that waited for their turn are freed by major
- * collections only, which megabytes of them would bring about every few ranges.
+ * Frees a long body at once and leaves it empty. Otherwise only a major collection frees buffered bodies, and they
+ * would trigger one every few ranges.
  */
 export const releaseBody = (body: Uint8Array): void => {
   const { buffer } = body

@@ -19,7 +19,7 @@ export interface RpcClient {
    * reach the node in their order. Fails if a whole batch got no answer.
    */
   readonly batch: (calls: ReadonlyArray<Call>) => Unread
-  /** The same for a few calls, whose answers stay bytes until the effect that comes back is run. */
+  /** Like `batch`, for a few calls whose answers stay unparsed until the returned effect runs. */
   readonly ask: (calls: ReadonlyArray<Call>) => Effect.Effect<Unread>
   /** A failure of this node, with its name before the reason. */
   readonly failure: (kind: RpcFailure["kind"], reason: string) => RpcFailure

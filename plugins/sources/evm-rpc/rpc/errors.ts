@@ -1,21 +1,19 @@
 import { Schema } from "effect"
 
 /**
- * Why a call brought no result.
+ * Why a call failed.
  *
- * | kind          | meaning                                                                         |
- * | ------------- | ------------------------------------------------------------------------------- |
- * | `unreachable` | no complete answer came                                                         |
- * | `malformed`   | what came is no JSON-RPC answer, or not of the promised shape                   |
- * | `range`       | the provider never serves so many blocks at once                                |
- * | `too-many`    | these blocks hold too much for one answer                                       |
- * | `allowance`   | the answer is larger than what may be held of it before it is needed            |
- * | `quota`       | too many requests for now; says nothing about the range                         |
- * | `overload`    | the provider cannot serve now                                                   |
- * | `missing`     | the provider does not have these blocks                                         |
- * | `unsupported` | the provider does not have the method                                           |
- * | `refused`     | any other error that the provider answered                                      |
- * | `wrong-chain` | the provider serves another chain                                               |
+ * - `unreachable`: no complete answer came
+ * - `malformed`: the answer is not JSON-RPC, or has the wrong shape
+ * - `range`: the node never serves this many blocks at once
+ * - `too-many`: these blocks hold too much for one answer
+ * - `allowance`: the answer exceeds the memory allowed for reading ahead
+ * - `quota`: too many requests for now; says nothing about the range
+ * - `overload`: the node cannot serve now
+ * - `missing`: the node does not have these blocks
+ * - `unsupported`: the node does not have the method
+ * - `refused`: any other error that the node returned
+ * - `wrong-chain`: the node serves another chain
  */
 export const FailureKind = Schema.Literals([
   "unreachable",
@@ -32,16 +30,16 @@ export const FailureKind = Schema.Literals([
 ])
 export type FailureKind = typeof FailureKind.Type
 
-/** What a provider said about the ranges that it serves. */
+/** What a node said about the ranges that it serves. */
 export interface RangeHint {
-  /** The greatest count of blocks. */
+  /** The maximum number of blocks. */
   readonly blocks?: number
-  /** A range, both ends included, that it says would work. */
+  /** An inclusive range that the node suggests. */
   readonly from?: number
   readonly to?: number
 }
 
-/** A call failed. `reason` names the provider and holds nothing secret. */
+/** A call failed. `reason` names the node and holds nothing secret. */
 export class RpcFailure extends Schema.TaggedError<RpcFailure>()("RpcFailure", {
   kind: FailureKind,
   reason: Schema.String,
@@ -52,7 +50,7 @@ export class RpcFailure extends Schema.TaggedError<RpcFailure>()("RpcFailure", {
       to: Schema.optionalKey(Schema.Number),
     }),
   ),
-  /** The lowest block that the provider says it has. */
+  /** The lowest block that the node says it has. */
   lowest: Schema.optionalKey(Schema.Number),
   retryAfterMs: Schema.optionalKey(Schema.Number),
   /** The number of calls per batch that the message names. */
@@ -65,7 +63,7 @@ export class RpcFailure extends Schema.TaggedError<RpcFailure>()("RpcFailure", {
   }
 }
 
-/** An error as a provider answered it. `code` is null when only HTTP said no. */
+/** An error as a node returned it. `code` is null for a plain HTTP error. */
 export interface NodeError {
   readonly status: number
   readonly code: number | null
@@ -82,7 +80,7 @@ export interface Classified {
 
 const NUMBER = String.raw`(\d[\d,_]*)`
 
-/** The provider's greatest range stands in the group, if there is one. */
+/** Messages about a fixed range limit. The capture group, if any, is the limit. */
 const STRUCTURAL: ReadonlyArray<RegExp> = [
   new RegExp(String.raw`requested too many blocks.*maximum is set to ${NUMBER}`, "is"),
   new RegExp(String.raw`max(?:imum)? (?:block )?range(?: is| of)?:? ${NUMBER}`, "i"),
@@ -121,13 +119,13 @@ const OVERLOAD =
 const UNSUPPORTED =
   /method .*(?:not (?:found|supported|available|allowed|exist)|does not exist|unsupported)|unsupported method/i
 
-/** Words that tell a limit on logs from a quota where the code is the same for both. */
+/** Words that distinguish a limit on logs from a quota when both have the same code. */
 const ABOUT_LOGS = /\b(?:logs?|results?|blocks?|range|size)\b/i
 
 /** "Up to 2,000 blocks, or any range with up to 10,000 logs" names no limit on blocks. */
 const ALTERNATIVE = /\bor\b.*\d[\d,]*k? (?:logs|results)/is
 
-/** A number of blocks in a message that is not known otherwise. */
+/** A number of blocks in an unrecognised message. */
 const SOME_BLOCKS = new RegExp(String.raw`\b${NUMBER}[- ]blocks?\b`, "gi")
 
 /** A number that can be the size of a batch. */
@@ -172,7 +170,7 @@ const byCode = ({ status, code, message }: NodeError): FailureKind => {
   return "refused"
 }
 
-/** Tells what a provider's error means: by its words first, as codes mean different things at different providers. */
+/** Classifies a node's error. The message comes first, because nodes use the same code for different things. */
 export const classify = (error: NodeError): Classified => {
   const { message } = error
   const hint = suggested(message)

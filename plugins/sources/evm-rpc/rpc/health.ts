@@ -1,16 +1,16 @@
 import { LONGEST_RETRY_AFTER_MS } from "./backoff.ts"
 import type { FailureKind } from "./errors.ts"
 
-/** How a provider has been doing. Times are in ms since 1970. */
+/** A node's recent failures and successes. Times are in ms since 1970. */
 export interface Health {
-  /** Failures since it last did well for a while. */
+  /** Failures since the last long run of successes. */
   readonly failures: number
   /** Successes since the last failure. */
   readonly successes: number
   /** It is not preferred before this time, and then only after it answered a probe. */
   readonly benchedUntil: number
   readonly benched: boolean
-  /** It asked not to be asked before this time. */
+  /** The end of the node's `Retry-After`. */
   readonly notBefore: number
 }
 
@@ -19,10 +19,10 @@ export const healthy: Health = { failures: 0, successes: 0, benchedUntil: 0, ben
 const FIRST_BENCH_MS = 1000
 const LONGEST_BENCH_MS = 120_000
 
-/** So many successes in a row let old failures be forgotten: a provider that flaps stays benched longer each time. */
+/** Failures are reset only after this many successes in a row, so a flapping node is benched longer each time. */
 const FORGIVEN_AFTER = 20
 
-/** Benches after a failure: twice as long as the last time, at least as long as the provider asked for. */
+/** Benches a node for twice as long as last time, and at least for its `Retry-After`. */
 export const afterFailure = (health: Health, now: number, retryAfterMs = 0): Health => {
   const backoff = Math.min(LONGEST_BENCH_MS, FIRST_BENCH_MS * 2 ** Math.min(health.failures, 20))
   const asked = Math.min(retryAfterMs, LONGEST_RETRY_AFTER_MS)
@@ -35,7 +35,7 @@ export const afterFailure = (health: Health, now: number, retryAfterMs = 0): Hea
   }
 }
 
-/** After an answer: the provider is preferred again, its failures are forgotten later. */
+/** A success ends the benching at once. The failure count is reset later. */
 export const afterSuccess = (health: Health): Health => {
   if (health.failures === 0) return health
   const successes = health.successes + 1
@@ -43,11 +43,11 @@ export const afterSuccess = (health: Health): Health => {
   return { ...healthy, failures: health.failures, successes }
 }
 
-/** Failures that say that the provider is not well; the others concern one request. */
+/** Whether a failure shows that the node is unhealthy. Other failures concern only one request. */
 export const isNodeFault = (kind: FailureKind): boolean =>
   kind === "unreachable" || kind === "malformed" || kind === "quota" || kind === "overload" || kind === "refused"
 
-/** The order in which providers are tried: the healthy ones as configured, then the benched, soonest over first. */
+/** Healthy nodes first, in the configured order; then benched ones, by the end of their benching. */
 export const inOrderOfHealth = <P extends { readonly health: Health }>(nodes: ReadonlyArray<P>): ReadonlyArray<P> => [
   ...nodes.filter(({ health }) => !health.benched),
   ...nodes.filter(({ health }) => health.benched).toSorted((a, b) => a.health.benchedUntil - b.health.benchedUntil),

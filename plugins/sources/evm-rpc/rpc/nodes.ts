@@ -12,20 +12,20 @@ export interface RpcNode {
   readonly client: RpcClient
   health: Health
   readonly range: RangeLimit
-  /** It does not have blocks below. */
+  /** The node has no blocks before this one. */
   lowest: number
   /** The chain that it serves; null until it was asked. */
   chainId: number | null
-  /** Whether it answers `eth_getLogs` by block hash. */
+  /** Whether it supports `eth_getLogs` by block hash. */
   logsByHash: boolean
   readonly logs: LogTraits
-  /** Whether it answers `eth_getBlockReceipts`: once it did, a refusal is of that one request. */
+  /** Whether it supports `eth_getBlockReceipts`. After one success, a refusal concerns only that request. */
   blockReceipts: "unknown" | "answers" | "lacks"
-  /** Whether it answers for the tags that `confirmations` needs. */
+  /** Whether it supports the tags that `confirmations` needs. */
   knowsTags: boolean
-  /** The newest block that it told; -1 until it did. */
+  /** The head that it last reported; -1 before the first. */
   head: number
-  /** Left aside because it was behind others: it is preferred again when it has caught up with them. */
+  /** Benched for lagging. It is preferred again once it has caught up. */
   isLagging: boolean
   /** On another fork than the nodes that are followed: it only takes part in votes. */
   isForked: boolean
@@ -35,42 +35,42 @@ export interface RpcNode {
 export const isUsable = ({ health, isForked }: RpcNode): boolean => !health.benched && !isForked
 
 export interface Choice {
-  /** Asked last: they gave the answer that is in doubt. */
+  /** Nodes to ask last, for example because their answer is being checked. */
   readonly avoid?: ReadonlySet<RpcNode>
   /** The lowest block that is asked for. */
   readonly from?: number
-  /** Whether those that know the tags are asked first. */
+  /** Whether to prefer nodes that support the tags. */
   readonly tags?: boolean
 }
 
 /** The nodes of a network, tried in order of health. */
 export interface Nodes {
   readonly list: ReadonlyArray<RpcNode>
-  /** Runs `ask` on one provider after the other until one succeeds; fails with all reasons, if none does. */
+  /** Runs `ask` on one node after the other until one succeeds; fails with all reasons, if none does. */
   readonly use: <A>(
     ask: (node: RpcNode) => Effect.Effect<A, RpcFailure>,
     choice?: Choice,
   ) => Effect.Effect<A, RpcFailure | SourceRefused>
-  /** Runs `ask` on this provider. */
+  /** Runs `ask` on this node. */
   readonly on: <A>(node: RpcNode, ask: (node: RpcNode) => Effect.Effect<A, RpcFailure>) => Effect.Effect<A, RpcFailure>
-  /** Like `on`, for a node's opinion: an answer does not end its time on the bench, and one that is down is not waited for. */
+  /** Like `on`, for votes. A benched node stays benched if it answers, and fails at once if it is known to be down. */
   readonly consult: Nodes["on"]
   /** Gives up waiting for a node, which then counts as unreachable. */
   readonly timedOut: (node: RpcNode) => Effect.Effect<never, RpcFailure>
   readonly setForked: (node: RpcNode, isForked: boolean) => Effect.Effect<void>
-  /** Leaves the provider aside for a while, for what it answered; one that is `behind` also until it has caught up. */
+  /** Benches a node for a bad answer. A lagging node stays benched until it has caught up. */
   readonly bench: (node: RpcNode, reason: string, isLagging?: boolean) => Effect.Effect<void>
-  /** The one that would be asked now. */
+  /** The node that `use` would ask first. */
   readonly preferred: Effect.Effect<RpcNode>
-  /** Those that are well and known to serve the chain from that block on, in the order in which `use` would ask them. */
+  /** The healthy nodes that are known to serve the chain from `choice.from` on, in the order of `use`. */
   readonly ready: (choice: Choice) => ReadonlyArray<RpcNode>
-  /** Asks anew for the chain that is served; succeeds with the first provider of the right one. */
+  /** Checks the chain ids again. Succeeds as soon as one node serves the right chain. */
   readonly verify: Effect.Effect<void, SourceError>
 }
 
 const PROBE_TIMEOUT = "5 seconds"
 
-/** Blocks by which a provider may be behind and count as one that has caught up. */
+/** A node that lags by at most this many blocks has caught up. */
 const CAUGHT_UP_BLOCKS = 1
 
 const heads = Metric.gauge("blockwatcher_rpc_node_head", { description: "The newest block that a node told" })
@@ -90,22 +90,22 @@ const setForked: Nodes["setForked"] = (node, isForked) => {
   return Metric.update(Metric.withAttributes(forked, { node: node.client.label }), Number(isForked))
 }
 
-/** Takes note of the newest block that a provider told. */
+/** Records the head that a node reported. */
 export const noteHead = (node: RpcNode, head: number): Effect.Effect<void> => {
   node.head = head
   return Metric.update(Metric.withAttributes(heads, { node: node.client.label }), head)
 }
 
-/** Those that `wanted` holds for before the others. */
+/** Moves the wanted nodes to the front. */
 const first = (nodes: ReadonlyArray<RpcNode>, wanted: (node: RpcNode) => boolean): ReadonlyArray<RpcNode> => [
   ...nodes.filter(wanted),
   ...nodes.filter((node) => !wanted(node)),
 ]
-/** It is probed as if it were away, but every 8 s at least: who moved a node to another chain may move it back. */
+/** A node on the wrong chain is probed at least every 8 s, because its operator may switch it back. */
 const afterWrongChain = (health: Health, now: number): Health =>
   afterFailure({ ...health, failures: Math.min(health.failures, 3) }, now)
 
-/** Makes the providers of a chain; probes of benched ones run in the scope. */
+/** Makes the nodes of a chain; probes of benched ones run in the scope. */
 export const makeNodes = Effect.fnUntraced(function* (
   clients: ReadonlyArray<RpcClient>,
   chainId: number,
@@ -127,7 +127,7 @@ export const makeNodes = Effect.fnUntraced(function* (
     isForked: false,
   }))
   const probing = new Set<RpcNode>()
-  /** Whether any of them was seen to serve the chain. */
+  /** Whether any node has served the right chain. */
   let isServed = false
 
   const wrongChain = (node: RpcNode): RpcFailure =>
@@ -170,7 +170,7 @@ export const makeNodes = Effect.fnUntraced(function* (
       yield* recordFailure(node, result.failure)
       return yield* result.failure
     }
-    // An answer to what was asked before it was left aside does not bring it back.
+    // An answer to a request sent before the node was benched does not end the benching.
     const isOlder = node.health.benchedUntil > benchedUntil
     if (!node.isLagging && !isOlder) node.health = afterSuccess(node.health)
     return result.success
@@ -188,7 +188,7 @@ export const makeNodes = Effect.fnUntraced(function* (
     return true
   })
 
-  /** Finds out in the background whether a provider is back, so that no request waits for one that is not. */
+  /** Checks in the background whether a node has recovered, so that no request waits for one that is down. */
   const probe = Effect.fnUntraced(function* (node: RpcNode) {
     const result = yield* Effect.result(Effect.timeoutOption(isBack(node), PROBE_TIMEOUT))
     const back = Result.isSuccess(result) && Option.getOrElse(result.success, () => false)
@@ -216,7 +216,8 @@ export const makeNodes = Effect.fnUntraced(function* (
     const healthiest = inOrderOfHealth(followed.length > 0 ? followed : serving)
     const usable =
       tags === true ? first(healthiest, ({ knowsTags, health }) => knowsTags && !health.benched) : healthiest
-    // What lacked old blocks once is asked last: a node may be filled up, and an address may have several behind it.
+    // A node that lacked old blocks is still asked, last: it may have synced them, or its URL may lead to several
+    // machines.
     const ordered = from === undefined ? usable : first(usable, ({ lowest }) => lowest <= from)
     return avoid === undefined ? ordered : first(ordered, (node) => !avoid.has(node))
   }
@@ -224,7 +225,7 @@ export const makeNodes = Effect.fnUntraced(function* (
   const refusal = (wrong: ReadonlyArray<RpcNode>) =>
     new SourceRefused({ reason: wrong.map((node) => wrongChain(node).reason).join("; ") })
 
-  /** The provider asked to be left alone for a while, which is not over. */
+  /** A failure while the node's `Retry-After` lasts; otherwise null. */
   const mustWait = (node: RpcNode, now: number): RpcFailure | null => {
     const retryAfterMs = node.health.notBefore - now
     if (retryAfterMs <= 0) return null

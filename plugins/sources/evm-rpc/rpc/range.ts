@@ -2,20 +2,20 @@ import { isStatedQuota, isTooLarge, type RpcFailure } from "./errors.ts"
 import { half, LearnedLimit } from "./learned-limit.ts"
 import { RepeatedFailures } from "./repeated-failures.ts"
 
-/** How many blocks one provider is asked for at once. */
+/** How many blocks one node is asked for at once. */
 export interface RangeSize {
   /** The count for the next request. */
   readonly blocks: number
-  /** The greatest count that the provider is known to serve; growth stops there. */
+  /** The greatest count that the node is known to serve; growth stops there. */
   readonly cap: number
 }
 
-/** The first request asks for so many blocks at most: nobody knows yet how many logs a block holds. */
+/** The first range is small, because the number of logs per block is still unknown. */
 const FIRST_BLOCKS = 100
 
 export const initialRange = (max: number): RangeSize => ({ blocks: Math.min(max, FIRST_BLOCKS), cap: max })
 
-/** An answer is to hold about so many logs: memory is bounded by logs, not by blocks. */
+/** The target number of logs per answer. Memory depends on logs, not on blocks. */
 const ENOUGH_LOGS = 10_000
 
 /** The size after a refusal of `asked` blocks that began at `from`: always smaller than `asked`, and at least 1. */
@@ -34,12 +34,12 @@ export const shrinkRange = (
   }
 }
 
-/** The size after `asked` blocks brought `logs`: as many blocks as hold enough logs, at most half as many more than before. */
+/** The next size after `asked` blocks returned `logs` logs. It aims at `ENOUGH_LOGS` and grows by at most half. */
 export const adaptRange = (range: RangeSize, asked: number, logs: number): RangeSize => {
   const fitting = logs === 0 ? range.cap : Math.max(1, Math.floor((asked * ENOUGH_LOGS) / logs))
   if (logs > ENOUGH_LOGS) return { ...range, blocks: Math.min(range.blocks, fitting) }
   const grown = range.blocks + Math.max(1, range.blocks >> 1)
-  // The rest at the end of a round says nothing about the size that is asked for.
+  // A short range at the end of a round says nothing about the full size.
   return asked < range.blocks ? range : { ...range, blocks: Math.min(range.cap, grown, fitting) }
 }
 
@@ -69,7 +69,7 @@ export class RangeLimit {
     return this.#limit.take(Math.min(wanted, this.#size.blocks))
   }
 
-  /** @param retry what led to this request. Its size is kept only now that it helped, so an outage shrinks nothing. */
+  /** @param retry the retry that led to this request. Its size is kept only on success, so an outage shrinks nothing. */
   answered(from: number, blocks: number, logs: number, retry: Retry | null): void {
     this.#size = adaptRange(this.#size, blocks, logs)
     this.#limit.accepted(blocks)

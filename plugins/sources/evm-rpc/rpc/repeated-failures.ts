@@ -5,7 +5,7 @@ const FAILURES = 3
 
 const MAX_REQUESTS = 256
 
-/** Tells a request that keeps failing from a short outage, for errors that could mean either. */
+/** Distinguishes a request that keeps failing from a short outage, for errors that could mean either. */
 export class RepeatedFailures<Key> {
   readonly #requests = new Map<Key, { readonly count: number; readonly size: number }>()
   #cured: string | null = null
@@ -22,7 +22,7 @@ export class RepeatedFailures<Key> {
     if (size >= (this.#requests.get(key)?.size ?? 0)) this.#requests.delete(key)
   }
 
-  /** A smaller request helped against this error, so it need not repeat next time. */
+  /** Records that a smaller request fixed this error, so that next time one is tried at once. */
   cured(failure: RpcFailure): void {
     this.#cured = wordsOf(failure)
   }

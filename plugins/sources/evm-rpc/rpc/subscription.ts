@@ -6,32 +6,31 @@ import { readObject } from "../wire/values.ts"
 import { waitAfter } from "./backoff.ts"
 import { separateCredentials } from "./credentials.ts"
 
-/** Who listens to a subscription. */
 export interface SubscriptionListener<Notification> {
-  /** What it is told of, in the log: "new blocks". */
+  /** What is announced, for log messages: "new blocks". */
   readonly what: string
-  /** How that is found out while the connection is lost, in the log. */
+  /** The fallback while the connection is lost, for log messages. */
   readonly otherwise: string
-  /** The parameters of `eth_subscribe`: those that the node takes first of these. */
+  /** Alternative parameters of `eth_subscribe`, tried in order. */
   readonly subscriptions: ReadonlyArray<ReadonlyArray<unknown>>
   /** A longer message ends the connection. */
   readonly maxBytes: number
-  /** So many messages may wait until they are heard; more end the connection. */
+  /** The most queued messages. More end the connection. */
   readonly maxWaiting: number
-  /** Reads what a notification holds. Throws `MalformedAnswer` for what is something else, which is then passed over. */
+  /** Parses a notification. If this throws `MalformedAnswer`, the notification is ignored. */
   readonly read: (result: unknown) => Notification
   readonly receive: (notification: Notification) => Effect.Effect<void>
-  /** A connection is open and subscribed. */
+  /** Called when a connection is open and subscribed. */
   readonly opened: () => void
-  /** It is over, or could not be made. `reason` holds nothing secret. */
+  /** Called when a connection ends or cannot be opened. `reason` contains no secret. */
   readonly closed: (reason: string) => void
-  /** Completes when what the open connection tells was found to be true. */
+  /** Completes when the open connection has proved to work. */
   readonly proof: Effect.Effect<void>
-  /** Completes when the open connection is found to hide what it should tell. */
+  /** Completes when the open connection is found to omit notifications. */
   readonly silence: Effect.Effect<void>
 }
 
-/** The connection is over, or could not be made. `reason` may hold what is secret. */
+/** The connection ended or could not be opened. `reason` may contain secrets. */
 class SocketLost extends Schema.TaggedError<SocketLost>()("SocketLost", {
   cause: Schema.Literals(["refused", "ended", "silent"]),
   reason: Schema.String,
@@ -50,12 +49,12 @@ const isOpen = Metric.gauge("blockwatcher_rpc_socket_open", {
   description: "1 while ws_url is open, else 0: what it would tell is then found by polling alone",
 })
 
-/** What a message holds, or undefined if it is nothing that is waited for. */
+/** Parses a message; undefined if it is malformed or irrelevant. */
 const readMessage = <A>(text: string, read: (message: Readonly<Record<string, unknown>>) => A): A | undefined => {
   try {
     return read(readObject(JSON.parse(text), "a message"))
   } catch {
-    return undefined // Whatever a node sends here, polling goes on.
+    return undefined // A bad message must not stop the run.
   }
 }
 
@@ -64,7 +63,7 @@ interface Answer {
   readonly error: unknown
 }
 
-/** Sends a call, and waits for its answer among whatever else comes. */
+/** Sends a call and waits for its answer, ignoring other messages. */
 const ask = Effect.fnUntraced(function* (
   socket: OpenSocket,
   id: number,
@@ -85,7 +84,7 @@ const ask = Effect.fnUntraced(function* (
   }
 })
 
-/** Subscribes in the first way that the node takes. */
+/** Subscribes with the first parameters that the node accepts. */
 const subscribe = (
   socket: OpenSocket,
   variants: ReadonlyArray<ReadonlyArray<unknown>>,
@@ -134,8 +133,8 @@ const open = Effect.fnUntraced(function* <Notification>(
 })
 
 /**
- * Keeps a WebSocket open that tells `listener` of what it subscribes to, with growing waits between attempts; never ends.
- * A loss and a return are logged once each: it is back when what it tells is true.
+ * Keeps a subscription open for `listener` and reconnects with backoff. Never ends. A loss is logged once, and so is
+ * the recovery, when the new connection has proved to work.
  */
 export const followSubscription = Effect.fnUntraced(function* <Notification>(
   egress: Egress["Service"],

@@ -13,7 +13,7 @@ export interface Call {
 
 export type Answer = Result.Result<unknown, RpcFailure>
 
-/** Answers that came and are parsed when this is run; fails if no answer came at all. */
+/** Received answers, parsed when this effect runs. Fails if the whole request failed. */
 export type Unread = Effect.Effect<ReadonlyArray<Answer>, RpcFailure>
 
 /** JSON-RPC over HTTP to one node. */
@@ -97,7 +97,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
     })
   }
 
-  /** What HTTP alone says when the body is no JSON-RPC answer. */
+  /** The failure for a response whose body is not JSON-RPC. */
   const transportError = (response: HttpResponse, method: string, now: number): RpcFailure => {
     const { status } = response
     const start = new TextDecoder().decode(response.body.subarray(0, 200)).trim()

@@ -9,8 +9,8 @@ const OCCURRENCES = 3
 const VALID_MS = 60_000
 
 /**
- * Recognises a rate limit whose message is not known: the error comes again and again between answers, unlike an outage,
- * and even a trivial call gets it, unlike an error about one call.
+ * Recognises a rate limit with an unknown message. Unlike an outage, the error recurs between successful answers.
+ * Unlike an error about one call, it also hits a trivial call.
  */
 export class UnnamedQuota {
   readonly #trivialCall: Effect.Effect<unknown, RpcFailure>

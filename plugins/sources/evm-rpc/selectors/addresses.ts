@@ -6,7 +6,7 @@ import { evmAddress } from "../wire/address.ts"
 export const Addresses = Schema.Union([Schema.String, Schema.Array(Schema.String)])
 export type Addresses = typeof Addresses.Type
 
-/** Reads addresses to their canonical form, each once; null for any. Adds what is wrong to `problems`. */
+/** Returns the distinct canonical addresses, or null for any address. Adds errors to `problems`. */
 export const readAddresses = (
   path: string,
   written: Addresses | undefined,

@@ -57,7 +57,7 @@ const expectedOf = (type: string): string => {
   return "0x and the 64 hex digits of its hash: the topic of an array or tuple holds nothing else"
 }
 
-/** The topic that a log has if an indexed argument has the value, or what is expected in place of a value that it cannot have. */
+/** Encodes the value of an indexed argument as a topic. For an invalid value, returns what was expected. */
 export const topicOf = (
   { type }: NamedParameter,
   value: Value,

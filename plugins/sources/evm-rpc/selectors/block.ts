@@ -6,7 +6,7 @@ import { blockFields } from "./fields.ts"
 export const BlockSelector = Schema.Struct({ kind: Schema.Literal("block") })
 export type BlockSelector = typeof BlockSelector.Type
 
-/** A selector that was understood. */
+/** A parsed selector. */
 export interface WatchedBlocks {
   readonly kind: "block"
 }

@@ -9,8 +9,8 @@ import { blockFields, transactionFields } from "./fields.ts"
 import { Abi, readItems, Signatures } from "./items.ts"
 
 /**
- * Transactions that call a function: one of the signatures in `function` or of a whole `abi`, at the addresses, at the
- * contracts that a factory made or at any. Calls that contracts make to each other are in no block, so they are not seen.
+ * Selects transactions that call a function in `function` or `abi`. `address` limits them to given contracts or to a
+ * factory's children. Internal calls between contracts are not listed in blocks, so they are not seen.
  */
 export const CallSelector = Schema.Struct({
   kind: Schema.Literal("call"),
@@ -30,13 +30,13 @@ export interface WatchedFunction {
   readonly selector4: string
 }
 
-/** A selector that was understood. */
+/** A parsed selector. */
 export interface WatchedCalls extends WatchedContracts {
   readonly kind: "call"
   readonly functions: ReadonlyArray<WatchedFunction>
 }
 
-/** Understands a selector, or tells everything that is wrong with it. */
+/** Parses a selector, or returns all its problems. */
 export const readCalls = (selector: CallSelector): WatchedCalls | { readonly problems: ReadonlyArray<Problem> } => {
   const problems: Array<Problem> = []
   const contracts = readContracts(selector.address, problems)

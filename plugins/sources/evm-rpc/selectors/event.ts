@@ -9,8 +9,8 @@ import { Abi, type Item, readItems, Signatures } from "./items.ts"
 import { readEvent, type WatchedEvent } from "./log-event.ts"
 
 /**
- * Events of contracts: those of the signatures in `event` or of a whole `abi`, at the addresses, at the contracts that
- * a factory made or at any, whose indexed arguments have the values in `args`.
+ * Selects the events in `event` or `abi`. `address` limits them to given contracts or to a factory's children, and
+ * `args` to given values of indexed arguments.
  */
 export const EventSelector = Schema.Struct({
   kind: Schema.Literal("event"),
@@ -21,13 +21,13 @@ export const EventSelector = Schema.Struct({
 })
 export type EventSelector = typeof EventSelector.Type
 
-/** A selector that was understood. */
+/** A parsed selector. */
 export interface WatchedEvents extends WatchedContracts {
   readonly kind: "event"
   readonly events: ReadonlyArray<WatchedEvent>
 }
 
-/** The same event twice is one; two whose logs look alike are refused. */
+/** Drops duplicate events, and refuses different events whose logs cannot be distinguished. */
 const distinct = (
   items: ReadonlyArray<Item<"event">>,
   events: ReadonlyArray<WatchedEvent>,
@@ -50,7 +50,7 @@ const distinct = (
   return [...byTopics.values()]
 }
 
-/** Understands a selector, or tells everything that is wrong with it. */
+/** Parses a selector, or returns all its problems. */
 export const readEvents = (selector: EventSelector): WatchedEvents | { readonly problems: ReadonlyArray<Problem> } => {
   const problems: Array<Problem> = []
   const contracts = readContracts(selector.address, problems)

@@ -9,8 +9,8 @@ import { readEvent, type WatchedEvent } from "./log-event.ts"
 const expectedStart = { message: "expected the number of a block" }
 
 /**
- * A contract that makes others and tells their addresses in an event. `start` is the block from which on it has done so,
- * the network's first unless told.
+ * A contract that creates others and announces their addresses in an event. `start` is the first block to scan for
+ * them. It defaults to the network's first block.
  */
 const Factory = Schema.Struct({
   address: Addresses,
@@ -23,17 +23,17 @@ const Factory = Schema.Struct({
 })
 type Factory = typeof Factory.Type
 
-/** Contracts: by their addresses, or those that a factory made. */
+/** One address, a list of addresses, or the children of a factory. */
 export const Contracts = Schema.Union([Schema.String, Schema.Array(Schema.String), Schema.Struct({ factory: Factory })])
 export type Contracts = typeof Contracts.Type
 
-/** A factory that was understood. */
+/** A parsed factory. */
 export interface WatchedFactory {
   /** The same for all selectors that name the same contracts. */
   readonly key: string
   readonly addresses: ReadonlyArray<string>
   readonly event: WatchedEvent
-  /** The argument that is the address of what was made. */
+  /** The argument that holds the child's address. */
   readonly param: string
   readonly start: number | null
 }
@@ -50,7 +50,7 @@ const keyOf = ({ addresses, event, param, start }: Omit<WatchedFactory, "key">):
   return `factory ${keccak256(stringToHex(JSON.stringify(parts)))}`
 }
 
-/** Understands a factory, or adds everything that is wrong with it to `problems`. */
+/** Parses a factory, or adds all its errors to `problems`. */
 const readFactory = (path: string, factory: Factory, problems: Array<Problem>): WatchedFactory | null => {
   const { param, args = {}, start = null } = factory
   const wrong: Array<Problem> = []
@@ -76,20 +76,18 @@ const readFactory = (path: string, factory: Factory, problems: Array<Problem>): 
   return { key: keyOf(read), ...read }
 }
 
-/** Contracts that were understood. */
+/** The parsed `address` of a selector. */
 export interface WatchedContracts {
-  /** Canonical addresses, or null for any; none where there is a factory. */
+  /** Canonical addresses; null for any address, and empty with a factory. */
   readonly addresses: ReadonlyArray<string> | null
-  /** What made the contracts that are watched. */
   readonly factory: WatchedFactory | null
 }
 
-/** Whether the contracts are those that a factory made. */
 export const isFactory = (
   address: Contracts | undefined,
 ): address is Extract<Contracts, { readonly factory: Factory }> => typeof address === "object" && "factory" in address
 
-/** Understands the contracts of a selector's `address`, or adds everything that is wrong with it to `problems`. */
+/** Parses a selector's `address`, or adds all its errors to `problems`. */
 export const readContracts = (address: Contracts | undefined, problems: Array<Problem>): WatchedContracts =>
   isFactory(address)
     ? { addresses: [], factory: readFactory("address.factory", address.factory, problems) }

@@ -85,7 +85,7 @@ const readSignature = <Kind extends ItemKind>(kind: Kind, written: unknown): Abi
 
 const TYPES = new Set(["struct", "enum", "type", "contract", "interface"])
 
-/** What an ABI may hold beside types and what is looked for. */
+/** Keywords of declarations that are skipped unless they are of the wanted kind. */
 const OTHERS = new Set(["event", "function", "error", "constructor", "fallback", "receive", "pragma", "import"])
 
 const declaredTypes = (abi: ReadonlyArray<unknown>): DeclaredTypes =>

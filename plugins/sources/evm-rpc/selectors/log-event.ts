@@ -18,7 +18,7 @@ export interface WatchedEvent {
   readonly filter: ReadonlyArray<ReadonlyArray<string> | null>
 }
 
-/** A log has so many topics; the first is the signature's, unless the event is anonymous. */
+/** The first topic is the signature's hash, unless the event is anonymous. */
 const MAX_TOPICS = 4
 
 const readFilter = (

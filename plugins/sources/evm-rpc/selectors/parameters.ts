@@ -16,10 +16,10 @@ export const elementary = (type: string): string | null => {
   return OTHER.test(type) ? type : null
 }
 
-/** Far more levels than are accepted later, few enough for the stack. */
+/** Protects the stack. A much lower limit is checked after parsing. */
 export const MAX_DEPTH = 64
 
-/** Structs that name each other can multiply a short text. */
+/** Nested structs can expand a short text exponentially. */
 const MAX_PARAMETERS = 10_000
 
 const LOCATIONS = new Set(["memory", "calldata", "storage"])

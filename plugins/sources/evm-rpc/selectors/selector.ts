@@ -15,10 +15,10 @@ import {
 export const Selector = Schema.Union([EventSelector, CallSelector, TransactionSelector, BlockSelector])
 export type Selector = typeof Selector.Type
 
-/** A selector that was understood. */
+/** A parsed selector. */
 export type Watched = WatchedEvents | WatchedCalls | WatchedTransactions | WatchedBlocks
 
-/** Understands a selector, or tells everything that is wrong with it. */
+/** Parses a selector, or returns all its problems. */
 export const readSelector = (selector: Selector): Watched | { readonly problems: ReadonlyArray<Problem> } => {
   switch (selector.kind) {
     case "event":
@@ -45,7 +45,7 @@ const describe = (watched: Watched): SelectorDescription => {
   }
 }
 
-/** Checks a selector and says what it yields. */
+/** Checks a selector and describes the fields of its events. */
 export const describeSelector = (
   selector: Selector,
 ): SelectorDescription | { readonly problems: ReadonlyArray<Problem> } => {

@@ -16,10 +16,10 @@ const EXAMPLES = {
 /** Says what a signature looks like. */
 export const expectedSignature = (kind: ItemKind): string => `expected a signature such as ${EXAMPLES[kind]}`
 
-/** Far above any real signature, and short enough for the parser to go through whatever it holds. */
+/** Far longer than any real signature, and short enough to parse any input quickly. */
 export const MAX_SIGNATURE = 4096
 
-/** An event or function. What a function returns does not show in its calls. */
+/** Builds an event or function. Outputs are omitted, because calls do not contain them. */
 export const makeItem = <Kind extends ItemKind>(
   kind: Kind,
   name: string,

@@ -10,7 +10,7 @@ const withoutComments = (text: string): string =>
 
 export const isName = (text: string): boolean => /^[A-Za-z_$][\w$]*$/.test(text)
 
-/** The words and signs of one declaration, read from left to right. */
+/** The tokens of one declaration, read from left to right. */
 export class Tokens {
   readonly #tokens: ReadonlyArray<string>
   #at = 0

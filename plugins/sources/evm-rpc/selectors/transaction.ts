@@ -11,8 +11,8 @@ const MinValue = Schema.Union([
 ]).annotate({ message: "expected an amount of wei: an integer, as a string if it is above 2^53 - 1" })
 
 /**
- * Transactions: those that one of the `from` sends, to one of the `to`, that create a contract or do not (`creation`),
- * and carry at least `min_value` wei. What is left out is any.
+ * Selects transactions by sender (`from`), receiver (`to`), whether they create a contract (`creation`), and minimum
+ * value in wei (`min_value`). An omitted key matches any transaction.
  */
 export const TransactionSelector = Schema.Struct({
   kind: Schema.Literal("transaction"),
@@ -23,7 +23,7 @@ export const TransactionSelector = Schema.Struct({
 })
 export type TransactionSelector = typeof TransactionSelector.Type
 
-/** A selector that was understood. */
+/** A parsed selector. */
 export interface WatchedTransactions {
   readonly kind: "transaction"
   /** Canonical addresses, or null for any. */
@@ -34,7 +34,7 @@ export interface WatchedTransactions {
   readonly minValue: bigint
 }
 
-/** Understands a selector, or tells everything that is wrong with it. */
+/** Parses a selector, or returns all its problems. */
 export const readTransactionSelector = (
   selector: TransactionSelector,
 ): WatchedTransactions | { readonly problems: ReadonlyArray<Problem> } => {

@@ -13,8 +13,8 @@ const componentsOf = (parameter: AbiParameter): ReadonlyArray<AbiParameter> =>
   "components" in parameter ? parameter.components : []
 
 /**
- * Names what has no name: by its index if nothing of the record has a name, else `arg<index>` (a record that mixes
- * `"0"` with other names loses its order in JavaScript).
+ * Names unnamed parameters: by index if all are unnamed, otherwise `arg<index>`. JavaScript would reorder a record that
+ * mixes `"0"` with other names.
  */
 export const nameParameters = (
   parameters: ReadonlyArray<AbiParameter | AbiEvent["inputs"][number]>,
@@ -28,7 +28,7 @@ export const nameParameters = (
   }))
 }
 
-/** Tuples and arrays within each other, counted together. Real ABIs have a handful. */
+/** The most levels of nested tuples and arrays. Real ABIs have only a few. */
 const MAX_DEPTH = 16
 
 /** What is wrong with parameters that parsed: repeated names, types without a field type, too many levels. */
@@ -48,7 +48,7 @@ export const parameterProblems = (parameters: ReadonlyArray<NamedParameter>, dep
 
 const ARRAY = /^(.*)\[(\d*)\]$/
 
-/** The type of the items if `type` is an array's. */
+/** The item type if `type` is an array. */
 export const itemType = (type: string): string | undefined => ARRAY.exec(type)?.[1]
 
 const WORD = /^(u?int\d*|bool|address|bytes\d+)$/
@@ -63,19 +63,19 @@ export const recordOf = (parameters: ReadonlyArray<NamedParameter>): RecordType 
   fields: Object.fromEntries(parameters.map((parameter) => [parameter.name, fieldTypeOf(parameter)])),
 })
 
-/** The name of the form of these arguments: what is decoded to the same fields has the same one. */
+/** A key that is equal for arguments that decode to the same fields. */
 export const formName = (signature: string, parameters: ReadonlyArray<NamedParameter>): string =>
   JSON.stringify([signature, parameters])
 
-/** Something with parameters, as a selector lists it. */
+/** An event or function. */
 interface Listed {
   readonly signature: string
   readonly parameters: ReadonlyArray<NamedParameter>
 }
 
 /**
- * The arguments of whichever of several events or functions came. Predicates may read what has one type wherever it is
- * named; it is optional unless all have it.
+ * The type of `args` for several events or functions. Predicates can read an argument if it has the same type wherever
+ * it occurs. It is optional unless all have it.
  */
 export const recordOfAny = (listed: ReadonlyArray<Listed>): RecordType => {
   const records = listed.map(({ parameters }) => recordOf(parameters))

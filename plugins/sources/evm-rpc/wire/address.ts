@@ -3,7 +3,7 @@ import type { AddressFormat } from "../../../../core/model/fields.ts"
 
 const HEX_ADDRESS = /^0x[0-9a-fA-F]{40}$/
 
-/** Checksums that are remembered: a hash each time would cost more than all the rest of a match's JSON. */
+/** The size of the checksum cache. Hashing each time would cost more than the rest of a match's JSON. */
 const REMEMBERED = 16_384
 
 const checksums = new Map<string, string>()
@@ -19,7 +19,7 @@ const checksum = (canonical: string): string => {
   return shown
 }
 
-/** Canonical is lower case, shown is the checksummed form. A mixed-case address must have the right checksum. */
+/** Addresses are lower case internally and checksummed for display. Mixed-case input must have the right checksum. */
 export const evmAddress: AddressFormat = {
   parse: (text) => {
     if (!HEX_ADDRESS.test(text)) return null

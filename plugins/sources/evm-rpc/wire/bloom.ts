@@ -1,6 +1,6 @@
 import { keccak256, toBytes } from "viem"
 
-/** The three bits that each of a list of values sets in a logs bloom: the byte that holds it, and its mask there. */
+/** The three bits that each value sets in a logs bloom, as byte offsets and masks. */
 export interface BloomBits {
   readonly bytes: Uint8Array
   readonly masks: Uint8Array
@@ -25,23 +25,25 @@ export const bloomBits = (values: ReadonlyArray<string>): BloomBits => {
   return { bytes, masks }
 }
 
-/** What a bloom says. */
+/** The logs bloom of a block. */
 export class Bloom {
   readonly #bytes: Buffer
 
-  /** Reads the hex of a bloom. */
   constructor(hex: string) {
     this.#bytes = Buffer.from(hex.slice(2), "hex")
   }
 
-  /** The probability that it seems to hold a value that is not there. */
+  /** The probability of a false positive. */
   get byChance(): number {
     let set = 0
     for (const byte of this.#bytes) for (let rest = byte; rest > 0; rest &= rest - 1) set++
     return (set / BITS) ** BITS_EACH
   }
 
-  /** The place of the first value from `start` on that it may hold, or -1; that is certain only if the node really filled it in. */
+  /**
+   * The index of the first value from `start` on that the bloom may contain, or -1. Reliable only if the node filled it
+   * in.
+   */
   find({ bytes, masks }: BloomBits, start = 0): number {
     const bloom = this.#bytes
     for (let i = BITS_EACH * start; i < bytes.length; i += BITS_EACH)
@@ -58,6 +60,6 @@ export class Bloom {
 const BLOOM = /^0x[0-9a-fA-F]{512}$/
 const ZERO = /^0x0*$/
 
-/** A bloom that says something: some nodes leave it out or send all zeros for blocks that do have logs. */
+/** Null for a missing or all-zero bloom, which some nodes send even for blocks with logs. */
 export const readBloom = (value: unknown): string | null =>
   typeof value === "string" && BLOOM.test(value) && !ZERO.test(value) ? value : null

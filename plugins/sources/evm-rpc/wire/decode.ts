@@ -4,12 +4,12 @@ import { formName, isWord, itemType, type NamedParameter } from "./abi.ts"
 import { areDigits } from "./values.ts"
 
 /**
- * Decodes the arguments of one log from its topics and data, or of one call from its data. Throws if they do not fit; a
- * value that is read later throws only if its digits are no hex.
+ * Decodes the arguments of a log from its topics and data, or of a call from its data. Throws if they do not fit.
+ * Reading a value later throws only if its digits are not hex.
  */
 export type DecodeArguments = (topics: ReadonlyArray<string>, data: string) => Fields
 
-/** What has arguments. */
+/** An event or function. */
 export interface Encoded {
   readonly signature: string
   readonly parameters: ReadonlyArray<NamedParameter>
@@ -32,7 +32,7 @@ const wordReader = (type: string): ((word: string) => FieldValue) => {
   return (word) => `0x${hexOf(word.slice(0, digits))}`
 }
 
-/** Digits in lower case; what are none came from a node that answers nonsense. */
+/** Lower-cases hex digits. Throws if a node sent other characters. */
 const hexOf = (digits: string): string => {
   if (!areDigits(digits)) throw new Error(`'${digits}' is no hex`)
   return digits.toLowerCase()
@@ -58,7 +58,7 @@ const topicReader = (type: string, topic: number): Read => {
   return (topics) => read(topics[topic]!.slice(2))
 }
 
-/** All arguments are words at known places: they are read from the hex when someone asks for them. */
+/** For arguments that are all words at fixed offsets. Each is decoded when it is accessed. */
 const compileWords = ({ signature, parameters, firstTopic }: Encoded): DecodeArguments => {
   let nextTopic = firstTopic
   let word = 0
@@ -86,8 +86,8 @@ const compileWords = ({ signature, parameters, firstTopic }: Encoded): DecodeArg
 }
 
 /**
- * A class whose instances read a value when it is used: most are used once, if at all, so nothing is kept. They have no
- * member but the arguments, so that an argument of another form is absent whatever its name.
+ * A class that decodes each value on access, without caching: most are read at most once. Instances have no members
+ * other than the arguments, so an argument of another event is absent whatever its name.
  */
 const lazyRecord = <From>(
   form: string,
@@ -124,7 +124,7 @@ const lazyRecord = <From>(
   return Arguments
 }
 
-/** What is not a word is decoded at once by viem, which bounds what hostile offsets can make of it. */
+/** Other types are decoded eagerly by viem, which limits the cost of malicious offsets. */
 const compileDynamic = ({ signature, parameters, firstTopic }: Encoded): DecodeArguments => {
   const inData = parameters.filter(({ indexed }) => !indexed)
   const abi = inData.map(abiParameter)

@@ -1,7 +1,7 @@
 import { isWord, type NamedParameter } from "./abi.ts"
 import { areDigits } from "./values.ts"
 
-/** Whether topics and data look as an event's arguments are encoded. */
+/** Whether topics and data are a valid encoding of an event's arguments. */
 export type Fits = (topics: ReadonlyArray<string>, data: string) => boolean
 
 /** Hex digits of a word. */
@@ -14,7 +14,7 @@ const paddedBy =
   (word: string): boolean =>
     word.startsWith(padding)
 
-/** Whether the 64 hex digits are how a value of the type is encoded: padded as it should be, and in its bounds. */
+/** Whether 64 hex digits are a valid encoding of the type: correctly padded and within its bounds. */
 const canonical = (type: string): ((word: string) => boolean) => {
   if (type === "address") return paddedBy("0".repeat(24))
   if (type === "bool") return (word) => /^0{63}[01]$/.test(word)
@@ -31,8 +31,8 @@ const canonical = (type: string): ((word: string) => boolean) => {
 }
 
 /**
- * Compiles the test for an anonymous event: nothing in a log names it, so other logs of its address are told from it by
- * what cannot be one of its arguments.
+ * Compiles the test for an event. Anonymous events need it, because only the encoding distinguishes their logs from
+ * others at the same address.
  */
 export const compileFit = (parameters: ReadonlyArray<NamedParameter>): Fits => {
   const topicTests = parameters

@@ -2,16 +2,16 @@ import { readBloom } from "./bloom.ts"
 import { optionalAddress, optionalInteger, optionalTimestamp } from "./optional.ts"
 import { MalformedAnswer, readHash, readObject, readQuantity } from "./values.ts"
 
-/** What is used of a block's header. */
+/** The fields of a block header that this source uses. */
 export interface Header {
   readonly number: number
   readonly hash: string
   readonly parentHash: string
   /** Seconds since 1970; null if the node sends none that can be read. */
   readonly timestamp: number | null
-  /** Null if the node says nothing by it. */
+  /** Null if it is missing or all zeros. */
   readonly bloom: string | null
-  /** What monitors of blocks see beside it; null where the node leaves it out. */
+  /** This and the following fields are for block monitors; null if the node omits them. */
   readonly miner: string | null
   /** How many transactions it has. */
   readonly transactions: number | null

@@ -3,7 +3,7 @@ import { Predicate } from "effect"
 import type { JsonObject } from "../../../../core/model/fields.ts"
 import { compareLogs, type Log, transactionOf } from "./logs.ts"
 
-/** What recognises a log in another node's answer. Its index cannot: only some nodes count system transactions. */
+/** Identifies a log across nodes. Its index cannot, because only some nodes count system transactions. */
 export interface LogIdentity {
   /** A digest of the block hash, address, topics and data. */
   readonly content: string

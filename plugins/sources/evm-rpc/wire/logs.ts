@@ -2,19 +2,19 @@ import { optionalQuantity, optionalTimestamp } from "./optional.ts"
 import { HASH_LENGTH, isWordHex, MalformedAnswer, readAddress, readHash, readObject, readQuantity } from "./values.ts"
 
 /**
- * A log that was checked. Hex of `topics` and `data` is as it came: its digits are checked where they are decoded, for
- * most logs are looked at in one argument only.
+ * A validated log. The digits of `topics` and `data` are checked only when they are decoded, because usually just one
+ * argument is read.
  */
 export interface Log {
   readonly block: number
   readonly blockHash: string
-  /** Seconds since 1970, if the node tells it with the log. */
+  /** Seconds since 1970, if the node includes it in the log. */
   readonly timestamp: number | null
   readonly index: number
   readonly address: string
   readonly topics: ReadonlyArray<string>
   readonly data: string
-  /** As it came; see `transactionOf`. */
+  /** Not validated; see `transactionOf`. */
   readonly transactionHash: unknown
   readonly transactionIndex: unknown
 }
@@ -22,7 +22,7 @@ export interface Log {
 /** Logs in order, each once. */
 export interface Logs {
   readonly logs: ReadonlyArray<Log>
-  /** How many identical repeats were dropped. */
+  /** How many duplicates were dropped. */
   readonly duplicates: number
 }
 
@@ -31,8 +31,8 @@ const MAX_TOPICS = 4
 const ZERO_HASH = `0x${"0".repeat(64)}`
 
 /**
- * Reads the answer of `eth_getLogs` for the blocks `from` to `to`. Throws `MalformedAnswer` if a log lacks what is
- * required, lies outside, or contradicts another one.
+ * Reads the result of `eth_getLogs` for the blocks `from` to `to`. Throws `MalformedAnswer` if a log lacks a required
+ * field, is outside the range, or contradicts another log.
  */
 export const readLogs = (answer: unknown, from: number, to: number): Logs => {
   if (!Array.isArray(answer)) throw new MalformedAnswer("the logs should be a list, but are something else")
@@ -42,12 +42,12 @@ export const readLogs = (answer: unknown, from: number, to: number): Logs => {
 }
 
 /**
- * Joins the answers to several filters about the same blocks: what both hold comes once. Throws `MalformedAnswer` if they
+ * Merges the answers to several filters for the same blocks, without duplicates. Throws `MalformedAnswer` if they
  * contradict each other.
  */
 export const joinAnswers = (lists: ReadonlyArray<ReadonlyArray<Log>>): ReadonlyArray<Log> => inOrder(lists.flat()).logs
 
-/** Logs of one answer repeat each other: what was read is kept, so that it is parsed once and not once a log. */
+/** Reads the logs of one answer. They share many values, so each value is parsed once and cached. */
 class LogReader {
   readonly #from: number
   readonly #to: number
@@ -59,7 +59,7 @@ class LogReader {
   #time: number | null = null
   #rawAddress: unknown = undefined
   #lastAddress = ""
-  /** Addresses as they came, with their canonical form. */
+  /** Canonical addresses by their raw form. */
   readonly #addresses = new Map<unknown, string>()
 
   constructor(from: number, to: number) {
@@ -135,7 +135,7 @@ class LogReader {
   }
 }
 
-/** Not every node tells it, and some tell 0; then it is read from the block. */
+/** Some nodes omit the timestamp or send 0. It is then read from the block. */
 const readTimestamp = (raw: unknown): number | null => {
   const timestamp = optionalTimestamp(raw)
   return timestamp === 0 ? null : timestamp
@@ -146,10 +146,7 @@ const readData = (raw: unknown): string => {
   throw new MalformedAnswer("the data of a log should be bytes in hex")
 }
 
-/**
- * The transaction of a log, or null: some logs belong to none, and a log is an event whatever its node says about the
- * transaction around it.
- */
+/** The transaction of a log; null if it has none or the fields are unreadable. The log is an event either way. */
 export const transactionOf = ({
   transactionHash,
   transactionIndex,
@@ -166,7 +163,7 @@ const byTransaction = (a: Log, b: Log): number => (transactionIndexOf(a) ?? 0) -
 /** Logs of different transactions share an index if their node numbers per transaction; see `renumber`. */
 export const compareLogs = (a: Log, b: Log): number => a.block - b.block || a.index - b.index || byTransaction(a, b)
 
-/** Numbers all logs of one block through the block. Returns the same list if no index repeats. */
+/** Numbers all logs of one block consecutively. Returns the same list if no index repeats. */
 export const numberedByBlock = (logs: ReadonlyArray<Log>): ReadonlyArray<Log> => {
   if (!logs.some(({ index }, i) => index === logs[i - 1]?.index)) return logs
   let last = -1

@@ -1,4 +1,4 @@
-// Readers of the optional fields of a node's answers. What cannot be read counts as missing: no answer fails over it.
+// Readers for optional fields of a node's answers. An unreadable value counts as missing and never fails the answer.
 
 const INTEGER = /^(?:0x[0-9a-f]{1,64}|\d{1,78})$/i
 const ADDRESS = /^0x[0-9a-f]{40}$/i
@@ -19,7 +19,7 @@ export const optionalQuantity = (value: unknown): number | null => {
 export const optionalAddress = (value: unknown): string | null =>
   typeof value === "string" && ADDRESS.test(value) ? value.toLowerCase() : null
 
-/** The year 5138 in seconds and 1973 in milliseconds, so the size of a timestamp tells its unit. */
+/** The year 5138 in seconds and 1973 in milliseconds, so the size of a timestamp shows its unit. */
 const MAX_SECONDS = 100_000_000_000n
 const UNITS_PER_SECOND = [1n, 1_000n, 1_000_000n, 1_000_000_000n]
 

@@ -1,7 +1,7 @@
 import { optionalAddress, optionalQuantity } from "./optional.ts"
 import { readHash, readObject, toQuantity, ZERO_ADDRESS } from "./values.ts"
 
-/** What came of a transaction. */
+/** The result of a transaction. */
 export interface Receipt {
   /** Null if the receipt has none that can be read, as in blocks before 2017. */
   readonly status: "success" | "reverted" | null

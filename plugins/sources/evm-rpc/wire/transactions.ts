@@ -3,8 +3,8 @@ import { optionalAddress, optionalInteger, optionalQuantity } from "./optional.t
 import { areDigits, MalformedAnswer, readAddress, readHash, readObject } from "./values.ts"
 
 /**
- * A transaction, or one call of a transaction that batches several in `calls`. Chains have types of their own that lack
- * what others have.
+ * A transaction, or one call of a transaction that batches several in `calls`. Chain-specific types may lack some
+ * fields.
  */
 export interface Transaction {
   /** Its `transactionIndex`, or its position if the node sends none. */
@@ -18,7 +18,7 @@ export interface Transaction {
   /** Null if it creates a contract. */
   readonly to: string | null
   readonly value: bigint | null
-  /** Hex of whole bytes as it came; its digits are checked where they are read. */
+  /** Raw hex of whole bytes. The digits are checked when they are read. */
   readonly input: string
 }
 
@@ -88,10 +88,10 @@ const readInput = (value: unknown): string => {
 /** Characters of `0x` and the four bytes that name a function. */
 export const SELECTOR_LENGTH = 10
 
-/** What stands in the input behind the four bytes that name a function. */
+/** The input after the four-byte function selector. */
 export const argumentsOf = ({ input }: Transaction): string => `0x${input.slice(SELECTOR_LENGTH)}`
 
-/** The input in lower case. Throws if it is no hex. */
+/** The input in lower case. Throws if it is not hex. */
 export const inputOf = ({ input }: Transaction): string => {
   if (!areDigits(input, 2)) throw new Error("the input of the transaction is no hex")
   return input.toLowerCase()

@@ -1,4 +1,4 @@
-/** An answer does not have the shape that the method promises; the provider gave it, not the network. */
+/** A node's answer does not have the shape that its method specifies. */
 export class MalformedAnswer extends Error {
   override readonly name = "MalformedAnswer"
 }
@@ -21,7 +21,7 @@ export const areDigits = (text: string, start = 0): boolean => {
   return true
 }
 
-/** Characters of `0x` and so many bytes. */
+/** Lengths in characters, including `0x`. */
 export const HASH_LENGTH = 66
 const ADDRESS_LENGTH = 42
 
@@ -32,7 +32,7 @@ const show = (value: unknown): string => {
   return text.length > 80 ? `${text.slice(0, 80)}…` : text
 }
 
-/** A safe integer of a quantity; leading zeros are accepted. */
+/** Reads a hex quantity as a safe integer. Leading zeros are accepted. */
 export const readQuantity = (value: unknown, what: string): number => {
   if (typeof value === "string" && value.length > 2 && value.startsWith("0x")) {
     let number = 0
@@ -59,7 +59,7 @@ export const readAddress = (value: unknown, what: string): string => {
   throw new MalformedAnswer(`${what} should be an address of 20 bytes, but is ${show(value)}`)
 }
 
-/** 32 bytes in hex, as they came. */
+/** Whether the value is 32 bytes of hex, in either case. */
 export const isWordHex = (value: unknown): value is string =>
   typeof value === "string" && value.length === HASH_LENGTH && isHex(value)
 

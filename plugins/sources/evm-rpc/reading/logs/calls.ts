@@ -21,7 +21,7 @@ const duplicates = Metric.counter("blockwatcher_rpc_duplicate_logs_total", {
   incremental: true,
 })
 
-/** Reads the answer of `eth_getLogs`, and counts the repeats in it. */
+/** Reads the result of `eth_getLogs`, and counts its duplicates. */
 const readAnswer = Effect.fnUntraced(function* (node: RpcNode, raw: unknown, from: number, to: number) {
   const read = yield* node.client.read(() => readLogs(raw, from, to))
   if (read.duplicates > 0)
@@ -29,7 +29,7 @@ const readAnswer = Effect.fnUntraced(function* (node: RpcNode, raw: unknown, fro
   return read.logs
 })
 
-/** Reads the answers of one piece of the chain, one for each filter. */
+/** Reads and merges the answers for one range, one per filter. */
 export const readAnswers = Effect.fnUntraced(function* (
   node: RpcNode,
   answers: ReadonlyArray<Answer>,

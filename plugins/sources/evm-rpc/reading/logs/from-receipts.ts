@@ -8,7 +8,7 @@ import { MalformedAnswer, readHash, readObject } from "../../wire/values.ts"
 import { blockByNumber, blockNumbers, changed, lacks } from "../block-reads.ts"
 import { heightReader, isOfSkippedHeight } from "../gaps.ts"
 
-/** Blocks that follow each other, of a range whose last block's hash is known, and maybe those of others. */
+/** Consecutive blocks within a range. `hashes` has at least the hash of the range's last block. */
 export interface KnownBlocks {
   readonly from: number
   readonly to: number
@@ -18,8 +18,8 @@ export interface KnownBlocks {
 }
 
 /**
- * All logs of blocks, as their receipts have them. Fails if the provider lacks them or has other blocks: where a block's own
- * hash is not known, the provider must have the known end of its range.
+ * All logs in the receipts of these blocks. Fails if the node lacks them or is on another fork. If a block's hash is
+ * unknown, the hash at the end of its range is checked instead.
  */
 export const logsOfReceipts = Effect.fnUntraced(function* (
   node: RpcNode,
@@ -51,7 +51,7 @@ const blockLogs = Effect.fnUntraced(function* (
   if (yield* isOfSkippedHeight(node, answer, number)) return []
   const receipts = yield* Effect.fromResult(answer).pipe(
     Effect.catchIf(mayBeUnsupported, ({ kind, reason }) => {
-      // What is refused of one that has the method is that block: nothing is wrong with the rest that it answers.
+      // The node has the method, so the refusal concerns only this block.
       if (kind === "refused" && node.blockReceipts === "answers")
         return Effect.fail(new RpcFailure({ kind: "missing", reason }))
       node.blockReceipts = "lacks"
@@ -66,7 +66,7 @@ const blockLogs = Effect.fnUntraced(function* (
   return logs
 })
 
-/** The logs of a block's receipts, and the hash that all of these name; null if there are none. */
+/** The logs in a block's receipts, and their common block hash, which is null if there are no receipts. */
 export const readReceiptLogs = (receipts: unknown, number: number) => {
   if (!Array.isArray(receipts))
     throw new MalformedAnswer("the receipts of a block should be a list, but are something else")

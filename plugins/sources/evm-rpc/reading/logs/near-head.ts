@@ -18,7 +18,7 @@ import { isRefusal, logsInReceipts, NO_FILTER, sendChecks } from "./whole-blocks
  * at the same URL, or before the logs. An unfiltered answer does, because any log in it shows that the node has them all.
  */
 
-/** Logs of blocks, and who answered them first; null if no logs are wanted. */
+/** Logs of blocks. `by` is the node that answered first, or null if no logs are wanted. */
 export interface BlockLogs {
   readonly logs: ReadonlyArray<Log>
   readonly by: RpcNode | null
@@ -26,7 +26,7 @@ export interface BlockLogs {
   readonly isJoined?: boolean
 }
 
-/** Logs of some blocks, and the node that answered them. */
+/** Logs of some blocks, and the node that returned them. */
 export interface AnsweredLogs {
   readonly logs: ReadonlyArray<Log>
   readonly by: RpcNode
@@ -34,16 +34,16 @@ export interface AnsweredLogs {
 
 const UNFILTERED = [NO_FILTER]
 
-/** The hash of no block. */
+/** A hash that no block has. */
 const UNKNOWN_HASH = `0x${"5a".repeat(32)}`
 
-/** How often a block in doubt is read again. */
+/** How often a block that may lack logs is read again. */
 const RETRIES = 2
 
-/** Checks on weak evidence that each block earns, and how many can be saved up. */
+/** The budget for checks on weak evidence: how much each block adds, and the maximum. */
 const SPOT_CHECKS = { perBlock: 0.125, max: 8 } as const
 
-/** After so many forced checks, reading whole blocks in the first place is cheaper. */
+/** After this many forced checks, reading whole blocks in the first place is cheaper. */
 const FORCED_CHECKS = 3
 
 /** The waits for announced logs, in ms, where no receipts tell whether they exist. */
@@ -81,7 +81,7 @@ const readWhole = Effect.fnUntraced(function* (
   return logs
 })
 
-/** Whether the node answers `[]` for a block that it does not have, where most answer an error. It is asked once. */
+/** Whether the node returns `[]` instead of an error for an unknown block. The result is cached. */
 const answersEarly = Effect.fnUntraced(function* (node: RpcNode, { filters }: LogRouting) {
   const traits = node.logs
   if (traits.answersEarly !== null) return traits.answersEarly
@@ -92,7 +92,10 @@ const answersEarly = Effect.fnUntraced(function* (node: RpcNode, { filters }: Lo
   return traits.answersEarly
 })
 
-/** The blocks whose logs are read again: all that probably lack some, and as many of those that may as the node deserves. */
+/**
+ * The blocks to read again: all that probably lack logs, and those that possibly do. The latter are only spot-checked
+ * unless the node is known to answer too early.
+ */
 const suspectBlocks = Effect.fnUntraced(function* (
   blocks: ReadonlyArray<Header>,
   { logs, by }: AnsweredLogs,
@@ -131,7 +134,7 @@ const explainEmpty = Effect.fnUntraced(function* (
     return receipts
   }
   const isOld = block.number < node.head - LATE_BLOCKS
-  // Without a bloom, no receipts may also mean that no transaction ran: that is waited for only a while.
+  // Without a bloom, missing receipts may also mean that no transaction ran, so the wait is limited.
   const lacksReceipts = receipts === "none" && hasTransactions(block)
   if (lacksReceipts && isAnnounced) {
     traits.wasLate = true
@@ -154,7 +157,7 @@ const explainEmpty = Effect.fnUntraced(function* (
   return []
 })
 
-/** Reads blocks in doubt again, whole; answers the wanted logs of all answers together. */
+/** Reads suspect blocks again without a filter. Returns the wanted logs of all answers. */
 const readAgain = Effect.fnUntraced(function* (
   nodes: Nodes,
   blocks: ReadonlyArray<Header>,

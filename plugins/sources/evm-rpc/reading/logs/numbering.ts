@@ -11,16 +11,16 @@ import { logsInReceipts, unfilteredLogs } from "./whole-blocks.ts"
  * takes all logs of the block: counting within a filtered answer would make match ids depend on the other monitors.
  */
 
-/** After so many checks that found nothing, a block is checked only if its logs contradict each other. */
+/** After this many checks that found nothing, a block is checked only if its logs contradict each other. */
 const MAX_CHECKS = { unknown: 16, block: 4 } as const
 
-/** Of an ordinary node only logs below this index are looked at, which keeps a backfill fast. */
+/** On an ordinary node, only logs below this index are checked, which keeps a backfill fast. */
 const LOW_INDEX = 4
 
 /** Blocks that are read whole in one request. */
 const AT_ONCE = 16
 
-/** Whether two logs that follow each other cannot have been numbered through their block. */
+/** Whether two consecutive logs rule out numbering per block. */
 const contradict = (a: Log | undefined, b: Log): boolean =>
   a?.block === b.block && (transactionIndexOf(a) ?? 0) > (transactionIndexOf(b) ?? Infinity)
 
@@ -47,12 +47,12 @@ const haveSameIndexes = (logs: ReadonlyArray<Log>, others: ReadonlyArray<Log>): 
 const inReceipts = (node: RpcNode, logs: ReadonlyArray<Log>) =>
   Effect.map(logsInReceipts(node, blockOf(logs)), (found) => (typeof found === "string" ? [] : found))
 
-/** Whether the indexes run from 0 without a gap through three transactions, which is hardly chance. */
+/** Whether the indexes run from 0 without a gap through three transactions, which is unlikely to be chance. */
 const countsThroughTransactions = (logs: ReadonlyArray<Log>): boolean =>
   logs.every((log, i) => log.index === i && !contradict(logs[i - 1], log)) &&
   new Set(logs.map(transactionIndexOf)).size >= 3
 
-/** Finds out from the logs of one block how the node numbers; `unknown` if they would be the same either way. */
+/** Infers the node's numbering from the logs of one block; `unknown` if both numberings would give the same indexes. */
 const numberingOf = Effect.fnUntraced(function* (
   node: RpcNode,
   logs: ReadonlyArray<Log>,
@@ -93,7 +93,7 @@ const learn = (node: RpcNode, numbering: LogTraits["numbering"]): Effect.Effect<
     : Effect.logInfo(`${node.client.label} numbers logs per transaction; its blocks are read whole to renumber them`)
 }
 
-/** The logs of one answer, numbered through each block. For an ordinary node this costs a few requests in all. */
+/** The logs of one answer, numbered per block. For an ordinary node this costs only a few requests in total. */
 export const renumber = Effect.fnUntraced(function* (
   node: RpcNode,
   logs: ReadonlyArray<Log>,

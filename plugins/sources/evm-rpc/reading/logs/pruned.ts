@@ -16,15 +16,15 @@ import { isRefusal, logsInReceipts, onlyBlock, sendChecks, unfilteredLogs } from
  * the node still answers a witness: any log that is no newer than the first log of the range.
  */
 
-/** The search for a witness ends here, because an idle chain has none. */
+/** The search for a witness is limited, because an idle chain has none. */
 const SEARCH = { headers: 2048, blocks: 16 } as const
 
 const HEADERS_AT_ONCE = 100
 
-/** So many headers cost less than the search for a witness. */
+/** This many headers cost less than the search for a witness. */
 const SHORT_GAP = 24
 
-/** Without receipts, so many blocks must lack the logs that their blooms announce before a node counts as pruned. */
+/** Without receipts, this many blocks must lack the logs that their blooms announce before a node counts as pruned. */
 const EVIDENCE = 2
 
 /** Asks with a filter, because some nodes prune only the index that filters use. */
@@ -33,7 +33,7 @@ const filterFor = (log: Log): LogFilter => ({ address: [log.address], topics: lo
 const witnessCall = ({ logsByHash }: RpcNode, log: Log): Call =>
   getLogs(filterFor(log), logsByHash ? { blockHash: log.blockHash } : onlyBlock(log.block))
 
-/** The call to send after those for a range; none if the range is likely to prove itself, or there is no witness for it. */
+/** The witness call to send after the calls for a range. Empty if the range probably needs no witness, or has none. */
 export const witnessCheck = (node: RpcNode, from: number): ReadonlyArray<Call> => {
   const { witness, needsWitness } = node.logs
   return needsWitness && witness !== null && witness.block <= from ? [witnessCall(node, witness)] : []
@@ -90,8 +90,8 @@ const findHeader = Effect.fnUntraced(function* (
 })
 
 /**
- * Looks for a witness in one block. `pruned`: it has logs that the node does not answer. `unexplained`: only its bloom says
- * so. `useless`: it has no logs, or the node does not let us find out.
+ * Searches one block for a witness. `pruned`: the block has logs that the node does not return. `unexplained`: only its
+ * bloom suggests that. `useless`: it has no logs, or the node gives no way to check.
  */
 const probe = Effect.fnUntraced(function* (
   node: RpcNode,
@@ -109,7 +109,7 @@ const probe = Effect.fnUntraced(function* (
 })
 
 /**
- * Tells pruning from a false bloom by samples around a block that lacks the logs that it announces. Pruning leaves one
+ * Distinguishes pruning from a false bloom by sampling around a block that lacks its announced logs. Pruning leaves one
  * boundary: no logs before it, and all announced logs after it.
  */
 export const looksPruned = Effect.fnUntraced(function* (
@@ -143,7 +143,7 @@ const headOf = Effect.fnUntraced(function* (node: RpcNode) {
   return (yield* latestHeader(node, answer!)).number
 })
 
-/** The block after the last one whose logs the node lacks, by bisection from one that it lacks. */
+/** Finds the first block after the pruned ones by bisection, starting from the pruned block `lacking`. */
 const findBoundary = Effect.fnUntraced(function* (node: RpcNode, lacking: number) {
   let low = lacking + 1
   for (let high = yield* headOf(node); low <= high;) {
@@ -156,7 +156,7 @@ const findBoundary = Effect.fnUntraced(function* (node: RpcNode, lacking: number
   return low
 })
 
-/** Fails for a block whose logs the node has pruned, and finds out from which block on it can be asked. */
+/** Fails for a block whose logs the node has pruned. The failure names the first block that the node serves. */
 export const failPruned = Effect.fnUntraced(function* (
   node: RpcNode,
   number: number,
@@ -230,7 +230,7 @@ const searchWitness = Effect.fnUntraced(function* (
     const found = yield* probe(node, block)
     if (typeof found !== "string") {
       keepWitness(node, found)
-      // One URL may lead to several nodes, of which only some are pruned.
+      // One URL may lead to several machines, of which only some are pruned.
       if (!filters.some((filter) => passes(filter, found))) return
       return yield* node.client.failure(
         "missing",

@@ -8,7 +8,7 @@ import type { Log } from "../../wire/logs.ts"
 import { toQuantity } from "../../wire/values.ts"
 import { getLogs, readAnswers } from "./calls.ts"
 
-/** A piece of a range that was asked for. */
+/** A requested piece of a range. */
 export interface Asked {
   readonly node: RpcNode
   /** The last block of the piece. */
@@ -16,7 +16,7 @@ export interface Asked {
   readonly unread: Unread
 }
 
-/** Asks for as much of a range as the provider wants; the calls `last` go along with the last piece. */
+/** Requests as much of a range as the node accepts. The calls in `last` are sent with the last piece. */
 export const askForPiece = (
   node: RpcNode,
   from: number,
@@ -38,10 +38,10 @@ const answersOf = ({ unread }: Asked, count: number): Unread =>
   Effect.tap(unread, (answers) => Effect.fromResult(Result.all(answers.slice(0, count))))
 
 /**
- * The logs of a range, asked for in as many pieces as the provider wants. The calls `last` go along with the last
- * piece; their answers come back as `more`.
+ * Reads the logs of a range in pieces that the node accepts. The calls in `last` are sent with the last piece, and
+ * their answers are returned as `more`.
  *
- * @param asked the first piece, if it was asked for already
+ * @param asked the first piece, if it was already requested
  */
 export const logsInPieces = Effect.fnUntraced(function* (
   node: RpcNode,

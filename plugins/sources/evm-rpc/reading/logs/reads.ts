@@ -32,7 +32,7 @@ export const readBlockLogs = Effect.fnUntraced(function* (
   return logs
 })
 
-/** The logs of exactly these blocks, which follow each other. */
+/** The logs of exactly these consecutive blocks. */
 export const logsOfBlocks = Effect.fnUntraced(function* (
   node: RpcNode,
   blocks: ReadonlyArray<Header>,
@@ -62,7 +62,7 @@ const logsByHash = Effect.fnUntraced(function* (
     blockByNumber(last.number),
     ...blocks.flatMap(({ hash }) => callsForBlock(hash, filters)),
   ])
-  // Some nodes answer `[]` for a hash that they do not know.
+  // Some nodes return `[]` for a hash that they do not know.
   if (answers.some(isEmpty)) {
     const own = yield* headerAt(node, header!, last.number)
     if (own === null) return yield* lacks(node, last.number)
@@ -76,7 +76,7 @@ const logsByHash = Effect.fnUntraced(function* (
   return logs
 })
 
-/** For nodes that take no block hash: the node must have the wanted blocks before and after it answers. */
+/** For nodes that do not accept a block hash. Checks the node's blocks before and after the request for logs. */
 const logsByRange = Effect.fnUntraced(function* (
   node: RpcNode,
   blocks: ReadonlyArray<Header>,
@@ -104,21 +104,21 @@ const logsByRange = Effect.fnUntraced(function* (
   return kept
 })
 
-/** The logs of a closed range of blocks, with what the events of them need. */
+/** The logs of a range, with the block data that their events need. */
 export interface RangeOfLogs {
   readonly logs: ReadonlyArray<Log>
-  /** Timestamps of blocks whose logs do not tell it; null if the header has none either. */
+  /** Timestamps of blocks whose logs have none; null if the header has none either. */
   readonly timestamps: ReadonlyMap<number, number | null>
   /** The last block of the range. */
   readonly end: Header
-  /** Of the first block: what the range goes on from. */
+  /** The parent hash of the first block. */
   readonly parentHash: string
 }
 
-/** The blocks of a range that come with its logs: the last one, and the first one. */
+/** The calls for the last and the first header of a range, which are sent with the calls for its logs. */
 const endsOf = (from: number, to: number): ReadonlyArray<Call> => (from === to ? [to] : [to, from]).map(blockByNumber)
 
-/** Asks for what `logsOfRange` reads first. */
+/** Sends the first request of `logsOfRange` ahead of time. */
 export const askForRange = (
   node: RpcNode,
   from: number,
@@ -132,9 +132,10 @@ export const askForRange = (
 }
 
 /**
- * The logs of a range that the provider has whole; without filters, its first and last block only.
+ * Reads the logs of a range, which the node must have completely. Without filters, reads only its first and last
+ * header.
  *
- * @param asked what `askForRange` asked of the provider; null to ask now
+ * @param asked the result of `askForRange`, or null to send the request now
  */
 export const logsOfRange = Effect.fnUntraced(function* (
   node: RpcNode,
@@ -151,7 +152,7 @@ export const logsOfRange = Effect.fnUntraced(function* (
       : yield* logsInPieces(node, from, to, filters, [...ends, ...witnessCheck(node, from)], ahead)
   const heightAt = heightReader(node)
   const end = yield* heightAt(more[0]!, to)
-  // a node that lacks the last block answers the range as far as it has it
+  // A node that lacks the last block silently returns only part of the range.
   if (end === null) return yield* lacks(node, to)
   const begin = from === to ? end : yield* heightAt(more[1]!, from)
   if (begin === null) return yield* lacks(node, from)

@@ -53,8 +53,8 @@ export const unfilteredLogs = Effect.fnUntraced(function* (
 })
 
 /**
- * All logs in the receipts of a block; `none` if the node has no receipt of it. Monitors of events must work without
- * receipts, so an answer that may never get better is `unusable` and no failure.
+ * All logs in the receipts of a block; `none` if the node has no receipts for it. Event monitors must work without
+ * receipts, so an error that may be permanent gives `unusable` instead of a failure.
  */
 export const logsInReceipts = Effect.fnUntraced(
   function* (
