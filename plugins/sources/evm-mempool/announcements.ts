@@ -20,7 +20,7 @@ const SILENT_LOSSES = 3
 /** Buffers what a subscription to pending transactions announces, and checks it against the results of polls. */
 export class PendingAnnouncements implements SubscriptionListener<Sighting> {
   readonly what = "pending transactions"
-  readonly otherwise = "nodes are asked what is pending until it is back"
+  readonly otherwise = "pending transactions are found by polling until it is back"
   /** Whole transactions save a request each, but not all nodes send them. */
   readonly subscriptions = [["newPendingTransactions", true], ["newPendingTransactions"]]
   readonly maxBytes = MAX_BYTES

@@ -49,7 +49,9 @@ export default SourcePlugin.make({
       },
       scan: () =>
         Stream.fail(
-          new SourceRefused({ reason: "evm-mempool cannot read the past: nobody keeps what was pending; use evm-rpc" }),
+          new SourceRefused({
+            reason: "evm-mempool cannot read the past: nodes keep no history of pending transactions; use evm-rpc",
+          }),
         ),
     }
   }),

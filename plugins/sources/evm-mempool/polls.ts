@@ -12,7 +12,7 @@ const askPool = (node: RpcNode) =>
     Effect.catchIf(mayBeUnsupported, ({ reason }) =>
       node.client.failure(
         "unsupported",
-        `the node does not tell what is pending: it offers neither eth_newPendingTransactionFilter nor txpool_content (${reason}); use a node that does, or name a WebSocket in ws_url`,
+        `the node does not report pending transactions: it offers neither eth_newPendingTransactionFilter nor txpool_content (${reason}); use a node that does, or name a WebSocket in ws_url`,
       ),
     ),
   )

@@ -25,7 +25,7 @@ export const readSelector = (
   const problem = {
     path: "address.factory",
     message:
-      "evm-mempool reads no logs, so it does not know what a factory makes; list addresses, or watch the calls by evm-rpc once they are mined",
+      "evm-mempool reads no logs, so it does not know which contracts a factory creates; list addresses, or watch the calls with evm-rpc once they are mined",
   }
   return { problems: "problems" in watched ? [...watched.problems, problem] : [problem] }
 }

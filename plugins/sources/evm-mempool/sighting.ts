@@ -12,8 +12,7 @@ export const readSighting = (one: unknown): Sighting =>
 
 /** Reads the result of `eth_getFilterChanges`. */
 export const readChanges = (answer: unknown): ReadonlyArray<Sighting> => {
-  if (!Array.isArray(answer))
-    throw new MalformedAnswer("the changes of a filter should be a list, but are something else")
+  if (!Array.isArray(answer)) throw new MalformedAnswer("the changes of a filter should be a list")
   return answer.map(readSighting)
 }
 

@@ -273,7 +273,7 @@ export class Follower {
 
   /** Handles a range that does not link to the emitted blocks. One of the two is on an orphaned fork. */
   readonly #checkUnlinked = Effect.fnUntraced(function* (this: Follower, by: RpcNode) {
-    const what = `its block ${this.#next} does not go on from the block before it that was read`
+    const what = `its block ${this.#next} is not a child of the last block that was read`
     return (yield* this.#forks.checkUnlinked(by, what)) ?? (yield* changed(by, what))
   })
 

@@ -34,7 +34,7 @@ const omitted = Metric.counter("blockwatcher_rpc_omitted_logs_total", {
 })
 
 const unaudited = Metric.counter("blockwatcher_rpc_unaudited_blocks_total", {
-  description: "Blocks that were handed over and that the audit could not compare",
+  description: "Emitted blocks that the audit could not compare",
   incremental: true,
 })
 
@@ -92,7 +92,7 @@ export class Audit {
       this.#room.closeUnsafe()
       return Effect.void
     }
-    return this.#skip(this.#queue.dropOldest(), "the audit is too far behind")
+    return this.#skip(this.#queue.dropOldest(), "the audit lags too far")
   }
 
   /** Runs the audit. Ends only if no node supports receipts. */
@@ -143,7 +143,7 @@ export class Audit {
   #skip(blocks: number, why: string): Effect.Effect<void> {
     return Effect.andThen(
       Metric.update(unaudited, blocks),
-      Effect.logWarning(`the audit leaves out ${blocks} blocks: ${why}`),
+      Effect.logWarning(`the audit skips ${blocks} blocks: ${why}`),
     )
   }
 
@@ -225,7 +225,7 @@ export class Audit {
     const what = `it left out ${missed.length} logs of block ${block}${missed.length === 1 ? "" : " and others"}, which their receipts have`
     yield* this.#nodes.list.length > 1
       ? this.#nodes.bench(by, what)
-      : Effect.logWarning(`${label} is not to be trusted: ${what}`)
+      : Effect.logWarning(`${label} is unreliable: ${what}`)
   })
 }
 

@@ -53,7 +53,7 @@ export class Confirmations {
   get error(): string | null {
     if (this.#omissions < OMISSIONS || this.#usesDepth) return null
     const lacking = this.#nodes.list.filter(({ knowsTags }) => !knowsTags).map(({ client }) => client.label)
-    const what = `${lacking.join(", ")} does not tell the ${this.#wanted} block`
+    const what = `${lacking.join(", ")} does not report the ${this.#wanted} block`
     const remedy = "Add a node that does to urls, or set confirmations to a number"
     return this.#isKnown
       ? `${what} any more; waiting until a node does. ${remedy}`

@@ -76,7 +76,7 @@ export const makeLagWatch = Effect.fnUntraced(function* (
     }
     if (isHigher && isReported) {
       isReported = false
-      yield* Effect.logInfo(`new blocks come again; the newest at ${by.client.label} is ${head}`)
+      yield* Effect.logInfo(`new blocks are arriving again; the newest at ${by.client.label} is ${head}`)
     }
     if (nodes.list.length === 1) return false
     const still = pace.stillFor(now)
@@ -95,7 +95,7 @@ export const makeLagWatch = Effect.fnUntraced(function* (
       return Effect.succeed(null)
     const usual = pace.msPerBlock === null ? "" : `, while one usually comes every ${seconds(pace.msPerBlock)}`
     const reason =
-      `no node has a new block since ${new Date(pace.movedAt).toISOString()}${usual}; the newest is ` +
+      `no node has had a new block since ${new Date(pace.movedAt).toISOString()}${usual}; the newest is ` +
       `${newest.head}, at ${newest.by.client.label}`
     if (isReported) return Effect.succeed(reason)
     isReported = true

@@ -57,7 +57,7 @@ export class FactoryPast {
     const at = scanned === null ? "" : `, read up to ${scanned}`
     const failure = this.#failures.get(factory.key)
     const why = failure === undefined ? "" : `: ${failure.reason}`
-    return `looks for the contracts that the factory ${factory.addresses.join(", ")} made in blocks ${this.#startOf(factory)} to ${this.#end}${at}${why}`
+    return `searching for the contracts that the factory ${factory.addresses.join(", ")} made in blocks ${this.#startOf(factory)} to ${this.#end}${at}${why}`
   }
 
   /** Replaces the reasons of pending interests with the current progress. */

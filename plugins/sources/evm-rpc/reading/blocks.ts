@@ -101,7 +101,7 @@ export const blocksOfHeaders = Effect.fnUntraced(function* (
   const blocks = yield* readBlocks(node, calls, routing)
   for (const [i, { hash, number }] of headers.entries())
     if (blocks[i]!.header.hash !== hash)
-      return yield* node.client.failure("malformed", `another block ${number} was answered for the hash ${hash}`)
+      return yield* node.client.failure("malformed", `another block ${number} was returned for the hash ${hash}`)
   return yield* withReceipts(
     node,
     blocks.map((block, i) => ({ ...block, header: headers[i]! })),

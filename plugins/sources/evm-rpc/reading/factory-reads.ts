@@ -26,7 +26,7 @@ const discover = Effect.fnUntraced(function* (routing: LogRouting, logs: Readonl
   const { records, undecodable } = routing.creations.discover(logs)
   if (undecodable > 0) {
     yield* Metric.update(undecodableCreations, undecodable)
-    yield* Effect.logWarning(`${undecodable} logs of factories tell of no contract and were skipped`)
+    yield* Effect.logWarning(`${undecodable} factory logs name no contract and were skipped`)
   }
   return records
 })

@@ -182,7 +182,7 @@ const keep = Effect.fnUntraced(function* (
   if (receipt.hash !== hash)
     return yield* node.client.failure(
       "malformed",
-      `the receipt of ${receipt.hash} was answered where that of ${hash} was asked for`,
+      `the receipt of ${receipt.hash} was returned instead of that of ${hash}`,
     )
   if (receipt.blockHash === header.hash) {
     found.set(hash, receipt)

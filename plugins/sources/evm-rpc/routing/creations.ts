@@ -8,7 +8,7 @@ import type { ListedEvent } from "./log-bucket.ts"
 import { LogMatcher, makeShapes } from "./log-matcher.ts"
 
 export const undecodableCreations = Metric.counter("blockwatcher_undecodable_creations_total", {
-  description: "Logs of factories that tell of no contract: they did not decode, or name the address 0",
+  description: "Factory logs that name no contract: they did not decode, or contain the zero address",
   incremental: true,
 })
 

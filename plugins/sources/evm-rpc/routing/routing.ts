@@ -80,7 +80,7 @@ export class Routing {
 }
 
 const waitsFor = ({ addresses }: WatchedFactory): string =>
-  `waits until the contracts that the factory ${addresses.join(", ")} has made before are known`
+  `waiting for the search for contracts that the factory ${addresses.join(", ")} created earlier`
 
 /** Returns the routing for the current interests and children. It is compiled again only when they change. */
 export const routingOf = (

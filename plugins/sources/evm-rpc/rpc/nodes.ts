@@ -73,11 +73,10 @@ const PROBE_TIMEOUT = "5 seconds"
 /** A node that lags by at most this many blocks has caught up. */
 const CAUGHT_UP_BLOCKS = 1
 
-const heads = Metric.gauge("blockwatcher_rpc_node_head", { description: "The newest block that a node told" })
+const heads = Metric.gauge("blockwatcher_rpc_node_head", { description: "The newest block that a node reported" })
 
 const timesBenched = Metric.counter("blockwatcher_rpc_nodes_left_aside_total", {
-  description:
-    "Times that a node was left aside for what it answered: it stood still, was behind, or contradicted others",
+  description: "Times that a node was benched because it stalled, lagged or contradicted other nodes",
   incremental: true,
 })
 
@@ -145,7 +144,7 @@ export const makeNodes = Effect.fnUntraced(function* (
       return
     }
     node.health = afterWrongChain(node.health, yield* Clock.currentTimeMillis)
-    if (before !== node.chainId) yield* Effect.logError(`left out: ${wrongChain(node).reason}`)
+    if (before !== node.chainId) yield* Effect.logError(`not using a node: ${wrongChain(node).reason}`)
   })
 
   const recordFailure = Effect.fnUntraced(function* (node: RpcNode, failure: RpcFailure) {
@@ -154,7 +153,7 @@ export const makeNodes = Effect.fnUntraced(function* (
     if (failure.kind === "unreachable") node.chainId = null // another node may answer there next time
     const now = yield* Clock.currentTimeMillis
     node.health = afterFailure(node.health, now, failure.retryAfterMs)
-    if (list.length > 1) yield* Effect.logDebug(`leaving a node aside: ${failure.reason}`)
+    if (list.length > 1) yield* Effect.logDebug(`benching a node: ${failure.reason}`)
   })
 
   const on: Nodes["on"] = Effect.fnUntraced(function* (node, ask) {
@@ -229,7 +228,7 @@ export const makeNodes = Effect.fnUntraced(function* (
   const mustWait = (node: RpcNode, now: number): RpcFailure | null => {
     const retryAfterMs = node.health.notBefore - now
     if (retryAfterMs <= 0) return null
-    const reason = `${node.client.label}: it asked to be left alone for ${Math.ceil(retryAfterMs / 1000)} s more`
+    const reason = `${node.client.label}: its Retry-After ends in ${Math.ceil(retryAfterMs / 1000)} s`
     return new RpcFailure({ kind: "quota", reason, retryAfterMs })
   }
 
@@ -272,7 +271,7 @@ export const makeNodes = Effect.fnUntraced(function* (
     const now = yield* Clock.currentTimeMillis
     node.health = afterFailure(node.health, now)
     yield* Metric.update(Metric.withAttributes(timesBenched, { node: node.client.label }), 1)
-    yield* Effect.logWarning(`leaving ${node.client.label} aside for a while: ${reason}`)
+    yield* Effect.logWarning(`benching ${node.client.label} for a while: ${reason}`)
   })
 
   const verify = Effect.gen(function* () {

@@ -46,7 +46,7 @@ const losses = Metric.counter("blockwatcher_rpc_socket_losses_total", {
 })
 
 const isOpen = Metric.gauge("blockwatcher_rpc_socket_open", {
-  description: "1 while ws_url is open, else 0: what it would tell is then found by polling alone",
+  description: "1 while ws_url is open, 0 while the network relies on polling alone",
 })
 
 /** Parses a message; undefined if it is malformed or irrelevant. */
@@ -159,7 +159,7 @@ export const followSubscription = Effect.fnUntraced(function* <Notification>(
   const noteReturn = Effect.gen(function* () {
     yield* listener.proof
     failures = 0
-    if (isLost) yield* Effect.logInfo(`ws_url ${label} tells of ${what} again`)
+    if (isLost) yield* Effect.logInfo(`ws_url ${label} announces ${what} again`)
     isLost = false
   })
 

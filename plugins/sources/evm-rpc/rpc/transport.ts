@@ -102,10 +102,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
     const { status } = response
     const start = new TextDecoder().decode(response.body.subarray(0, 200)).trim()
     if (status >= 200 && status < 300)
-      return failure(
-        "malformed",
-        `${method}: the answer is no JSON-RPC answer: ${start === "" ? "it is empty" : start}`,
-      )
+      return failure("malformed", `${method}: the answer is not JSON-RPC: ${start === "" ? "it is empty" : start}`)
     const found = classify({ status, code: null, message: start })
     const kind = found.kind === "refused" ? "unreachable" : found.kind
     const wait = retryAfter(response, now)

@@ -22,7 +22,7 @@ export const readAddresses = (
     if (canonical === null)
       problems.push({
         path: typeof written === "string" ? path : `${path}.${i}`,
-        message: `'${text}' is no address: expected 0x and 40 hex digits, in one case or with the right checksum`,
+        message: `'${text}' is not an address: expected 0x and 40 hex digits, in one case or with the right checksum`,
       })
     else addresses.add(canonical)
   }

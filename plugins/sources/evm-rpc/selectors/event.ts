@@ -61,12 +61,12 @@ export const readEvents = (selector: EventSelector): WatchedEvents | { readonly 
   if (anonymous !== undefined && selector.address === undefined)
     problems.push({
       path: "address",
-      message: `is missing: ${anonymous.name} is anonymous, and only the address of its contract tells its logs from others`,
+      message: `is missing: ${anonymous.name} is anonymous, and only the address of its contract distinguishes its logs from others`,
     })
   if (anonymous !== undefined && isFactory(selector.address))
     problems.push({
       path: "address",
-      message: `${anonymous.name} is anonymous: once a factory has made many contracts, nothing tells its logs from all others; list addresses`,
+      message: `${anonymous.name} is anonymous: once a factory has made many contracts, nothing distinguishes its logs from all others; list addresses`,
     })
   return problems.length > 0 ? { problems } : { kind: "event", ...contracts, events }
 }

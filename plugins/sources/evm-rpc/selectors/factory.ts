@@ -68,7 +68,7 @@ const readFactory = (path: string, factory: Factory, problems: Array<Problem>): 
     const those = `its arguments of type address are ${named.join(", ") || "none"}`
     if (type === undefined) wrong.push({ path: "param", message: `${event.name} has no argument '${param}'; ${those}` })
     else if (type !== "address")
-      wrong.push({ path: "param", message: `'${param}' is of type ${type} and no address; ${those}` })
+      wrong.push({ path: "param", message: `'${param}' is of type ${type}, not address; ${those}` })
   }
   problems.push(...under(path, wrong))
   if (event === null || wrong.length > 0) return null

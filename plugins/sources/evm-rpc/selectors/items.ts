@@ -124,7 +124,7 @@ const readAbi = <Kind extends ItemKind>(
       const message = typeProblem(text, types)
       if (message !== null) problems.push({ path, message })
     } else if (!OTHERS.has(keyword)) {
-      problems.push({ path, message: `'${text.slice(0, 100)}' is no declaration; ${expectedSignature(kind)}` })
+      problems.push({ path, message: `'${text.slice(0, 100)}' is not a declaration; ${expectedSignature(kind)}` })
     }
   }
   if (found === 0 && problems.length === before) problems.push({ path: "abi", message: `it has no ${kind}` })

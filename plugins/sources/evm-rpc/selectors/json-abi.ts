@@ -24,10 +24,10 @@ const readParameter = (raw: unknown, what: string, depth: number): AbiParameter 
   const { name: given, type, indexed, components } = (typeof raw === "object" ? (raw ?? {}) : {}) as JsonItem
   const name = given ?? ""
   if (typeof name !== "string" || (name !== "" && !isName(name)))
-    return `${show(name)} in its ${what} is no name of a parameter`
+    return `${show(name)} in its ${what} is not a valid parameter name`
   const [, base, dimensions] = typeof type === "string" ? (/^([^[]*)((?:\[\d*\])*)$/.exec(type) ?? []) : []
   const full = base === "tuple" ? base : elementary(base ?? "")
-  if (full === null) return `${show(type)} in its ${what} is no ABI type`
+  if (full === null) return `${show(type)} in its ${what} is not an ABI type`
   const flags = { name, type: full + dimensions!, ...(indexed === true ? { indexed } : {}) }
   if (full !== "tuple") return flags
   const members = readParameters(components, `components of ${name === "" ? "a tuple" : name}`, depth + 1)
@@ -37,7 +37,7 @@ const readParameter = (raw: unknown, what: string, depth: number): AbiParameter 
 /** Reads an event or function of an ABI in JSON, or says what is wrong with it. */
 export const readJsonItem = <Kind extends ItemKind>(kind: Kind, item: JsonItem): AbiItem<Kind> | string => {
   const { name, inputs, anonymous } = item
-  if (typeof name !== "string" || !isName(name)) return `${show(name)} is no name of ${article[kind]}`
+  if (typeof name !== "string" || !isName(name)) return `${show(name)} is not a valid name for ${article[kind]}`
   const parameters = readParameters(inputs ?? [], "inputs")
   if (typeof parameters === "string") return `${kind} ${name}: ${parameters}`
   return makeItem(kind, name, parameters, anonymous === true)

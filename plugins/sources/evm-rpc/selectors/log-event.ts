@@ -30,7 +30,7 @@ const readFilter = (
   for (const name of Object.keys(args)) {
     if (indexed.some((parameter) => parameter.name === name)) continue
     const why = parameters.some((parameter) => parameter.name === name)
-      ? `'${name}' is not indexed in ${abi.name}, so nodes cannot choose by it; compare args.${name} in the predicate`
+      ? `'${name}' is not indexed in ${abi.name}, so nodes cannot filter by it; compare args.${name} in the predicate`
       : `${abi.name} (${path}) has no argument '${name}'; its indexed ones are ${indexed.map((parameter) => parameter.name).join(", ") || "none"}`
     problems.push({ path: `args.${name}`, message: why })
   }
@@ -50,7 +50,7 @@ const readFilter = (
       else
         problems.push({
           path: Array.isArray(wanted) ? `args.${parameter.name}.${i}` : `args.${parameter.name}`,
-          message: `${JSON.stringify(value)} is no ${parameter.type}: expected ${read.expected}`,
+          message: `${JSON.stringify(value)} is not a valid ${parameter.type}: expected ${read.expected}`,
         })
     }
     return [...topics]

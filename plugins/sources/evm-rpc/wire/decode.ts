@@ -34,7 +34,7 @@ const wordReader = (type: string): ((word: string) => FieldValue) => {
 
 /** Lower-cases hex digits. Throws if a node sent other characters. */
 const hexOf = (digits: string): string => {
-  if (!areDigits(digits)) throw new Error(`'${digits}' is no hex`)
+  if (!areDigits(digits)) throw new Error(`'${digits}' is not hex`)
   return digits.toLowerCase()
 }
 
@@ -43,7 +43,7 @@ const ZEROS = "0".repeat(WORD - 1)
 const checkBool = (word: string, name: string): void => {
   const last = word.charCodeAt(WORD - 1)
   if (!word.startsWith(ZEROS) || (last !== 48 && last !== 49))
-    throw new Error(`the argument '${name}' is no bool: its word is neither 0 nor 1`)
+    throw new Error(`the argument '${name}' is not a bool: its word is neither 0 nor 1`)
 }
 
 /** Compiles the decoder of the arguments of an event or function. */

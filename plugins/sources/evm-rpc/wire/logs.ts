@@ -35,7 +35,7 @@ const ZERO_HASH = `0x${"0".repeat(64)}`
  * field, is outside the range, or contradicts another log.
  */
 export const readLogs = (answer: unknown, from: number, to: number): Logs => {
-  if (!Array.isArray(answer)) throw new MalformedAnswer("the logs should be a list, but are something else")
+  if (!Array.isArray(answer)) throw new MalformedAnswer("the logs should be a list")
   const read = new LogReader(from, to)
   const logs = answer.map((raw) => read.log(raw))
   return inOrder(logs)

@@ -38,7 +38,7 @@ export const readTransactions = (answer: unknown): ReadonlyArray<Transaction> =>
     return transactions
   }
   if ((listed === undefined || listed === null) && block["transactionsRoot"] === EMPTY_ROOT) return []
-  throw new MalformedAnswer("the transactions of a block should be a list, but are something else")
+  throw new MalformedAnswer("the transactions of a block should be a list")
 }
 
 /**
@@ -93,6 +93,6 @@ export const argumentsOf = ({ input }: Transaction): string => `0x${input.slice(
 
 /** The input in lower case. Throws if it is not hex. */
 export const inputOf = ({ input }: Transaction): string => {
-  if (!areDigits(input, 2)) throw new Error("the input of the transaction is no hex")
+  if (!areDigits(input, 2)) throw new Error("the input of the transaction is not hex")
   return input.toLowerCase()
 }

@@ -98,7 +98,7 @@ describe("the mempool of a real node", () => {
       const made = (yield* Effect.flip(
         putMonitor({ ...monitor, selector: { ...selector, address: { factory } } }),
       )) as Refused
-      assert.match(made.problems[0]!.message, /reads no logs, so it does not know what a factory makes/)
+      assert.match(made.problems[0]!.message, /reads no logs, so it does not know which contracts a factory creates/)
       for (const kind of ["event", "block"]) {
         const { _tag } = yield* Effect.flip(putMonitor({ ...monitor, selector: { kind } }))
         assert.strictEqual(_tag, "Refused")

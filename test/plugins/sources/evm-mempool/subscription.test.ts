@@ -86,7 +86,7 @@ describe("evm-mempool with a WebSocket", () => {
       const heal = node.misbehave(refusesSockets())
       node.sockets.drop()
       yield* send("by the filter", 2)
-      yield* says(runtime, /^ws_url .* is lost: .*; nodes are asked what is pending until it is back$/)
+      yield* says(runtime, /^ws_url .* is lost: .*; pending transactions are found by polling until it is back$/)
       hasFilter = false
       node.forgetFilters()
       yield* send("from the pool", 2)

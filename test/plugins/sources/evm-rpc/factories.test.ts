@@ -34,17 +34,17 @@ describe("selectors with a factory", () => {
       [
         {
           path: "address.factory.address",
-          message: "'0x12' is no address: expected 0x and 40 hex digits, in one case or with the right checksum",
+          message: "'0x12' is not an address: expected 0x and 40 hex digits, in one case or with the right checksum",
         },
         {
           path: "address.factory.args.pool",
           message:
-            "'pool' is not indexed in PoolCreated, so nodes cannot choose by it; compare args.pool in the predicate",
+            "'pool' is not indexed in PoolCreated, so nodes cannot filter by it; compare args.pool in the predicate",
         },
-        { path: "address.factory.args.token", message: '"x" is no address: expected an address' },
+        { path: "address.factory.args.token", message: '"x" is not a valid address: expected an address' },
         {
           path: "address.factory.param",
-          message: "'spacing' is of type int24 and no address; its arguments of type address are token, pool",
+          message: "'spacing' is of type int24, not address; its arguments of type address are token, pool",
         },
       ],
     )
@@ -280,7 +280,10 @@ describe("what is known of a factory", () => {
       }
       const { pending, interests } = driven.batches.at(-1)!
       assert.strictEqual(interests, 2)
-      assert.match(pending!.get("watch")!, /looks for the contracts that the factory 0x0+fac made in blocks 0 to 2\d\d/)
+      assert.match(
+        pending!.get("watch")!,
+        /searching for the contracts that the factory 0x0+fac made in blocks 0 to 2\d\d/,
+      )
       assert.deepStrictEqual([...pending!.keys()], ["watch"])
       assert.isTrue(driven.events.every(({ interests }) => interests[0] === "other"))
       isPruned = false

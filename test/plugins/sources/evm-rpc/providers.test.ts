@@ -140,7 +140,7 @@ describe("the head of several nodes", () => {
       yield* until("it is told", () => driven.trouble !== null)
       assert.match(
         driven.trouble!,
-        /^no node has a new block since \d{4}-.*Z, while one usually comes every [\d.]+ s; the newest is 14, at 127/,
+        /^no node has had a new block since \d{4}-.*Z, while one usually comes every [\d.]+ s; the newest is 14, at 127/,
       )
       assert.isAtLeast(Math.max(...(yield* valueOf("blockwatcher_rpc_head_age_seconds"))), 60)
       chain.mine(1, valued)
@@ -166,7 +166,7 @@ describe("what one of several nodes asks for or lacks", () => {
       second.fault = () => "drop"
       yield* until("it is asked again", () => times.length > 1)
       assert.isAtLeast(times[1]! - times[0]!, 1400)
-      assert.match(driven.troubles[0]!, /slow down|left alone/)
+      assert.match(driven.troubles[0]!, /slow down|Retry-After ends/)
       yield* until("the trouble is over", () => driven.trouble === null)
     }),
   )
@@ -187,7 +187,7 @@ describe("what one of several nodes asks for or lacks", () => {
       chain.mine(100, valued)
       yield* until("the trouble is told", () => driven.trouble !== null)
       yield* until("it is that of the tag", () =>
-        /does not tell the finalized block any more/.test(driven.trouble ?? ""),
+        /does not report the finalized block any more/.test(driven.trouble ?? ""),
       )
       assert.strictEqual(driven.upTo, 130)
       second.fault = () => undefined

@@ -161,7 +161,7 @@ describe("a full block", () => {
       (block) => ({ ...block, transactions: [`0x${"ab".repeat(32)}`] }),
       /should be an object/,
     ],
-    ["of another hash", (block) => ({ ...block, hash: `0x${"ab".repeat(32)}` }), /another block 100 was answered/],
+    ["of another hash", (block) => ({ ...block, hash: `0x${"ab".repeat(32)}` }), /another block 100 was returned/],
     ["that is not there", () => null, /does not have block 100/],
   ]
   for (const [what, spoil, reason] of broken)

@@ -185,7 +185,7 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
       yield* until("its return is logged", () => lines.length === 2)
       const { host } = new URL(announcer.url)
       assert.match(lines[0]!, new RegExp(`^Warn.* ws_url ${host} is lost: .*connection was closed; new blocks`))
-      assert.match(lines[1]!, new RegExp(`^Info.* ws_url ${host} tells of new blocks again$`))
+      assert.match(lines[1]!, new RegExp(`^Info.* ws_url ${host} announces new blocks again$`))
       assert.strictEqual(yield* lossesOf(announcer, "ended"), 1)
       assert.isAtLeast(yield* lossesOf(announcer, "refused"), 1)
       assert.deepStrictEqual(driven.troubles, [])

@@ -17,7 +17,7 @@ export const getLogs = (filter: LogFilter, where: Readonly<Record<string, string
 })
 
 const duplicates = Metric.counter("blockwatcher_rpc_duplicate_logs_total", {
-  description: "Logs that a node answered twice; the repeats were dropped",
+  description: "Logs that a node returned twice; the duplicates were dropped",
   incremental: true,
 })
 

@@ -68,8 +68,7 @@ const blockLogs = Effect.fnUntraced(function* (
 
 /** The logs in a block's receipts, and their common block hash, which is null if there are no receipts. */
 export const readReceiptLogs = (receipts: unknown, number: number) => {
-  if (!Array.isArray(receipts))
-    throw new MalformedAnswer("the receipts of a block should be a list, but are something else")
+  if (!Array.isArray(receipts)) throw new MalformedAnswer("the receipts of a block should be a list")
   let blockHash: string | null = null
   const raw: Array<unknown> = []
   for (const one of receipts) {

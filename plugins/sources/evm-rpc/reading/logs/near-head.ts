@@ -46,7 +46,7 @@ const SPOT_CHECKS = { perBlock: 0.125, max: 8 } as const
 /** After this many forced checks, reading whole blocks in the first place is cheaper. */
 const FORCED_CHECKS = 3
 
-/** The waits for announced logs, in ms, where no receipts tell whether they exist. */
+/** The waits for announced logs, in ms, where no receipts show whether they exist. */
 const WAITS = { long: [50, 100, 200, 400, 800, 1600], short: [50, 150, 300] } as const
 
 /** Logs that are missing this far below a node's head are not late but pruned. */

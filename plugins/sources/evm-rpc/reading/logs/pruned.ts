@@ -13,7 +13,7 @@ import { isRefusal, logsInReceipts, onlyBlock, sendChecks, unfilteredLogs } from
 
 /*
  * A node that has pruned old logs may keep the headers and answer `[]`. It prunes oldest first, so a range is complete if
- * the node still answers a witness: any log that is no newer than the first log of the range.
+ * the node still returns a witness: any log that is no newer than the first log of the range.
  */
 
 /** The search for a witness is limited, because an idle chain has none. */
