@@ -30,8 +30,8 @@ export default SourcePlugin.make({
   describe: describeSelector,
   make: Effect.fn("evm-mempool.make")(function* (config) {
     const egress = yield* Egress
-    const { http, socket } = yield* resolveEndpoints(config)
-    const clients = makeClients(egress, http, config.requests_per_second)
+    const { nodes: endpoints, socket } = yield* resolveEndpoints(config)
+    const clients = makeClients(egress, endpoints, config.requests_per_second)
     const nodes = yield* makeNodes(clients, config.chain_id, NO_RANGE)
     return {
       start: Effect.as(nodes.verify, endOf(0)),

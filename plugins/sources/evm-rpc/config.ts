@@ -112,7 +112,7 @@ const resolveEndpoint = Effect.fnUntraced(function* (
 
 export interface Endpoints {
   /** The nodes, in order of preference. */
-  readonly http: ReadonlyArray<Endpoint>
+  readonly nodes: ReadonlyArray<Endpoint>
   /** Null without `ws_url`. */
   readonly socket: Endpoint | null
 }
@@ -125,13 +125,13 @@ export const resolveEndpoints = Effect.fnUntraced(function* (
   if (config.url !== undefined) listed.push(["url", config.url])
   for (const [i, text] of (config.urls ?? []).entries()) listed.push([`urls.${i}`, text])
   const distinct = listed.filter(([, text], i) => listed.findIndex(([, other]) => other === text) === i)
-  const [http, wrong] = yield* Effect.partition(distinct, ([path, text]) => resolveEndpoint(path, text, HTTP))
+  const [nodes, wrong] = yield* Effect.partition(distinct, ([path, text]) => resolveEndpoint(path, text, HTTP))
   const [sockets, wrongSocket] = yield* Effect.partition(config.ws_url === undefined ? [] : [config.ws_url], (text) =>
     resolveEndpoint("ws_url", text, WEB_SOCKET),
   )
   const problems = [...wrong, ...wrongSocket]
   if (problems.length > 0) return yield* PluginRefused.of(problems)
-  return { http, socket: sockets[0] ?? null }
+  return { nodes, socket: sockets[0] ?? null }
 })
 
 /** A parsed `start`: a block number, or a number of blocks before the head. */
