@@ -34,6 +34,9 @@ const KEPT_HASHES = 2048
 /** Ranges that are read before the head is asked for again. */
 const ROUND_RANGES = 64
 
+/** Nodes see a reorganisation at different moments, so a block that does not link is an error only after this many polls. */
+const UNLINKED_POLLS = 3
+
 /** The result of a step: the run's outcome, `Advanced` if more may be ready to read, or `Idle`. */
 type Step = SourceOutcome | { readonly _tag: "Advanced" | "Idle"; readonly error: string | null }
 
@@ -75,6 +78,7 @@ export class Follower {
   #isDeep = false
   #lastSeen: Header | undefined = undefined
   #highest = -1
+  #unlinkedPolls = 0
   /** Whether every confirmed block was read, and the node has them all. */
   #isSettled = false
 
@@ -215,7 +219,9 @@ export class Follower {
     }).pipe(
       Effect.ensuring(
         Effect.sync(() => {
-          if (by.health.benched) this.#highest = -1
+          if (!by.health.benched) return
+          this.#highest = -1
+          this.#watch.pace.discardHead(latest.number)
         }),
       ),
     )
@@ -271,7 +277,7 @@ export class Follower {
     )
   }
 
-  /** Handles a range that does not link to the emitted blocks. One of the two is on an orphaned fork. */
+  /** Handles blocks that do not link to the emitted blocks. One of the two is on an orphaned fork. */
   readonly #checkUnlinked = Effect.fnUntraced(function* (this: Follower, by: RpcNode) {
     const what = `its block ${this.#next} is not a child of the last block that was read`
     return (yield* this.#forks.checkUnlinked(by, what)) ?? (yield* changed(by, what))
@@ -304,6 +310,7 @@ export class Follower {
     const first = headers[0]!
     const isOther = (this.#known.hashOf(first.number) ?? first.hash) !== first.hash
     if (isOther || !this.#linksToEmitted(first.number, first.parentHash)) {
+      if (++this.#unlinkedPolls > UNLINKED_POLLS) return yield* this.#checkUnlinked(poll.by)
       const invalidated = yield* this.#forks.check
       if (invalidated !== null) return invalidated
       yield* prove
@@ -313,6 +320,7 @@ export class Follower {
     const routing = yield* this.#routing
     const known = prefetchedLogs(poll.prefetched, headers, routing)
     this.#isDeep = false
+    this.#unlinkedPolls = 0
     yield* this.#emitRead(yield* nearBatch(this.#chain, headers, routing, this.#cursor, known))
     return this.#next <= poll.last ? advanced : idle
   })

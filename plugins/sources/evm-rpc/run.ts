@@ -28,7 +28,9 @@ export const runChain = Effect.fnUntraced(function* (
   let reported: string | null = null
   const report = (own: string | null) =>
     Effect.suspend(() => {
-      const error = [own, follower.agreement.error].filter((text) => text !== null).join("; ") || null
+      const error =
+        [own, follower.agreement.error, follower.audit?.error ?? null].filter((text) => text !== null).join("; ") ||
+        null
       if (error === reported) return Effect.void
       reported = error
       return run.trouble(error)

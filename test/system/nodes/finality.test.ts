@@ -14,7 +14,7 @@ describe("a node that omits the finalized or safe block", () => {
         const world = yield* makeWorld(count, { blocks: 200, config: { confirmations: tag } })
         for (const confirmed of [20, 40]) {
           world.chain[tag] = confirmed
-          const heal = world.nodes[0]!.misbehave(omitsTags(3))
+          const heal = world.nodes[0]!.misbehave(omitsTags(15))
           yield* Effect.scoped(
             Effect.gen(function* () {
               const runtime = yield* world.start

@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { onBlocks } from "../../../server/devnet/simulated/faults/answers.ts"
 import { lacksBlock, nullRounds } from "../../../server/devnet/simulated/faults/heights.ts"
 import { omitsLogs, zeroBlooms } from "../../../server/devnet/simulated/faults/logs.ts"
 import { makeWorld, playLifecycle, scenario } from "./scenario.ts"
@@ -51,4 +52,17 @@ it.live("a reorganisation may empty a height or fill one", () =>
 scenario("a node that lacks a block which the chain has", {
   fault: () => lacksBlock(80),
   aloneStops: { before: 80, error: /does not have block 80/ },
+})
+
+scenario("a node whose next block names an unknown parent", {
+  blocks: 40,
+  fault: () => ({
+    name: "wrong-parent",
+    says: "names an unknown parent for block 33",
+    answer: onBlocks((block) =>
+      block["number"] === "0x21" ? { ...block, parentHash: `0x${"77".repeat(32)}` } : block,
+    ),
+  }),
+  lineups: ["alone", "before a good node"],
+  aloneStops: { before: 33, error: /block 33 is not a child/ },
 })

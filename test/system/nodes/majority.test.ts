@@ -14,6 +14,16 @@ const errorMatching = (runtime: Runtime, pattern: RegExp | null) =>
 
 const outvoted = ({ port }: SimulatedNode) => new RegExp(`majority is followed; 127.0.0.1:${port} is on another fork`)
 
+/** A node that lost a vote gets requests only for further votes. */
+const moreRequests = (node: SimulatedNode, count: number) => {
+  const wanted = node.requests + count
+  return waitFor(
+    "more votes were held",
+    Effect.sync(() => node.requests),
+    (requests) => requests >= wanted,
+  )
+}
+
 /** A network that has read all 20 blocks of `count` good nodes. */
 const following = Effect.fnUntraced(function* (count: number) {
   const world = yield* makeWorld(count, { blocks: 20 })
@@ -52,6 +62,16 @@ describe("one of three nodes on a fork of its own", () => {
     }),
   )
 
+  it.live("is outvoted although it is a block ahead", () =>
+    Effect.gen(function* () {
+      const { world, runtime, first, others } = yield* following(3)
+      first.misbehave(ownFork(1, 0))
+      world.mine(8)
+      for (const node of others) node.lag = 1
+      yield* world.caughtUp(runtime, 27)
+    }),
+  )
+
   it.live("is outvoted by nodes that lag", () =>
     Effect.gen(function* () {
       const { world, runtime, first, others } = yield* following(3)
@@ -71,12 +91,7 @@ describe("one of three nodes on a fork of its own", () => {
       yield* errorMatching(runtime, outvoted(first))
       const heal = others.map((node) => node.misbehave(drops()))
       world.mine(4)
-      const before = first.requests
-      yield* waitFor(
-        "two more votes were held",
-        Effect.sync(() => first.requests),
-        (count) => count > before + 1,
-      )
+      yield* moreRequests(first, 2)
       assert.deepStrictEqual(world.differences(20), [])
       for (const one of heal) one()
       yield* world.caughtUp(runtime)
@@ -93,6 +108,23 @@ describe("two nodes on different forks", () => {
       yield* errorMatching(runtime, new RegExp(`a tie: .* stays on the fork of 127.0.0.1:${others[0]!.port}`))
       yield* world.caughtUp(runtime)
       assert.isFalse(world.receiver.requests.some(({ body }) => body.includes("retracted")))
+    }),
+  )
+
+  it.live("keep the present fork while its node is down", () =>
+    Effect.gen(function* () {
+      const { world, runtime, first, others } = yield* following(2)
+      const forked = others[0]!
+      forked.misbehave(ownFork(1, 0))
+      world.mine(2)
+      yield* errorMatching(runtime, /a tie/)
+      world.mine(2)
+      yield* moreRequests(forked, 2)
+      yield* world.caughtUp(runtime)
+      first.misbehave(drops())
+      world.mine(4)
+      yield* moreRequests(forked, 3)
+      assert.deepStrictEqual(world.differences(24), [])
     }),
   )
 

@@ -60,7 +60,7 @@ export class Audit {
   #made: ReadonlyArray<{ readonly record: SourceRecord; readonly anchor: Anchor }> = []
   #highest = -1
   #failures = 0
-  #isOff = false
+  #error: string | null = null
 
   constructor(nodes: Nodes, config: Config, run: SourceRun<Selector>, routing: Effect.Effect<Routing>) {
     this.#nodes = nodes
@@ -69,6 +69,11 @@ export class Audit {
     this.#routing = routing
     const before = emittedByEarlierRun(run.resume.anchors)
     if (before !== null) this.#queue.add(before)
+  }
+
+  /** Why the audit is off; null while it runs. */
+  get error(): string | null {
+    return this.#error
   }
 
   /** Completes when the queue has room, or at once if the audit is failing. */
@@ -84,7 +89,7 @@ export class Audit {
 
   /** Queues an emitted batch. */
   add(read: ReadBatch, from: number, after: Cursor): Effect.Effect<void> {
-    if (this.#isOff || read.routing.logs.filters.length === 0) return Effect.void
+    if (this.#error !== null || read.routing.logs.filters.length === 0) return Effect.void
     this.#queue.add(emittedRange(read, from, after))
     this.#arrived.openUnsafe()
     if (!this.#queue.isFull) return Effect.void
@@ -135,9 +140,8 @@ export class Audit {
   }
 
   get #turnOff(): Effect.Effect<void> {
-    const reason = "the audit is off: no node answers eth_getBlockReceipts; add one that does to urls, or remove audit"
-    this.#isOff = true
-    return Effect.andThen(Effect.logWarning(reason), this.#run.trouble(reason))
+    this.#error = "the audit is off: no node answers eth_getBlockReceipts; add one that does to urls, or remove audit"
+    return Effect.logWarning(this.#error)
   }
 
   #skip(blocks: number, why: string): Effect.Effect<void> {

@@ -27,7 +27,7 @@ const names = ({ nodes }: Side): string => nodes.map(({ client }) => client.labe
 export const describeDispute = ({ height, followed, other }: Dispute): string => {
   const blocks = `block ${height} is ${other.hash} at ${names(other)} and ${followed.hash} at ${names(followed)}`
   if (followed.nodes.length < other.nodes.length)
-    return `the nodes disagree: ${blocks}. ${names(other)} stopped at block ${other.reach} and are not used. Resync them, or remove them from urls`
+    return `the nodes disagree: ${blocks}. ${names(other)} are only at block ${other.reach}, and are followed if they advance. Remove the nodes that are wrong from urls`
   return followed.nodes.length > other.nodes.length
     ? `the nodes disagree: ${blocks}. The majority is followed; ${names(other)} is on another fork and is not used. ` +
         "Upgrade or resync the node that is wrong, or remove it from urls"
@@ -35,15 +35,27 @@ export const describeDispute = ({ height, followed, other }: Dispute): string =>
         "Remove the node that is wrong from urls, or add another one to break the tie"
 }
 
+/** Healthy nodes differ by up to this many blocks. */
+const USUAL_LAG = 2
+
+/** The emitted fork during a tie. */
+interface Tie {
+  /** The highest block that it had when the tie began. */
+  readonly reach: number
+  readonly hasGrown: boolean
+  /** Since when the other fork has been longer. */
+  readonly shorterSince: number | null
+}
+
 /**
- * Decides which fork to follow: at each height, that of most nodes that have the height. A tie keeps the emitted fork until
- * that has stopped growing and the other is longer. Where nothing was emitted yet, a tie goes to the longer fork.
+ * Decides which fork to follow: at each height, that of most nodes that have the height. A tie keeps the emitted fork,
+ * unless that is the shorter one and never grows: then its node has stopped on an orphaned block. Where nothing was
+ * emitted yet, a tie goes to the longer fork.
  */
 export class Majority {
   readonly #known: HashWindow
   #disputes: ReadonlyArray<Dispute> = []
-  /** Since when the emitted fork has been the shorter side of a tie without growing. */
-  #stalled: { readonly reach: number; readonly since: number } | null = null
+  #tie: Tie | null = null
 
   constructor(known: HashWindow) {
     this.#known = known
@@ -63,12 +75,6 @@ export class Majority {
     let voters = [...ballots.map(voterOf), ...this.#absent(ballots)]
     const heights = [...new Set(voters.flatMap(({ hashes }) => [...hashes.keys()]))].toSorted((a, b) => a - b)
     const disputes: Array<Dispute> = []
-    const stalledBefore = this.#stalled
-    this.#stalled = null
-    const hasDied = ({ reach }: Side): boolean => {
-      this.#stalled = stalledBefore?.reach === reach ? stalledBefore : { reach, since: now }
-      return now - this.#stalled.since >= stallMs
-    }
     let replacing: ReadonlyArray<RpcNode> = []
     for (const height of heights) {
       const emitted = this.#known.hashOf(height)
@@ -76,7 +82,7 @@ export class Majority {
       const ours = sides.find(({ hash }) => hash === emitted)
       const rival = sides.find((side) => side !== ours)
       if (rival === undefined) continue
-      const followed = ours === undefined || this.#beats(rival, ours, hasDied) ? rival : ours
+      const followed = ours === undefined || this.#beats(rival, ours, now, stallMs) ? rival : ours
       const others = sides.filter((side) => side !== followed)
       disputes.push(...others.map((other) => ({ height, followed, other })))
       voters = voters.filter(({ node }) => !others.some(({ nodes }) => nodes.includes(node)))
@@ -86,15 +92,22 @@ export class Majority {
       }
     }
     this.#disputes = disputes
+    if (disputes.length === 0) this.#tie = null
     return replacing
   }
 
-  #beats(rival: Side, ours: Side, hasDied: (side: Side) => boolean): boolean {
+  #beats(rival: Side, ours: Side, now: number, stallMs: number): boolean {
     const lead = rival.nodes.length - ours.nodes.length
-    if (lead <= 0) return lead === 0 && rival.reach > ours.reach && hasDied(ours)
+    if (lead < 0) return false
+    if (lead === 0) {
+      const { reach = ours.reach, hasGrown = false, shorterSince = null } = this.#tie ?? {}
+      const since = rival.reach > ours.reach ? (shorterSince ?? now) : null
+      this.#tie = { reach, hasGrown: hasGrown || ours.reach > reach, shorterSince: since }
+      return !this.#tie.hasGrown && since !== null && now - since >= stallMs
+    }
     // A majority that has stopped before the newest emitted block is on a dead fork; one that lags keeps growing.
     const isGrowing = this.#disputes.some(({ other }) => other.hash === rival.hash && other.reach < rival.reach)
-    return isGrowing || rival.reach >= Math.min(ours.reach, this.#known.newest!.primary)
+    return isGrowing || rival.reach + USUAL_LAG >= Math.min(ours.reach, this.#known.newest!.primary)
   }
 
   /** Followed nodes keep their vote while they are down, so that an outage does not let the minority win. */

@@ -1,14 +1,17 @@
 import { Effect } from "effect"
 import type { RecordId } from "../../../../core/plugin/source.ts"
 import type { Config } from "../config.ts"
+import type { Head } from "../reading/head-read.ts"
 import type { Nodes } from "../rpc/nodes.ts"
-import type { Header } from "../wire/header.ts"
 
 /** The depth that replaces a tag on chains that do not have it, in blocks. */
 const DEPTH_OF = { safe: 32, finalized: 64 } as const
 
 /** One answer without the tag proves nothing: it takes this many in a row. */
 const OMISSIONS = 10
+
+/** A node that has just restarted accepts the tag and has no block for it. It gets this many polls, about two minutes. */
+const EMPTY_ANSWERS = 240
 
 /** The key of the records that say which tags the chain is known to have. */
 export const KNOWN_TAGS = "known tags"
@@ -46,7 +49,7 @@ export class Confirmations {
 
   /** Whether the tag is missing and it is too early to know why. */
   get isUndecided(): boolean {
-    return this.#omissions > 0 && this.#omissions < OMISSIONS
+    return this.#omissions > 0 && !this.#usesDepth && this.#omissions < (this.#isKnown ? OMISSIONS : EMPTY_ANSWERS)
   }
 
   /** Why no further block is confirmed; null if nothing is wrong. */
@@ -57,14 +60,13 @@ export class Confirmations {
     const remedy = "Add a node that does to urls, or set confirmations to a number"
     return this.#isKnown
       ? `${what} any more; waiting until a node does. ${remedy}`
-      : `${what}, and the other nodes do not answer. ${remedy}`
+      : `${what}; waiting until it is clear whether any node does. ${remedy}`
   }
 
-  /** The newest confirmed block after a poll that returned these headers. */
+  /** The newest confirmed block after a poll. */
   readonly newest = Effect.fnUntraced(function* (
     this: Confirmations,
-    latest: Header,
-    [tagged]: ReadonlyArray<Header | null>,
+    { latest, others: [tagged], rejectsTags }: Head,
   ): Effect.fn.Return<number> {
     const wanted = this.#wanted
     // Computed for each poll, so that a false head has no effect once the node stops reporting it.
@@ -75,7 +77,11 @@ export class Confirmations {
       this.#usesDepth = false
       this.#omissions = 0
       this.#tagged = Math.max(this.#tagged, Math.min(tagged.number, latest.number))
-    } else if (++this.#omissions >= OMISSIONS && !this.#usesDepth && this.#isUnknownToAll) {
+    } else if (
+      ++this.#omissions >= (rejectsTags ? OMISSIONS : EMPTY_ANSWERS) &&
+      !this.#usesDepth &&
+      this.#isUnknownToAll
+    ) {
       this.#usesDepth = true
       yield* Effect.logWarning(`no node knows the ${wanted} block; ${DEPTH_OF[wanted]} confirmations are used instead`)
     }

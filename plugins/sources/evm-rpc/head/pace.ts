@@ -48,6 +48,13 @@ export class HeadPace {
     return true
   }
 
+  /** Forgets a head that proved false, so that lower blocks count as new again. */
+  discardHead(head: number): void {
+    if (head !== this.#highest) return
+    this.#highest = -1
+    this.#moves = 0
+  }
+
   /** The average block time; null until it is known. */
   get msPerBlock(): number | null {
     return this.#msPerBlock

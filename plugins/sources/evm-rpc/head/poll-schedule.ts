@@ -61,7 +61,7 @@ export class PollSchedule {
   /** A poll that began at `at` found this head. */
   polled(head: number, at: number): void {
     const blocks = head - (this.#head ?? head)
-    this.#head = Math.max(head, this.#head ?? head)
+    this.#head = head
     this.#polledAt = at
     this.#hits = blocks > 0 ? this.#hits + 1 : 0
     if (blocks <= 0) return

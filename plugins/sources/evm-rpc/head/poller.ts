@@ -60,7 +60,7 @@ export class HeadPoller {
     this.#announcements.polling()
     const head = yield* this.#chain.tagged(this.#confirmations.tags, this.#expected(next, routing, now))
     const { latest } = head
-    const target = yield* this.#confirmations.newest(latest, head.others)
+    const target = yield* this.#confirmations.newest(head)
     const last = this.#last
     if (typeof this.#config.confirmations === "number") this.#targetFollowsHead = true
     else if (last !== null && latest.number > last.latest.number)

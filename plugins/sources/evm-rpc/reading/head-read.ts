@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { Answer, Call } from "../rpc/client.ts"
@@ -36,6 +36,8 @@ export interface Head {
   readonly latest: Header
   /** The blocks of the tags that were asked for; null for one that no node knows at present. */
   readonly others: ReadonlyArray<Header | null>
+  /** Whether the node called a tag invalid, as opposed to having no block for it at present. */
+  readonly rejectsTags: boolean
   readonly by: RpcNode
   readonly prefetched: Prefetched
 }
@@ -120,7 +122,10 @@ export const readHead = (
         expected === undefined || extra.length === 0
           ? NOTHING
           : yield* Effect.orElseSucceed(readExpected(by, expected, answers.slice(heads.length), latest), () => NOTHING)
-      return { latest, others, by, prefetched }
+      const rejectsTags = answers
+        .slice(1, heads.length)
+        .some((tag) => Result.isFailure(tag) && tag.failure.kind !== "missing")
+      return { latest, others, rejectsTags, by, prefetched }
     }),
     { tags: true },
   )

@@ -207,6 +207,24 @@ describe("the audit of receipts", () => {
   )
 
   live(
+    "does not take an empty list for the receipts of a block with logs",
+    Effect.gen(function* () {
+      const chain = new SimulatedChain().mine(20, three)
+      const node = yield* simulatedNode(chain)
+      omit(node, 8)
+      const omitting = node.fault
+      let empty = 1
+      node.fault = (method, params) =>
+        method === "eth_getBlockReceipts" && params[0] === "0x8" && empty-- > 0
+          ? { result: [] }
+          : omitting(method, params)
+      const { driven } = yield* drive(yield* makeSource({ ...audited, url: node.url }))
+      yield* until("the omitted log is found", () => driven.late.length > 0)
+      assert.strictEqual(driven.late[0]!.events[0]!.cursor.primary, 8)
+    }),
+  )
+
+  live(
     "asks a node that has answered for receipts again after it refused once",
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(200, three)

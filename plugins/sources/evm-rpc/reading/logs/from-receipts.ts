@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import type { Answer } from "../../rpc/client.ts"
 import { mayBeUnsupported, RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
@@ -37,7 +37,23 @@ export const logsOfReceipts = Effect.fnUntraced(function* (
   const logs: Array<Log> = []
   for (const [i, number] of numbers.entries())
     logs.push(...(yield* blockLogs(node, answers[i]!, number, hashes.get(number))))
+  yield* checkEmpty(
+    node,
+    numbers.filter((_, i) => isEmptyList(Result.getOrNull(answers[i]!))),
+  )
   return logs
+})
+
+const isEmptyList = (value: unknown): boolean => Array.isArray(value) && value.length === 0
+
+/** Fails if one of these blocks has logs: some nodes answer `[]` for receipts that they have pruned or not yet stored. */
+const checkEmpty = Effect.fnUntraced(function* (node: RpcNode, numbers: ReadonlyArray<number>) {
+  const answers = yield* node.client.batch(numbers.map(blockByNumber))
+  for (const [i, number] of numbers.entries()) {
+    const header = yield* heightReader(node)(answers[i]!, number)
+    if (header === null || (header.bloom !== null && header.transactions !== 0))
+      return yield* node.client.failure("missing", `the node has no receipts of block ${number}`)
+  }
 })
 
 const NO_RECEIPTS = "eth_getBlockReceipts: the node does not have the method"
