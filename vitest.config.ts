@@ -48,6 +48,8 @@ export default defineConfig({
   ssr: { resolve: { conditions: ["blockwatcher-source", "node"] } },
   test: {
     globalSetup: "test/support/bundle/setup.ts",
+    silent: "passed-only",
+    slowTestThreshold: 30_000,
     pool: "forks",
     // Three for two cores: many tests mostly wait.
     maxWorkers: 3,

@@ -32,7 +32,7 @@ describe.each(["behaviours.md", "behaviours-actions.md", "providers.md"])("docs/
   })
 
   it("names tests that exist", () => {
-    const citations = rows.flatMap((row) => CITATION.exec(row)?.groups ?? [])
+    const citations = rows.map((row) => CITATION.exec(row)?.groups).filter((groups) => groups !== undefined)
     const missing = citations.filter(({ file, title }) => !read(file!).includes(title!))
     assert.deepStrictEqual(
       missing.map(({ file, title }) => `${file}: ${title}`),

@@ -121,13 +121,16 @@ describe("the published package", () => {
         "dist/core/plugin/loader-native.js",
         "dist/plugins/sources/evm-rpc/index.js",
         "dist/server/cli/main.js",
+        "server/devnet/simulated/seeds/networks/devnet.json",
         "bin/blockwatcher.js",
         "README.md",
         "LICENSE",
       ]),
     )
     expect(paths.filter((path) => path.endsWith(".ts") && !path.endsWith(".d.ts"))).toStrictEqual([])
-    expect(paths.filter((path) => /^(test|bench|tools|core|plugins|server)\//.test(path))).toStrictEqual([])
+    expect(paths.filter((path) => /^(test|bench|tools|core|plugins|server)\/(?!.*\/seeds\/)/.test(path))).toStrictEqual(
+      [],
+    )
     // It brings no second runtime and no second Effect.
     expect(readdirSync(join(project, "node_modules")).filter((name) => name.startsWith("node-linux"))).toStrictEqual([])
     expect(readdirSync(join(project, "node_modules/blockwatcher"))).not.toContain("node_modules")
