@@ -44,7 +44,7 @@ describe("a simulated devnet", () => {
       assert.isTrue(transfers.some(({ from, to, value }) => from !== to && value < LARGE))
       assert.isTrue(transfers.some(({ from, to }) => from === to))
       assert.isTrue(events.some(({ eventName }) => eventName === "Approval"))
-      assert.notExists(lines.find((line) => line.includes("provider")))
+      assert.notExists(lines.find((line) => line.includes("node")))
       yield* stop
       const after = yield* Effect.promise(() => call(urls[0]!, "eth_chainId").catch(({ message }) => message))
       assert.strictEqual(after, "fetch failed")
