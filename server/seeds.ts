@@ -1,18 +1,14 @@
-import { Context, Effect, FileSystem, Path, type PlatformError, Schema, type Scope, Stream } from "effect"
+import { Effect, FileSystem, Path, type PlatformError, Schema, type Scope, Stream } from "effect"
+import type { Conflict, Refused } from "../core/definitions/error.ts"
 import { Problem } from "../core/model/problem.ts"
+import { type SeedFile, Seeds } from "../core/services/seeds.ts"
 import type { StorageError } from "../core/storage/error.ts"
 import type { ResourceKind } from "../core/storage/stored.ts"
-
-/** A seed file as it was read; `path` is relative to the seeds directory, with `/`. */
-export interface SeedFile {
-  readonly kind: ResourceKind
-  readonly path: string
-  readonly text: string
-}
 
 /** Seed files were refused; nothing was changed. A problem's `path` begins with the file. */
 export class SeedsRefused extends Schema.TaggedError<SeedsRefused>()("SeedsRefused", {
   problems: Schema.Array(Problem),
+  cause: Schema.optionalKey(Schema.Defect()),
 }) {
   override get message() {
     return [
@@ -22,14 +18,18 @@ export class SeedsRefused extends Schema.TaggedError<SeedsRefused>()("SeedsRefus
   }
 }
 
-/** Takes a whole set of seed files in one transaction, or none of them; `check` says whether it would. */
-export class SeedTarget extends Context.Service<
-  SeedTarget,
-  {
-    readonly apply: (files: ReadonlyArray<SeedFile>) => Effect.Effect<void, SeedsRefused | StorageError>
-    readonly check: (files: ReadonlyArray<SeedFile>) => Effect.Effect<void, SeedsRefused | StorageError>
-  }
->()("blockwatcher/SeedTarget") {}
+/** Turns the engine's refusals into `SeedsRefused`, which prints one problem per line. */
+const toSeedsError = (cause: Refused | Conflict | StorageError): SeedsRefused | StorageError => {
+  if (cause._tag === "StorageError") return cause
+  const problems = cause._tag === "Refused" ? cause.problems : [{ path: "", message: cause.reason }]
+  return new SeedsRefused({ problems, cause })
+}
+
+const check = (files: ReadonlyArray<SeedFile>) =>
+  Seeds.use((seeds) => Effect.mapError(seeds.check(files), toSeedsError))
+
+const apply = (files: ReadonlyArray<SeedFile>) =>
+  Seeds.use((seeds) => Effect.mapError(seeds.apply(files), toSeedsError))
 
 const FOLDERS: ReadonlyArray<readonly [folder: string, kind: ResourceKind]> = [
   ["networks", "network"],
@@ -78,8 +78,7 @@ const readDirectory = Effect.fnUntraced(function* (
  */
 export const readSeeds = Effect.fnUntraced(function* (
   directory: string,
-  check: SeedTarget["Service"]["check"],
-): Effect.fn.Return<ReadonlyArray<SeedFile>, SeedsRefused | StorageError, FileSystem.FileSystem | Path.Path> {
+): Effect.fn.Return<ReadonlyArray<SeedFile>, SeedsRefused | StorageError, Seeds | FileSystem.FileSystem | Path.Path> {
   const { files, problems } = yield* readDirectory(directory)
   if (problems.length === 0) return files
   const others = yield* check(files).pipe(
@@ -88,6 +87,9 @@ export const readSeeds = Effect.fnUntraced(function* (
   )
   return yield* new SeedsRefused({ problems: [...problems, ...others] })
 })
+
+/** Reads and validates the seed files without applying them. */
+export const checkSeeds = (directory: string) => Effect.tap(readSeeds(directory), check)
 
 /** A misspelt folder would otherwise be ignored silently. */
 const warnOfMisplaced = Effect.fnUntraced(function* (directory: string) {
@@ -110,19 +112,18 @@ const QUIET = "200 millis"
  */
 export const followSeeds = Effect.fnUntraced(function* (
   directory: string,
-): Effect.fn.Return<void, SeedsRefused | StorageError, SeedTarget | FileSystem.FileSystem | Path.Path | Scope.Scope> {
+): Effect.fn.Return<void, SeedsRefused | StorageError, Seeds | FileSystem.FileSystem | Path.Path | Scope.Scope> {
   const fileSystem = yield* FileSystem.FileSystem
-  const target = yield* SeedTarget
-  const initial = yield* readSeeds(directory, target.check)
-  yield* target.apply(initial)
+  const initial = yield* readSeeds(directory)
+  yield* apply(initial)
   yield* Effect.logInfo(`applied ${initial.length} seed files of ${directory}`)
   let last = JSON.stringify(initial)
 
   const reapply = Effect.gen(function* () {
-    const files = yield* readSeeds(directory, target.check)
+    const files = yield* readSeeds(directory)
     const content = JSON.stringify(files)
     if (content === last) return
-    yield* target.apply(files)
+    yield* apply(files)
     last = content
     yield* Effect.logInfo(`applied ${files.length} seed files of ${directory} after a change`)
   }).pipe(Effect.catchTags({ SeedsRefused: logRefusal, StorageError: logRefusal }))

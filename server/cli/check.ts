@@ -1,7 +1,6 @@
 import { Console, Effect } from "effect"
 import { Command } from "effect/cli"
 import { type EnvironmentDefaults, readEnvironment } from "../environment.ts"
-import { readSeeds, SeedTarget } from "../seeds.ts"
 import { loadServer } from "./load-server.ts"
 
 const defaults: EnvironmentDefaults = { database: { kind: "memory" }, seedsDir: null }
@@ -13,12 +12,10 @@ export const check = Command.make(
     const environment = yield* readEnvironment(defaults)
     if (environment.seedsDir === null) return yield* Console.log("The environment is fine; no seeds directory is set.")
     const { seedsDir } = environment
-    const { engineLayer } = yield* loadServer
+    const { engineLayer, checkSeeds } = yield* loadServer
     // Uses an empty in-memory database and never starts its networks, so the real database is not touched.
     const engine = engineLayer({ ...environment, database: { kind: "memory" } })(Effect.never)
-    const files = yield* SeedTarget.use(({ check: judge }) =>
-      Effect.tap(readSeeds(seedsDir, judge), (found) => judge(found)),
-    ).pipe(Effect.provide(engine))
+    const files = yield* checkSeeds(seedsDir).pipe(Effect.provide(engine))
     return yield* Console.log(`The environment is fine, and so are ${files.length} seed files in ${seedsDir}.`)
   }),
 ).pipe(

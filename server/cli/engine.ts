@@ -1,14 +1,12 @@
-import { Effect, Layer } from "effect"
+import { type Effect, Layer } from "effect"
 import {
   type Actions,
   Blockwatcher,
-  Conflict,
   type DeadLetters,
   type Feed,
-  Refused,
   type Resources,
   type RuntimeOptions,
-  Seeds,
+  type Seeds,
 } from "../../core/index.ts"
 import { builtInDirectories } from "../../core/plugin/loader-builtin.ts"
 import type { OpenError } from "../../core/storage/open-error.ts"
@@ -17,32 +15,10 @@ import { layerSqlite } from "../../core/storage/sqlite/layer.ts"
 import { ScriptsDirectory } from "../../plugins/sinks/script/directory.ts"
 import type { Database } from "../environment-values.ts"
 import type { Environment } from "../environment.ts"
-import { SeedsRefused, SeedTarget } from "../seeds.ts"
 import { isLoopback } from "../http/guard.ts"
 
 /** The services that the control plane and the seed files need. */
-export type Engine = Resources | Feed | DeadLetters | Actions | Blockwatcher | SeedTarget
-
-/** Refusals of the engine in the words of seed files. */
-const inWordsOfSeeds = <E extends { readonly _tag: string }>(
-  result: Effect.Effect<number, Refused | Conflict | E>,
-): Effect.Effect<void, SeedsRefused | E> =>
-  Effect.asVoid(
-    Effect.mapError(result, (error) => {
-      if (error instanceof Refused) return new SeedsRefused({ problems: error.problems })
-      return error instanceof Conflict ? new SeedsRefused({ problems: [{ path: "", message: error.reason }] }) : error
-    }),
-  )
-
-const seedTarget = Layer.effect(
-  SeedTarget,
-  Effect.map(Seeds, ({ apply, check }) =>
-    SeedTarget.of({
-      apply: (files) => inWordsOfSeeds(apply(files)),
-      check: (files) => inWordsOfSeeds(check(files)),
-    }),
-  ),
-)
+export type Engine = Resources | Feed | DeadLetters | Actions | Blockwatcher | Seeds
 
 const storageLayer = (database: Database): RuntimeOptions<OpenError>["storage"] => {
   if (database.kind === "postgres") return layerPostgres(database)
@@ -67,7 +43,6 @@ export const runtimeOptions = (environment: Environment): RuntimeOptions<OpenErr
 export const engineLayer =
   (environment: Environment, options = runtimeOptions(environment)) =>
   (startAfter: Effect.Effect<void>) =>
-    seedTarget.pipe(
-      Layer.provideMerge(Blockwatcher.layer({ ...options, startAfter })),
+    Blockwatcher.layer({ ...options, startAfter }).pipe(
       Layer.provide(Layer.succeed(ScriptsDirectory, environment.scriptsDir)),
     )

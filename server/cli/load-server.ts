@@ -5,6 +5,10 @@ import { Effect } from "effect"
  * in the environment.
  */
 export const loadServer = Effect.promise(async () => {
-  const [{ engineLayer }, { runServer }] = await Promise.all([import("./engine.ts"), import("./run-server.ts")])
-  return { engineLayer, runServer }
+  const [{ engineLayer }, { runServer }, { checkSeeds }] = await Promise.all([
+    import("./engine.ts"),
+    import("./run-server.ts"),
+    import("../seeds.ts"),
+  ])
+  return { engineLayer, runServer, checkSeeds }
 })

@@ -15,7 +15,7 @@ import {
   type SinkView,
 } from "../../core/services/resources.ts"
 import { defaultRetry } from "../../core/model/policy.ts"
-import { type SeedFile, SeedsRefused, SeedTarget } from "../../server/seeds.ts"
+import { type SeedFile, Seeds } from "../../core/services/seeds.ts"
 
 export const network = (fields: Partial<NetworkView> = {}): NetworkView => ({
   id: "devnet",
@@ -352,17 +352,20 @@ export class FakeEngine {
       }),
     ),
     Layer.sync(Blockwatcher, () => Blockwatcher.of({ health: Effect.sync(() => this.health) })),
-    Layer.sync(SeedTarget, () => {
+    Layer.sync(Seeds, () => {
       const check = (files: ReadonlyArray<SeedFile>) =>
         Effect.suspend(() => {
           const bad = files.filter((file) => file.text.includes("refuse me"))
           return bad.length === 0
-            ? Effect.void
+            ? Effect.succeed(files.length)
             : Effect.fail(
-                new SeedsRefused({ problems: bad.map(({ path }) => ({ path, message: "asks to be refused" })) }),
+                new Refused({
+                  resource: "the set of seed files",
+                  problems: bad.map(({ path }) => ({ path, message: "asks to be refused" })),
+                }),
               )
         })
-      return SeedTarget.of({
+      return Seeds.of({
         check,
         apply: (files) => Effect.tap(check(files), () => Effect.sync(() => this.seeds.push(files))),
       })

@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { NodeServices } from "@effect/platform-node"
 import { Effect, Exit, Layer, Logger, Scope } from "effect"
 import { afterEach, assert, beforeEach, describe, it } from "vitest"
-import { followSeeds, readSeeds, type SeedsRefused, SeedTarget } from "../../server/seeds.ts"
+import { followSeeds, readSeeds, type SeedsRefused } from "../../server/seeds.ts"
 import { FakeEngine } from "./fake-engine.ts"
 import { until } from "./serve-fake.ts"
 
@@ -21,9 +21,7 @@ afterEach(() => rm(directory, { recursive: true }))
 
 const read = () =>
   Effect.runPromise(
-    SeedTarget.use(({ check }) => Effect.result(readSeeds(directory, check))).pipe(
-      Effect.provide(Layer.merge(NodeServices.layer, new FakeEngine().layer)),
-    ),
+    Effect.result(readSeeds(directory)).pipe(Effect.provide(Layer.merge(NodeServices.layer, new FakeEngine().layer))),
   )
 
 /** Follows the directory until the returned close is called. */
