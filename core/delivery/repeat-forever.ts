@@ -6,7 +6,7 @@ import { Cause, Effect } from "effect"
  */
 export const persistently =
   (what: string) =>
-  <E>(effect: Effect.Effect<void, E>): Effect.Effect<never> => {
+  <E, R>(effect: Effect.Effect<void, E, R>): Effect.Effect<never, never, R> => {
     // Told once: while the database is away, the networks say so too.
     let failing = false
     return effect.pipe(

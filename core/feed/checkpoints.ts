@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { compareCursors } from "../model/cursor.ts"
 import type { StorageError } from "../storage/error.ts"
-import type { Storage } from "../storage/storage.ts"
+import { Storage } from "../storage/storage.ts"
 import type { CheckpointView } from "../definitions/views.ts"
 import type { Announcements } from "./hub.ts"
 
@@ -9,10 +9,9 @@ type Views = readonly [CheckpointView, ...Array<CheckpointView>]
 
 /** One reader of checkpoints: at the first pull the present ones from storage, then the newest of those that advanced. */
 export const checkpointPull = (
-  store: Storage["Service"],
   announcements: Announcements,
   network: string | undefined,
-): Effect.Effect<Views, StorageError> => {
+): Effect.Effect<Views, StorageError, Storage> => {
   const last = new Map<string, CheckpointView>()
   let started = false
   let seen = announcements.version
@@ -36,7 +35,7 @@ export const checkpointPull = (
   return Effect.gen(function* () {
     while (true) {
       const changed = announcements.changed.next
-      const views = (started ? advanced() : yield* presentCheckpoints(store, network)).filter(isNews)
+      const views = (started ? advanced() : yield* presentCheckpoints(network)).filter(isNews)
       started = true
       for (const view of views) last.set(view.network, view)
       const [first, ...rest] = views
@@ -46,11 +45,12 @@ export const checkpointPull = (
   })
 }
 
-const presentCheckpoints = Effect.fnUntraced(function* (store: Storage["Service"], network: string | undefined) {
-  const networks = network === undefined ? (yield* store.feedStates()).map((state) => state.network) : [network]
+const presentCheckpoints = Effect.fnUntraced(function* (network: string | undefined) {
+  const storage = yield* Storage
+  const networks = network === undefined ? (yield* storage.feedStates()).map((state) => state.network) : [network]
   const views: Array<CheckpointView> = []
   for (const id of networks) {
-    const pipeline = yield* store.pipeline(id)
+    const pipeline = yield* storage.pipeline(id)
     if (pipeline === null || pipeline.checkpoint === null) continue
     views.push({ network: id, cursor: pipeline.checkpoint, updatedAt: pipeline.checkpointAt })
   }

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { Storage } from "../storage/storage.ts"
+import { Storage } from "../storage/storage.ts"
 import { InvalidPosition } from "../definitions/error.ts"
 import type { MatchesRequest, MatchPage } from "./item.ts"
 import { aheadOf, decodePosition, encodePosition, type ItemFilter, newestOf, OLDEST, staleness } from "./position.ts"
@@ -11,12 +11,13 @@ const MAX_PAGE = 1000
  * A page of the matches that the feed holds and no retraction took back: one network after the other in the order of
  * their ids, each oldest first. The first page fixes the newest positions as the bound of all pages that follow it.
  */
-export const matchesPage = Effect.fn("Feed.matches")(function* (store: Storage["Service"], request: MatchesRequest) {
+export const matchesPage = Effect.fn("Feed.matches")(function* (request: MatchesRequest) {
+  const storage = yield* Storage
   const { network, monitor } = request
   const first = Math.max(1, Math.min(request.first, MAX_PAGE))
   const token = decodePosition(request.after ?? OLDEST, network)
   if (token instanceof InvalidPosition) return yield* token
-  const before = yield* store.feedStates(network)
+  const before = yield* storage.feedStates(network)
   const ahead = aheadOf(token.positions, before)
   if (ahead !== null) return yield* ahead
 
@@ -27,7 +28,7 @@ export const matchesPage = Effect.fn("Feed.matches")(function* (store: Storage["
   for (const [id, upTo] of Array.from(bound).toSorted(([a], [b]) => (a < b ? -1 : 1))) {
     const after = positions.get(id) ?? 0
     if (after >= upTo) continue
-    const stored = yield* store.feedPage({
+    const stored = yield* storage.feedPage({
       network: id,
       kinds: ["match"],
       after,
@@ -55,7 +56,7 @@ export const matchesPage = Effect.fn("Feed.matches")(function* (store: Storage["
       ...(network === undefined ? {} : { network }),
       ...(monitor === undefined ? {} : { monitor }),
     }
-    const stale = staleness(token.positions, filter, yield* store.feedStates(network))
+    const stale = staleness(token.positions, filter, yield* storage.feedStates(network))
     if (stale !== null) return yield* stale
   }
   const endCursor = hasNextPage ? items.at(-1)!.cursor : encodePosition(network, positions)

@@ -20,23 +20,24 @@ export const defaultLimits: FeedLimits = { log: 4096, page: 256 }
 
 /** Builds the feed; its shared reader runs in the scope. */
 export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
-  const store = yield* Storage
+  const storage = yield* Storage
+  const withStorage = Effect.provideService(Storage, storage)
   const { announcements } = yield* FeedHub
   const log = new LiveLog(limits.log)
   let checkpointReaders = 0
 
-  for (const { network, position } of yield* store.feedStates()) announcements.shown(network, position)
+  for (const { network, position } of yield* storage.feedStates()) announcements.shown(network, position)
   log.skipTo(announcements.newest)
-  yield* Effect.forkScoped(runReader(store, announcements, log, limits.page))
-  yield* store.feedGrowth.pipe(
+  yield* Effect.forkScoped(runReader(announcements, log, limits.page))
+  yield* storage.feedGrowth.pipe(
     Stream.runForEach(({ network, position }) => Effect.sync(() => announcements.shown(network, position))),
     Effect.forkScoped,
   )
-  yield* Effect.forkScoped(runPoller(store, announcements, () => log.subscribers + checkpointReaders > 0))
+  yield* Effect.forkScoped(runPoller(announcements, () => log.subscribers + checkpointReaders > 0))
 
   /** Where a subscription begins, or why it cannot. */
   const startOf = Effect.fnUntraced(function* (after: string | null, filter: ItemFilter) {
-    const states = yield* store.feedStates(filter.network)
+    const states = yield* storage.feedStates(filter.network)
     for (const { network, position } of states) announcements.shown(network, position)
     if (after === null) return newestOf(states) as Positions
     const token = decodePosition(after, filter.network)
@@ -64,7 +65,8 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
       Effect.acquireRelease(
         Effect.sync(() => {
           log.subscribers++
-          return Stream.fromPull(Effect.succeed(new Subscription(store, log, filter, accepted, limits.page).pull))
+          const { pull } = new Subscription(log, filter, accepted, limits.page)
+          return Stream.fromPull(Effect.succeed(withStorage(pull)))
         }),
         () =>
           Effect.sync(() => {
@@ -79,7 +81,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
       Effect.acquireRelease(
         Effect.sync(() => {
           checkpointReaders++
-          return Stream.fromPull(Effect.succeed(checkpointPull(store, announcements, network)))
+          return Stream.fromPull(Effect.succeed(withStorage(checkpointPull(announcements, network))))
         }),
         () =>
           Effect.sync(() => {
@@ -88,5 +90,5 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
       ),
     )
 
-  return { open, checkpoints, matches: (request: MatchesRequest) => matchesPage(store, request) }
+  return { open, checkpoints, matches: (request: MatchesRequest) => withStorage(matchesPage(request)) }
 })

@@ -1,26 +1,24 @@
 import { Effect } from "effect"
-import type { Storage } from "../storage/storage.ts"
+import { Storage } from "../storage/storage.ts"
 import { persistently } from "../delivery/repeat-forever.ts"
 import type { Announcements } from "./hub.ts"
 import type { LiveLog } from "./live-log.ts"
 
-type Store = Storage["Service"]
-
 /** Reads what is new once for all subscribers, whenever something is announced. Never ends. */
 export const runReader = (
-  store: Store,
   announcements: Announcements,
   log: LiveLog,
   page: number,
-): Effect.Effect<never> =>
+): Effect.Effect<never, never, Storage> =>
   Effect.gen(function* () {
     const changed = announcements.changed.next
-    yield* readNew(store, announcements, log, page)
+    yield* readNew(announcements, log, page)
     yield* changed
   }).pipe(persistently("read the feed"))
 
 /** What is announced while this runs belongs to the next round, so that no network or checkpoint is put off for ever. */
-const readNew = Effect.fnUntraced(function* (store: Store, announcements: Announcements, log: LiveLog, page: number) {
+const readNew = Effect.fnUntraced(function* (announcements: Announcements, log: LiveLog, page: number) {
+  const storage = yield* Storage
   const targets = new Map(announcements.newest)
   const advances = Array.from(announcements.checkpoints.values())
   if (log.subscribers === 0) {
@@ -31,7 +29,7 @@ const readNew = Effect.fnUntraced(function* (store: Store, announcements: Announ
       const further: typeof behind = []
       for (const [network, upTo] of behind) {
         const after = log.read.get(network) ?? 0
-        const items = yield* store.feedPage({ network, kinds: ["match", "retracted"], after, upTo, limit: page })
+        const items = yield* storage.feedPage({ network, kinds: ["match", "retracted"], after, upTo, limit: page })
         const full = items.length === page
         log.append(network, items, full ? items.at(-1)!.position : upTo)
         if (full) further.push([network, upTo])
@@ -53,13 +51,14 @@ const readNew = Effect.fnUntraced(function* (store: Store, announcements: Announ
  * Looks once a second for what nobody announced: other processes' writes. Checkpoints only while somebody waits for
  * them. Never ends.
  */
-export const runPoller = (store: Store, announcements: Announcements, wanted: () => boolean): Effect.Effect<never> =>
+export const runPoller = (announcements: Announcements, wanted: () => boolean): Effect.Effect<never, never, Storage> =>
   Effect.gen(function* () {
+    const storage = yield* Storage
     yield* Effect.sleep("1 second")
-    for (const { network, position } of yield* store.feedStates()) {
+    for (const { network, position } of yield* storage.feedStates()) {
       announcements.shown(network, position)
       if (!wanted()) continue
-      const pipeline = yield* store.pipeline(network)
+      const pipeline = yield* storage.pipeline(network)
       if (pipeline === null || pipeline.checkpoint === null) continue
       announcements.shown(network, pipeline.feedPosition)
       announcements.checkpoint({ network, cursor: pipeline.checkpoint, updatedAt: pipeline.checkpointAt })

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import type { StorageError } from "../storage/error.ts"
-import type { Storage } from "../storage/storage.ts"
+import { Storage } from "../storage/storage.ts"
 import type { StalePosition } from "../definitions/error.ts"
 import type { FeedItem } from "./item.ts"
 import type { LiveLog } from "./live-log.ts"
@@ -19,7 +19,6 @@ export interface Acceptance {
  * Nothing is queued for it: a reader that is slow, or rests, costs nothing and holds up nobody.
  */
 export class Subscription {
-  readonly #store: Storage["Service"]
   readonly #log: LiveLog
   readonly #filter: ItemFilter
   readonly #page: number
@@ -34,8 +33,7 @@ export class Subscription {
   readonly #checkpointsAfter: number | null
   readonly #checkpointsSeen = new Map<string, number>()
 
-  constructor(store: Storage["Service"], log: LiveLog, filter: ItemFilter, accepted: Acceptance, page: number) {
-    this.#store = store
+  constructor(log: LiveLog, filter: ItemFilter, accepted: Acceptance, page: number) {
     this.#log = log
     this.#filter = filter
     this.#page = page
@@ -45,9 +43,8 @@ export class Subscription {
   }
 
   /** The next items, at least one; waits until there are some. */
-  readonly pull: Effect.Effect<readonly [FeedItem, ...Array<FeedItem>], StalePosition | StorageError> = Effect.gen(
-    { self: this },
-    function* () {
+  readonly pull: Effect.Effect<readonly [FeedItem, ...Array<FeedItem>], StalePosition | StorageError, Storage> =
+    Effect.gen({ self: this }, function* () {
       while (true) {
         const changed = this.#log.changed.next
         this.#join()
@@ -57,8 +54,7 @@ export class Subscription {
         if (first !== undefined) return [first, ...rest] as const
         if (this.#next === this.#log.end) yield* changed
       }
-    },
-  )
+    })
 
   #concerns(network: string): boolean {
     return this.#filter.network === undefined || this.#filter.network === network
@@ -93,6 +89,7 @@ export class Subscription {
 
   /** One page of the network whose turn it is. */
   #pageFromStorage = Effect.fnUntraced({ self: this }, function* (this: Subscription) {
+    const storage = yield* Storage
     const items: Array<FeedItem> = []
     const network = this.#nextBehind()
     if (network === undefined) return items
@@ -101,7 +98,7 @@ export class Subscription {
     const after = this.#positions.get(network)
     const { monitor, kinds } = this.#filter
     if (kinds.length > 0) {
-      const stored = yield* this.#store.feedPage({
+      const stored = yield* storage.feedPage({
         network,
         kinds,
         after: after ?? 0,
@@ -111,7 +108,7 @@ export class Subscription {
       })
       if (after !== undefined) {
         // Read behind the page: what was trimmed before the page was read is told by these states.
-        const stale = staleness(this.#positions, this.#filter, yield* this.#store.feedStates(network))
+        const stale = staleness(this.#positions, this.#filter, yield* storage.feedStates(network))
         if (stale !== null) return yield* stale
       }
       for (const item of stored) this.#take(new SharedItem(item), items)
