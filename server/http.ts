@@ -18,6 +18,7 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
   host: Schema.String,
   port: Schema.Number,
   code: Schema.String,
+  cause: Schema.optionalKey(Schema.Defect()),
 }) {
   override get message() {
     const where = `${this.host}:${this.port}`
@@ -144,7 +145,7 @@ const isAnyAddress = (host: string): boolean => host === "0.0.0.0" || host === "
 const listen = (server: Server, { host, port }: GraphqlServerOptions): Effect.Effect<void, ListenError> =>
   Effect.callback((resume) => {
     const failed = (error: NodeJS.ErrnoException) =>
-      resume(Effect.fail(new ListenError({ host, port, code: error.code ?? error.message })))
+      resume(Effect.fail(new ListenError({ host, port, code: error.code ?? error.message, cause: error })))
     server.once("error", failed)
     server.listen({ host, port }, () => {
       server.off("error", failed)

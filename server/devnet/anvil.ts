@@ -32,9 +32,10 @@ const program = Effect.try({
     const file = process.platform === "win32" ? "anvil.exe" : "anvil"
     return join(dirname(resolve(`${name}/package.json`)), "bin", file)
   },
-  catch: () =>
+  catch: (cause) =>
     new DevnetError({
       reason: `there is no anvil for ${process.platform} ${process.arch}; run npm install --save-dev @foundry-rs/anvil`,
+      cause,
     }),
 })
 

@@ -1,7 +1,10 @@
 import { Schema } from "effect"
 
 /** The local devnet could not be started; `reason` says what to do. */
-export class DevnetError extends Schema.TaggedError<DevnetError>()("DevnetError", { reason: Schema.String }) {
+export class DevnetError extends Schema.TaggedError<DevnetError>()("DevnetError", {
+  reason: Schema.String,
+  cause: Schema.optionalKey(Schema.Defect()),
+}) {
   override get message() {
     return `devnet: ${this.reason}`
   }

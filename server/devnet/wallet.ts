@@ -32,7 +32,7 @@ export const makeWallet = (url: string): Wallet => {
   const attempt: Wallet["attempt"] = (run) =>
     Effect.tryPromise({
       try: () => run(client),
-      catch: (error) => new DevnetError({ reason: `${url}: ${reasonOf(error)}` }),
+      catch: (error) => new DevnetError({ reason: `${url}: ${reasonOf(error)}`, cause: error }),
     })
   return { attempt, accounts: attempt(({ getAddresses }) => getAddresses()) }
 }

@@ -7,6 +7,7 @@ import { Secrets, SecretUnavailable } from "../secrets.ts"
 /** A plugin breaks its contract; `reason` says how. */
 export class ConformanceFailure extends Schema.TaggedError<ConformanceFailure>()("ConformanceFailure", {
   reason: Schema.String,
+  cause: Schema.optionalKey(Schema.Defect()),
 }) {
   override get message() {
     return this.reason
@@ -48,7 +49,11 @@ export const check = (
   effect: effect.pipe(
     Effect.scoped,
     Effect.provide(environment),
-    Effect.mapError((error) => (error instanceof ConformanceFailure ? error : broken(`it failed: ${describe(error)}`))),
+    Effect.mapError((error) =>
+      error instanceof ConformanceFailure
+        ? error
+        : new ConformanceFailure({ reason: `it failed: ${describe(error)}`, cause: error }),
+    ),
     Effect.timeoutOrElse({ duration: LIMIT, orElse: () => Effect.fail(broken(`it did not end within ${LIMIT}`)) }),
   ),
 })

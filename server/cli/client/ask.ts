@@ -31,17 +31,19 @@ export const ask = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>
     Effect.flatMap(({ status, text }) => Effect.map(text, (body) => ({ status, body }))),
     Effect.provide(NodeHttpClient.layerUndici),
     Effect.mapError(
-      (error) =>
+      (cause) =>
         new CommandFailed({
-          reason: `no answer from ${url}: ${rootCause(error)}; is the server running there? Start it with \`blockwatcher serve\`, or choose another with --url, or with BLOCKWATCHER_HOST and BLOCKWATCHER_PORT`,
+          cause,
+          reason: `no answer from ${url}: ${rootCause(cause)}; is the server running there? Start it with \`blockwatcher serve\`, or choose another with --url, or with BLOCKWATCHER_HOST and BLOCKWATCHER_PORT`,
         }),
     ),
   )
   const answer = yield* Schema.decodeUnknownEffect(Schema.fromJsonString(Answer))(response.body).pipe(
     Effect.filterOrFail(({ data, errors }) => data !== undefined || errors !== undefined),
     Effect.mapError(
-      () =>
+      (cause) =>
         new CommandFailed({
+          cause,
           reason:
             `${url} returned HTTP ${response.status} without a GraphQL response; use the URL of a blockwatcher ` +
             "server's GraphQL endpoint, such as http://127.0.0.1:4000/graphql",
@@ -61,7 +63,8 @@ export const ask = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>
   }
   return yield* Schema.decodeUnknownEffect(shape)(answer.data).pipe(
     Effect.mapError(
-      () => new CommandFailed({ reason: `${url} returned unexpected data; does the server run the same version?` }),
+      (cause) =>
+        new CommandFailed({ cause, reason: `${url} returned unexpected data; does the server run the same version?` }),
     ),
   )
 })

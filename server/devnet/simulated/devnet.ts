@@ -52,7 +52,7 @@ const startNode = (chain: SimulatedChain, port: number): Effect.Effect<Simulated
   Effect.acquireRelease(
     Effect.tryPromise({
       try: () => SimulatedNode.start(chain, port),
-      catch: (error) => new DevnetError({ reason: `a simulated node cannot listen: ${String(error)}` }),
+      catch: (error) => new DevnetError({ reason: `a simulated node cannot listen: ${String(error)}`, cause: error }),
     }),
     (node) => Effect.promise(() => node.stop()),
   )
