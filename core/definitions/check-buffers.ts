@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { SinkDefinition } from "../model/resource.ts"
 import type { StorageError } from "../storage/error.ts"
-import type { Storage } from "../storage/storage.ts"
+import { Storage } from "../storage/storage.ts"
 import type { Stored } from "../storage/stored.ts"
 import type { Catalog } from "./catalog.ts"
 import { Conflict } from "./error.ts"
@@ -14,9 +14,10 @@ import type { SinkRegistry } from "./sink-registry.ts"
 export const checkBuffers = Effect.fnUntraced(function* (
   catalog: Catalog,
   registry: SinkRegistry,
-  storage: Storage["Service"],
+
   sinks: ReadonlyArray<Stored<SinkDefinition>>,
-): Effect.fn.Return<void, Conflict | StorageError> {
+): Effect.fn.Return<void, Conflict | StorageError, Storage> {
+  const storage = yield* Storage
   for (const { definition } of sinks) {
     const { id, buffer, throttle } = definition
     const before = registry.get(id)?.definition.buffer

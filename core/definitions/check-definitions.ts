@@ -2,7 +2,7 @@ import { Effect, Result } from "effect"
 import type { Problem } from "../model/problem.ts"
 import { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
 import type { Egress } from "../plugin/egress.ts"
-import type { Plugins } from "../plugin/registry.ts"
+import { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import type { ResourceKind, Stored, StoredMonitor } from "../storage/stored.ts"
 import { actionsProblems } from "../actions/sink.ts"
@@ -35,9 +35,13 @@ export interface DefinitionProblems {
   readonly problems: ReadonlyArray<Problem>
 }
 
-export interface CheckContext {
+/** The definitions that this process holds now. */
+export interface CurrentDefinitions {
   readonly catalog: Catalog
   readonly sinks: SinkRegistry
+}
+
+interface CheckContext extends CurrentDefinitions {
   readonly plugins: Plugins["Service"]
 }
 
@@ -170,9 +174,10 @@ const checkMonitor = (
  * sink of the same set. Answers everything that is wrong.
  */
 export const checkDefinitions = Effect.fnUntraced(function* (
-  context: CheckContext,
+  { catalog, sinks: registry }: CurrentDefinitions,
   set: DefinitionSet,
-): Effect.fn.Return<Result.Result<CheckedSet, ReadonlyArray<DefinitionProblems>>, never, Egress | Secrets> {
+): Effect.fn.Return<Result.Result<CheckedSet, ReadonlyArray<DefinitionProblems>>, never, Plugins | Egress | Secrets> {
+  const context: CheckContext = { catalog, sinks: registry, plugins: yield* Plugins }
   const refused: Array<DefinitionProblems> = []
   const networks: Array<Stored<NetworkDefinition>> = []
   const sinks: Array<Stored<SinkDefinition>> = []

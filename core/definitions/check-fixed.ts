@@ -1,8 +1,8 @@
 import { Effect } from "effect"
 import type { NetworkDefinition } from "../model/resource.ts"
-import type { Plugins } from "../plugin/registry.ts"
+import { Plugins } from "../plugin/registry.ts"
 import type { StorageError } from "../storage/error.ts"
-import type { Storage } from "../storage/storage.ts"
+import { Storage } from "../storage/storage.ts"
 import type { Stored } from "../storage/stored.ts"
 import { revisionOf } from "./revision.ts"
 import type { Catalog } from "./catalog.ts"
@@ -14,10 +14,11 @@ import { Conflict } from "./error.ts"
  */
 export const checkFixed = Effect.fnUntraced(function* (
   catalog: Catalog,
-  plugins: Plugins["Service"],
-  storage: Storage["Service"],
+
   networks: ReadonlyArray<Stored<NetworkDefinition>>,
-): Effect.fn.Return<void, Conflict | StorageError> {
+): Effect.fn.Return<void, Conflict | StorageError, Storage | Plugins> {
+  const storage = yield* Storage
+  const plugins = yield* Plugins
   for (const { definition } of networks) {
     const before = catalog.networks.get(definition.id)?.definition
     if (before === undefined) continue

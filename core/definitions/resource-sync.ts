@@ -1,5 +1,5 @@
 import { Effect, Result } from "effect"
-import type { Plugins } from "../plugin/registry.ts"
+import { Plugins } from "../plugin/registry.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { StoredMonitor, StoredResources, StoredSink } from "../storage/stored.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
@@ -28,17 +28,16 @@ export const takeUpResources = Effect.fnUntraced(function* (
   {
     catalog,
     sinks,
-    plugins,
     putSink,
     pauses,
   }: {
     readonly catalog: Catalog
     readonly sinks: SinkRegistry
-    readonly plugins: Plugins["Service"]
     readonly putSink: (sink: StoredSink) => Effect.Effect<void, StorageError>
     readonly pauses: Pick<SinkPauses<never>, "takeUp">
   },
 ) {
+  const plugins = yield* Plugins
   const concerned = new Set<string>()
   const otherModule = new Set<string>()
   for (const network of stored.networks) {

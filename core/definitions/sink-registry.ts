@@ -4,7 +4,7 @@ import { SinkHandle, type SinkRuntime } from "../delivery/sink-handle.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { Egress } from "../plugin/egress.ts"
 import { makeInTime } from "../plugin/make-in-time.ts"
-import type { Plugins } from "../plugin/registry.ts"
+import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
 import type { Stored } from "../storage/stored.ts"
 import { type SecretFiles, trackSecretFiles } from "./secret-files.ts"
@@ -34,13 +34,13 @@ export interface SinkRegistry {
 }
 
 const buildRuntime = Effect.fnUntraced(function* (
-  plugins: Plugins["Service"],
   definition: SinkDefinition,
 ): Effect.fn.Return<
   { readonly runtime: SinkRuntime | null; readonly error: string | null },
   never,
-  Scope.Scope | Egress | Secrets
+  Scope.Scope | Plugins | Egress | Secrets
 > {
+  const plugins = yield* Plugins
   const plugin = plugins.sink(definition.module)
   if (plugin === undefined) return { runtime: null, error: `no sink plugin is named "${definition.module}"` }
   const config = decodeConfig(plugin.config, definition.config, plugin.sensitive)
@@ -54,10 +54,12 @@ const buildRuntime = Effect.fnUntraced(function* (
   })
 })
 
-export const makeSinkRegistry = Effect.fnUntraced(function* (
-  plugins: Plugins["Service"],
-): Effect.fn.Return<SinkRegistry, never, Scope.Scope | Egress | Secrets> {
-  const context = yield* Effect.context<Egress | Secrets>()
+export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return<
+  SinkRegistry,
+  never,
+  Scope.Scope | Plugins | Egress | Secrets
+> {
+  const context = yield* Effect.context<Plugins | Egress | Secrets>()
   const secrets = yield* Secrets
   const parent = yield* Effect.scope
   const entries = new Map<string, SinkEntry>()
@@ -68,7 +70,7 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (
     const { definition } = stored
     const scope = yield* Scope.fork(parent)
     const files = trackSecretFiles(secrets)
-    const { runtime, error } = yield* buildRuntime(plugins, definition).pipe(
+    const { runtime, error } = yield* buildRuntime(definition).pipe(
       Scope.provide(scope),
       Effect.provideService(Secrets, files.secrets),
       Effect.provideContext(context),

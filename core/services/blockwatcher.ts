@@ -19,9 +19,8 @@ import {
   subscriptions,
   warnOfUnreachableActions,
 } from "../actions/sink.ts"
-import { checkBuffers } from "../definitions/check-buffers.ts"
 import { checkDefinitions } from "../definitions/check-definitions.ts"
-import { checkFixed } from "../definitions/check-fixed.ts"
+import { checkConflicts } from "../definitions/check-conflicts.ts"
 import { DeadLetters } from "./dead-letters.ts"
 import { defaultSettings, Engine, type EngineSettings } from "./engine.ts"
 import { type Conflict, Refused } from "../definitions/error.ts"
@@ -157,7 +156,6 @@ const start = Effect.fnUntraced(function* (
 ) {
   const engine = yield* Engine
   const storage = yield* Storage
-  const plugins = yield* Plugins
   const { networks = [], monitors = [], sinks = [] } = options.resources ?? {}
   const subscribed = subscriptions(options.actions ?? [])
   const builtIn = subscribed === undefined ? [] : [actionsDefinition]
@@ -167,10 +165,9 @@ const start = Effect.fnUntraced(function* (
     Effect.gen(function* () {
       const conflicts = builtIn.flatMap(({ id }) => idConflicts(engine.sinks.get(id)?.definition))
       if (conflicts.length > 0) return yield* new Refused({ resource: "the set of actions", problems: conflicts })
-      const checked = yield* checkDefinitions({ catalog: engine.catalog, sinks: engine.sinks, plugins }, set)
+      const checked = yield* checkDefinitions(engine, set)
       if (Result.isSuccess(checked)) {
-        yield* checkFixed(engine.catalog, plugins, storage, checked.success.networks)
-        yield* checkBuffers(engine.catalog, engine.sinks, storage, checked.success.sinks)
+        yield* checkConflicts(engine, checked.success)
         yield* engine.put(checked.success, [])
         // It may have been paused while no program with actions ran.
         for (const { id } of builtIn) {

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { NotOwner, type StaleResources, type StorageError } from "../storage/error.ts"
-import type { Storage } from "../storage/storage.ts"
+import { Storage } from "../storage/storage.ts"
 import type { ResourceChanges } from "../storage/stored.ts"
 import type { Catalog } from "../definitions/catalog.ts"
 import { Conflict, type NotFound } from "../definitions/error.ts"
@@ -37,8 +37,7 @@ const unfinished = (id: string) =>
     }),
   )
 
-export const makeDeletions = (options: {
-  readonly storage: Storage["Service"]
+export const makeDeletions = Effect.fnUntraced(function* (options: {
   readonly catalog: Catalog
   readonly sinks: SinkRegistry
   readonly supervisors: Supervisors
@@ -50,8 +49,9 @@ export const makeDeletions = (options: {
   ) => Effect.Effect<A, Exclude<E, StaleResources> | Conflict | StorageError>
   /** Runs what cannot be refused in its turn among the changes. */
   readonly inTurn: <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<A, E>
-}): Deletions => {
-  const { storage, catalog, sinks, supervisors, change, exclusively, inTurn } = options
+}): Effect.fn.Return<Deletions, never, Storage> {
+  const storage = yield* Storage
+  const { catalog, sinks, supervisors, change, exclusively, inTurn } = options
   const { refresh, between, ownedHere } = supervisors
 
   /** Fails while rows are owed or dead letters kept, unless they are to be discarded. */
@@ -147,4 +147,4 @@ export const makeDeletions = (options: {
   }
 
   return { deleteMonitor, deleteSink, deleteNetwork }
-}
+})

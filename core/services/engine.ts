@@ -115,7 +115,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   )
   const writer = yield* Semaphore.make(1)
   const catalog = new Catalog()
-  const sinks = yield* makeSinkRegistry(plugins).pipe(Scope.provide(scope))
+  const sinks = yield* makeSinkRegistry().pipe(Scope.provide(scope))
   const holder = makeHolder()
 
   const stored = yield* storage.resources
@@ -257,7 +257,9 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       Effect.flatMap(sinks.build(sink), (swapIn) =>
         Effect.flatMap(reopenedBy(sink), (networks) => between(networks, swapIn)),
       )
-    const { concerned, gone } = yield* takeUpResources(present, { catalog, sinks, plugins, putSink, pauses })
+    const { concerned, gone } = yield* takeUpResources(present, { catalog, sinks, putSink, pauses }).pipe(
+      Effect.provideService(Plugins, plugins),
+    )
     for (const id of gone.networks) {
       yield* supervisors.stop(id, "leave")
       catalog.networks.delete(id)
@@ -297,8 +299,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
 
   const pauses = makeSinkPauses(sinks, (id, paused) => change({ pauseSinks: [{ id, paused }] }), exclusively, scope)
 
-  const deletions = makeDeletions({
-    storage,
+  const deletions = yield* makeDeletions({
     catalog,
     sinks,
     supervisors,

@@ -9,8 +9,7 @@ import type { NotOwner, StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import type { ResourceKind, Stored } from "../storage/stored.ts"
 import { type CheckedSet, checkDefinitions, type DefinitionSet } from "../definitions/check-definitions.ts"
-import { checkBuffers } from "../definitions/check-buffers.ts"
-import { checkFixed } from "../definitions/check-fixed.ts"
+import { checkConflicts } from "../definitions/check-conflicts.ts"
 import { Engine } from "./engine.ts"
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
 import { isBuiltInSink, undeletable, unpausable } from "../actions/sink.ts"
@@ -93,12 +92,11 @@ const makeResources = Effect.fnUntraced(function* () {
   const engine = yield* Engine
   const storage = yield* Storage
   const plugins = yield* Plugins
-  const context = yield* Effect.context<Egress | Secrets>()
+  const context = yield* Effect.context<Storage | Plugins | Egress | Secrets>()
   const rewind = yield* makeRewind()
   const recheck = yield* makeRecheck()
   const { catalog, sinks } = engine
-  const check = (set: DefinitionSet) =>
-    Effect.provideContext(checkDefinitions({ catalog, sinks, plugins }, set), context)
+  const check = (set: DefinitionSet) => Effect.provideContext(checkDefinitions(engine, set), context)
 
   const deadLetterCounts = new Map<string, number>()
   const networkOf = Effect.fnUntraced(function* (stored: Stored<NetworkDefinition>) {
@@ -133,8 +131,7 @@ const makeResources = Effect.fnUntraced(function* () {
           const is = stored === undefined ? "does not exist" : `is at revision ${stored}`
           return yield* new Conflict({ reason: `${kind} "${taken.id}" ${is}, not at ${options.ifRevision}` })
         }
-        yield* checkFixed(catalog, plugins, storage, checked.success.networks)
-        yield* checkBuffers(catalog, sinks, storage, checked.success.sinks)
+        yield* Effect.provideContext(checkConflicts(engine, checked.success), context)
         if (options.validateOnly === true) return taken.view
         yield* taken.revision === stored ? engine.retry(kind, taken.id) : engine.put(checked.success, [])
         return taken.view
@@ -273,7 +270,7 @@ const makeResources = Effect.fnUntraced(function* () {
         return yield* new NotFound({ resource: `network "${stored.definition.network}"` })
       }
       const start = (yield* storage.pipeline(stored.definition.network))?.start ?? null
-      return yield* testMonitor(plugins, network.definition, stored.definition, active.success, primary, start).pipe(
+      return yield* testMonitor(network.definition, stored.definition, active.success, primary, start).pipe(
         Effect.provideContext(context),
       )
     }),

@@ -1,15 +1,14 @@
 import { Context, Effect, Layer, Result } from "effect"
 import { type Problem, under } from "../model/problem.ts"
 import type { Egress } from "../plugin/egress.ts"
-import { Plugins } from "../plugin/registry.ts"
+import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import type { ResourceKind } from "../storage/stored.ts"
 import { revisionOf } from "../definitions/revision.ts"
 import { checkDefinitions } from "../definitions/check-definitions.ts"
-import { checkBuffers } from "../definitions/check-buffers.ts"
-import { checkFixed } from "../definitions/check-fixed.ts"
+import { checkConflicts } from "../definitions/check-conflicts.ts"
 import { Engine } from "./engine.ts"
 import { type Conflict, Refused } from "../definitions/error.ts"
 import { readSeed, type Seed, type SeedFile, seedProblem } from "../definitions/seed-json.ts"
@@ -40,8 +39,7 @@ const refuse = (problems: ReadonlyArray<Problem>) => new Refused({ resource: "th
 const makeSeeds = Effect.fnUntraced(function* () {
   const engine = yield* Engine
   const storage = yield* Storage
-  const plugins = yield* Plugins
-  const context = yield* Effect.context<Egress | Secrets>()
+  const context = yield* Effect.context<Storage | Plugins | Egress | Secrets>()
   const { catalog, sinks } = engine
 
   const storedDefinition = (kind: ResourceKind, id: string): object | undefined => {
@@ -80,14 +78,11 @@ const makeSeeds = Effect.fnUntraced(function* () {
     const ofKind = (kind: ResourceKind) => changed.filter((seed) => seed.kind === kind)
     const byKind = { network: ofKind("network"), monitor: ofKind("monitor"), sink: ofKind("sink") }
     const checked = yield* Effect.provideContext(
-      checkDefinitions(
-        { catalog, sinks, plugins },
-        {
-          networks: byKind.network.map(({ input }) => input),
-          monitors: byKind.monitor.map(({ input }) => input),
-          sinks: byKind.sink.map(({ input }) => input),
-        },
-      ),
+      checkDefinitions(engine, {
+        networks: byKind.network.map(({ input }) => input),
+        monitors: byKind.monitor.map(({ input }) => input),
+        sinks: byKind.sink.map(({ input }) => input),
+      }),
       context,
     )
     if (Result.isFailure(checked)) {
@@ -100,8 +95,7 @@ const makeSeeds = Effect.fnUntraced(function* () {
     if (!readable) return yield* refuse(problems)
     if (changed.length === 0) return 0
     const set = checked.success
-    yield* checkFixed(catalog, plugins, storage, set.networks)
-    yield* checkBuffers(catalog, sinks, storage, set.sinks)
+    yield* Effect.provideContext(checkConflicts(engine, set), context)
     if (!store) return changed.length
     const definitions = {
       network: set.networks.map(({ definition }) => definition),
