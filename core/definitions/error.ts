@@ -12,7 +12,10 @@ export class Refused extends Schema.TaggedError<Refused>()("Refused", {
 }
 
 /** The change contradicts what is stored (another revision, something still needs it); nothing was changed. */
-export class Conflict extends Schema.TaggedError<Conflict>()("Conflict", { reason: Schema.String }) {
+export class Conflict extends Schema.TaggedError<Conflict>()("Conflict", {
+  reason: Schema.String,
+  cause: Schema.optionalKey(Schema.Defect()),
+}) {
   override get message() {
     return this.reason
   }

@@ -6,6 +6,7 @@ export class PluginRefused extends Schema.TaggedError<PluginRefused>()("PluginRe
   reason: Schema.String,
   /** The problems per field, if known. Paths are relative to the config. */
   problems: Schema.optionalKey(Schema.Array(Problem)),
+  cause: Schema.optionalKey(Schema.Defect()),
 }) {
   /** Builds a refusal from field problems. */
   static of(problems: ReadonlyArray<Problem>): PluginRefused {
@@ -28,7 +29,10 @@ export class SourceUnavailable extends Schema.TaggedError<SourceUnavailable>()("
 }
 
 /** The source cannot work with this config (a wrong chain id, say). The network is FAILED until changed or resumed. */
-export class SourceRefused extends Schema.TaggedError<SourceRefused>()("SourceRefused", { reason: Schema.String }) {
+export class SourceRefused extends Schema.TaggedError<SourceRefused>()("SourceRefused", {
+  reason: Schema.String,
+  cause: Schema.optionalKey(Schema.Defect()),
+}) {
   override get message() {
     return this.reason
   }

@@ -1,4 +1,4 @@
-import { Cause, Effect } from "effect"
+import { Effect } from "effect"
 import { PluginRefused } from "./error.ts"
 
 /** How long a plugin may take to be built, in ms. */
@@ -11,9 +11,8 @@ export const makeInTime = <A, R>(make: Effect.Effect<A, PluginRefused, R>): Effe
       duration: LIMIT_MS,
       orElse: () => new PluginRefused({ reason: `the plugin was not built within ${LIMIT_MS} ms` }),
     }),
-    Effect.catchDefect((defect) => {
-      const error = Cause.squash(Cause.die(defect))
-      const message = error instanceof Error ? error.message : String(error)
-      return new PluginRefused({ reason: `the plugin crashed while it was being built: ${message}` })
+    Effect.catchDefect((cause) => {
+      const message = cause instanceof Error ? cause.message : String(cause)
+      return new PluginRefused({ reason: `the plugin crashed while it was being built: ${message}`, cause })
     }),
   )

@@ -286,7 +286,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     change.pipe(
       Effect.catch((error): Effect.Effect<A, Exclude<E, StaleResources> | Conflict | StorageError, R> => {
         if (!(error instanceof StaleResources)) return Effect.fail(error as Exclude<E, StaleResources>)
-        if (tries === 0) return Effect.fail(new Conflict({ reason: error.message }))
+        if (tries === 0) return Effect.fail(new Conflict({ reason: error.message, cause: error }))
         return onPresent(Effect.andThen(reload, change), tries - 1)
       }),
     )

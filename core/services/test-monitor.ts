@@ -26,7 +26,9 @@ export const testMonitor = Effect.fnUntraced(function* (
   primary: number,
   start: Cursor | null,
 ): Effect.fn.Return<ReadonlyArray<MatchView>, Refused | SourceError, Plugins | Egress | Secrets | Scope.Scope> {
-  const source = yield* buildSource(network).pipe(Effect.mapError(({ reason }) => new SourceRefused({ reason })))
+  const source = yield* buildSource(network).pipe(
+    Effect.mapError((cause) => new SourceRefused({ reason: cause.reason, cause })),
+  )
   const interests = { version: 1, interests: [{ id: monitor.id, selector }] }
   const begun = start === null ? {} : { start }
   const batches = yield* Stream.runCollect(source.scan({ from: primary, to: primary, interests, ...begun }))
