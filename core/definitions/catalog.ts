@@ -9,24 +9,24 @@ import type { Stored, StoredMonitor } from "../storage/stored.ts"
 export interface MonitorEntry {
   readonly stored: StoredMonitor
   readonly active: Result.Result<ActiveMonitor, ReadonlyArray<Problem>>
-  /** Where the present revision took effect; null until its first batch. */
+  /** Where the current revision took effect; null until its first batch. */
   effectiveFrom: Cursor | null
-  /** What its source must know before it takes effect. */
+  /** What its source must find out before the monitor takes effect. */
   waitsFor: string | null
   /** The last run-time error of its predicate. */
   error: string | null
 }
 
 /**
- * The networks and monitors of this process, as stored. Changed only behind a stored change, by one writer at a time;
- * read by pipelines on every batch. Sinks are kept by the sink registry.
+ * This process's copy of the stored networks and monitors. One writer at a time updates it, after storing the change.
+ * Pipelines read it for every batch. Sinks are in the sink registry.
  */
 export class Catalog {
   readonly networks = new Map<string, Stored<NetworkDefinition>>()
   readonly monitors = new Map<string, MonitorEntry>()
   /** Networks that drain before they are removed. */
   readonly deleting = new Set<string>()
-  /** Networks that are being rechecked. They are not pruned meanwhile: their rows tell what was delivered. */
+  /** Networks that are being rechecked. Pruning skips them, because their rows show what was delivered. */
   readonly rechecking = new Set<string>()
 
   monitorsOf(network: string): ReadonlyArray<MonitorEntry> {

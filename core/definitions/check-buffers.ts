@@ -8,8 +8,8 @@ import { Conflict } from "./error.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 
 /**
- * A sink with a throttle does not give up its durable buffer while rows rest there: what would have waited for the next
- * window would be dead letters.
+ * A throttled sink must keep its durable buffer while it has a backlog. Otherwise the deliveries that wait for the next
+ * window would become dead letters.
  */
 export const checkBuffers = Effect.fnUntraced(function* (
   catalog: Catalog,
@@ -25,8 +25,9 @@ export const checkBuffers = Effect.fnUntraced(function* (
     for (const network of catalog.networks.keys()) {
       if ((yield* storage.oldestOwed(network, id)) === null) continue
       const reason =
-        `sink "${id}" cannot give up its durable buffer yet: network "${network}" still owes it deliveries, of which its ` +
-        `throttle would make dead letters; wait until they are sent; DURABLE without a throttle, they go sooner`
+        `sink "${id}" cannot give up its durable buffer yet: its throttle would turn the backlog of network ` +
+        `"${network}" into dead letters; wait until it is sent, or speed that up by keeping DURABLE and removing ` +
+        "the throttle"
       return yield* new Conflict({ reason })
     }
   }

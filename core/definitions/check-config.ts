@@ -12,9 +12,8 @@ import type { SourcePlugin } from "../plugin/source.ts"
 type Config = Readonly<Record<string, unknown>>
 
 /**
- * Puts masked values of a config back, decodes it, and builds the plugin once to see that it can be. Where something is
- * wrong, the fields that are right are decoded and built all the same, as far as they make a config: all problems are told
- * at once.
+ * Unmasks and decodes a config, then builds the plugin once as a test. If some fields are invalid, it continues with
+ * the others where possible, so that all problems are reported at once.
  */
 export const checkConfig = Effect.fnUntraced(function* (
   plugin: SourcePlugin | SinkPlugin,

@@ -30,7 +30,7 @@ export interface CheckedSet {
 /** Why one definition was refused. */
 export interface DefinitionProblems {
   readonly kind: ResourceKind
-  /** Its place in the set's list of its kind. */
+  /** Its index in the set's list of its kind. */
   readonly index: number
   readonly problems: ReadonlyArray<Problem>
 }
@@ -59,13 +59,13 @@ const missingPlugin = (plugins: Plugins["Service"], kind: "source" | "sink", nam
   }
 }
 
-/** What of a definition a plugin judges, as far as it can be read. */
+/** The parts of a definition that concern its plugin, if they could be decoded. */
 interface PluginParts {
   readonly module?: string
   readonly config?: Readonly<Record<string, unknown>>
 }
 
-/** Checks the module and config of a network or sink; answers the config as it is stored. */
+/** Checks the module and config of a network or sink; returns the config to store. */
 const checkPlugin = Effect.fnUntraced(function* (
   plugins: Plugins["Service"],
   kind: "source" | "sink",
@@ -108,7 +108,7 @@ const fieldOf = (value: unknown, name: string): unknown =>
     ? (value as { readonly [name: string]: unknown })[name]
     : undefined
 
-/** What of a monitor can be compiled, though other fields of it may be wrong. */
+/** The parts of a monitor that can be compiled even if other fields are invalid. */
 const partsOf = (input: unknown, { selector, predicate = null }: Partial<MonitorDefinition>): MonitorParts => {
   const gate = fieldOf(input, "gate")
   const by = fieldOf(gate, "by")
@@ -120,7 +120,7 @@ const partsOf = (input: unknown, { selector, predicate = null }: Partial<Monitor
   }
 }
 
-/** The sinks that a monitor names, though one of them may be no id. */
+/** The sinks that a monitor lists, including invalid ids. */
 const sinksNamed = (input: unknown, fields: Partial<MonitorDefinition>): ReadonlyArray<unknown> => {
   const written = fields.sinks ?? fieldOf(input, "sinks")
   return Array.isArray(written) ? written : []
@@ -161,17 +161,23 @@ const checkMonitor = (
   if (problems.length > 0) return Result.fail(problems)
   const before = catalog.monitors.get(definition.id)
   const matchRevision = matchRevisionOf(definition)
-  // An edit of the sinks alone leaves what runs alone; a monitor that was switched off has missed what happened since.
-  const goesOn =
+  // Editing only the sinks keeps the monitor running. A disabled one has missed events, so it starts afresh.
+  const continues =
     before !== undefined && before.stored.matchRevision === matchRevision && before.stored.definition.enabled
-  const effectiveFrom = goesOn && definition.enabled ? before.effectiveFrom : null
+  const effectiveFrom = continues && definition.enabled ? before.effectiveFrom : null
   const stored: StoredMonitor = { definition, revision: revisionOf(definition), matchRevision, effectiveFrom }
-  return Result.succeed({ stored, active: goesOn ? before.active : active, effectiveFrom, waitsFor: null, error: null })
+  return Result.succeed({
+    stored,
+    active: continues ? before.active : active,
+    effectiveFrom,
+    waitsFor: null,
+    error: null,
+  })
 }
 
 /**
- * Checks a set of definitions whole, against what is stored and against each other: a monitor may name a network or
- * sink of the same set. Answers everything that is wrong.
+ * Validates a set of definitions against the stored ones and each other, so a monitor may use a network or sink of the
+ * same set. Returns all problems.
  */
 export const checkDefinitions = Effect.fnUntraced(function* (
   { catalog, sinks: registry }: CurrentDefinitions,
@@ -182,7 +188,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   const networks: Array<Stored<NetworkDefinition>> = []
   const sinks: Array<Stored<SinkDefinition>> = []
   const monitors: Array<MonitorEntry> = []
-  /** Ids of definitions that are refused themselves: what names them has no problem of its own. */
+  /** The ids of refused definitions. A monitor that refers to one gets no additional problem. */
   const brokenNetworks = new Map<unknown, string | null>()
   const brokenSinks = new Set<unknown>()
   for (const [index, input] of set.networks.entries()) {
@@ -231,7 +237,7 @@ const idOf = (input: unknown): unknown =>
 const storedModuleOf = ({ catalog }: CheckContext, id: string): string | undefined =>
   catalog.deleting.has(id) ? undefined : catalog.networks.get(id)?.definition.module
 
-/** The module that a network names, if there is such a plugin: what its monitors say can be judged. */
+/** A network's module, if that plugin exists and can therefore validate the network's monitors. */
 const sourceOf = ({ plugins }: CheckContext, input: unknown): string | null =>
   typeof input === "object" &&
   input !== null &&
@@ -242,8 +248,8 @@ const sourceOf = ({ plugins }: CheckContext, input: unknown): string | null =>
     : null
 
 /**
- * The stored monitors of a network whose module changes and that are not `put` as well, compiled for the new one: they must still fit. So must those
- * that did not compile before, which a change of the network may have mended.
+ * Recompiles a network's stored monitors, except those in `put`. All must fit if the module changes. Otherwise only
+ * those that did not compile are retried, because the change may have fixed them.
  */
 const recompileMonitors = (
   { catalog, plugins }: CheckContext,

@@ -9,8 +9,8 @@ import type { Catalog } from "./catalog.ts"
 import { Conflict } from "./error.ts"
 
 /**
- * A network's module, and the config fields that its plugin names as fixed, cannot change while it has a checkpoint:
- * what is stored would be read as positions of another feed.
+ * A network's module and its plugin's `fixed` config fields cannot change while it has a checkpoint, because the stored
+ * cursors would then refer to a different chain.
  */
 export const checkFixed = Effect.fnUntraced(function* (
   catalog: Catalog,

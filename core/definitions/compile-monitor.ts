@@ -12,21 +12,21 @@ import { type CompiledKey, compileKey, keySyntax } from "../predicate/key.ts"
 import { type CompiledPredicate, compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
 import { revisionOf } from "./revision.ts"
 
-/** The revision of what a monitor matches: a new one takes effect anew, other edits leave the running one alone. */
+/** The revision of the fields that decide what a monitor matches. Only a change to these resets `effectiveFrom`. */
 export const matchRevisionOf = ({ network, selector, predicate, gate }: MonitorDefinition): string =>
   revisionOf({ network, selector, predicate, gate })
 
-/** What a plugin says of a selector; one that breaks over it refuses it. */
+/** Calls the plugin's `describe`, and treats an exception as a refusal. */
 const describe = (plugin: SourcePlugin, selector: unknown): ReturnType<SourcePlugin["describe"]> => {
   try {
     return plugin.describe(selector)
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error)
-    return { problems: [{ path: "", message: `the plugin ${plugin.name} broke over it: ${reason}` }] }
+    return { problems: [{ path: "", message: `the plugin ${plugin.name} threw an error for it: ${reason}` }] }
   }
 }
 
-/** What a source and the expressions of a monitor are judged by; null where it is not there, or cannot be read. */
+/** The parts of a monitor that are compiled. Each is null if it is absent or invalid. */
 export interface MonitorParts {
   readonly selector: MonitorDefinition["selector"] | null
   readonly predicate: string | null
@@ -35,7 +35,6 @@ export interface MonitorParts {
   readonly isGated: boolean
 }
 
-/** What a monitor is made of once everything compiled. */
 interface CompiledParts {
   readonly selector: unknown
   readonly shape: EventShape
@@ -62,7 +61,7 @@ const problemsAt = (
   compiled: CompiledPredicate | CompiledKey | { readonly problems: ReadonlyArray<Problem> } | null,
 ): ReadonlyArray<Problem> => (compiled !== null && "problems" in compiled ? under(path, compiled.problems) : [])
 
-/** Compiles all that can be. Of expressions whose events are not known the syntax is judged. */
+/** Compiles as much as possible. Without a valid selector, expressions get only a syntax check. */
 const compileParts = (
   plugin: SourcePlugin | null,
   { selector, predicate, by, isGated }: MonitorParts,
@@ -73,7 +72,7 @@ const compileParts = (
       : [
           {
             path: "gate",
-            message: `cannot be used here: a gate goes by event time, and the events of ${plugin.name} have none`,
+            message: `cannot be used here: a gate needs event time, and the events of ${plugin.name} have none`,
           },
         ]
   const read = plugin === null || selector === null ? Result.fail([]) : readSelector(plugin, selector)
@@ -94,11 +93,11 @@ const compileParts = (
   return Result.succeed({ ...read.success, predicate: test, key })
 }
 
-/** The problems of a monitor that is not whole, or whose network cannot judge it. */
+/** The problems of a monitor that is incomplete, or whose network has no usable plugin. */
 export const monitorProblems = (plugin: SourcePlugin | null, parts: MonitorParts): ReadonlyArray<Problem> =>
   Result.match(compileParts(plugin, parts), { onFailure: (problems) => problems, onSuccess: () => [] })
 
-/** Compiles a monitor against the plugin of its network, or answers all its problems. */
+/** Compiles a monitor against the plugin of its network, or returns all its problems. */
 export const compileMonitor = (plugin: SourcePlugin, definition: MonitorDefinition): Compiled<ActiveMonitor> => {
   const { id, network, gate, selector, predicate } = definition
   const parts = compileParts(plugin, { selector, predicate, by: gate?.by ?? null, isGated: gate !== null })

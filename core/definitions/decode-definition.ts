@@ -2,18 +2,18 @@ import { Result, Schema } from "effect"
 import type { Problem } from "../model/problem.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 
-/** A definition as far as it can be read, and what is wrong with it. */
+/** A definition that may be only partly valid. */
 export interface DecodedDefinition<D> {
   /** Null when anything is wrong. */
   readonly definition: D | null
-  /** The fields that can be read, with defaults in place of those that are wrong and have one. */
+  /** The valid fields. An invalid field is replaced by its default, if it has one. */
   readonly fields: Partial<D>
   readonly problems: ReadonlyArray<Problem>
 }
 
 type DefinitionSchema<D> = Schema.Codec<D, any> & { readonly fields: Readonly<Record<string, Schema.Codec<any, any>>> }
 
-/** Decodes a definition so that its other fields can be judged as well when one is wrong: all problems are told at once. */
+/** Decodes a definition, and keeps the valid fields of an invalid one so that later checks can report on them too. */
 export const decodeDefinition = <D>(schema: DefinitionSchema<D>, input: unknown): DecodedDefinition<D> => {
   const whole = decodeConfig(schema, input)
   if (Result.isSuccess(whole)) return { definition: whole.success, fields: whole.success, problems: [] }

@@ -2,11 +2,11 @@ import { Effect } from "effect"
 import type { Catalog } from "./catalog.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 
-/** Warns of sinks that are to get digests, by their own policy or by a gated monitor, and cannot send them as they should. */
+/** Warns about sinks that will get digests, from `aggregate` or a threshold gate, but cannot send them correctly. */
 export const warnOfDigests = (
   catalog: Catalog,
   sinks: SinkRegistry,
-  /** Which sinks are looked at. */
+  /** Selects the sinks to check. */
   isConcerned: (sink: string) => boolean,
 ): Effect.Effect<void> =>
   Effect.forEach(
@@ -22,7 +22,7 @@ export const warnOfDigests = (
         ...gated.map((monitor) => `monitor ${monitor.id} has a gate`),
       ]
       if (causes.length === 0) return Effect.void
-      return Effect.logWarning(`sink ${id} is to get digests (${causes.join(", ")}), but its ${problem}`)
+      return Effect.logWarning(`sink ${id} will get digests (${causes.join(", ")}), but its ${problem}`)
     },
     { discard: true },
   )

@@ -11,7 +11,7 @@ export class Refused extends Schema.TaggedError<Refused>()("Refused", {
   }
 }
 
-/** The change contradicts what is stored (another revision, something still needs it); nothing was changed. */
+/** The change conflicts with the current state, such as a newer revision or a resource in use. Nothing was changed. */
 export class Conflict extends Schema.TaggedError<Conflict>()("Conflict", {
   reason: Schema.String,
   cause: Schema.optionalKey(Schema.Defect()),
@@ -21,7 +21,7 @@ export class Conflict extends Schema.TaggedError<Conflict>()("Conflict", {
   }
 }
 
-/** What was named does not exist; `known` names what does, where that helps. */
+/** A resource does not exist. `known` lists those that do, where that helps. */
 export class NotFound extends Schema.TaggedError<NotFound>()("NotFound", {
   resource: Schema.String,
   known: Schema.optional(Schema.Array(Schema.String)),
@@ -29,20 +29,19 @@ export class NotFound extends Schema.TaggedError<NotFound>()("NotFound", {
   override get message() {
     const fact = `${this.resource} does not exist`
     if (this.known === undefined) return fact
-    const shown = this.known.slice(0, MOST_NAMES).map((name) => `"${name}"`)
-    const rest = this.known.length > MOST_NAMES ? ` and ${this.known.length - MOST_NAMES} more` : ""
+    const shown = this.known.slice(0, MAX_NAMES).map((name) => `"${name}"`)
+    const rest = this.known.length > MAX_NAMES ? ` and ${this.known.length - MAX_NAMES} more` : ""
     return this.known.length === 0 ? `${fact}; there is none` : `${fact}; there are ${shown.join(", ")}${rest}`
   }
 }
 
-/** The most names that an error lists. */
-const MOST_NAMES = 20
+const MAX_NAMES = 20
 
-/** Why a dead letter is not sent again, for a person. */
+/** Why a dead letter cannot be replayed, by error code. */
 export const noReplayReasons = {
-  RETRACTED: "its match was taken back since, so the receiver must not get it any more; discard the letter",
-  NO_REPLAY_RETRACTED: "it is a retraction, which offerRetractions sends again, with all others that died at its sink",
-  NO_REPLAY_PAYLOAD: "what it was to deliver was not kept; discard it, and rewind the network to match it again",
+  RETRACTED: "its match was retracted, so the receiver must no longer get it; discard the dead letter",
+  NO_REPLAY_RETRACTED: "it is a retraction; use offerRetractions to resend all dead retractions of its sink",
+  NO_REPLAY_PAYLOAD: "its payload was not kept; discard it, and rewind the network to match it again",
 } as const
 
 /** A dead letter cannot be sent again; it is kept. */
@@ -55,14 +54,14 @@ export class NotReplayable extends Schema.TaggedError<NotReplayable>()("NotRepla
   }
 }
 
-/** Items behind `after` were trimmed that the subscriber would have seen. `oldest` is the oldest usable token. */
+/** Items that the subscriber has not seen yet were trimmed. `oldest` is the oldest usable position. */
 export class StalePosition extends Schema.TaggedError<StalePosition>()("StalePosition", { oldest: Schema.String }) {
   override get message() {
-    return "items behind this position are no longer kept; continue from extensions.oldest, or from null (now)"
+    return "items after this position are no longer kept; continue from extensions.oldest, or from null (now)"
   }
 }
 
-/** A position or page cursor that this feed did not make, or made for another `network` argument. */
+/** A position or page cursor that is not from this feed, or is for a different `network` argument. */
 export class InvalidPosition extends Schema.TaggedError<InvalidPosition>()("InvalidPosition", {
   reason: Schema.String,
 }) {

@@ -20,10 +20,10 @@ export const monitorEntry = (catalog: Catalog, plugins: Plugins["Service"], stor
 }
 
 /**
- * Takes over what of the stored resources differs from what this process has: another one changed it. Answers the
- * networks that it concerns, and the networks and sinks that are gone, which are left to be removed.
+ * Updates the catalog and the sinks with what other processes stored. Returns the affected networks, and the deleted
+ * networks and sinks, which the caller must remove.
  */
-export const takeUpResources = Effect.fnUntraced(function* (
+export const syncResources = Effect.fnUntraced(function* (
   stored: StoredResources,
   {
     catalog,
@@ -34,7 +34,7 @@ export const takeUpResources = Effect.fnUntraced(function* (
     readonly catalog: Catalog
     readonly sinks: SinkRegistry
     readonly putSink: (sink: StoredSink) => Effect.Effect<void, StorageError>
-    readonly pauses: Pick<SinkPauses<never>, "takeUp">
+    readonly pauses: Pick<SinkPauses<never>, "sync">
   },
 ) {
   const plugins = yield* Plugins
@@ -57,7 +57,7 @@ export const takeUpResources = Effect.fnUntraced(function* (
     }
     // Networks wait for a FAILED sink unless it is paused.
     if (sinks.handle(id).paused !== sink.paused) otherSinks.add(id)
-    pauses.takeUp(id, sink.paused)
+    pauses.sync(id, sink.paused)
   }
   const left = new Map(catalog.monitors)
   for (const monitor of stored.monitors) {
@@ -67,14 +67,17 @@ export const takeUpResources = Effect.fnUntraced(function* (
     if (named.some((sink) => otherSinks.has(sink))) concerned.add(network)
     if (before?.stored.revision === monitor.revision && !otherModule.has(network)) continue
     const entry = monitorEntry(catalog, plugins, monitor)
-    // What matches as before goes on where it is: its batches are under way.
-    const goesOn =
+    // Keep the compiled monitor if it matches the same events, because batches in flight use it.
+    const continues =
       before?.active._tag === "Success" &&
       before.stored.matchRevision === monitor.matchRevision &&
       before.stored.definition.enabled &&
       before.stored.definition.network === network &&
       !otherModule.has(network)
-    catalog.monitors.set(id, goesOn ? { ...entry, active: before.active, effectiveFrom: before.effectiveFrom } : entry)
+    catalog.monitors.set(
+      id,
+      continues ? { ...entry, active: before.active, effectiveFrom: before.effectiveFrom } : entry,
+    )
     concerned.add(network)
     if (before !== undefined) concerned.add(before.stored.definition.network)
   }

@@ -3,9 +3,9 @@ import type { Secrets, SecretUnavailable } from "../plugin/secrets.ts"
 
 /** Remembers the secret files that a plugin read, or tried to read. */
 export interface SecretFiles {
-  /** What the plugin is to be built with. */
+  /** The service to build the plugin with. */
   readonly secrets: Secrets["Service"]
-  /** Whether one of the files can now be read and holds something other than it did. */
+  /** Whether one of the files is now readable and has different contents. */
   readonly haveChanged: Effect.Effect<boolean>
 }
 

@@ -6,16 +6,16 @@ import type { ResourceKind } from "../storage/stored.ts"
 /** A file that describes one resource, as it was read. */
 export interface SeedFile {
   readonly kind: ResourceKind
-  /** For messages; relative to where the seeds lie. */
+  /** Relative to the seeds directory; used in messages. */
   readonly path: string
   readonly text: string
 }
 
-/** A seed file whose JSON could be read, in the form that resources are put in. */
+/** A parsed seed file, converted to a definition. */
 export interface Seed extends SeedFile {
   readonly hash: string
   readonly input: Readonly<Record<string, unknown>>
-  /** Keys that are not written as seed files write them; the rest of the file can be judged all the same. */
+  /** Keys in the wrong case. The rest of the file can still be validated. */
   readonly problems: ReadonlyArray<Problem>
 }
 
@@ -57,11 +57,13 @@ const rename = (
   return renamed
 }
 
-/** Reads a seed file's JSON into the form that resources are put in; fails if that cannot be read at all. */
+/** Parses a seed file and converts it to a definition. Fails unless it holds a JSON object. */
 export const readSeed = (file: SeedFile): Result.Result<Seed, ReadonlyArray<Problem>> => {
   const parsed = Result.try({
     try: (): unknown => JSON.parse(file.text),
-    catch: (error) => [{ path: "", message: `no JSON: ${error instanceof Error ? error.message : String(error)}` }],
+    catch: (error) => [
+      { path: "", message: `invalid JSON: ${error instanceof Error ? error.message : String(error)}` },
+    ],
   })
   if (Result.isFailure(parsed)) return Result.fail(parsed.failure)
   if (!isObject(parsed.success)) {
@@ -69,11 +71,11 @@ export const readSeed = (file: SeedFile): Result.Result<Seed, ReadonlyArray<Prob
   }
   const problems: Array<Problem> = []
   const input = rename(parsed.success, NAMES, "", problems)
-  return Result.succeed({ ...file, hash: hash("sha256", file.text, "hex"), input: spelt(input), problems })
+  return Result.succeed({ ...file, hash: hash("sha256", file.text, "hex"), input: normaliseCase(input), problems })
 }
 
-/** Names of policies are in capitals in GraphQL, in small letters in JSON: seed files may have either. */
-const spelt = (input: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> => {
+/** Seed files may write the buffer and gate types in upper or lower case. */
+const normaliseCase = (input: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> => {
   const { buffer, gate } = input
   return {
     ...input,
@@ -94,10 +96,10 @@ const WORDS = new Map(
 
 const seedWords = (message: string): string => message.replaceAll(/\w+/g, (word) => WORDS.get(word) ?? word)
 
-/** A problem in the words of a seed file. */
+/** Rewrites a problem to use the snake_case keys of seed files. */
 export const seedProblem = ({ path, message }: Problem): Problem => {
   const [field = ""] = path.split(".", 1)
-  // Elsewhere, and in an expression, a word like these is a person's own.
+  // In other fields and in expressions, such words are the user's and must not be rewritten.
   const isOurs = (Object.hasOwn(NAMES, field) && path !== "gate.by") || message.startsWith("is not a known key")
   return { path: seedPath(path), message: isOurs ? seedWords(message) : message }
 }

@@ -1,20 +1,20 @@
 import { Effect, Schedule, type Scope } from "effect"
 import type { SinkRegistry } from "./sink-registry.ts"
 
-/** Pauses sinks for all networks and processes, and lets them go on. */
+/** Pauses and resumes sinks, for all networks and processes. */
 export interface SinkPauses<E> {
-  /** Stores it. To be called within `exclusively`; one that is paused already keeps its reason. */
+  /** Stores a pause, or null to resume. An already paused sink keeps its reason. Call it within `exclusively`. */
   readonly set: (sink: string, paused: string | null) => Effect.Effect<void, E>
-  /** Pauses a sink whose receiver says that it is gone: here at once, and stored as soon as the database takes it. */
+  /** Pauses a sink whose receiver is gone. This applies here immediately, and is stored as soon as possible. */
   readonly gone: (sink: string, reason: string) => Effect.Effect<void>
-  /** Takes up what is stored. */
-  readonly takeUp: (sink: string, paused: string | null) => void
+  /** Applies a pause state that was read from the database. */
+  readonly sync: (sink: string, paused: string | null) => void
 }
 
 /**
  * @param store stores a pause
- * @param exclusively runs a change without another one in between
- * @param scope what is stored later lives in it
+ * @param exclusively serialises changes
+ * @param scope owns the fibers that store pauses in the background
  */
 export const makeSinkPauses = <E, F>(
   sinks: SinkRegistry,
@@ -22,7 +22,7 @@ export const makeSinkPauses = <E, F>(
   exclusively: (change: Effect.Effect<void, E>) => Effect.Effect<void, F>,
   scope: Scope.Scope,
 ): SinkPauses<E> => {
-  /** Pauses that hold here and are not stored yet. */
+  /** Pauses that are in effect here but not stored yet. */
   const unstored = new Set<string>()
 
   const set = Effect.fnUntraced(function* (sink: string, paused: string | null) {
@@ -33,7 +33,7 @@ export const makeSinkPauses = <E, F>(
     handle.pause(why)
   })
 
-  /** Unless it was resumed or deleted meanwhile. */
+  /** Stores the pause, unless the sink was resumed or deleted meanwhile. */
   const storeGone = (sink: string, reason: string) =>
     exclusively(
       Effect.suspend(() => {
@@ -52,7 +52,7 @@ export const makeSinkPauses = <E, F>(
       if (handle.paused !== null || sinks.get(sink) === undefined) return
       unstored.add(sink)
       handle.pause(reason)
-      yield* Effect.logError(`sink ${sink} is paused, its receiver is gone: ${reason}; resumeSink lets it go on`)
+      yield* Effect.logError(`sink ${sink} is paused, its receiver is gone: ${reason}; call resumeSink to resume it`)
       const stored = storeGone(sink, reason).pipe(
         Effect.catch((error) =>
           Effect.logWarning(`the pause of sink ${sink} is not stored yet; trying again`, error).pipe(
@@ -61,9 +61,9 @@ export const makeSinkPauses = <E, F>(
         ),
       )
       yield* Effect.forkIn(stored, scope)
-      // The pause interrupts whoever found out: it is on its way into the database all the same.
+      // Pausing interrupts the calling worker, but the pause must still be stored.
     }, Effect.uninterruptible),
-    takeUp: (sink, paused) => {
+    sync: (sink, paused) => {
       if (!unstored.has(sink)) sinks.handle(sink).pause(paused)
     },
   }

@@ -16,19 +16,19 @@ interface SinkEntry {
   files: SecretFiles
 }
 
-/** The sinks of this process: their definitions and what the workers of all networks deliver through. */
+/** The sinks of this process: their definitions, and the handles that all networks deliver through. */
 export interface SinkRegistry {
   readonly all: () => ReadonlyArray<Stored<SinkDefinition>>
   readonly get: (id: string) => Stored<SinkDefinition> | undefined
-  /** A handle for any id: that of an unknown sink waits until the sink is put. */
+  /** Works for any id. The handle of an unknown sink waits until that sink is created. */
   readonly handle: (id: string) => SinkHandle
-  /** The longest that one attempt of any of them may take, in ms. */
+  /** The largest attempt timeout of all sinks. */
   readonly longestAttemptMs: () => number
-  /** Builds the sink, and answers what swaps it in; one that cannot be built leaves a handle with its error. */
+  /** Builds the sink and returns the effect that swaps it in. If building fails, the handle gets the error. */
   readonly build: (stored: Stored<SinkDefinition>) => Effect.Effect<Effect.Effect<void>>
   /** Builds the sink and swaps it in. */
   readonly put: (stored: Stored<SinkDefinition>) => Effect.Effect<void>
-  /** The FAILED sinks of which a secret file has changed since they were built. */
+  /** The FAILED sinks whose secret files have changed since they were built. */
   readonly failedWithNewSecrets: Effect.Effect<ReadonlyArray<string>>
   readonly remove: (id: string) => Effect.Effect<void>
 }
@@ -63,8 +63,8 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return
   const secrets = yield* Secrets
   const parent = yield* Effect.scope
   const entries = new Map<string, SinkEntry>()
-  /** Handles of sinks that rows name but no resource does (yet). */
-  const orphans = new Map<string, SinkHandle>()
+  /** Handles of sinks that have deliveries but no definition. */
+  const missingHandles = new Map<string, SinkHandle>()
 
   const build = Effect.fnUntraced(function* (stored: Stored<SinkDefinition>) {
     const { definition } = stored
@@ -91,8 +91,8 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return
     const { definition } = stored
     const entry = entries.get(definition.id)
     if (entry === undefined) {
-      const handle = orphans.get(definition.id) ?? new SinkHandle(null, null)
-      orphans.delete(definition.id)
+      const handle = missingHandles.get(definition.id) ?? new SinkHandle(null, null)
+      missingHandles.delete(definition.id)
       entries.set(definition.id, { stored, handle, scope, files })
       handle.replace(runtime, error, definition.buffer === "DURABLE")
       return
@@ -109,11 +109,11 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return
     all: () => [...entries.values()].map(({ stored }) => stored),
     get: (id) => entries.get(id)?.stored,
     handle: (id) => {
-      const existing = entries.get(id)?.handle ?? orphans.get(id)
+      const existing = entries.get(id)?.handle ?? missingHandles.get(id)
       if (existing !== undefined) return existing
-      const orphan = SinkHandle.missing(id)
-      orphans.set(id, orphan)
-      return orphan
+      const handle = SinkHandle.missing(id)
+      missingHandles.set(id, handle)
+      return handle
     },
     longestAttemptMs: () =>
       Math.max(0, ...[...entries.values()].map(({ handle }) => handle.runtime?.sink.timeoutMs ?? 0)),
@@ -127,7 +127,7 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return
       const entry = entries.get(id)
       if (entry === undefined) return
       entries.delete(id)
-      orphans.set(id, entry.handle)
+      missingHandles.set(id, entry.handle)
       entry.handle.remove(id)
       entry.handle.pause(null)
       yield* Scope.close(entry.scope, Exit.void)

@@ -6,7 +6,7 @@ import type { Match } from "../model/sink-event.ts"
 export type NetworkState = "STARTING" | "RUNNING" | "DRAINING" | "INVALIDATING" | "PAUSED" | "FAILED" | "STANDBY"
 export type SinkState = "RUNNING" | "PAUSED" | "FAILED"
 
-/** A network with what it does at present. Sensitive config fields are masked. */
+/** A network with its current state. Sensitive config fields are masked. */
 export interface NetworkView extends NetworkDefinition {
   readonly config: JsonObject
   readonly revision: string
@@ -45,7 +45,7 @@ export interface SinkView extends SinkDefinition {
   readonly error: string | null
 }
 
-/** A match with its place, as queries and tests of monitors show it. */
+/** A match with its cursor and time, as returned by queries and `testMonitor`. */
 export interface MatchView extends Match {
   readonly cursor: Cursor
   readonly time: number | null

@@ -7,7 +7,7 @@ import type { Announcements } from "./hub.ts"
 
 type Views = readonly [CheckpointView, ...Array<CheckpointView>]
 
-/** One reader of checkpoints: at the first pull the present ones from storage, then the newest of those that advanced. */
+/** Pulls checkpoints for one subscriber: first the stored ones, then the latest of each network that has advanced. */
 export const checkpointPull = (
   announcements: Announcements,
   network: string | undefined,
@@ -19,7 +19,7 @@ export const checkpointPull = (
   const isNews = (view: CheckpointView): boolean => {
     const known = last.get(view.network)
     if (known === undefined) return true
-    // The first one may have been read from storage before it was announced, and the one before it after that.
+    // Storage can be ahead of the announcements, so an older checkpoint may arrive after a newer one.
     const order = compareCursors(view.cursor, known.cursor)
     return order !== 0 && (order > 0 || view.updatedAt >= known.updatedAt)
   }
@@ -35,7 +35,7 @@ export const checkpointPull = (
   return Effect.gen(function* () {
     while (true) {
       const changed = announcements.changed.next
-      const views = (started ? advanced() : yield* presentCheckpoints(network)).filter(isNews)
+      const views = (started ? advanced() : yield* storedCheckpoints(network)).filter(isNews)
       started = true
       for (const view of views) last.set(view.network, view)
       const [first, ...rest] = views
@@ -45,7 +45,7 @@ export const checkpointPull = (
   })
 }
 
-const presentCheckpoints = Effect.fnUntraced(function* (network: string | undefined) {
+const storedCheckpoints = Effect.fnUntraced(function* (network: string | undefined) {
   const storage = yield* Storage
   const networks = network === undefined ? (yield* storage.feedStates()).map((state) => state.network) : [network]
   const views: Array<CheckpointView> = []

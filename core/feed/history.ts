@@ -8,8 +8,8 @@ import { matchView } from "./view.ts"
 const MAX_PAGE = 1000
 
 /**
- * A page of the matches that the feed holds and no retraction took back: one network after the other in the order of
- * their ids, each oldest first. The first page fixes the newest positions as the bound of all pages that follow it.
+ * A page of the feed's unretracted matches, ordered by network id and then oldest first. The first page records the
+ * newest positions, and later pages stop there.
  */
 export const matchesPage = Effect.fn("Feed.matches")(function* (request: MatchesRequest) {
   const storage = yield* Storage

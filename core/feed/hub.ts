@@ -3,7 +3,7 @@ import { compareCursors } from "../model/cursor.ts"
 import type { CheckpointView } from "../definitions/views.ts"
 import { Signal } from "./signal.ts"
 
-/** A checkpoint, and how far the feed of its network must have been read before it may be shown. */
+/** A checkpoint, and the feed position that a subscriber must reach before receiving it. */
 export interface Advance {
   readonly view: CheckpointView
   readonly after: number
@@ -11,7 +11,7 @@ export interface Advance {
   readonly version: number
 }
 
-/** The newest that is known of each network's feed and checkpoint. */
+/** The latest known feed position and checkpoint of each network. */
 export class Announcements {
   readonly newest = new Map<string, number>()
   readonly checkpoints = new Map<string, Advance>()
@@ -30,7 +30,7 @@ export class Announcements {
     this.changed.notify()
   }
 
-  /** Takes a checkpoint, unless it is the known one or an earlier one that was overtaken on its way here. */
+  /** Records a checkpoint, unless it is a duplicate or arrived out of order. */
   checkpoint(view: CheckpointView): void {
     const known = this.checkpoints.get(view.network)?.view
     if (known !== undefined) {
@@ -44,20 +44,17 @@ export class Announcements {
 }
 
 /**
- * Where the pipeline says that there is something new for the feed's readers. It never waits for a reader, and a call
- * that is missing costs only time: the feed looks for itself once a second.
+ * Lets pipelines notify the feed of new items. It never waits for a reader. A missed call only adds latency, because
+ * the feed also polls once per second.
  */
 export class FeedHub extends Context.Service<
   FeedHub,
   {
-    /**
-     * After a commit that wrote feed items: the network's newest position. Also once after a claim, with the position
-     * that the pipeline's row has.
-     */
+    /** Reports a network's newest position. Call it after each commit of feed items, and once after a claim. */
     readonly shown: (network: string, position: number) => Effect.Effect<void>
-    /** After a checkpoint was written; where one commit wrote both, after `shown`. */
+    /** Reports a stored checkpoint. If the same commit wrote feed items, call `shown` first. */
     readonly checkpoint: (view: CheckpointView) => Effect.Effect<void>
-    /** For the feed. */
+    /** The state that the feed reads. */
     readonly announcements: Announcements
   }
 >()("blockwatcher/FeedHub") {

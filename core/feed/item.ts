@@ -5,7 +5,7 @@ export type FeedItem = MatchEmitted | MatchRetracted | CheckpointAdvanced
 
 export interface MatchEmitted {
   readonly _tag: "MatchEmitted"
-  /** Opaque; pass it as `after` to continue behind this item. */
+  /** Opaque; pass it as `after` to continue after this item. */
   readonly position: string
   readonly network: string
   readonly match: MatchView
@@ -36,22 +36,22 @@ export interface FeedRequest {
   readonly network?: string
   readonly monitor?: string
   readonly kinds: ReadonlyArray<FeedItem["_tag"]>
-  /** null is from now, `"0"` the oldest kept, else the `position` of an item. */
+  /** Where to start: null for now, `"0"` for the oldest retained item, or an item's `position`. */
   readonly after: string | null
 }
 
 export interface MatchesRequest {
   readonly network?: string
   readonly monitor?: string
-  /** At least 1; more than 1000 are read as 1000. */
+  /** The page size, clamped to 1 to 1000. */
   readonly first: number
-  /** null and `"0"` are the oldest kept, else the cursor of a page or the `position` of an item. */
+  /** Where to start: null or `"0"` for the oldest retained match, a page's cursor, or an item's `position`. */
   readonly after: string | null
 }
 
 export interface MatchPage {
   readonly items: ReadonlyArray<{ readonly cursor: string; readonly match: MatchView }>
   readonly hasNextPage: boolean
-  /** Behind the last item; on the last page the bound that the first page fixed: a subscription may follow from it. */
+  /** The cursor after the last item. A subscription can continue from that of the last page without a gap. */
   readonly endCursor: string
 }

@@ -3,25 +3,25 @@ import type { Advance } from "./hub.ts"
 import { Signal } from "./signal.ts"
 import { SharedItem } from "./view.ts"
 
-/** The payloads that are held, in UTF-16 code units. */
+/** The limit of the total payload size, in UTF-16 code units. */
 const SIZE_LIMIT = 8 * 1024 * 1024
 
 /**
- * The newest items of all networks in one order, as the shared reader read them: a ring in memory, bounded by number
- * and size. Entries are numbered from 0 on; those from `start` to before `end` are held.
+ * A ring buffer of the newest feed items of all networks, bounded by count and size. Entries are numbered from 0, and
+ * it holds those from `start` up to but excluding `end`.
  *
- * Of each network the ring holds, without a gap, what lies behind its floor and not behind its `read`. So who has read
- * every network at least up to its floor can go on from `start`, and pass over what it knows.
+ * For each network it holds every item after its floor, up to its `read` position. A subscriber that has reached every
+ * floor can therefore continue at `start` and skip what it has already seen.
  */
 export class LiveLog {
   /** How far each network was read. */
   readonly read = new Map<string, number>()
-  /** The position of the newest item of each network that is no longer held; 0 for a network that it does not name. */
+  /** The position of each network's newest evicted item. An absent network counts as 0. */
   readonly floors = new Map<string, number>()
-  /** The newest checkpoint of each network all of whose items were read. */
+  /** Each network's newest checkpoint whose items have all been read. */
   readonly checkpoints = new Map<string, Advance>()
   readonly changed = new Signal()
-  /** How many subscriptions run; without one nothing needs to be read. */
+  /** The number of open subscriptions. With none, nothing needs to be read. */
   subscribers = 0
 
   readonly #capacity: number
@@ -47,7 +47,7 @@ export class LiveLog {
     return this.#ring[index % this.#capacity]!
   }
 
-  /** Appends what follows in a network, which is then read up to `upTo`. */
+  /** Appends a network's next items and marks it as read up to `upTo`. */
   append(network: string, items: ReadonlyArray<StoredFeedItem>, upTo: number): void {
     for (const item of items) {
       if (this.#end - this.#start === this.#capacity) this.#evict()
@@ -59,7 +59,7 @@ export class LiveLog {
     this.read.set(network, upTo)
   }
 
-  /** Lets all entries go and counts the networks as read up to these positions. */
+  /** Evicts all entries and marks the networks as read up to these positions. */
   skipTo(positions: ReadonlyMap<string, number>): void {
     while (this.#start < this.#end) this.#evict()
     for (const [network, position] of positions) {

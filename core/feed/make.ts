@@ -10,7 +10,7 @@ import { aheadOf, decodePosition, type ItemFilter, newestOf, type Positions, sta
 import { runPoller, runReader } from "./reader.ts"
 import { type Acceptance, Subscription } from "./subscription.ts"
 
-/** In items: what the log shared by live readers holds, and a page read from storage. */
+/** The capacity of the live log and the size of a page from storage, in items. */
 export interface FeedLimits {
   readonly log: number
   readonly page: number

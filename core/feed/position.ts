@@ -1,22 +1,22 @@
 import type { FeedState } from "../storage/feed-item.ts"
 import { InvalidPosition, StalePosition } from "../definitions/error.ts"
 
-/** The position of the last item of each network that was read. A network that it does not name is read from its oldest. */
+/** The last position read in each network. An absent network is read from its oldest item. */
 export type Positions = ReadonlyMap<string, number>
 
-/** What a token holds. */
+/** A decoded position. */
 export interface Token {
   readonly positions: Positions
-  /** In the cursors of a page: where the paging ends. */
+  /** Only in page cursors: where paging ends. */
   readonly bound: Positions | null
 }
 
 const VERSION = 1
 
-/** The token that stands for the oldest item that is kept. */
+/** The token for the oldest retained item. */
 export const OLDEST = "0"
 
-/** Makes a token that is accepted where the `network` argument is the same (undefined: all networks). */
+/** Encodes a token. It is valid only with the same `network` argument (undefined: all networks). */
 export const encodePosition = (network: string | undefined, positions: Positions, bound?: Positions): string => {
   const parts: Array<unknown> = [VERSION, network ?? null, Object.fromEntries(positions)]
   if (bound !== undefined) parts.push(Object.fromEntries(bound))
@@ -35,7 +35,7 @@ export const decodePosition = (text: string, network: string | undefined): Token
   const token = parts === null ? null : parseToken(parts)
   if (token === null)
     return new InvalidPosition({
-      reason: 'this is no position of the feed: pass the position of an item, or "0" for the oldest kept',
+      reason: 'this is not a position of the feed: pass the position of an item, or "0" for the oldest kept',
     })
   if (token.network !== (network ?? null))
     return new InvalidPosition({
@@ -78,7 +78,7 @@ const parsePositions = (json: unknown): Positions | null => {
 export const newestOf = (states: ReadonlyArray<FeedState>): Map<string, number> =>
   new Map(states.map((state) => [state.network, state.position]))
 
-/** Refuses positions that are ahead of what the feed has given out: they come from another database. */
+/** Refuses positions beyond the end of the feed, which must come from another database. */
 export const aheadOf = (positions: Positions, states: ReadonlyArray<FeedState>): InvalidPosition | null => {
   const state = states.find(({ network, position }) => (positions.get(network) ?? 0) > position)
   return state === undefined
@@ -90,7 +90,7 @@ export const aheadOf = (positions: Positions, states: ReadonlyArray<FeedState>):
       })
 }
 
-/** What a request shows, in the words of storage. */
+/** A request's filter, in storage's terms. */
 export interface ItemFilter {
   readonly network?: string
   readonly monitor?: string
@@ -98,8 +98,8 @@ export interface ItemFilter {
 }
 
 /**
- * Whether an item that the filter would show was trimmed behind one of the positions. The token in the error keeps the
- * positions that are still good, and reads the other networks from their oldest.
+ * Returns an error if an item that passes the filter was trimmed after one of the positions. The error's token keeps
+ * the valid positions, and restarts the other networks at their oldest item.
  */
 export const staleness = (
   positions: Positions,

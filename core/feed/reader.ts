@@ -4,7 +4,7 @@ import { persistently } from "../delivery/repeat-forever.ts"
 import type { Announcements } from "./hub.ts"
 import type { LiveLog } from "./live-log.ts"
 
-/** Reads what is new once for all subscribers, whenever something is announced. Never ends. */
+/** Reads new items into the live log after each announcement, once for all subscribers. Never ends. */
 export const runReader = (
   announcements: Announcements,
   log: LiveLog,
@@ -16,7 +16,7 @@ export const runReader = (
     yield* changed
   }).pipe(persistently("read the feed"))
 
-/** What is announced while this runs belongs to the next round, so that no network or checkpoint is put off for ever. */
+/** Announcements during a round wait for the next one, so that a busy network cannot starve the others. */
 const readNew = Effect.fnUntraced(function* (announcements: Announcements, log: LiveLog, page: number) {
   const storage = yield* Storage
   const targets = new Map(announcements.newest)
@@ -24,10 +24,10 @@ const readNew = Effect.fnUntraced(function* (announcements: Announcements, log: 
   if (log.subscribers === 0) {
     log.skipTo(targets)
   } else {
-    let behind = Array.from(targets).filter(([network, upTo]) => upTo > (log.read.get(network) ?? 0))
-    while (behind.length > 0) {
-      const further: typeof behind = []
-      for (const [network, upTo] of behind) {
+    let lagging = Array.from(targets).filter(([network, upTo]) => upTo > (log.read.get(network) ?? 0))
+    while (lagging.length > 0) {
+      const further: typeof lagging = []
+      for (const [network, upTo] of lagging) {
         const after = log.read.get(network) ?? 0
         const items = yield* storage.feedPage({ network, kinds: ["match", "retracted"], after, upTo, limit: page })
         const full = items.length === page
@@ -35,7 +35,7 @@ const readNew = Effect.fnUntraced(function* (announcements: Announcements, log: 
         if (full) further.push([network, upTo])
       }
       log.changed.notify()
-      behind = further
+      lagging = further
     }
   }
   let advanced = false
@@ -48,8 +48,8 @@ const readNew = Effect.fnUntraced(function* (announcements: Announcements, log: 
 })
 
 /**
- * Looks once a second for what nobody announced: other processes' writes. Checkpoints only while somebody waits for
- * them. Never ends.
+ * Polls once per second for unannounced writes, such as those of other processes. Checkpoints are polled only while
+ * there are subscribers. Never ends.
  */
 export const runPoller = (announcements: Announcements, wanted: () => boolean): Effect.Effect<never, never, Storage> =>
   Effect.gen(function* () {
@@ -63,4 +63,4 @@ export const runPoller = (announcements: Announcements, wanted: () => boolean): 
       announcements.shown(network, pipeline.feedPosition)
       announcements.checkpoint({ network, cursor: pipeline.checkpoint, updatedAt: pipeline.checkpointAt })
     }
-  }).pipe(persistently("look for new feed items"))
+  }).pipe(persistently("poll for new feed items"))

@@ -1,9 +1,6 @@
 import { Deferred, Effect } from "effect"
 
-/**
- * Wakes all that wait. Take `next` before looking at what it announces, then wait for it: what happens in between is
- * not missed.
- */
+/** Wakes all waiters. To avoid missing a notification, get `next` first, then check the state, then wait. */
 export class Signal {
   #next = Deferred.makeUnsafe<void>()
 

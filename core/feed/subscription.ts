@@ -7,7 +7,7 @@ import type { LiveLog } from "./live-log.ts"
 import { encodePosition, type ItemFilter, type Positions, staleness, wouldShow } from "./position.ts"
 import { SharedItem } from "./view.ts"
 
-/** Where a subscription begins, as it was fixed when it was accepted. */
+/** Where a subscription starts, fixed at the time it was opened. */
 export interface Acceptance {
   readonly positions: Positions
   /** Checkpoint advances with a higher version are shown; null shows none. */
@@ -15,20 +15,20 @@ export interface Acceptance {
 }
 
 /**
- * One reader of the feed. It reads from the shared log while that holds all that comes next, else pages from storage.
- * Nothing is queued for it: a reader that is slow, or rests, costs nothing and holds up nobody.
+ * One subscriber. It reads from the live log if that holds all its next items, and otherwise pages through storage.
+ * Nothing is queued for it, so a slow subscriber uses no memory and delays no one.
  */
 export class Subscription {
   readonly #log: LiveLog
   readonly #filter: ItemFilter
   readonly #page: number
-  /** How far each network was read: shown or passed over. */
+  /** How far each network was read, including filtered items. */
   readonly #positions: Map<string, number>
-  /** The token of the last item that was shown, at first that of the acceptance. */
+  /** The token of the last item returned, initially that of the start. */
   #token: string
   /** The next entry of the log, or null while pages are read from storage. */
   #next: number | null = null
-  /** Whose page was read last, so that networks take turns. */
+  /** The network of the last page, for round-robin reading. */
   #turn = ""
   readonly #checkpointsAfter: number | null
   readonly #checkpointsSeen = new Map<string, number>()
@@ -60,7 +60,7 @@ export class Subscription {
     return this.#filter.network === undefined || this.#filter.network === network
   }
 
-  /** Decides where to go on: in the log when nothing is missing there, else in storage. */
+  /** Switches to the live log if there is no gap before it, and otherwise to storage. */
   #join(): void {
     if (this.#next !== null && this.#next < this.#log.start) this.#next = null
     if (this.#next !== null) return
@@ -77,7 +77,7 @@ export class Subscription {
     return items
   }
 
-  /** Passes an item, and shows it if it is new to this subscription and its filter lets it through. */
+  /** Advances past an item, and adds it to `items` if it is new and passes the filter. */
   #take(item: SharedItem, items: Array<FeedItem>): void {
     const { network, position } = item.stored
     if (!this.#concerns(network) || position <= (this.#positions.get(network) ?? 0)) return
@@ -91,7 +91,7 @@ export class Subscription {
   #pageFromStorage = Effect.fnUntraced({ self: this }, function* (this: Subscription) {
     const storage = yield* Storage
     const items: Array<FeedItem> = []
-    const network = this.#nextBehind()
+    const network = this.#nextLagging()
     if (network === undefined) return items
     this.#turn = network
     const upTo = this.#log.read.get(network)!
@@ -107,7 +107,7 @@ export class Subscription {
         ...(monitor === undefined ? {} : { monitor }),
       })
       if (after !== undefined) {
-        // Read behind the page: what was trimmed before the page was read is told by these states.
+        // Checked after reading the page, so that a concurrent trim cannot go unnoticed.
         const stale = staleness(this.#positions, this.#filter, yield* storage.feedStates(network))
         if (stale !== null) return yield* stale
       }
@@ -118,16 +118,16 @@ export class Subscription {
     return items
   })
 
-  /** The first network behind the one that had its turn, in the order of their ids, that is not read up to the log's end. */
-  #nextBehind(): string | undefined {
-    const behind = Array.from(this.#log.read)
+  /** The next network, round robin by id, that this subscriber has not read to the end. */
+  #nextLagging(): string | undefined {
+    const lagging = Array.from(this.#log.read)
       .filter(([network, upTo]) => this.#concerns(network) && (this.#positions.get(network) ?? 0) < upTo)
       .map(([network]) => network)
       .toSorted()
-    return behind.find((network) => network > this.#turn) ?? behind[0]
+    return lagging.find((network) => network > this.#turn) ?? lagging[0]
   }
 
-  /** Shows the newest checkpoint of each network whose items have all been passed, once. */
+  /** Adds each network's newest checkpoint once, after all the items before it. */
   #addCheckpoints(items: Array<FeedItem>): void {
     if (this.#checkpointsAfter === null) return
     for (const [network, { view, after, version }] of this.#log.checkpoints) {

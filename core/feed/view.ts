@@ -3,13 +3,12 @@ import type { MatchItem, StoredFeedItem } from "../storage/feed-item.ts"
 import type { MatchView } from "../definitions/views.ts"
 import type { FeedItem } from "./item.ts"
 
-/** A match as it is shown, from its stored payload. */
 export const matchView = (item: MatchItem): MatchView => {
   const { id, monitor, network, event } = JSON.parse(item.payload) as Match
   return { id, monitor, network, event, cursor: item.cursor, time: item.time }
 }
 
-/** A stored item that is shown to several subscribers: its payload is parsed once, when the first one needs it. */
+/** A stored item that subscribers share, so that its payload is parsed only once. */
 export class SharedItem {
   readonly stored: StoredFeedItem
   #match: MatchView | null = null

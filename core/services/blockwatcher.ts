@@ -38,24 +38,24 @@ export interface Health {
     readonly id: string
     readonly state: NetworkState
     readonly error: string | null
-    /** Sinks that are owed deliveries, as of a few seconds ago, and how long the oldest waits. */
+    /** The size and age of each sink's backlog, as of a few seconds ago. */
     readonly owes: ReadonlyArray<{ readonly sink: string; readonly deliveries: number; readonly oldestSeconds: number }>
     /** Sinks whose receivers may hold orphaned matches, as of a few seconds ago; absent if there are none. */
     readonly orphans?: ReadonlyArray<Orphans>
   }>
   readonly sinks: ReadonlyArray<{ readonly id: string; readonly state: SinkState; readonly error: string | null }>
-  /** Why the database does not answer at present, or null. */
+  /** Why the database is unavailable, or null. */
   readonly storage: string | null
 }
 
-/** What a runtime is made of. */
+/** The options of `Blockwatcher.layer`. */
 export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = never> {
   readonly storage: Layer.Layer<Storage, E>
   /** Plugins of the host program. */
   readonly plugins?: ReadonlyArray<Plugin>
-  /** Folders of plugins, loaded beside them. */
+  /** Folders to load more plugins from. */
   readonly pluginDirectories?: ReadonlyArray<string | URL>
-  /** Definitions in camelCase that are put at the start, in one transaction; what they do not name stays as stored. */
+  /** Definitions in camelCase, stored in one transaction at start-up. Other stored resources are left alone. */
   readonly resources?: {
     readonly networks?: ReadonlyArray<object>
     readonly monitors?: ReadonlyArray<object>
@@ -63,17 +63,17 @@ export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = ne
   }
   /** Seed files, applied at the start before anything runs. */
   readonly seeds?: ReadonlyArray<SeedFile>
-  /** Where sources and sinks may dial; public and loopback addresses unless set. */
+  /** The addresses that sources and sinks may connect to. Default: public and loopback. */
   readonly egress?: EgressPolicy
   readonly settings?: Partial<EngineSettings>
   /**
-   * Durable actions of the program: each runs once per event that it is subscribed to. As long as there are any, there is a
-   * sink `actions`, which monitors name to be heard by them.
+   * The program's durable actions. Each runs once per event that it subscribes to. If there are any, the sink `actions`
+   * exists, and monitors list it to send their matches to them.
    */
   readonly actions?: ReadonlyArray<A>
-  /** The database that the actions write; the runtime's own, without entities of the program, unless set. */
+  /** The database that actions write to. Default: the runtime's own, without program entities. */
   readonly eventStore?: Layer.Layer<EventStore, E2, R2>
-  /** No network runs before this succeeds; until then definitions can be read and changed. At once unless set. */
+  /** Networks start only after this succeeds. Definitions can be read and changed before that. */
   readonly startAfter?: Effect.Effect<void>
 }
 
@@ -81,7 +81,7 @@ export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = ne
 export class Blockwatcher extends Context.Service<
   Blockwatcher,
   {
-    /** A short look at what runs: for health checks. Never fails. */
+    /** A quick status summary for health checks. Never fails. */
     readonly health: Effect.Effect<Health>
   }
 >()("blockwatcher/Blockwatcher") {
@@ -125,14 +125,14 @@ export class Blockwatcher extends Context.Service<
     })
     const eventStore: Layer.Layer<EventStore, E2 | StorageError, R2 | Storage> = options.eventStore ?? noEntities
     const runtime = actions.pipe(
-      // Given out, so that the program reaches its entities where they stand in the runtime's database.
+      // Exposed, so that the program can query its entities in the runtime's database.
       Layer.provideMerge(eventStore),
-      // They begin when the networks have begun, and end before them.
+      // Actions start after the networks and stop before them.
       Layer.provideMerge(started),
       Layer.provide(foundation),
     )
-    // Fresh, so that two runtimes in one program share nothing. That a program's event store needs nothing of the runtime
-    // but its storage is not seen from here.
+    // Fresh, so that two runtimes in one program share nothing. The cast is needed because TypeScript cannot tell that
+    // Storage is the only runtime service in the generic R2.
     return Layer.fresh(runtime) as Layer.Layer<
       Layer.Success<typeof runtime>,
       Layer.Error<typeof runtime>,
@@ -141,7 +141,7 @@ export class Blockwatcher extends Context.Service<
   }
 }
 
-/** A program without entities prepares nothing, so that this cannot fail. */
+/** Without entities there is nothing to prepare, so `PrepareFailed` cannot happen. */
 const noEntities = EventStore.layerRuntime({ entities: [], discovery: { warnWhenNoEntities: false } }).pipe(
   Layer.catchTag("PrepareFailed", (failed) => Layer.effect(EventStore, Effect.die(failed))),
 )
@@ -196,7 +196,7 @@ const start = Effect.fnUntraced(function* (
       )
   return Blockwatcher.of({
     health: Effect.gen(function* () {
-      // A probe is answered in time, whatever the database does.
+      // A health check must return in time even if the database hangs.
       const answer = yield* storage
         .pipeline("")
         .pipe(Effect.timeoutOrElse({ duration: HEALTH_WAIT, orElse: () => Effect.fail(noAnswer) }), Effect.result)

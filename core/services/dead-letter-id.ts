@@ -2,7 +2,7 @@ import type { DeadLetterRow } from "../storage/dead-letter.ts"
 
 const encode = (text: string): string => Buffer.from(text).toString("base64url")
 
-/** The number at the end of a token that begins so; null if nothing here made the token. */
+/** The number after `prefix` in an encoded token; null if the token is malformed. */
 const numberIn = (token: string, prefix: string): number | null => {
   const value = Number(Buffer.from(token, "base64url").toString().slice(prefix.length))
   return Number.isSafeInteger(value) && value >= 0 && encode(`${prefix}${value}`) === token ? value : null
@@ -14,7 +14,7 @@ const prefixOf = (network: string): string => `letter:${network}:`
 export const deadLetterId = ({ network, seq }: Pick<DeadLetterRow, "network" | "seq">): string =>
   encode(`${prefixOf(network)}${seq}`)
 
-/** What an id stands for; null if it is none. */
+/** Null for a malformed id. */
 export const parseDeadLetterId = (id: string): { readonly network: string; readonly seq: number } | null => {
   const [, network] = Buffer.from(id, "base64url").toString().split(":")
   if (network === undefined) return null
@@ -22,8 +22,8 @@ export const parseDeadLetterId = (id: string): { readonly network: string; reado
   return seq === null ? null : { network, seq }
 }
 
-/** The cursor behind a letter, by its place in the order of dying. */
+/** A page cursor. `died` numbers dead letters in the order of their creation. */
 export const deadLetterCursor = (died: number): string => encode(`died:${died}`)
 
-/** The place that a cursor stands for; null if it is none. */
+/** Null for a malformed cursor. */
 export const parseDeadLetterCursor = (cursor: string): number | null => numberIn(cursor, "died:")

@@ -16,7 +16,7 @@ export interface DeadLetter extends DeadLetterRow {
   /** Opaque and stable. */
   readonly id: string
   readonly replayable: boolean
-  /** The error code that a replay would answer: `CONFLICT` while its sink takes nothing, or while it is being replayed. */
+  /** The error code that a replay would return. `CONFLICT` while its sink is unavailable or a replay is running. */
   readonly whyNot: NoReplay | "CONFLICT" | null
 }
 
@@ -30,7 +30,7 @@ export interface DeadLetterPage {
 }
 
 export interface DeadLettersRequest extends LetterFilter {
-  /** At least 1; more than 1000 are read as 1000. */
+  /** The page size, clamped to 1 to 1000. */
   readonly first: number
   /** The cursor of an item, or null for the oldest. */
   readonly after: string | null
@@ -39,55 +39,57 @@ export interface DeadLettersRequest extends LetterFilter {
 /** How a replay ended. */
 export interface DeadLetterReplay {
   readonly delivered: boolean
-  /** As it is kept when the replay failed. */
+  /** The updated dead letter, if the replay failed. */
   readonly deadLetter: DeadLetter | null
 }
 
-/** What became of the letters of a bulk replay. */
+/** The result of a bulk replay. */
 export interface ReplayCounts extends Omit<BulkOutcome, "end"> {
   /**
-   * Behind the last letter that was chosen, or before the first of them that was left as it was; null when none that can be
-   * sent is left behind it.
+   * Where to continue: after the last dead letter selected, or before the first selected one that was skipped. Null if
+   * no replayable ones follow.
    */
   readonly endCursor: string | null
 }
 
 type Change<A> = Effect.Effect<A, NotFound | Conflict | NotOwner | StorageError>
 
-/** Deliveries that used up their retries, kept in the order of dying until they are replayed or discarded. */
+/** Deliveries that failed permanently or used up their retries. They are kept until replayed or discarded. */
 export class DeadLetters extends Context.Service<
   DeadLetters,
   {
-    /** `NotFound` for a sink or monitor that neither exists nor has letters; so do the other operations. */
+    /**
+     * Oldest first. Like the other methods, fails with `NotFound` for an unknown sink or monitor without dead letters.
+     */
     readonly list: (
       request: DeadLettersRequest,
     ) => Effect.Effect<DeadLetterPage, NotFound | InvalidPosition | StorageError>
     /**
-     * Sends a letter again, as its sink is configured now and with all its retries; it is gone when the sink takes it.
-     * Replays of one network and sink go one after another, beside its deliveries; `Conflict` while the sink cannot take it.
+     * Sends a dead letter again with its sink's current config and full retries, and removes it on success. Replays run
+     * one at a time per network and sink, alongside normal deliveries. `Conflict` while the sink is unavailable.
      */
     readonly replay: (
       id: string,
     ) => Effect.Effect<DeadLetterReplay, NotReplayable | NotFound | Conflict | NotOwner | StorageError>
     /**
-     * Replays the oldest letters of a network behind the cursor `after`, as many as `first` (at least 1; more than 10,000 are
-     * read as 10,000). Letters that cannot be sent at present do not count in `first`; they, and those of a sink that turns
-     * out to be down, are left as they are.
+     * Replays a network's oldest `first` dead letters (clamped to 1 to 10,000) after the cursor `after`. Those that
+     * cannot be sent now are skipped and do not count towards `first`. If a sink turns out to be down, its remaining
+     * ones are skipped too.
      */
     readonly replayAll: (
       filter: DeadLetterFilter,
       first: number,
       after?: string | null,
     ) => Effect.Effect<ReplayCounts, NotFound | Conflict | InvalidPosition | NotOwner | StorageError>
-    /** No letter is replayed any more, until the runtime is built anew: for a host that is about to stop it. */
+    /** Stops all replays for the rest of this runtime's life. Call it before shutting down. */
     readonly endReplays: Effect.Effect<void>
-    /** Gives a letter up unsent. Its match is still taken back if the chain takes it back. */
+    /** Discards a dead letter without sending it. The sink still gets any later retraction of its match. */
     readonly discard: (id: string) => Change<void>
-    /** Gives up all letters that the filter shows; how many. */
+    /** Discards all dead letters that pass the filter, and returns how many. */
     readonly discardAll: (filter: LetterFilter) => Change<number>
     /**
-     * Owes a sink the retractions again that died there, in the order of dying; how many. Those of a match that stands again
-     * are left.
+     * Queues a sink's dead retractions again, oldest first, and returns how many. Skips those whose match is canonical
+     * again.
      */
     readonly offerRetractions: (network: string, sink: string) => Change<number>
   }
@@ -102,11 +104,11 @@ const MAX_PAGE = 1000
 
 const MAX_REPLAYS = 10_000
 
-/** Rows of one page or transaction: keeps it to a few ms. */
+/** Rows per page or transaction, which keeps each to a few ms. */
 const STEP = 256
 
 const badCursor = new InvalidPosition({
-  reason: "this is no cursor of the dead letters: pass the cursor of an item, or null to begin with the oldest",
+  reason: "this is not a dead-letter cursor: pass the cursor of an item, or null to begin with the oldest",
 })
 
 const placeOf = (after: string | null) => {
@@ -129,7 +131,7 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       ? Effect.void
       : Effect.fail(new NotFound({ resource: `network "${network}"`, known: [...catalog.networks.keys()].toSorted() }))
 
-  /** A name that neither a resource nor a letter has is a slip: it must not look as if there were no letters. */
+  /** Refuses unknown names, so that a typo does not look like an empty list. */
   const checkNames = Effect.fnUntraced(function* ({ network, sink, monitor }: DeadLetterFilter) {
     const counts = yield* storage.deadLetterCounts(network)
     if (counts.length === 0) yield* existing(network)
@@ -152,12 +154,12 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
 
   const refusalOf = (sink: string): string | null => sinkRefusal(sink, sinks.handle(sink))
 
-  const canTake = (sink: string): Effect.Effect<void, Conflict> => {
+  const requireAvailable = (sink: string): Effect.Effect<void, Conflict> => {
     const reason = refusalOf(sink)
     return reason === null ? Effect.void : Effect.fail(new Conflict({ reason }))
   }
 
-  /** Whether a replay of the letter is under way in this process. */
+  /** Whether this process is replaying a dead letter. */
   const isUnderWay = (network: string) =>
     tenureOf(network).pipe(
       Effect.map(({ replays }) => replays.isUnderWay),
@@ -170,7 +172,7 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       return { ...row, id: deadLetterId(row), replayable: whyNot === null, whyNot }
     })
 
-  /** Reads letters page by page, in the order of dying, until `onPage` has had enough. */
+  /** Reads dead letters page by page, oldest first, until `onPage` returns false. */
   const walk = Effect.fnUntraced(function* <E>(
     filter: LetterFilter,
     onPage: (rows: ReadonlyArray<DeadLetterRow>) => Effect.Effect<boolean, E>,
@@ -178,8 +180,8 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
     let after = 0
     while (true) {
       const page = yield* storage.deadLetters(filter, { after, limit: STEP })
-      const goesOn = yield* onPage(page)
-      if (!goesOn || page.length < STEP) return
+      const continues = yield* onPage(page)
+      if (!continues || page.length < STEP) return
       after = page.at(-1)!.died
       yield* Effect.yieldNow
     }
@@ -206,7 +208,7 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       const code = noReplay(letter)
       if (code !== null) return yield* new NotReplayable({ id, code })
       if (replays.isUnderWay(seq)) return yield* underWay(id)
-      yield* canTake(letter.sink)
+      yield* requireAvailable(letter.sink)
       const replayed = yield* replays.send(letter, byDefinition)
       switch (replayed._tag) {
         case "Delivered":
@@ -226,9 +228,9 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       const { replays } = yield* tenureOf(filter.network)
       const place = yield* placeOf(after)
       yield* checkNames(filter)
-      if (filter.sink !== undefined) yield* canTake(filter.sink)
+      if (filter.sink !== undefined) yield* requireAvailable(filter.sink)
       const what = { filter, after: place, first: Math.max(1, Math.min(first, MAX_REPLAYS)), refusalOf }
-      // Whoever asked for it may be gone long before it ends.
+      // Forked, so that the replay continues if the caller goes away.
       const { end, ...counts } = yield* Fiber.join(
         yield* Effect.forkIn(Effect.provideService(replayAll(replays, what), Storage, storage), scope),
       )
@@ -250,7 +252,7 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
     discardAll: Effect.fn("DeadLetters.discardAll")(function* (filter) {
       const { owner, replays } = yield* tenureOf(filter.network)
       yield* checkNames(filter)
-      // What dies meanwhile, nobody has seen yet.
+      // Limit it to the current count: the operator has not seen dead letters that arrive meanwhile.
       let left = yield* storage.deadLetterCount(filter)
       let discarded = 0
       yield* walk(filter, (page) => {
@@ -274,9 +276,9 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
     offerRetractions: Effect.fn("DeadLetters.offerRetractions")(function* (network, sink) {
       const { owner, offer } = yield* tenureOf(network)
       const handle = sinks.handle(sink)
-      // One that is FAILED takes them when it is put right, as it does what else is owed to it.
-      if (handle.isMissing || handle.paused !== null) yield* canTake(sink)
-      // A receiver that refuses them at once lets them die again while others are still to be offered.
+      // A FAILED sink is accepted: it sends them with the rest of its backlog once it is fixed.
+      if (handle.isMissing || handle.paused !== null) yield* requireAvailable(sink)
+      // Retractions can fail again while this loop runs, so stop at the first repeated one.
       const seen = new Set<number>()
       while (true) {
         const rows = yield* offer(storage.offerRetractions(owner, sink, STEP))
@@ -284,7 +286,7 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
         for (const { seq } of rows) seen.add(seq)
         if (rows.length < STEP || seen.size - before < rows.length) break
       }
-      yield* Effect.logInfo(`${seen.size} retractions are owed again on request`).pipe(
+      yield* Effect.logInfo(`${seen.size} retractions are queued again on request`).pipe(
         Effect.annotateLogs({ network, sink }),
       )
       return seen.size
@@ -300,4 +302,4 @@ const keyOf = (id: string) => {
 }
 
 const underWay = (id: string): Conflict =>
-  new Conflict({ reason: `dead letter "${id}" is being replayed; look again when that is over` })
+  new Conflict({ reason: `dead letter "${id}" is being replayed; check again when the replay has finished` })

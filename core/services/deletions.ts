@@ -9,20 +9,20 @@ import type { Stopped, Supervisors } from "../network/supervisors.ts"
 
 type Fault = Conflict | NotOwner | StaleResources | StorageError
 
-/** What must hold of a network that is to be deleted. */
+/** The preconditions for deleting a network. */
 export interface NetworkCheck {
   readonly exists: Effect.Effect<unknown, NotFound>
-  /** Fails while a monitor names it. */
-  readonly unnamed: Effect.Effect<void, Conflict>
+  /** Fails while a monitor uses it. */
+  readonly unused: Effect.Effect<void, Conflict>
 }
 
-/** Removes resources with what is owed for them: while nothing that runs goes on with rows that are taken away. */
+/** Deletes resources and their backlogs, making sure that no running pipeline still uses the deleted rows. */
 export interface Deletions {
-  /** To be called within `exclusively`. */
+  /** Call it within `exclusively`. */
   readonly deleteMonitor: (id: string, discard: boolean) => Effect.Effect<void, Fault>
-  /** To be called within `exclusively`. */
+  /** Call it within `exclusively`. */
   readonly deleteSink: (id: string, discard: boolean) => Effect.Effect<void, Fault>
-  /** Drains the network and removes it with all its rows; not to be called within `exclusively`. */
+  /** Drains the network and deletes it with all its rows. Do not call it within `exclusively`. */
   readonly deleteNetwork: (
     id: string,
     check: NetworkCheck,
@@ -33,7 +33,7 @@ export interface Deletions {
 const unfinished = (id: string) =>
   Effect.fail(
     new Conflict({
-      reason: `network "${id}" is not deleted: not all that it takes back is told yet; delete it again`,
+      reason: `network "${id}" is not deleted: it still has retractions to send; delete it again`,
     }),
   )
 
@@ -41,39 +41,39 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
   readonly catalog: Catalog
   readonly sinks: SinkRegistry
   readonly supervisors: Supervisors
-  /** Stores a change on top of what is known here. */
+  /** Stores a change, based on the version that this process knows. */
   readonly change: (changes: ResourceChanges) => Effect.Effect<unknown, StaleResources | StorageError>
   /** Runs a check and its change without another one in between. */
   readonly exclusively: <A, E>(
     change: Effect.Effect<A, E>,
   ) => Effect.Effect<A, Exclude<E, StaleResources> | Conflict | StorageError>
-  /** Runs what cannot be refused in its turn among the changes. */
-  readonly inTurn: <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  /** Runs an effect under the same lock as `exclusively`, without its retries. */
+  readonly withLock: <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<A, E>
 }): Effect.fn.Return<Deletions, never, Storage> {
   const storage = yield* Storage
-  const { catalog, sinks, supervisors, change, exclusively, inTurn } = options
+  const { catalog, sinks, supervisors, change, exclusively, withLock } = options
   const { refresh, between, ownedHere } = supervisors
 
-  /** Fails while rows are owed or dead letters kept, unless they are to be discarded. */
-  const owesNothing = Effect.fnUntraced(function* (
+  /** Fails if there are undelivered deliveries or dead letters, unless `discard` is set. */
+  const requireNoBacklog = Effect.fnUntraced(function* (
     label: string,
     by: Parameters<Storage["Service"]["debts"]>[0],
     discard: boolean,
   ) {
     const { owed, dead, actions } = yield* storage.debts(by)
     if (discard || owed + dead + actions === 0) return
-    const debts = [
-      ...(owed > 0 ? [`owes ${owed} deliveries`] : []),
+    const remaining = [
+      ...(owed > 0 ? [`has a backlog of ${owed} deliveries`] : []),
       ...(dead > 0 ? [`keeps ${dead} dead letters`] : []),
-      ...(actions > 0 ? [`has ${actions} deliveries to actions that are not over`] : []),
+      ...(actions > 0 ? [`has ${actions} unfinished action deliveries`] : []),
     ]
-    const still = by.monitor === undefined ? "" : " (retractions that it owes are sent all the same)"
-    const reason = `${label} still ${debts.join(" and ")}; delete it with discard: true to give them up${still}`
+    const still = by.monitor === undefined ? "" : " (its undelivered retractions are still sent)"
+    const reason = `${label} still ${remaining.join(" and ")}; delete it with discard: true to drop them${still}`
     return yield* new Conflict({ reason })
   })
 
-  /** Fails while a network has something to take back: who heard of it must hear of that first. */
-  const nothingTakenBack = Effect.fnUntraced(function* (id: string) {
+  /** Fails while a rollback or retraction is pending, because receivers would be left with orphaned matches. */
+  const requireNoRetractions = Effect.fnUntraced(function* (id: string) {
     if ((yield* storage.invalidation(id)) !== null) return yield* unfinished(id)
     for (const sink of yield* storage.owedSinks(id)) {
       const owed = yield* storage.owed(id, sink, { kind: "retracted", afterSeq: 0, limit: 1 })
@@ -85,11 +85,11 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
     const network = catalog.monitors.get(id)?.stored.definition.network
     const label = `monitor "${id}"`
     if (network === undefined || !discard) {
-      yield* owesNothing(label, { monitor: id }, discard)
+      yield* requireNoBacklog(label, { monitor: id }, discard)
       yield* change({ deleteMonitors: [id] })
     } else {
       yield* ownedHere(network)
-      // One that was starting may know only now that another runs the network.
+      // Checked again: a network that was starting may have found another owner meanwhile.
       const remove = Effect.suspend(() => change({ deleteMonitors: [id], discard: [{ monitor: id }] }))
       yield* between([network], Effect.andThen(ownedHere(network), remove))
     }
@@ -98,9 +98,9 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
   })
 
   const deleteSink = Effect.fnUntraced(function* (id: string, discard: boolean) {
-    // A batch that was matched before its monitor let go of the sink may be minted until the pipelines rest.
+    // Until the pipelines pause, they can still mint a batch that was matched while a monitor used the sink.
     const remove = Effect.gen(function* () {
-      yield* owesNothing(`sink "${id}"`, { sink: id }, discard)
+      yield* requireNoBacklog(`sink "${id}"`, { sink: id }, discard)
       for (const network of supervisors.networks()) {
         const { owed, dead } = yield* storage.debts({ network, sink: id })
         if (owed + dead > 0) yield* ownedHere(network)
@@ -111,21 +111,21 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
     yield* sinks.remove(id)
   })
 
-  const deleteNetwork = (id: string, { exists, unnamed }: NetworkCheck, discard: boolean) => {
-    const owes = owesNothing(`network "${id}"`, { network: id }, discard)
+  const deleteNetwork = (id: string, { exists, unused }: NetworkCheck, discard: boolean) => {
+    const noBacklog = requireNoBacklog(`network "${id}"`, { network: id }, discard)
     const begin = exclusively(
       Effect.andThen(
-        Effect.all([exists, unnamed, ownedHere(id), owes], { discard: true }),
+        Effect.all([exists, unused, ownedHere(id), noBacklog], { discard: true }),
         Effect.sync(() => catalog.deleting.add(id)),
       ),
     )
     const remove = Effect.fnUntraced(function* ({ finished, heldBy }: Stopped) {
-      // One that was starting may know only now that another runs it.
+      // A network that was starting may have found another owner meanwhile.
       if (heldBy !== null) return yield* new NotOwner({ network: id, holder: heldBy })
       if (!finished) return yield* unfinished(id)
       yield* exclusively(
-        // Another may have put a monitor on it.
-        Effect.all([unnamed, owes, nothingTakenBack(id)], { discard: true }).pipe(
+        // Another process may have added a monitor meanwhile.
+        Effect.all([unused, noBacklog, requireNoRetractions(id)], { discard: true }).pipe(
           Effect.andThen(Effect.suspend(() => change({ deleteNetworks: [id] }))),
           Effect.andThen(Effect.sync(() => catalog.networks.delete(id))),
         ),
@@ -133,14 +133,14 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
     })
     const end = Effect.suspend(() => {
       catalog.deleting.delete(id)
-      // A network that still exists runs on as if nothing had been asked.
+      // If the deletion failed, this restarts the network.
       return refresh([id])
     })
-    // Others make their changes while it drains. What the chain took back before is still told to those who heard of it.
+    // The drain runs outside the lock, so other changes can proceed. Pending retractions are still sent.
     return Effect.uninterruptible(
       begin.pipe(
         Effect.andThen(supervisors.stop(id, "finish")),
-        Effect.flatMap((stopped) => Effect.ensuring(remove(stopped), inTurn(end))),
+        Effect.flatMap((stopped) => Effect.ensuring(remove(stopped), withLock(end))),
         Effect.asVoid,
       ),
     )

@@ -15,23 +15,23 @@ import type { FeedHub } from "../feed/hub.ts"
 import { makeHolder } from "../storage/holder.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
 import { persistently } from "../delivery/repeat-forever.ts"
-import { monitorEntry, takeUpResources } from "../definitions/resource-sync.ts"
+import { monitorEntry, syncResources } from "../definitions/resource-sync.ts"
 import { makeSinkPauses } from "../definitions/sink-pauses.ts"
 import { makeSinkRegistry, type SinkRegistry } from "../definitions/sink-registry.ts"
 import { makeSupervisor, type Supervisor } from "../network/supervisor.ts"
 import { makeSupervisors } from "../network/supervisors.ts"
 
-/** Bounds of what is kept and of how long a stop may take. */
+/** The limits of retention, concurrency and shutdown. */
 export interface EngineSettings {
-  /** How far behind the checkpoint the journal reaches, in primaries (blocks). */
+  /** How many primaries (blocks) before the checkpoint the journal covers. */
   readonly journalDepth: number
-  /** Feed items that are kept for each network at least. */
+  /** The minimum number of feed items kept per network. */
   readonly feedRetention: number
   /** How long a drain may take, in ms. */
   readonly drainTimeoutMs: number
-  /** How many deliveries to actions this process runs at once; 0: it leaves them to others. */
+  /** How many action deliveries this process runs concurrently. 0 leaves them to other processes. */
   readonly actionConcurrency: number
-  /** How long the deliveries of matches to actions are kept when they are over, with their events, in ms. */
+  /** How long finished action deliveries and their events are kept. */
   readonly actionRetentionMs: number
 }
 
@@ -44,8 +44,8 @@ export const defaultSettings: EngineSettings = {
 }
 
 /**
- * What runs in this process: definitions, sinks, and one supervisor a network. Changes are made by one writer at a
- * time: stored first, then taken up here, then queued at the supervisors that they concern.
+ * What runs in this process: definitions, sinks, and one supervisor per network. One writer at a time makes a change:
+ * it is stored, then applied in memory, then queued at the affected supervisors.
  */
 export class Engine extends Context.Service<
   Engine,
@@ -55,31 +55,31 @@ export class Engine extends Context.Service<
     readonly activity: (network: string) => NetworkActivity | undefined
     readonly journalDepth: (network: string) => number
     /**
-     * Runs a check and the change that rests on it without another change in between. When another process was faster,
-     * its change is taken up and both run again.
+     * Runs a check and its change under the writer lock. If another process changed the resources first, reloads them
+     * and runs both again.
      */
     readonly exclusively: <A, E, R>(
       change: Effect.Effect<A, E, R>,
     ) => Effect.Effect<A, Exclude<E, StaleResources> | Conflict | StorageError, R>
-    /** Stores a checked set, in one transaction, and takes it up. */
+    /** Stores a checked set in one transaction, and applies it. */
     readonly put: (
       set: CheckedSet,
       seeds: ReadonlyArray<SeedRecord>,
     ) => Effect.Effect<void, StaleResources | StorageError>
-    /** Tries again a resource that is FAILED, as it is. */
+    /** Restarts a FAILED resource with its current definition. */
     readonly retry: (kind: ResourceKind, id: string) => Effect.Effect<void>
     readonly deleteMonitor: Deletions["deleteMonitor"]
     readonly deleteSink: Deletions["deleteSink"]
     readonly deleteNetwork: Deletions["deleteNetwork"]
-    /** Stores whether a sink rests, and why. To be called within `exclusively`. */
+    /** Stores why a sink is paused, or null to resume it. Call it within `exclusively`. */
     readonly pauseSink: (id: string, paused: string | null) => Effect.Effect<void, StaleResources | StorageError>
-    /** Stores whether a network rests. */
+    /** Stores whether a network is paused. */
     readonly pauseNetwork: (id: string, paused: boolean) => Effect.Effect<void, Conflict | NotOwner | StorageError>
-    /** Records what a network takes back. */
+    /** Stores an invalidation for the network to roll back. */
     readonly rollBack: (id: string, what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
-    /** What runs a network here, or waits to. */
+    /** The network's supervisor in this process, which may be on standby. */
     readonly supervisor: (network: string) => Effect.Effect<Supervisor, Conflict>
-    /** No dead letter is replayed any more: the process is about to stop. */
+    /** Stops all replays before the process shuts down. */
     readonly endReplays: Effect.Effect<void>
     /** Starts the networks; until then changes are stored and nothing runs. */
     readonly start: Effect.Effect<void>
@@ -91,24 +91,24 @@ export class Engine extends Context.Service<
     Layer.effect(Engine, makeEngine(settings))
 }
 
-/** How often a change is tried again because another process was faster. */
+/** How many times a change is retried after losing a race with another process. */
 const STALE_TRIES = 5
 
-/** How often the database is asked whether another process changed a resource, and secret files are checked. */
+/** How often to poll for changes by other processes and for changed secret files. */
 const SYNC_EVERY = "1 second"
 
-/** How long what still runs after the drain is waited for, in ms. */
+/** How long to wait for fibers that still run after the drain. */
 const CLOSE_MS = 2_000
 
 const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const storage = yield* Storage
   const plugins = yield* Plugins
   const context = yield* Effect.context<Storage | Plugins | FeedHub | Egress | Secrets>()
-  // What runs lives in a scope of its own: everything in it outlives the drain, whenever it was added.
+  // A separate scope, so that everything in it is closed after the drain, regardless of when it was added.
   const scope = yield* Scope.make()
   yield* Effect.addFinalizer((exit) =>
     Effect.gen(function* () {
-      // Detached, so that what cannot be interrupted does not hold up the end of the program.
+      // Detached, so that an uninterruptible fiber cannot block the shutdown.
       const closing = yield* Effect.forkDetach(Scope.close(scope, exit))
       yield* Effect.timeoutOption(Fiber.await(closing), CLOSE_MS)
     }),
@@ -128,7 +128,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     catalog.monitors.set(monitor.definition.id, monitorEntry(catalog, plugins, monitor))
   }
   yield* warnOfDigests(catalog, sinks, () => true)
-  /** The version of the resources that the catalog and the sinks show. */
+  /** The version of the resources that the catalog and the sinks reflect. */
   let version = stored.version
 
   const change = (changes: ResourceChanges) =>
@@ -155,10 +155,10 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       }
     },
     Effect.catchTag("StorageError", (error) => {
-      // A definition that cannot be read stops no network that has nothing to do with it: what is known here has to do.
+      // An unreadable definition must not stop unrelated networks, so keep the values in memory.
       return error.retryable
         ? Effect.fail(error)
-        : Effect.logError(`where monitors took effect is not read anew: ${error.message}`)
+        : Effect.logError(`could not reload the monitors' effectiveFrom: ${error.message}`)
     }),
   )
 
@@ -186,13 +186,13 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   yield* Effect.addFinalizer(() => supervisors.stopAll)
 
   /**
-   * The networks whose pipelines are opened again with a sink's new definition: a worker serves one kind of buffer. Any may
-   * have rows of it, or be about to mint some.
+   * The networks whose pipelines must reopen for a sink's new definition, because a worker handles only one buffer
+   * type. Any network may have deliveries for the sink, or be about to mint some.
    */
   const reopenedBy = Effect.fnUntraced(function* ({ definition: { id, buffer } }: Stored<SinkDefinition>) {
     const before = sinks.get(id)?.definition.buffer
     if (before !== undefined) return before === buffer ? [] : supervisors.networks()
-    // Rows may be owed to one that is made again.
+    // A sink that is being recreated may still have a backlog.
     return yield* Effect.filter(supervisors.networks(), (network) =>
       Effect.map(storage.oldestOwed(network, id), (since) => since !== null),
     )
@@ -201,8 +201,8 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const put = Effect.fnUntraced(function* (set: CheckedSet, seeds: ReadonlyArray<SeedRecord>) {
     if (set.networks.length + set.sinks.length + set.monitors.length + seeds.length === 0) return
     const reopened = yield* Effect.forEach(set.sinks, reopenedBy)
-    /** Monitors that were off: a batch of before, whose mint is under way, says nothing of where they take effect. */
-    const anew = set.monitors.flatMap(({ stored: { definition } }) =>
+    /** The networks of disabled monitors. A batch that is still being minted must not set their new effectiveFrom. */
+    const reenabled = set.monitors.flatMap(({ stored: { definition } }) =>
       catalog.monitors.get(definition.id)?.stored.definition.enabled === false ? [definition.network] : [],
     )
     const take = Effect.gen(function* () {
@@ -218,7 +218,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
         concerned.push(network.definition.id)
       }
       for (const [i, sink] of set.sinks.entries()) {
-        // Built before: that may take long, and nothing is sent in between.
+        // Build first: that can be slow, and nothing is sent while the pipelines are closed.
         const swapIn = yield* sinks.build(sink)
         yield* between(reopened[i]!, swapIn)
         concerned.push(...catalog.networksOfSink(sink.definition.id))
@@ -227,7 +227,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
         const { id, network } = monitor.stored.definition
         const before = catalog.monitors.get(id)
         if (before !== undefined) concerned.push(before.stored.definition.network)
-        // The same compilation goes on: what was recorded while this was stored is still so.
+        // If the compiled monitor is unchanged, keep any effectiveFrom that was recorded during the write.
         catalog.monitors.set(
           id,
           before?.active === monitor.active ? { ...monitor, effectiveFrom: before.effectiveFrom } : monitor,
@@ -236,7 +236,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       }
       return concerned
     })
-    const concerned = yield* [...new Set(anew)].reduce(
+    const concerned = yield* [...new Set(reenabled)].reduce(
       (inner, network) => supervisors.get(network)?.beginAnew(inner) ?? inner,
       take,
     )
@@ -248,7 +248,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     yield* refresh(concerned)
   })
 
-  /** Takes up what another process changed. */
+  /** Applies the changes of other processes. */
   const reload = Effect.gen(function* () {
     const present = yield* storage.resources
     if (present.version === version) return
@@ -257,7 +257,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       Effect.flatMap(sinks.build(sink), (swapIn) =>
         Effect.flatMap(reopenedBy(sink), (networks) => between(networks, swapIn)),
       )
-    const { concerned, gone } = yield* takeUpResources(present, { catalog, sinks, putSink, pauses }).pipe(
+    const { concerned, gone } = yield* syncResources(present, { catalog, sinks, putSink, pauses }).pipe(
       Effect.provideService(Plugins, plugins),
     )
     for (const id of gone.networks) {
@@ -267,7 +267,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     yield* refresh(concerned)
     let reached = present.version
     for (const id of gone.sinks) {
-      // What was minted here since it was deleted there would be owed to nobody. It may have been made again since.
+      // Discard what was minted here after the sink was deleted. `basedOn` protects a sink that was recreated.
       const discard = Effect.suspend(() => storage.change({ basedOn: reached, discard: [{ sink: id }] }))
       reached = yield* between(supervisors.networks(), discard)
       yield* sinks.remove(id)
@@ -275,11 +275,11 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     version = reached
     // The change may have been a resumeSink, which leaves no trace on a sink that was not paused.
     for (const id of failed) yield* retry("sink", id)
-    yield* Effect.logInfo("took up what another process changed in networks, monitors or sinks")
+    yield* Effect.logInfo("applied another process's changes to networks, monitors or sinks")
   })
 
-  /** Runs a change again on top of what another process changed meanwhile. */
-  const onPresent = <A, E, R>(
+  /** Reloads and retries a change if another process changed the resources first. */
+  const retryIfStale = <A, E, R>(
     change: Effect.Effect<A, E, R>,
     tries = STALE_TRIES,
   ): Effect.Effect<A, Exclude<E, StaleResources> | Conflict | StorageError, R> =>
@@ -287,14 +287,14 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       Effect.catch((error): Effect.Effect<A, Exclude<E, StaleResources> | Conflict | StorageError, R> => {
         if (!(error instanceof StaleResources)) return Effect.fail(error as Exclude<E, StaleResources>)
         if (tries === 0) return Effect.fail(new Conflict({ reason: error.message, cause: error }))
-        return onPresent(Effect.andThen(reload, change), tries - 1)
+        return retryIfStale(Effect.andThen(reload, change), tries - 1)
       }),
     )
 
   const exclusively = <A, E, R>(change: Effect.Effect<A, E, R>) =>
-    // Only the wait for its turn can be interrupted: a change that is stored is also taken up.
+    // Only the wait for the lock is interruptible, so that a stored change is always applied too.
     Effect.uninterruptibleMask((restore) =>
-      Effect.andThen(restore(writer.take(1)), Effect.ensuring(onPresent(change), writer.release(1))),
+      Effect.andThen(restore(writer.take(1)), Effect.ensuring(retryIfStale(change), writer.release(1))),
     )
 
   const pauses = makeSinkPauses(sinks, (id, paused) => change({ pauseSinks: [{ id, paused }] }), exclusively, scope)
@@ -305,10 +305,10 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     supervisors,
     change,
     exclusively,
-    inTurn: writer.withPermits(1),
+    withLock: writer.withPermits(1),
   })
 
-  /** Tries again what is FAILED, for a reason outside that may be mended: a secret, a node. */
+  /** Restarts a FAILED resource, in case an external cause such as a secret or a node was fixed. */
   const retry = Effect.fnUntraced(function* (kind: ResourceKind, id: string) {
     if (kind === "network") return yield* refresh([id])
     const sink = kind === "sink" ? sinks.get(id) : undefined
@@ -345,13 +345,13 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const follow = Effect.sleep(SYNC_EVERY).pipe(
     Effect.andThen(storage.resourcesVersion),
     Effect.flatMap((present) => (present === version ? Effect.void : exclusively(reload))),
-    // Where monitors take effect is their owner's to record, and no version tells of it.
+    // The owner records effectiveFrom without changing the version, so standbys must poll it.
     Effect.andThen(
       Effect.suspend(() =>
         supervisors.networks().some(isHeldByOther) ? readEffectiveFrom(isHeldByOther) : Effect.void,
       ),
     ),
-    persistently("take up what other processes changed"),
+    persistently("apply the changes of other processes"),
   )
   yield* Effect.forkIn(follow, scope)
 

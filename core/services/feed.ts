@@ -14,9 +14,8 @@ export class Feed extends Context.Service<
   Feed,
   {
     /**
-     * Items behind `after`, then live ones. The position is fixed when this effect succeeds, so that nothing after it
-     * is missed however late the stream is pulled. The stream fails with StalePosition when items that it should still
-     * show are trimmed before its reader gets to them.
+     * The items after `after`, then live ones. The start is fixed when this effect succeeds, so nothing is missed if
+     * the stream is pulled later. The stream fails with StalePosition if items are trimmed before it reaches them.
      */
     readonly open: (
       request: FeedRequest,
@@ -24,9 +23,9 @@ export class Feed extends Context.Service<
       Stream.Stream<FeedItem, StalePosition | StorageError>,
       StalePosition | InvalidPosition | StorageError
     >
-    /** The present checkpoint of each network first, then each advance (coalesced when the reader is slow). */
+    /** The current checkpoint of each network first, then each advance (coalesced when the reader is slow). */
     readonly checkpoints: (network?: string) => Stream.Stream<CheckpointView, StorageError>
-    /** What is still held and no retraction took back: one network after the other, each oldest first. */
+    /** The retained matches that were not retracted, ordered by network and then oldest first. */
     readonly matches: (
       request: MatchesRequest,
     ) => Effect.Effect<MatchPage, StalePosition | InvalidPosition | StorageError>

@@ -24,9 +24,9 @@ import { monitorView, networkView, sinkView } from "./views-of.ts"
 export type * from "../definitions/views.ts"
 
 export interface PutOptions {
-  /** Conflict unless the stored revision is this. */
+  /** Fails with `Conflict` unless the stored resource has this revision. */
   readonly ifRevision?: string
-  /** Checks everything and answers what would be stored, and stores nothing. */
+  /** Validates the input and returns the result without storing it. */
   readonly validateOnly?: boolean
 }
 
@@ -35,8 +35,8 @@ type Change<A> = Effect.Effect<A, Conflict | NotFound | NotOwner | StorageError>
 type Delete = Effect.Effect<void, Conflict | NotFound | StorageError | NotOwner>
 
 /**
- * Reads and changes networks, monitors and sinks. Inputs are unknown JSON in camelCase: they are checked whole, and
- * all problems are reported at once. A change is stored and queued when a call returns; `state` shows the rest.
+ * Reads and changes networks, monitors and sinks. Inputs are untyped JSON in camelCase, and all their problems are
+ * reported at once. A call returns once its change is stored and queued; watch `state` to see it take effect.
  */
 export class Resources extends Context.Service<
   Resources,
@@ -52,22 +52,23 @@ export class Resources extends Context.Service<
     readonly deleteMonitor: (id: string, options?: { readonly discard?: boolean }) => Delete
     readonly deleteSink: (id: string, options?: { readonly discard?: boolean }) => Delete
     /**
-     * Lets a sink rest, for all networks: what it should have heard becomes dead letters, or waits in a durable buffer.
-     * Stored; a put does not end it.
+     * Pauses a sink on all networks, also across restarts and puts. Its matches become dead letters, or wait in a
+     * durable buffer.
      */
     readonly pauseSink: (id: string) => Effect.Effect<SinkView, Conflict | NotFound | StorageError>
-    /** Ends the rest of a sink, whatever it was for. */
+    /** Resumes a sink, whatever paused it, or restarts a FAILED one. */
     readonly resumeSink: (id: string) => Effect.Effect<SinkView, Conflict | NotFound | StorageError>
-    /** Lets a network rest: its source and its sinks; what is owed stays owed. Stored. */
+    /** Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog. */
     readonly pauseNetwork: (id: string) => Change<NetworkView>
-    /** Ends the rest, or tries a FAILED network again. */
+    /** Resumes a paused network, or restarts a FAILED one. */
     readonly resumeNetwork: (id: string) => Change<NetworkView>
     /**
-     * Takes back everything behind a cursor, as if the chain had: retracts what the journal holds, then goes on from there
-     * (or stays paused). Not above the checkpoint, and before the start only with `moveStart` or when its node lost its chain.
+     * Rolls back everything after a cursor, like a reorganisation: retracts the matches in the journal, then reads
+     * again from there (or stays paused). The cursor must not be after the checkpoint. It may be before the start only
+     * with `moveStart`, or if the node has lost its chain.
      */
     readonly rewindNetwork: (id: string, to: Cursor, options?: RewindOptions) => Change<NetworkView>
-    /** Reads a range again and delivers late what was missed. Repeats and retracts nothing. Returns when it is done. */
+    /** Reads a range again and delivers missed matches. Nothing is repeated or retracted. Returns when it is done. */
     readonly recheckNetwork: (
       id: string,
       range: RecheckRange,
@@ -85,7 +86,7 @@ export class Resources extends Context.Service<
   )
 }
 
-/** A source could not answer a read that was made on request. */
+/** A source failed during an on-demand read. */
 export type SourceFailure = SourceError
 
 const makeResources = Effect.fnUntraced(function* () {
@@ -102,7 +103,7 @@ const makeResources = Effect.fnUntraced(function* () {
   const networkOf = Effect.fnUntraced(function* (stored: Stored<NetworkDefinition>) {
     const { id } = stored.definition
     const deadLetters = yield* storage.deadLetterCount({ network: id }).pipe(
-      // Without the database the last known number has to do: what is wrong is shown beside it.
+      // Fall back to the last known count, so that the network's error can still be shown.
       Effect.catchTag("StorageError", () => Effect.succeed(deadLetterCounts.get(id) ?? 0)),
     )
     deadLetterCounts.set(id, deadLetters)
@@ -110,7 +111,7 @@ const makeResources = Effect.fnUntraced(function* () {
   })
   const sinkOf = (stored: Stored<SinkDefinition>) => sinkView(plugins, stored, sinks.handle(stored.definition.id))
 
-  /** Checks one definition and its revision, stores it unless it only was to be checked or is what is stored. */
+  /** Validates one definition and its revision, then stores it unless `validateOnly` is set or it is unchanged. */
   const put = <A>(
     kind: ResourceKind,
     input: unknown,
@@ -149,7 +150,7 @@ const makeResources = Effect.fnUntraced(function* () {
     const stored = yield* known(id)
     yield* engine.pauseNetwork(id, paused)
     yield* Effect.logInfo(
-      `network ${id} is ${paused ? "paused on request; resumeNetwork lets it go on" : "resumed on request"}`,
+      `network ${id} is ${paused ? "paused on request; call resumeNetwork to resume it" : "resumed on request"}`,
     )
     return yield* networkOf(stored)
   })
@@ -161,7 +162,7 @@ const makeResources = Effect.fnUntraced(function* () {
         if (stored === undefined) return yield* new NotFound({ resource: `sink "${id}"` })
         yield* engine.pauseSink(id, paused)
         yield* Effect.logInfo(
-          `sink ${id} is ${paused === null ? "resumed on request" : "paused on request; resumeSink lets it go on"}`,
+          `sink ${id} is ${paused === null ? "resumed on request" : "paused on request; call resumeSink to resume it"}`,
         )
         return sinkOf(stored)
       }),
@@ -206,13 +207,13 @@ const makeResources = Effect.fnUntraced(function* () {
       return sinkOf(stored)
     }),
     deleteNetwork: Effect.fn("Resources.deleteNetwork")(function* (id, { discard = false } = {}) {
-      const unnamed = Effect.gen(function* () {
+      const unused = Effect.gen(function* () {
         const monitors = catalog.monitorsOf(id).map(({ stored }) => stored.definition.id)
         if (monitors.length === 0) return
-        const reason = `network "${id}" is named by the monitors ${monitors.join(", ")}; delete them first`
+        const reason = `network "${id}" is used by the monitors ${monitors.join(", ")}; delete them first`
         return yield* new Conflict({ reason })
       })
-      yield* engine.deleteNetwork(id, { exists: Effect.suspend(() => known(id)), unnamed }, discard)
+      yield* engine.deleteNetwork(id, { exists: Effect.suspend(() => known(id)), unused }, discard)
       yield* logDeletion("network", id, discard)
     }),
     deleteMonitor: Effect.fn("Resources.deleteMonitor")(function* (id, { discard = false } = {}) {
@@ -233,7 +234,7 @@ const makeResources = Effect.fnUntraced(function* () {
             .filter(({ stored }) => stored.definition.sinks.includes(id))
             .map(({ stored }) => stored.definition.id)
           if (monitors.length > 0) {
-            const reason = `sink "${id}" is named by the monitors ${monitors.join(", ")}; take it out of them first`
+            const reason = `sink "${id}" is used by the monitors ${monitors.join(", ")}; remove it from them first`
             return yield* new Conflict({ reason })
           }
           yield* engine.deleteSink(id, discard)
@@ -278,7 +279,7 @@ const makeResources = Effect.fnUntraced(function* () {
 })
 
 const logDeletion = (kind: ResourceKind, id: string, discard: boolean) =>
-  Effect.logInfo(`${kind} ${id} is deleted on request${discard ? ", with what it owed" : ""}`)
+  Effect.logInfo(`${kind} ${id} is deleted on request${discard ? ", with its backlog and dead letters" : ""}`)
 
 const setOf = (kind: ResourceKind, input: unknown): DefinitionSet => ({
   networks: kind === "network" ? [input] : [],

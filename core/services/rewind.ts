@@ -28,7 +28,7 @@ export const makeRewind = Effect.fnUntraced(function* () {
     const refuse = (why: string) =>
       new Conflict({ reason: `network "${id}" cannot be rewound to ${formatCursor(to)}: ${why}` })
     if (plugins.source(module)?.resumable === false) {
-      return yield* refuse(`${module} cannot go back, its cursors are no positions that could be read again`)
+      return yield* refuse(`${module} cannot go back, because its events cannot be read again`)
     }
     const pipeline = yield* storage.pipeline(id)
     if (pipeline === null || pipeline.checkpoint === null) return yield* refuse("it has not begun yet")
@@ -37,11 +37,11 @@ export const makeRewind = Effect.fnUntraced(function* () {
     // Databases of the first version did not record the start.
     const moveStart = start !== null && isAfter(start, to)
     if (moveStart && options.moveStart !== true && !(yield* isOffered(id, to))) {
-      // Who asks for the very beginning has most likely restarted a local chain.
+      // A rewind to the very beginning usually means that a local chain was restarted.
       const remedy = to.primary <= 1 ? `. To move its start there: ${rewindCommand(id, to, start)}` : ""
-      return yield* refuse(`it started behind ${formatCursor(start)}${remedy}`)
+      return yield* refuse(`it started after ${formatCursor(start)}${remedy}`)
     }
-    if (moveStart && to.primary < -1) return yield* refuse("no feed has such a position")
+    if (moveStart && to.primary < -1) return yield* refuse("that is not a valid cursor")
     yield* engine.rollBack(id, { from: to, cause: "rewound by an operator", moveStart })
   })
 })

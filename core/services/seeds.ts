@@ -16,15 +16,15 @@ import { readSeed, type Seed, type SeedFile, seedProblem } from "../definitions/
 export type { SeedFile } from "../definitions/seed-json.ts"
 
 /**
- * Applies seed files: resources as JSON beside the program. A file that changed since it was last applied wins over
- * what is stored; one that did not leaves edits and deletions made elsewhere alone; a file that is gone removes nothing.
+ * Applies seed files, which define resources as JSON. A changed file overrides the stored resource; an unchanged file
+ * leaves API edits and deletions alone. Deleting a file deletes nothing.
  */
 export class Seeds extends Context.Service<
   Seeds,
   {
-    /** Applies all files that changed in one transaction, or nothing. Answers how many resources it put. */
+    /** Applies all changed files in one transaction, and returns how many there were. */
     readonly apply: (files: ReadonlyArray<SeedFile>) => Effect.Effect<number, Refused | Conflict | StorageError>
-    /** Checks what `apply` would put, and puts nothing. */
+    /** Like `apply`, but stores nothing. */
     readonly check: (files: ReadonlyArray<SeedFile>) => Effect.Effect<number, Refused | Conflict | StorageError>
   }
 >()("blockwatcher/Seeds") {
@@ -47,7 +47,7 @@ const makeSeeds = Effect.fnUntraced(function* () {
     return kind === "sink" ? sinks.get(id)?.definition : catalog.monitors.get(id)?.stored.definition
   }
 
-  /** Says what a file that wins changes, by field and without values, which may be secret. */
+  /** Logs which fields a file changes. Values are omitted because they may be secret. */
   const logDifference = (seed: Seed, definition: object) => {
     const id = String(seed.input["id"])
     const before = storedDefinition(seed.kind, id)
@@ -118,7 +118,7 @@ const makeSeeds = Effect.fnUntraced(function* () {
   })
 })
 
-/** Two files of one kind with one id: neither can be the one that counts. */
+/** Refuses files that share a kind and an id. */
 const duplicates = (seeds: ReadonlyArray<Seed>): ReadonlyArray<Problem> =>
   seeds.flatMap((seed, i) => {
     const other = seeds.find(

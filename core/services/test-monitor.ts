@@ -15,9 +15,9 @@ import { buildSource } from "../network/source-runner.ts"
 import type { MatchView } from "../definitions/views.ts"
 
 /**
- * What a monitor would match in one primary, before its gate: read with a source of its own, nothing stored, nothing sent.
+ * What a monitor would match in one primary, before its gate. Uses a temporary source, and stores and sends nothing.
  *
- * @param start where the network began; null if it has not
+ * @param start where the network started; null if it has not
  */
 export const testMonitor = Effect.fnUntraced(function* (
   network: NetworkDefinition,

@@ -8,11 +8,11 @@ import type { SinkHandle } from "../delivery/sink-handle.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
 import type { MonitorView, NetworkView, SinkView } from "../definitions/views.ts"
 
-/** Without its plugin nobody knows which fields are sensitive: every top-level field is masked. */
+/** Without the plugin the sensitive fields are unknown, so every top-level field is masked. */
 const shown = (config: Readonly<Record<string, unknown>>, sensitive: ReadonlyArray<string> | undefined): JsonObject =>
   maskConfig(config, sensitive ?? Object.keys(config)) as JsonObject
 
-const atRest: NetworkActivity = {
+const notStarted: NetworkActivity = {
   state: "STARTING",
   error: null,
   waitingFor: null,
@@ -28,7 +28,7 @@ const atRest: NetworkActivity = {
 export const networkView = (
   plugins: Plugins["Service"],
   { definition, revision }: Stored<NetworkDefinition>,
-  activity: NetworkActivity = atRest,
+  activity: NetworkActivity = notStarted,
   deadLetterCount: number,
 ): NetworkView => {
   const { idle: _, backlogs: __, orphans: ___, ...shownActivity } = activity
@@ -65,10 +65,9 @@ export const sinkView = (
   ...sinkActivity(handle),
 })
 
-/** Why a sink is paused, and what ends it. */
-const pausedBecause = (reason: string): string => `${reason}; resumeSink lets it go on`
+const pausedBecause = (reason: string): string => `${reason}; call resumeSink to resume it`
 
-/** One that cannot be built says so first: a resume alone does not let it go on. */
+/** FAILED takes precedence over PAUSED, because resuming alone would not fix the sink. */
 export const sinkActivity = ({ error, paused }: SinkHandle): Pick<SinkView, "state" | "error"> => {
   if (error !== null)
     return { state: "FAILED", error: paused === null ? error : `${error} (and paused: ${pausedBecause(paused)})` }

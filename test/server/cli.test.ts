@@ -182,7 +182,7 @@ describe.concurrent("blockwatcher check", () => {
     const { ended, output } = start([BIN, "check"], { BLOCKWATCHER_SEEDS_DIR: folder })
     assert.strictEqual(await ended, 1)
     assert.match(output.stderr, /networks\/n\.json\.module: /)
-    assert.match(output.stderr, /sinks\/s\.json: no JSON: .*line 1/)
+    assert.match(output.stderr, /sinks\/s\.json: invalid JSON: .*line 1/)
   })
 })
 

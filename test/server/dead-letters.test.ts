@@ -235,7 +235,7 @@ describe("blockwatcher dead-letters", () => {
       assert.strictEqual(rest.code, 0)
       assert.match(
         rest.stdout,
-        /^3 delivered, 0 failed, 1 skipped\nskipped: a letter cannot be replayed: its match was taken back .*\n$/,
+        /^3 delivered, 0 failed, 1 skipped\nskipped: a letter cannot be replayed: its match was retracted.*\n$/,
       )
       const offered = yield* run("offer-retractions", "--network", "test", "--sink", "a")
       assert.deepEqual([offered.code, offered.stdout], [0, "0 retractions are queued again\n"])

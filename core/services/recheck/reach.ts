@@ -9,7 +9,7 @@ export interface Reach {
   readonly watchedFrom: number
   /** The first primary that can be checked. */
   readonly from: number
-  /** Why those between the two cannot. */
+  /** Why the primaries from `watchedFrom` up to `from` cannot be checked. */
   readonly reason: string
 }
 

@@ -10,7 +10,7 @@ import { rangeProblems, type RecheckRange } from "./range.ts"
 import { reachOf } from "./reach.ts"
 import { RecheckProgress } from "./report.ts"
 
-/** How long a source that is starting, as after a reorganisation, is waited for. */
+/** How long to wait for a source that is starting, for example after a reorganisation. */
 const SOURCE_WAIT = "10 seconds"
 
 /** The first primary that may be checked, by monitor. */
@@ -20,7 +20,7 @@ const refuse = (id: string, why: string) => new Conflict({ reason: `network "${i
 
 const lastRead = ({ pipeline }: RunningSource): number => nextOf(pipeline.minted()!) - 1
 
-/** The present run of the source, or null if none is about to start. */
+/** The current run of the source, or null if none is about to start. */
 const awaitSource = (supervisor: Supervisor): Effect.Effect<RunningSource | null> => {
   const isStopped = () => {
     const { state, idle } = supervisor.activity()

@@ -269,7 +269,7 @@ describe("the sink of a program's actions", () => {
       yield* waitForEnd(runtime, 2)
       const { deleteMonitor, deleteNetwork } = resourcesOf(runtime)
       const refused = yield* Effect.flip(deleteMonitor("all"))
-      assert.include(refused.message, "has 4 deliveries to actions that are not over")
+      assert.include(refused.message, "has 4 unfinished action deliveries")
       yield* deleteMonitor("all", { discard: true })
       yield* deleteNetwork("test")
       assert.deepStrictEqual(yield* db.texts, [])

@@ -147,7 +147,7 @@ describe("dead letters", () => {
         btoa("died:1.5"),
       ]) {
         const error = yield* Effect.flip(list({ network: "a", after }))
-        assert.match(error.message, /this is no cursor of the dead letters/)
+        assert.match(error.message, /this is not a dead-letter cursor/)
       }
     }).pipe(Effect.provide(database())),
   )

@@ -34,7 +34,7 @@ describe("a sink that cannot send digests as they should be", () => {
         assert.deepStrictEqual(warnings(), [])
         yield* resourcesOf(runtime).putMonitor(allTransfers(["s"], { gate }))
         assert.deepStrictEqual(warnings(), [
-          "sink s is to get digests (monitor all has a gate), but its template knows no digests; mend it",
+          "sink s will get digests (monitor all has a gate), but its template knows no digests; mend it",
         ])
         yield* resourcesOf(runtime).putSink({ id: "s", module: "plain", config: {}, aggregate: {} })
         assert.lengthOf(warnings(), 1)
@@ -42,7 +42,7 @@ describe("a sink that cannot send digests as they should be", () => {
       yield* Effect.provide(Effect.scoped(first), layer)
       yield* Effect.provide(Effect.scoped(start()), layer)
       assert.deepStrictEqual(warnings(), [
-        "sink s is to get digests (it aggregates, monitor all has a gate), but its template knows no digests; mend it",
+        "sink s will get digests (it aggregates, monitor all has a gate), but its template knows no digests; mend it",
       ])
     }),
   )

@@ -55,7 +55,8 @@ describe("a position token", () => {
       json([1, null, {}, { a: null }]),
       json([1, null, {}, {}, {}]),
     ]
-    for (const token of bad) assert.match(reason(decodePosition(token, undefined)), /this is no position of the feed/)
+    for (const token of bad)
+      assert.match(reason(decodePosition(token, undefined)), /this is not a position of the feed/)
     assert.match(reason(decodePosition(json([2, { future: true }]), undefined)), /another version/)
   })
 

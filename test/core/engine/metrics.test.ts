@@ -28,7 +28,7 @@ describe("health", () => {
       assert.deepStrictEqual(yield* owes, [{ ...before!, oldestSeconds: before!.oldestSeconds + 2 }])
       const { sinks } = yield* health
       assert.deepStrictEqual(sinks, [
-        { id: "mine", state: "PAUSED", error: "by an operator; resumeSink lets it go on" },
+        { id: "mine", state: "PAUSED", error: "by an operator; call resumeSink to resume it" },
       ])
     }),
   )

@@ -219,7 +219,7 @@ describe("bad input is refused with all problems and their paths, and changes no
       assert.deepStrictEqual(refused.problems, [
         {
           path: "gate",
-          message: "cannot be used here: a gate goes by event time, and the events of scripted have none",
+          message: "cannot be used here: a gate needs event time, and the events of scripted have none",
         },
       ])
       yield* putMonitor(monitor)
@@ -280,11 +280,11 @@ describe("resources", () => {
         yield* refusedBy(resources.deleteMonitor("m")),
       ]
       assert.deepStrictEqual(
-        refusals.map(({ _tag, message }) => [_tag, message.replace(/ still owes.*/, " still owes")]),
+        refusals.map(({ _tag, message }) => [_tag, message.replace(/ still has a backlog.*/, " still has a backlog")]),
         [
-          ["Conflict", 'network "test" is named by the monitors m; delete them first'],
-          ["Conflict", 'sink "mine" is named by the monitors m; take it out of them first'],
-          ["Conflict", 'monitor "m" still owes'],
+          ["Conflict", 'network "test" is used by the monitors m; delete them first'],
+          ["Conflict", 'sink "mine" is used by the monitors m; remove it from them first'],
+          ["Conflict", 'monitor "m" still has a backlog'],
         ],
       )
       assert.strictEqual((yield* refusedBy(resources.deleteSink("nope")))._tag, "NotFound")

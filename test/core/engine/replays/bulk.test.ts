@@ -87,8 +87,8 @@ describe("a bulk replay", () => {
         failed: 0,
         skipped: 4,
         whySkipped: [
-          "a letter cannot be replayed: its match was taken back since, so the receiver must not get it any more; discard the letter",
-          "a letter cannot be replayed: it is a retraction, which offerRetractions sends again, with all others that died at its sink",
+          "a letter cannot be replayed: its match was retracted, so the receiver must no longer get it; discard the dead letter",
+          "a letter cannot be replayed: it is a retraction; use offerRetractions to resend all dead retractions of its sink",
         ],
       })
       assert.deepStrictEqual(a.words(), ["+1", "+2", "+30"])

@@ -289,8 +289,8 @@ describe("the replay of a dead letter", () => {
         assert.strictEqual(error._tag === "NotReplayable" ? error.code : error._tag, whyNot)
         codes.set(kind, error.message)
       }
-      assert.match(codes.get("match")!, /its match was taken back since.*; discard the letter/)
-      assert.match(codes.get("retracted")!, /it is a retraction, which offerRetractions sends again/)
+      assert.match(codes.get("match")!, /its match was retracted.*; discard the dead letter/)
+      assert.match(codes.get("retracted")!, /it is a retraction; use offerRetractions to resend/)
     }),
   )
 })

@@ -35,7 +35,7 @@ describe("a network that is deleted", () => {
       yield* sending.reached
       const owing = yield* Effect.flip(resources.deleteNetwork("test"))
       assert.instanceOf(owing, Conflict)
-      assert.include(owing.message, "owes 2 deliveries")
+      assert.include(owing.message, "has a backlog of 2 deliveries")
       yield* waitForState(runtime, "INVALIDATING")
       const deleting = yield* Effect.forkChild(resources.deleteNetwork("test", { discard: true }))
       yield* waitUntil(
@@ -126,7 +126,7 @@ describe("a program that stops while a network is deleted", () => {
       yield* Scope.close(program, Exit.void)
       const refused = yield* Fiber.join(deleting)
       assert.instanceOf(refused, Conflict)
-      assert.include(refused.message, "not all that it takes back is told yet")
+      assert.include(refused.message, "it still has retractions to send")
       assert.strictEqual((yield* storage.resources).networks.length, 1)
       const owed = yield* storage.owed("test", "a", { kind: "retracted", afterSeq: 0, limit: 9 })
       assert.strictEqual(owed.length, 2)
@@ -142,7 +142,7 @@ describe("what is deleted with discard while a sink does not take its retraction
       yield* sending.reached
       const refused = yield* Effect.flip(resources.deleteMonitor("all"))
       assert.instanceOf(refused, Conflict)
-      assert.match(refused.message, /give them up \(retractions that it owes are sent all the same\)$/)
+      assert.match(refused.message, /drop them \(its undelivered retractions are still sent\)$/)
       const deleting = yield* Effect.forkChild(resources.deleteMonitor("all", { discard: true }))
       assert.isTrue(yield* endsInTime(deleting))
       assert.deepStrictEqual(a.words(), ["+1", "+2", "+3"])

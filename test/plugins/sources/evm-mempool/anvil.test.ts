@@ -91,7 +91,7 @@ describe("the mempool of a real node", () => {
       assert.deepStrictEqual(refused.problems, [
         {
           path: "gate",
-          message: "cannot be used here: a gate goes by event time, and the events of evm-mempool have none",
+          message: "cannot be used here: a gate needs event time, and the events of evm-mempool have none",
         },
       ])
       const factory = { address: SPENDER, event: "event Made(address pool)", param: "pool" }
