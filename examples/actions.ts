@@ -4,7 +4,7 @@ import { Effect, Layer, Schema } from "effect"
 import { Action, Blockwatcher, EventStore, EventType, layerSqlite, Match, Provider } from "blockwatcher"
 import evmRpc from "blockwatcher/plugins/evm-rpc"
 
-/** A deposit that stands, by the id of the match that it comes from. */
+/** A canonical deposit, keyed by its match id. */
 export const Deposit = defineEntity({
   name: "Deposit",
   tableName: "deposits",
@@ -19,7 +19,7 @@ const Credited = EventType.make({
   schema: Schema.Struct({ deposit: Schema.String, amount: Schema.BigInt }),
 })
 
-/** Keeps a row for each transfer that stands, whatever it hears and in whatever order. */
+/** Keeps one row per canonical transfer, in whatever order matches and retractions arrive. */
 const credit = Action.make({
   name: "credit",
   on: Transfers,
@@ -36,7 +36,7 @@ const credit = Action.make({
     }),
 })
 
-/** The provider knows repeats by the key, and sends the same letter once. */
+/** The provider deduplicates on the key, so each mail is sent once. */
 const sendMail = Provider.operation({
   name: "mail.send",
   repeat: "keyed",
