@@ -37,6 +37,8 @@ export class NetworkCondition {
   ending: Ending | null = null
   /** Stored: an operator lets the network rest. */
   paused = false
+  /** Counts writes of the pause flag, to recognise a read that is out of date. */
+  pauseChanges = 0
   /** Why the network is FAILED; the next command tries again. */
   failure: string | null = null
   /** Why the last pipeline broke. */

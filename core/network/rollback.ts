@@ -1,12 +1,11 @@
-import { Effect, type Scope } from "effect"
+import { Effect } from "effect"
 import { OwnedNetwork } from "../delivery/owned-network.ts"
 import type { DeliveryServices } from "../delivery/services.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import { type Cursor, formatCursor } from "../model/cursor.ts"
 import { inSpan } from "../plugin/tracing.ts"
-import type { NotOwner, StorageError } from "../storage/error.ts"
-import { type Invalidation, type Rewound, Storage } from "../storage/storage.ts"
-import { makeRetractions } from "./send-retractions.ts"
+import { type Invalidation, type NewInvalidation, type Rewound, Storage } from "../storage/storage.ts"
+import { makeRetractions, type RetractionTask } from "./send-retractions.ts"
 
 /** Matches that end in one transaction: keeps it to about 5 ms. */
 const STEP = 100
@@ -14,13 +13,14 @@ const STEP = 100
 /** What an invalidation does, in words. */
 export const describeRollback = (from: Cursor): string => `takes back everything behind ${formatCursor(from)}`
 
-/** An invalidation under way. */
-export interface Rollback {
-  /** Sends what is to be retracted, then rewinds; null when `leave` ended it before. Can be begun again at any time. */
-  readonly run: Effect.Effect<Rewound | null, StorageError | NotOwner, Scope.Scope | DeliveryServices>
-  /** No further retraction is sent; attempts that have begun are finished. */
-  readonly leave: Effect.Effect<void>
-}
+/** Stores the invalidation for a reorganisation that the source found. Returns the last cursor that still holds. */
+export const storeInvalidation = Effect.fnUntraced(function* ({ from, cause }: NewInvalidation) {
+  const storage = yield* Storage
+  const { owner, status } = yield* OwnedNetwork
+  yield* Effect.logWarning(`the chain took back everything behind ${formatCursor(from)}: ${cause}`)
+  yield* storage.invalidate(owner, { from, cause }).pipe(untilStored(status))
+  return from
+})
 
 /**
  * Carries out a recorded invalidation (semantics, 'Invalidation', steps 2 to 4): ends the matches behind `from`, sends
@@ -30,7 +30,7 @@ export interface Rollback {
 export const makeRollback = Effect.fnUntraced(function* (
   invalidation: Invalidation,
   journalDepth: number,
-): Effect.fn.Return<Rollback, never, DeliveryServices> {
+): Effect.fn.Return<RetractionTask, never, DeliveryServices> {
   const storage = yield* Storage
   const { network, owner, status, metrics, onShown } = yield* OwnedNetwork
   const retractions = yield* makeRetractions("rewind")
@@ -50,13 +50,13 @@ export const makeRollback = Effect.fnUntraced(function* (
 
   const run = Effect.gen(function* () {
     yield* endMatches
-    if (!(yield* retractions.send)) return null
+    if (!(yield* retractions.run)) return false
     const rewound = yield* storage.rewind(owner, journalDepth).pipe(untilStored(status))
     metrics.count("invalidations", 1)
     if (rewound.gap !== null) metrics.count("journalGap", 1)
     if (!rewound.moved) metrics.count("rewindsRefused", 1)
     yield* report(invalidation, rewound, journalDepth)
-    return rewound
+    return true
   })
 
   const span = () => ({
@@ -70,7 +70,7 @@ export const makeRollback = Effect.fnUntraced(function* (
 
   return {
     run: inSpan("take back", span, () => run),
-    leave: retractions.leave,
+    stop: retractions.stop,
   }
 })
 

@@ -41,17 +41,18 @@ const refusalOf = (of: RetractionsOf, sink: string, { isMissing, error }: SinkHa
   return error !== null && of === "deletion" ? `permanent: sink ${sink} is FAILED: ${error}` : null
 }
 
-/** Sends the retractions that a network owes, all sinks at once. What was left is gone on with by another one. */
-export interface Retractions {
-  /** Ends when all are sent or dead; with `rest`, when it is left. Answers whether it got to its end. */
-  readonly send: Effect.Effect<boolean, Fault, Scope.Scope | DeliveryServices>
-  /** No further one is sent; attempts that have begun are finished. */
-  readonly leave: Effect.Effect<void>
+/** Work that sends retractions without a pipeline. If it is stopped, a later task continues from the database. */
+export interface RetractionTask {
+  /** Returns whether it completed. During a pause it runs until it is stopped. */
+  readonly run: Effect.Effect<boolean, Fault, Scope.Scope | DeliveryServices>
+  /** Starts no further attempt. Attempts in flight finish. */
+  readonly stop: Effect.Effect<void>
 }
 
+/** Sends a network's undelivered retractions, to all sinks concurrently. */
 export const makeRetractions = Effect.fnUntraced(function* (
   of: RetractionsOf,
-): Effect.fn.Return<Retractions, never, DeliveryServices> {
+): Effect.fn.Return<RetractionTask, never, DeliveryServices> {
   const storage = yield* Storage
   const { network, status, sinkHandle } = yield* OwnedNetwork
   const draining = new Draining()
@@ -111,7 +112,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
   })
 
   return {
-    send: Effect.gen(function* () {
+    run: Effect.gen(function* () {
       if (of === "rewind") span = yield* presentSpan
       const settler = yield* makeSettler(() => {})
       const settling = yield* Effect.forkScoped(settler.run)
@@ -127,6 +128,6 @@ export const makeRetractions = Effect.fnUntraced(function* (
       yield* Fiber.join(settling)
       return !draining.isBegun
     }),
-    leave: Effect.sync(() => draining.begin(beforeAll)),
+    stop: Effect.sync(() => draining.begin(beforeAll)),
   }
 })

@@ -13,6 +13,7 @@ import type { Resume, Source, SourceRecord } from "../plugin/source.ts"
 import { withinNone } from "../plugin/tracing.ts"
 import { Storage } from "../storage/storage.ts"
 import { ignoredStart, isStartRecord, startChange } from "./changed-start.ts"
+import type { Mailbox } from "./mailbox.ts"
 import { rewindCommand } from "./rewind-command.ts"
 import type { RunningSource } from "./running-source.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
@@ -66,27 +67,23 @@ const resolveStart = (source: Source<unknown>, status: PipelineStatus): Effect.E
     Effect.catchTag("SourceUnavailable", (error) => Effect.die(error)),
   )
 
-/** What a source run is given. */
-interface SourceRunOptions {
-  readonly definition: NetworkDefinition
-  readonly pipeline: Pipeline
-  /** Queues the end of this run and its pipeline; `change` runs before they start again. */
-  readonly restart: (change: Effect.Effect<void>) => Effect.Effect<void>
-}
+/** Asks the lifecycle to drain the pipeline, apply a change, and start a new run. */
+const restart = (mailbox: Mailbox, apply: Effect.Effect<void>) => mailbox.send({ _tag: "Change", apply, drains: true })
 
 /**
  * Runs a network's source once, from where its pipeline stands. Ends as the source ends. What the source measures and
  * traces names the network.
  */
-export const runSource = (options: SourceRunOptions) => {
-  const network = options.definition.id
-  return runOnce(options).pipe(
+export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
+  const { network, catalog } = yield* SupervisedNetwork
+  return yield* runOnce(pipeline, catalog.networks.get(network)!.definition).pipe(
+    Effect.scoped,
     Effect.provideService(Metric.CurrentMetricAttributes, { network }),
     Effect.annotateSpans("blockwatcher.network", network),
     // It outlives whatever started it.
     withinNone,
   )
-}
+})
 
 /** Where the pipeline stands and what is recorded, with the record of the start apart from the source's own. */
 const readResume = Effect.fnUntraced(function* (pipeline: Pipeline) {
@@ -105,14 +102,13 @@ const readResume = Effect.fnUntraced(function* (pipeline: Pipeline) {
 
 /** Applies a changed start if nothing was read yet, which ends this run. Otherwise returns why it has no effect, if so. */
 const applyStart = Effect.fnUntraced(function* (
-  options: SourceRunOptions,
   source: Source<unknown>,
   { start, anchors, records }: Resume,
   recorded: SourceRecord | undefined,
 ) {
   const storage = yield* Storage
   const { owner, status } = yield* OwnedNetwork
-  const { journalDepth } = yield* SupervisedNetwork
+  const { journalDepth, mailbox } = yield* SupervisedNetwork
   const configured = source.configuredStart
   if (configured === undefined || start === null || configured.setting === recorded?.value) return null
   const store = (moveTo: Cursor | null) =>
@@ -124,7 +120,8 @@ const applyStart = Effect.fnUntraced(function* (
     return ignoredStart(owner.network, configured, start) ?? (yield* store(null))
   const resolved = yield* resolveStart(source, status)
   if (compareCursors(resolved, start) === 0) return yield* store(null)
-  yield* options.restart(
+  yield* restart(
+    mailbox,
     storage.changeStart(owner, startChange(configured, recorded, resolved)).pipe(
       Effect.andThen(
         Effect.logInfo(`nothing was read yet: the start moves from ${nextOf(start)} to ${nextOf(resolved)}`),
@@ -136,9 +133,8 @@ const applyStart = Effect.fnUntraced(function* (
 })
 
 /** Shows the run to views and commands until its scope closes. */
-const publish = Effect.fnUntraced(function* (options: SourceRunOptions, source: Source<unknown>) {
-  const { pipeline } = options
-  const { condition, interests } = yield* SupervisedNetwork
+const publish = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<unknown>) {
+  const { condition, interests, mailbox } = yield* SupervisedNetwork
   const context = yield* Effect.context<Storage | OwnedNetwork | SupervisedNetwork>()
   const ended = yield* Latch.make()
   const running: RunningSource = {
@@ -148,7 +144,7 @@ const publish = Effect.fnUntraced(function* (options: SourceRunOptions, source: 
     recorded: Effect.map(readResume(pipeline), ({ resume: { anchors, records } }) => ({ anchors, records })).pipe(
       Effect.provideContext(context),
     ),
-    restart: Effect.andThen(options.restart(Effect.void), ended.await),
+    restart: Effect.andThen(restart(mailbox, Effect.void), ended.await),
     ended: ended.await,
     waitingFor: null,
     offeredRewind: null,
@@ -161,8 +157,7 @@ const publish = Effect.fnUntraced(function* (options: SourceRunOptions, source: 
   return running
 })
 
-const runOnce = Effect.fnUntraced(function* (options: SourceRunOptions) {
-  const { definition, pipeline } = options
+const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, definition: NetworkDefinition) {
   const storage = yield* Storage
   const { owner, status } = yield* OwnedNetwork
   const { condition, interests } = yield* SupervisedNetwork
@@ -182,10 +177,10 @@ const runOnce = Effect.fnUntraced(function* (options: SourceRunOptions) {
     status.source = null
   }
   const { resume, startRecord } = yield* readResume(pipeline)
-  const warning = yield* applyStart(options, source, resume, startRecord)
+  const warning = yield* applyStart(source, resume, startRecord)
   if (warning !== null && warning !== condition.warning) yield* Effect.logWarning(warning)
   condition.warning = warning
-  const running = yield* publish(options, source)
+  const running = yield* publish(pipeline, source)
   /** The first sign of life of this run ends the trouble of the one before; later trouble is the source's to tell. */
   const showsReading = Effect.sync(() => {
     if (!status.reading) status.source = null

@@ -1,58 +1,49 @@
-import { Clock, Effect, Exit, FiberHandle, type Scope } from "effect"
+import { Clock, Effect, type Exit, FiberHandle, type Scope } from "effect"
 import type { PipelineFault } from "../pipeline/pipeline.ts"
 import type { PluginRefused, SourceRefused, SourceUnavailable } from "../plugin/error.ts"
 import type { SourceOutcome } from "../plugin/source.ts"
+import { RestartDelay } from "./restart-delay.ts"
 
-export type SourceError = PluginRefused | SourceRefused | SourceUnavailable | PipelineFault
-export type SourceExit = Exit.Exit<SourceOutcome, SourceError>
+type RunError = PluginRefused | SourceRefused | SourceUnavailable | PipelineFault
+type SourceExit = Exit.Exit<SourceOutcome, RunError>
 
-/** The one place where a network's source runs, or waits to run again. */
+/** Holds at most one run of a network's source. */
 export interface SourceSlot {
-  /** Starts a run; one that is under way is interrupted first. */
+  /** Interrupts the current run, if any, and starts another. */
   readonly start: Effect.Effect<void>
-  /** Starts a run after a wait that doubles with each call, until a run lasted long enough to count as healthy. */
+  /** Starts a run after the restart delay. */
   readonly startLater: Effect.Effect<void>
   readonly stop: Effect.Effect<void>
-  /** Whether an end that was told is that of the present run, not of one that was replaced or stopped since. */
-  readonly isPresent: (run: number) => boolean
+  /** How the current run ended; null while it runs, and after it was stopped or replaced. */
+  readonly exit: () => SourceExit | null
 }
 
-/** Waits before a source that ended in an error runs again, in ms: doubling from the first to the last. */
-const WAIT_MS = { first: 500, last: 30_000 }
-
-/** A run of this length, in ms, shows that its feed had recovered: the waits start anew. */
-const HEALTHY_MS = 60_000
-
+/** @param onEnd runs when a run ends by itself */
 export const makeSourceSlot = Effect.fnUntraced(function* <R>(
-  run: Effect.Effect<SourceOutcome, SourceError, R>,
-  /** Told of each end of a run that was not stopped, with the number of the run. */
-  onEnd: (exit: SourceExit, run: number) => Effect.Effect<void>,
+  run: Effect.Effect<SourceOutcome, RunError, R>,
+  onEnd: Effect.Effect<void>,
 ): Effect.fn.Return<SourceSlot, never, Scope.Scope | R> {
   const context = yield* Effect.context<R>()
   const slot = yield* FiberHandle.make<void>()
-  let failures = 0
-  let present = 0
+  const delay = new RestartDelay()
+  let exit: SourceExit | null = null
 
   const runOnce = Effect.gen(function* () {
-    const number = ++present
     const startedAt = yield* Clock.currentTimeMillis
-    const exit = yield* Effect.exit(run)
-    if ((yield* Clock.currentTimeMillis) - startedAt > HEALTHY_MS) failures = 0
-    yield* onEnd(exit, number)
+    exit = yield* Effect.exit(run)
+    delay.ranFor((yield* Clock.currentTimeMillis) - startedAt)
+    yield* onEnd
   }).pipe(Effect.provideContext(context))
 
-  const stop = Effect.suspend(() => {
-    present++
-    return FiberHandle.clear(slot)
+  const stop = Effect.map(FiberHandle.clear(slot), () => {
+    exit = null
   })
-  const start = Effect.andThen(stop, Effect.asVoid(FiberHandle.run(slot, runOnce)))
+  const replaceWith = (next: Effect.Effect<void>) => Effect.andThen(stop, Effect.asVoid(FiberHandle.run(slot, next)))
+
   return {
-    start,
+    start: replaceWith(runOnce),
+    startLater: Effect.suspend(() => replaceWith(Effect.delay(runOnce, delay.nextMs()))),
     stop,
-    startLater: Effect.suspend(() => {
-      const wait = Math.min(WAIT_MS.last, WAIT_MS.first * 2 ** Math.min(failures++, 10))
-      return Effect.asVoid(FiberHandle.run(slot, Effect.andThen(Effect.sleep(wait), runOnce)))
-    }),
-    isPresent: (run) => run === present,
+    exit: () => exit,
   }
 })

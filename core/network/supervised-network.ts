@@ -1,9 +1,11 @@
 import { Context, type Effect } from "effect"
 import type { Catalog } from "../definitions/catalog.ts"
 import type { SinkRegistry } from "../definitions/sink-registry.ts"
+import type { NetworkMetrics } from "../delivery/metrics.ts"
 import type { InterestVersions } from "../pipeline/interest-versions.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { PruneInput } from "../storage/storage.ts"
+import type { Mailbox } from "./mailbox.ts"
 import type { NetworkCondition } from "./network-condition.ts"
 
 export interface SupervisorOptions {
@@ -27,6 +29,10 @@ export class SupervisedNetwork extends Context.Service<
   SupervisedNetwork,
   SupervisorOptions & {
     readonly condition: NetworkCondition
+    readonly mailbox: Mailbox
+    readonly metrics: NetworkMetrics
     readonly interests: InterestVersions
+    /** Makes the enabled monitors a new version of the interests, if they changed. */
+    readonly publishInterests: () => void
   }
 >()("blockwatcher/SupervisedNetwork") {}

@@ -1,0 +1,329 @@
+/*
+ * The lifecycle of one network. It is the only reader of the network's mailbox.
+ *
+ *   state        what happens                         it ends on                          shown as
+ *   -----------  -----------------------------------  ----------------------------------  ------------------
+ *   Standby      another process holds the lease      a successful claim, Stop            STANDBY
+ *   RollingBack  retract, then move the cursors back  completion, Change, Rewind, Stop*   INVALIDATING
+ *   Finishing    send retractions before a deletion   completion, Change, Rewind, Stop*
+ *   Paused       only retractions and replays go out  a resume, Requeued, Change,         PAUSED
+ *                                                     Rewind, Stop
+ *   Running      the pipeline is open; the source     a reorganisation, a pause, Change,  STARTING, RUNNING,
+ *                runs whenever the network is ready   Rewind, Stop                        FAILED, DRAINING
+ *   Recovering   wait after a fault                   the delay, any command              STARTING
+ *
+ *   * Only a shutdown. A deletion waits for the retractions.
+ *
+ * `endsState` decides whether a command ends the current state. After a claim and after each state, `nextState` applies
+ * the waiting changes and takes the first transition that fits:
+ *
+ *   the process shuts down      -> release the lease and end
+ *   an invalidation is stored   -> RollingBack
+ *   the network is deleted      -> Finishing; on completion, release the lease and end
+ *   the network is paused       -> Paused
+ *   otherwise                   -> Running
+ *
+ * In any state, a lost lease leads to Standby, and another fault to Recovering and a new claim. All progress is stored, so
+ * a state can be left at any point and entered again, even by another process.
+ */
+import { Cause, Clock, Effect, Exit, Fiber, Option, Semaphore } from "effect"
+import { beforeAll } from "../delivery/draining.ts"
+import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { claimNetwork, releaseNetwork } from "../delivery/ownership.ts"
+import { makeResenders, Resenders } from "../delivery/resend/resenders.ts"
+import { untilStored } from "../delivery/until-stored.ts"
+import { FeedHub } from "../feed/hub.ts"
+import type { Cursor } from "../model/cursor.ts"
+import type { PipelineFault } from "../pipeline/pipeline.ts"
+import { makeReplays, type Replays } from "../replays/replays.ts"
+import { describeHolder } from "../storage/holder.ts"
+import { type DeliveryRow, type Invalidation, type Owner, Storage } from "../storage/storage.ts"
+import { watchBacklogs } from "./backlog.ts"
+import type { Command } from "./mailbox.ts"
+import { messageOf } from "./message-of.ts"
+import type { NetworkCondition } from "./network-condition.ts"
+import { deliverOutboxBacklog } from "./outbox-backlog.ts"
+import { type PipelineRun, withPipelineRun } from "./pipeline-run.ts"
+import { prunePeriodically } from "./pruning.ts"
+import { RestartDelay } from "./restart-delay.ts"
+import { describeRollback, makeRollback, storeInvalidation } from "./rollback.ts"
+import { makeRetractions, type RetractionTask } from "./send-retractions.ts"
+import { SupervisedNetwork } from "./supervised-network.ts"
+
+/** What API calls may do with a network's rows while this process owns it. */
+export interface Tenure {
+  readonly owner: Owner
+  readonly replays: Replays
+  /** Runs a write that makes rows undelivered again, and has those rows sent. */
+  readonly offer: <E>(
+    write: Effect.Effect<ReadonlyArray<DeliveryRow>, E>,
+  ) => Effect.Effect<ReadonlyArray<DeliveryRow>, E>
+}
+
+/** The states that send retractions without a pipeline. */
+type RetractingState = "RollingBack" | "Finishing" | "Paused"
+type WaitingState = "Standby" | "Recovering"
+type State = { readonly _tag: RetractingState | WaitingState } | { readonly _tag: "Running"; readonly run: PipelineRun }
+
+/** How often a standby process tries to claim the network. */
+const STANDBY_MS = 1_000
+
+const endsState = (state: State, { _tag: command }: Command, { ending, paused }: NetworkCondition): boolean => {
+  if (command === "Change" || command === "Rewind") return true
+  switch (state._tag) {
+    case "Standby":
+    case "Recovering":
+      return true
+    case "RollingBack":
+    case "Finishing":
+      return ending === "leave"
+    case "Paused":
+      return ending !== null || !paused || command === "Requeued"
+    case "Running":
+      if (command === "SourceEnded") return state.run.reorganisation() !== null
+      return command === "Stop" || (command === "Refresh" && paused)
+  }
+}
+
+const isFenced = (cause: Cause.Cause<PipelineFault>): boolean =>
+  Option.exists(Cause.findErrorOption(cause), ({ _tag }) => _tag === "NotOwner")
+
+export const makeLifecycle = Effect.gen(function* () {
+  const supervised = yield* SupervisedNetwork
+  const { network, sinks, condition, mailbox, metrics, drainTimeoutMs } = supervised
+  const { status } = condition
+  const storage = yield* Storage
+  const hub = yield* FeedHub
+  /** Held while a pipeline opens and while rows are requeued, so that the pipeline gets each row exactly once. */
+  const opening = yield* Semaphore.make(1)
+  const reloadMonitors = supervised.onClaimed.pipe(untilStored(status))
+  let tenure: Tenure | null = null
+  let replaysEnded = false
+  let isFinished = false
+
+  /** Receives commands until one ends the state, and returns that one. */
+  const stayIn = Effect.fnUntraced(function* (state: State) {
+    while (true) {
+      const command = yield* mailbox.receive
+      if (endsState(state, command, condition)) return command
+      if (state._tag !== "Running") continue
+      if (command._tag === "Refresh") yield* state.run.refresh
+      if (command._tag === "SourceEnded") yield* state.run.onSourceEnded
+    }
+  })
+
+  const applyChanges = Effect.gen(function* () {
+    for (let change = mailbox.takeChange(); change !== undefined; change = mailbox.takeChange()) {
+      if (tenure !== null) yield* tenure.replays.rest(0)
+      yield* change
+    }
+  }).pipe(Effect.uninterruptible)
+
+  /** Between two states, only changes need handling: the next state reads what the other commands announce. */
+  const emptyMailbox = Effect.gen(function* () {
+    yield* applyChanges
+    while (!mailbox.isEmpty()) yield* Effect.andThen(mailbox.receive, applyChanges)
+  })
+
+  const waitIn = (state: WaitingState, ms: number) =>
+    Effect.andThen(Effect.timeoutOption(stayIn({ _tag: state }), ms), emptyMailbox)
+
+  /** Loads the stored pause flag, feed position and checkpoint. */
+  const loadProgress = Effect.gen(function* () {
+    const { pauseChanges } = condition
+    const stored = yield* storage.pipeline(network).pipe(untilStored(status))
+    if (stored === null) return
+    if (condition.pauseChanges === pauseChanges) condition.paused = stored.paused
+    // Subscribers must get an earlier owner's feed items before a checkpoint that covers them.
+    yield* hub.shown(network, stored.feedPosition)
+    if (stored.checkpoint === null) return
+    condition.checkpoint = { network, cursor: stored.checkpoint, updatedAt: stored.checkpointAt }
+    yield* hub.checkpoint(condition.checkpoint)
+  })
+
+  /** Claims the network, in Standby for as long as necessary; null if it stops first. A deletion still tries once. */
+  const claim = Effect.gen(function* () {
+    while (condition.ending !== "leave") {
+      const claimed = yield* claimNetwork(network, supervised.holder, sinks.longestAttemptMs()).pipe(
+        untilStored(status),
+        Effect.catchTag("Held", (held) => Effect.succeed(held)),
+      )
+      if ("owner" in claimed) {
+        if (condition.heldBy !== null) yield* Effect.logInfo("the network is taken over")
+        condition.heldBy = null
+        return claimed
+      }
+      const holder = describeHolder(claimed.holder)
+      if (condition.heldBy !== holder) yield* Effect.logInfo(`the network is run by ${holder}; this process stands by`)
+      condition.heldBy = holder
+      status.head = null
+      yield* loadProgress
+      if (condition.ending !== null) return null
+      yield* waitIn("Standby", STANDBY_MS)
+    }
+    return null
+  })
+
+  /** Runs a task until it completes or a command ends the state. Returns whether it completed. */
+  const retractIn = Effect.fnUntraced(function* (state: RetractingState, task: RetractionTask) {
+    const fiber = yield* Effect.forkScoped(task.run)
+    const command = yield* Effect.raceFirst(Effect.as(Fiber.await(fiber), null), stayIn({ _tag: state }))
+    yield* task.stop
+    // An API call is waiting for the change, so attempts in flight are interrupted and repeated later.
+    const graceMs = command?._tag === "Change" && condition.ending !== "leave" ? 0 : drainTimeoutMs
+    const exit = yield* Effect.timeoutOption(Fiber.await(fiber), graceMs)
+    return yield* Option.isSome(exit) ? exit.value : Effect.as(Fiber.interrupt(fiber), false)
+  })
+
+  const rollingBack = Effect.fnUntraced(function* (replays: Replays, invalidation: Invalidation) {
+    // A replay in flight could otherwise arrive after the retraction of its match.
+    yield* replays.rest(drainTimeoutMs)
+    condition.rollback = describeRollback(invalidation.from)
+    yield* Effect.logInfo(`${condition.rollback}: ${invalidation.cause}`)
+    const rollback = yield* makeRollback(invalidation, supervised.journalDepth())
+    if (yield* retractIn("RollingBack", rollback)) yield* reloadMonitors
+  })
+
+  const finishing = Effect.fnUntraced(function* (replays: Replays) {
+    yield* replays.rest(drainTimeoutMs)
+    isFinished = yield* retractIn("Finishing", yield* makeRetractions("deletion"))
+  })
+
+  const paused = Effect.fnUntraced(function* (replays: Replays) {
+    replays.resume()
+    status.head = null
+    yield* (yield* Resenders).during(retractIn("Paused", yield* makeRetractions("rest")))
+  })
+
+  const running = Effect.fnUntraced(function* (replays: Replays) {
+    replays.resume()
+    status.begin()
+    const untilEnded = (run: PipelineRun) =>
+      Effect.flatMap(stayIn({ _tag: "Running", run }), (command) => leaveRunning(run, replays, command))
+    yield* (yield* Resenders).during(withPipelineRun(opening, untilEnded))
+  })
+
+  /** Drains as much as the command that ended Running calls for. */
+  const leaveRunning = Effect.fnUntraced(function* (run: PipelineRun, replays: Replays, command: Command) {
+    const drainAll = (deadlineMs: number, leaveAfter: Cursor | null) => {
+      replays.leave()
+      return Effect.all([run.drain(deadlineMs, leaveAfter), replays.rest(deadlineMs)], { concurrency: 2 })
+    }
+    if (command._tag === "Change") {
+      yield* drainAll(command.drains ? drainTimeoutMs : 0, null)
+    } else if (command._tag === "Rewind" || command._tag === "SourceEnded") {
+      const from = command._tag === "Rewind" ? command.from : yield* storeInvalidation(run.reorganisation()!)
+      condition.rollback = describeRollback(from)
+      yield* drainAll(drainTimeoutMs, from)
+    } else if (command._tag === "Stop") {
+      // After a shutdown the source finds the reorganisation again. A deleted network has no next run.
+      const found = condition.ending === "finish" ? run.reorganisation() : null
+      const [isDrained] = yield* drainAll(drainTimeoutMs, found === null ? null : yield* storeInvalidation(found))
+      if (isDrained) return
+      yield* Effect.logWarning(
+        `not everything was delivered within ${drainTimeoutMs} ms; the rest is sent at the next start`,
+      )
+    } else {
+      // A pause: only the attempts in flight finish, and replays continue.
+      yield* run.drain(drainTimeoutMs, beforeAll)
+    }
+  })
+
+  /** Chooses the next state and runs it to its end. Returns whether another one follows. */
+  const nextState = Effect.fnUntraced(function* (replays: Replays) {
+    condition.rollback = null
+    yield* emptyMailbox
+    if (condition.ending === "leave") return false
+    yield* loadProgress
+    const invalidation = yield* storage.invalidation(network).pipe(untilStored(status))
+    if (invalidation !== null) yield* rollingBack(replays, invalidation)
+    else if (condition.ending !== null) yield* finishing(replays)
+    else if (condition.paused) yield* paused(replays)
+    else yield* running(replays)
+    return !isFinished
+  }, Effect.scoped)
+
+  const offer: Tenure["offer"] = (write) =>
+    write.pipe(
+      Effect.tap((rows) => condition.pipeline?.handOver(rows) ?? Effect.void),
+      opening.withPermits(1),
+      Effect.tap(() => (condition.pipeline === null ? mailbox.send({ _tag: "Requeued" }) : Effect.void)),
+      Effect.uninterruptible,
+    )
+
+  const runAsOwner = Effect.gen(function* () {
+    const { owner, lease } = yield* OwnedNetwork
+    const replays = yield* makeReplays()
+    if (replaysEnded) replays.end()
+    tenure = { owner, replays, offer }
+    yield* reloadMonitors
+    yield* deliverOutboxBacklog
+    yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention))
+    yield* Effect.forkScoped(watchBacklogs(network, (counts) => Object.assign(condition, counts)))
+    const states = Effect.gen(function* () {
+      while (yield* nextState(replays)) continue
+      yield* replays.rest(drainTimeoutMs)
+    })
+    yield* Effect.raceFirst(states, lease.keep(owner, status))
+    yield* releaseNetwork(owner)
+  })
+
+  const claimAndRun = Effect.gen(function* () {
+    const ownership = yield* claim
+    if (ownership === null) return
+    yield* runAsOwner.pipe(
+      Effect.provideServiceEffect(Resenders, makeResenders),
+      Effect.provideService(OwnedNetwork, {
+        ...ownership,
+        network,
+        status,
+        metrics,
+        sinkHandle: sinks.handle,
+        onGone: supervised.onGone,
+        onShown: (position) => hub.shown(network, position),
+      }),
+      Effect.ensuring(
+        Effect.sync(() => {
+          tenure = null
+        }),
+      ),
+      Effect.scoped,
+    )
+  })
+
+  const run = Effect.gen(function* () {
+    const delay = new RestartDelay()
+    while (true) {
+      const startedAt = yield* Clock.currentTimeMillis
+      const exit = yield* Effect.exit(claimAndRun)
+      yield* applyChanges
+      if (Exit.isSuccess(exit)) return
+      condition.rollback = null
+      condition.fault = messageOf(exit.cause)
+      if (condition.ending !== null)
+        return yield* Effect.logError("the pipeline broke while it was stopped", exit.cause)
+      if (isFenced(exit.cause)) {
+        yield* Effect.logWarning("another process took the network over; this one stands by")
+      } else {
+        metrics.count("faults", 1)
+        yield* Effect.logError("the pipeline broke; it is built again from its rows", exit.cause)
+        delay.ranFor((yield* Clock.currentTimeMillis) - startedAt)
+        yield* waitIn("Recovering", delay.nextMs())
+      }
+      condition.fault = null
+    }
+  })
+
+  return {
+    /** Runs the network until it is stopped. */
+    run,
+    /** Null while this process does not own the network. */
+    tenure: () => tenure,
+    /** Whether Finishing has completed. */
+    isFinished: () => isFinished,
+    endReplays: Effect.sync(() => {
+      replaysEnded = true
+      tenure?.replays.end()
+    }),
+  }
+})
