@@ -48,6 +48,7 @@ import { prunePeriodically } from "./pruning.ts"
 import { RestartDelay } from "./restart-delay.ts"
 import { describeRollback, makeRollback, storeInvalidation } from "./rollback.ts"
 import { makeRetractions, type RetractionTask } from "./send-retractions.ts"
+import { makeSourceCache, SourceCache } from "./source-cache.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
 /** What API calls may do with a network's rows while this process owns it. */
@@ -192,6 +193,7 @@ export const makeLifecycle = Effect.gen(function* () {
   const paused = Effect.fnUntraced(function* (replays: Replays) {
     replays.resume()
     status.head = null
+    yield* (yield* SourceCache).clear
     yield* (yield* Resenders).during(retractIn("Paused", yield* makeRetractions("rest")))
   })
 
@@ -273,6 +275,7 @@ export const makeLifecycle = Effect.gen(function* () {
     if (ownership === null) return
     yield* runAsOwner.pipe(
       Effect.provideServiceEffect(Resenders, makeResenders),
+      Effect.provideServiceEffect(SourceCache, makeSourceCache),
       Effect.provideService(OwnedNetwork, {
         ...ownership,
         network,

@@ -7,6 +7,7 @@ import type { NewInvalidation } from "../storage/storage.ts"
 import { catalogMonitors } from "./catalog-monitors.ts"
 import { messageOf } from "./message-of.ts"
 import { readinessOf } from "./readiness.ts"
+import { SourceCache } from "./source-cache.ts"
 import { runSource } from "./source-runner.ts"
 import { makeSourceSlot } from "./source-slot.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
@@ -58,6 +59,7 @@ const openPipeline = Effect.gen(function* () {
 const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const { network, catalog, sinks, condition, mailbox, publishInterests } = yield* SupervisedNetwork
   const { status } = condition
+  const cache = yield* SourceCache
   /** The revision of the network that the source was started with; null while the source is stopped. */
   let revision: string | null = null
   const source = yield* makeSourceSlot(runSource(pipeline), mailbox.send({ _tag: "SourceEnded" }))
@@ -69,7 +71,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
     status.source = null
     // Nobody looks any more: what was seen last says nothing of the lag.
     status.head = null
-    return source.stop
+    return Effect.andThen(source.stop, cache.clear)
   })
 
   const fail = (reason: string) => {

@@ -16,6 +16,7 @@ import { ignoredStart, isStartRecord, startChange } from "./changed-start.ts"
 import type { Mailbox } from "./mailbox.ts"
 import { rewindCommand } from "./rewind-command.ts"
 import type { RunningSource } from "./running-source.ts"
+import { SourceCache } from "./source-cache.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
 /** How many recorded hashes a source gets at least to verify its resume with. */
@@ -75,14 +76,20 @@ const restart = (mailbox: Mailbox, apply: Effect.Effect<void>) => mailbox.send({
  * traces names the network.
  */
 export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
-  const { network, catalog } = yield* SupervisedNetwork
-  return yield* runOnce(pipeline, catalog.networks.get(network)!.definition).pipe(
-    Effect.scoped,
-    Effect.provideService(Metric.CurrentMetricAttributes, { network }),
-    Effect.annotateSpans("blockwatcher.network", network),
-    // It outlives whatever started it.
-    withinNone,
-  )
+  const { network, catalog, condition } = yield* SupervisedNetwork
+  const cache = yield* SourceCache
+  const { definition, revision } = catalog.networks.get(network)!
+  // A pause and a resume rebuild the source, and so reload its secrets, even if both happen during one rollback.
+  const key = `${revision} ${condition.pauseChanges}`
+  condition.status.reading = false
+  return yield* cache
+    .run(key, buildSource(definition), (source) => Effect.scoped(runOnce(pipeline, source)))
+    .pipe(
+      Effect.provideService(Metric.CurrentMetricAttributes, { network }),
+      Effect.annotateSpans("blockwatcher.network", network),
+      // It outlives whatever started it.
+      withinNone,
+    )
 })
 
 /** Where the pipeline stands and what is recorded, with the record of the start apart from the source's own. */
@@ -157,12 +164,10 @@ const publish = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
   return running
 })
 
-const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, definition: NetworkDefinition) {
+const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<unknown>) {
   const storage = yield* Storage
   const { owner, status } = yield* OwnedNetwork
   const { condition, interests } = yield* SupervisedNetwork
-  status.reading = false
-  const source: Source<unknown> = yield* buildSource(definition)
   // What an earlier run emitted must be minted before this one asks where to go on.
   status.source = "waits until what was read before is matched and handed to the sinks"
   yield* pipeline.settled
@@ -207,7 +212,7 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, definition: Net
     offerRewind: (to) =>
       Effect.sync(() => {
         running.offeredRewind = to
-        return rewindCommand(definition.id, to, resume.start)
+        return rewindCommand(owner.network, to, resume.start)
       }),
     trouble: (reason) =>
       Effect.sync(() => {

@@ -185,6 +185,11 @@ export interface Source<Selector> {
    */
   readonly run: (run: SourceRun<Selector>) => Effect.Effect<SourceOutcome, SourceError, Scope.Scope>
   /**
+   * Set this if `run` can be called again after it returned `Invalidated`. The source then stays open during the rollback.
+   * Otherwise it is closed after each run, and `make` builds a new one.
+   */
+  readonly reusable?: boolean
+  /**
    * Reads the primaries `from` to `to`, inclusive, as ordered batches, without emitting to the pipeline. `start` is
    * where the network started, if it has.
    */
