@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
 import { Egress } from "../../../core/plugin/egress.ts"
 import { SourcePlugin } from "../../../core/plugin/source.ts"
 import { recheckChain } from "./audit/recheck.ts"
@@ -8,7 +8,7 @@ import { warnOfReplacedChain } from "./head/standstill.ts"
 import { headListener } from "./head/subscription.ts"
 import { makeChain } from "./reading/chain.ts"
 import { makeClients } from "./rpc/client.ts"
-import { makeNodes } from "./rpc/nodes.ts"
+import { forgetFork, makeNodes } from "./rpc/nodes.ts"
 import { followSubscription } from "./rpc/subscription.ts"
 import { runChain } from "./run.ts"
 import { scanChain } from "./scan.ts"
@@ -31,18 +31,25 @@ export default SourcePlugin.make({
     const clients = makeClients(egress, endpoints, config.requests_per_second)
     const nodes = yield* makeNodes(clients, config.chain_id, config.max_block_range)
     const chain = makeChain(nodes)
+    const announcements = new HeadAnnouncements()
+    const subscription =
+      socket === null ? Effect.never : followSubscription(egress, socket, config.chain_id, headListener(announcements))
+    // The socket opens with the first run and stays open between runs.
+    const subscribe = yield* Effect.cached(Effect.forkIn(subscription, yield* Effect.scope))
     return {
       start: resolveStart(chain, nodes, config),
       configuredStart: configuredStart(config),
-      run: (run) => {
-        const announcements = new HeadAnnouncements()
-        const running = runChain(chain, nodes, config, announcements, run).pipe(
-          Effect.tap((outcome) => warnOfReplacedChain(run, outcome)),
+      reusable: true,
+      run: Effect.fnUntraced(function* (run) {
+        const subscribed = yield* subscribe
+        const outcome = yield* Effect.raceFirst(
+          runChain(chain, nodes, config, announcements, run),
+          Fiber.join(subscribed),
         )
-        return socket === null
-          ? running
-          : Effect.raceFirst(running, followSubscription(egress, socket, config.chain_id, headListener(announcements)))
-      },
+        yield* warnOfReplacedChain(run, outcome)
+        if (outcome._tag === "Invalidated") for (const node of nodes.list) forgetFork(node, outcome.from.primary)
+        return outcome
+      }),
       scan: (range) => scanChain(chain, nodes, config, range),
       recheck: (request) => recheckChain(chain, nodes, request),
     }

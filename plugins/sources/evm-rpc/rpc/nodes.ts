@@ -34,6 +34,16 @@ export interface RpcNode {
 /** Whether a node can take over from another one. */
 export const isUsable = ({ health, isForked }: RpcNode): boolean => !health.benched && !isForked
 
+/** Forgets what a reorganisation after `block` may have made untrue. The node's limits, health and traits stay. */
+export const forgetFork = (node: RpcNode, block: number): void => {
+  // A URL that now serves another chain looks like a reorganisation. A benched node is checked by its next probe.
+  if (!node.health.benched) node.chainId = null
+  if (node.lowest > block) node.lowest = 0
+  const { logs } = node
+  if (logs.prunedBefore > block) logs.prunedBefore = 0
+  if (logs.witness !== null && logs.witness.block > block) logs.witness = null
+}
+
 export interface Choice {
   /** Nodes to ask last, for example because their answer is being checked. */
   readonly avoid?: ReadonlySet<RpcNode>

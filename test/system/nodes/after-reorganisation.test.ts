@@ -1,0 +1,49 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { batchLimit } from "../../../server/devnet/simulated/faults/capacity.ts"
+import { waitFor } from "../../support/process.ts"
+import { networkNow } from "../../support/runtime.ts"
+import { waitUntil } from "../../support/scripted-source.ts"
+import { makeWorld, NETWORK } from "./scenario.ts"
+
+describe("after a reorganisation, evm-rpc", () => {
+  it.live("keeps its socket and the batch size that it learned", () =>
+    Effect.gen(function* () {
+      const world = yield* makeWorld(1, { blocks: 20 })
+      const node = world.nodes[0]!
+      const limit = batchLimit(3, { form: "an error for each call", status: 500 })
+      let largest = 0
+      node.misbehave({
+        ...limit,
+        respond: (calls, ...rest) => {
+          largest = Math.max(largest, calls.length)
+          return limit.respond!(calls, ...rest)
+        },
+      })
+      world.config["ws_url"] = node.url.replace("http", "ws")
+      const runtime = yield* world.start
+      yield* world.caughtUp(runtime)
+      yield* waitUntil("it is subscribed", () => node.sockets.subscriptions === 1)
+      assert.isAbove(largest, 10)
+      largest = 0
+      world.reorganise(2, 20)
+      yield* world.caughtUp(runtime)
+      // It may probe for a slightly higher limit.
+      assert.isAtMost(largest, 6)
+      assert.strictEqual(node.sockets.tried, 1)
+    }),
+  )
+
+  it.live("refuses a node that now serves another chain", () =>
+    Effect.gen(function* () {
+      const world = yield* makeWorld(1, { blocks: 4 })
+      const runtime = yield* world.start
+      yield* world.caughtUp(runtime)
+      world.nodes[0]!.fault = (method) => (method === "eth_chainId" ? { result: "0x63" } : undefined)
+      world.reorganise(2)
+      const { error } = yield* waitFor("it is FAILED", networkNow(runtime, NETWORK), ({ state }) => state === "FAILED")
+      assert.include(error, "chain 99")
+      assert.deepStrictEqual(world.differences(2), [])
+    }),
+  )
+})
