@@ -4,20 +4,20 @@ import type { SinkRuntime } from "./sink-handle.ts"
 
 /** Decides how many attempts each delivery of a sink gets. */
 export interface AttemptPolicy {
-  /** The retries of the next delivery; null: none at all, it is dead as it stands. */
+  /** The retry policy for the next delivery; null if it becomes a dead letter without an attempt. */
   readonly next: (runtime: SinkRuntime) => Retry | null
   readonly ended: (result: DeliveryResult) => void
 }
 
-/** Each delivery gets what the sink's definition says. */
+/** Uses the sink's own retry policy for every delivery. */
 export const byDefinition: AttemptPolicy = { next: ({ retry }) => retry, ended: () => {} }
 
 /** Deliveries that get one attempt each after one used up its retries. */
 const CHANCES = 3
 
 /**
- * Keeps a sink that is down from holding up an invalidation: after one delivery used up its retries, the next three get
- * one attempt each, and if these fail too, what is left gets none. A success, or another config of the sink, ends it.
+ * Keeps a sink that is down from blocking a rollback or a bulk replay. After one delivery uses up its retries, the next
+ * three get one attempt each. If those fail too, the rest get none. A success or a new sink config resets this.
  */
 export class Probation implements AttemptPolicy {
   #runtime: SinkRuntime | null = null
@@ -39,7 +39,7 @@ export class Probation implements AttemptPolicy {
 
   ended(result: DeliveryResult): void {
     if (result._tag === "GivenUp") return
-    // A refusal of one event is an answer: the sink is there.
+    // A rejection shows that the receiver is up.
     if (result._tag === "Delivered" || result.judged) this.#chances = null
     else if (this.#chances !== 0) this.#chances = this.#chances === null ? CHANCES : this.#chances - 1
   }

@@ -8,10 +8,12 @@ import { backoffMs } from "./backoff.ts"
 import type { Draining } from "./draining.ts"
 import type { HeldLease } from "./lease.ts"
 
-/** How the attempts of one delivery ended; `reason` carries its class as prefix. */
+/** How the attempts of one delivery ended. */
 export type DeliveryResult =
   | { readonly _tag: "Delivered"; readonly attempts: number }
-  /** `judged`: the sink refused this event as such; otherwise it used up its retries. `failure`: of the last attempt, if any. */
+  /**
+   * `rejected`: the error was permanent; otherwise the retries ran out. `failure` is the last attempt's error, if any.
+   */
   | {
       readonly _tag: "Dead"
       readonly attempts: number
@@ -19,10 +21,10 @@ export type DeliveryResult =
       readonly judged: boolean
       readonly failure: DeliveryError | null
     }
-  /** The pipeline drains: no outcome, the row stays owed. */
+  /** A drain began. There is no outcome, and the row stays undelivered. */
   | { readonly _tag: "GivenUp"; readonly attempts: number }
 
-/** The reason of a failure, with its class as prefix. */
+/** The dead-letter reason for an error, prefixed with its class. */
 export const classOf = (error: DeliveryError): string => {
   switch (error._tag) {
     case "Transient":
@@ -40,7 +42,7 @@ export const classOf = (error: DeliveryError): string => {
 export const retryAfterOf = (error: DeliveryError): number | null =>
   error._tag === "RateLimited" ? error.retryAfterMs : null
 
-/** What a failed attempt is taken for: a defect of the plugin is a failed attempt, never a crash of the worker. */
+/** A defect in the plugin counts as a failed attempt. It must never crash the worker. */
 const failureOf = (cause: Cause.Cause<DeliveryError>): DeliveryError => {
   const failure = Cause.findErrorOption(cause)
   if (failure._tag === "Some") return failure.value
@@ -50,8 +52,8 @@ const failureOf = (cause: Cause.Cause<DeliveryError>): DeliveryError => {
 }
 
 /**
- * One attempt, bounded in time; null is success. It runs in a fiber of its own that nobody waits for once its time is
- * over: a sink that cannot be interrupted must not hold its worker.
+ * Makes one attempt with a timeout, and returns null on success. The attempt runs in a detached fiber, so that an
+ * uninterruptible sink cannot block its worker.
  */
 const attemptOnce = Effect.fnUntraced(function* (
   sink: Sink,
@@ -63,7 +65,7 @@ const attemptOnce = Effect.fnUntraced(function* (
     { startImmediately: true },
   )
   const abandon = Effect.sync(() => fiber.interruptUnsafe())
-  // A function of the host program is often done by now, and needs no timer.
+  // A sink in the host program has often finished by now and needs no timer.
   const done = fiber.pollUnsafe()
   const exit =
     done === undefined
@@ -74,15 +76,14 @@ const attemptOnce = Effect.fnUntraced(function* (
   return new Transient({ reason: `no outcome within ${sink.timeoutMs} ms` })
 })
 
-/** What the spans of a delivery's attempts say of it. */
 export interface DeliveryTrace {
   readonly network: string
   readonly sink: string
-  /** Of what is delivered, each once; the attempts belong to the present span unless set. */
+  /** The spans that minted the delivered rows. Defaults to the current span. */
   readonly parents?: () => ReadonlyArray<Tracer.AnySpan>
 }
 
-/** An attempt in a span of its own, if anybody reads it. */
+/** Makes one attempt, in its own span if tracing is on. */
 export const attemptOnceInSpan = (
   target: Sink,
   event: SinkEvent,
@@ -112,11 +113,10 @@ export const attemptOnceInSpan = (
           }),
   ).pipe(Effect.catch(Effect.succeed))
 
-/** What the attempts of a delivery depend on. */
 export interface Attempts<E> {
   readonly trace: DeliveryTrace
   readonly retry: Retry
-  /** Attempts that earlier runs made: they count, but one more is made in any case. */
+  /** Attempts made by earlier runs. They count towards the limit, but at least one more is always made. */
   readonly earlier: number
   readonly lease: HeldLease
   readonly draining: Draining
@@ -125,14 +125,13 @@ export interface Attempts<E> {
    * is not counted among the attempts of the result.
    */
   readonly before: (isLast: boolean) => Effect.Effect<DeliveryError | null, E> | null
-  /** Told of every failed attempt that another one may follow. */
+  /** Called after each failed attempt that will be retried. */
   readonly onRetry: (reason: string, attempt: number) => Effect.Effect<void>
 }
 
 /**
- * Delivers one event with its sink's retry policy. Fails only if `before` does; ends without an outcome only when the pipeline drains
- * after a failed attempt, or while the lease is too short for one, because a shut-down is no attempt. What it answers
- * counts its own attempts alone.
+ * Delivers one event with its sink's retry policy. Fails only if `before` does. Returns `GivenUp` if a drain begins
+ * while it waits for a retry, for `before` or for the lease. The result counts only the attempts of this call.
  */
 export const deliverWithRetry = Effect.fnUntraced(function* <E>(
   sink: Sink,
@@ -146,7 +145,7 @@ export const deliverWithRetry = Effect.fnUntraced(function* <E>(
     let failure = first === null ? null : yield* Effect.raceFirst(Effect.as(draining.begun, null), first)
     if (first !== null && draining.isBegun) return { _tag: "GivenUp", attempts: made }
     if (failure === null) {
-      // Another owner may send by the time that an attempt outside the lease ends.
+      // An attempt that outlasts the lease could overlap with the next owner's.
       if (!lease.covers(sink.timeoutMs)) {
         yield* Effect.raceFirst(lease.untilCovers(sink.timeoutMs), draining.begun)
         if (!lease.covers(sink.timeoutMs)) return { _tag: "GivenUp", attempts: made }

@@ -1,16 +1,16 @@
 import type { Cursor } from "../model/cursor.ts"
 
-/** One registered position and how many deliveries of it are still open. Complete it through the tracker only. */
+/** A cursor and the number of its deliveries without an outcome. Only the tracker may change it. */
 export interface Slot {
   readonly cursor: Cursor
   open: number
 }
 
 /**
- * Decides how far the checkpoint may move: up to the cursor of the longest run of finished slots from the front.
+ * Decides how far the checkpoint may advance: to the last slot before the first unfinished one.
  *
- * Slots stand in the order in which they began. A slot whose deliveries never complete holds everything behind it back
- * for good, which is what makes a lost worker harmless: the checkpoint stalls, visibly, and never passes a loss.
+ * Slots are ordered by registration. If a delivery is lost, its slot never finishes, so the checkpoint stalls visibly
+ * and never skips it.
  */
 export class ProgressTracker {
   #slots: Array<Slot> = []
@@ -18,7 +18,7 @@ export class ProgressTracker {
   #openSlots = 0
   #watermark: Cursor | null = null
 
-  /** Registers a position with its number of open deliveries; 0 is finished at once. Answers its slot. */
+  /** Registers a cursor with its number of open deliveries. With 0, the slot is finished at once. */
   begin(cursor: Cursor, open: number): Slot {
     const slot = { cursor, open }
     this.#slots.push(slot)
@@ -41,7 +41,7 @@ export class ProgressTracker {
     return this.#watermark
   }
 
-  /** Positions with open deliveries. */
+  /** The number of slots with open deliveries. */
   get inFlight(): number {
     return this.#openSlots
   }
@@ -52,7 +52,7 @@ export class ProgressTracker {
     while (front < slots.length && slots[front]!.open === 0) front++
     if (front === this.#front) return
     this.#watermark = slots[front - 1]!.cursor
-    // The finished prefix is dropped in large pieces, so that a long run costs amortised constant time a slot.
+    // Drop the finished prefix in large pieces, for amortised constant time per slot.
     if (front === slots.length) {
       this.#slots = []
       this.#front = 0

@@ -1,7 +1,7 @@
 import { Deferred, type Effect, Exit } from "effect"
 import { type Cursor, isAfter } from "../model/cursor.ts"
 
-/** Tells the workers of a pipeline that it ends, and what of their rows they leave. */
+/** Signals to sink workers that a drain has begun, and which rows it skips. */
 export class Draining {
   readonly #begun = Deferred.makeUnsafe<void>()
   #leaveAfter: Cursor | null = null
@@ -15,17 +15,17 @@ export class Draining {
     return Deferred.isDoneUnsafe(this.#begun)
   }
 
-  /** @param leaveAfter rows behind it are left as they are unless their attempt has begun; null leaves none */
+  /** @param leaveAfter rows after this cursor are skipped unless their attempt has begun; null skips none */
   begin(leaveAfter: Cursor | null): void {
     this.#leaveAfter = leaveAfter
     Deferred.doneUnsafe(this.#begun, Exit.void)
   }
 
-  /** Whether a row at this cursor is to be left. */
+  /** Whether the drain skips a row at this cursor. */
   leaves(cursor: Cursor): boolean {
     return this.#leaveAfter !== null && isAfter(cursor, this.#leaveAfter)
   }
 }
 
-/** Before everything: a drain that leaves all behind it leaves every row that waits. */
+/** As `leaveAfter`, this makes a drain skip every waiting row. */
 export const beforeAll: Cursor = { primary: Number.NEGATIVE_INFINITY, secondary: 0 }

@@ -2,8 +2,8 @@ import { Effect, Latch } from "effect"
 import { isRetraction, type Unit } from "./unit.ts"
 
 /**
- * The units that a worker has under way at once. Matches go together, and so do retractions of different matches, but a
- * retraction never goes beside a match: it waits for those before it, and those behind it wait for it.
+ * The units that a worker is delivering concurrently. Matches may overlap, and so may retractions of different matches.
+ * A retraction never overlaps with a match: it waits for earlier matches, and later matches wait for it.
  */
 export class InFlight {
   readonly #units = new Set<Unit>()
@@ -21,7 +21,7 @@ export class InFlight {
     return !isRetraction(unit) || ![...this.#units].some((each) => isOfSameMatch(each, unit))
   }
 
-  /** Waits until a unit may begin beside what is under way, and counts it in. */
+  /** Waits until the unit may start, then registers it. */
   begin(unit: Unit, limit: () => number): Effect.Effect<void> {
     return Effect.suspend(() => {
       if (this.#mayBegin(unit, limit())) {
@@ -37,14 +37,13 @@ export class InFlight {
     this.#ended.openUnsafe()
   }
 
-  /** Waits until nothing is under way. */
   untilNone(): Effect.Effect<void> {
     return Effect.suspend(() => (this.isEmpty ? Effect.void : Effect.andThen(this.#next(), this.untilNone())))
   }
 
   /**
-   * Waits for the next one to end. The latch closes in the same step as the caller's check: the scheduler can pause a fiber
-   * between two steps, and an end during that pause would be missed for good.
+   * Waits for the next unit to end. The latch must close in the same step as the caller's check: the scheduler can
+   * suspend a fiber between two steps, and an end in that gap would be missed.
    */
   #next(): Effect.Effect<void> {
     this.#ended.closeUnsafe()

@@ -3,32 +3,32 @@ import type { DeliveryRow } from "../storage/storage.ts"
 import { toUnits, type Unit } from "./unit.ts"
 import type { WorkItem } from "./work-item.ts"
 
-/** Rows of one page when owed rows are read. */
+/** Rows per database read. */
 const PAGE = 256
 
-/** Rows that wait in memory; beyond it who hands over waits. */
+/** Rows held in memory. Beyond this, `hand` waits. */
 const CAPACITY = 1024
 
-/** Reads owed rows behind a `seq`, in order. */
+/** Reads the undelivered rows after a `seq`, in order. */
 export type ReadOwed<E> = (page: {
   readonly afterSeq: number
   readonly limit: number
 }) => Effect.Effect<ReadonlyArray<DeliveryRow>, E>
 
 /**
- * What a worker takes its units from, in `seq` order: owed rows that it reads from the database page by page, then what it
- * is handed. While it pulls, it is handed nothing and goes on reading: rows wait in the database, and nobody waits for it.
+ * A worker's queue of units, in `seq` order: first the stored backlog, read page by page, then the rows that are
+ * enqueued. For a durable buffer it *pulls*: all rows come from the database, so the pipeline never waits for it.
  */
 export class Intake<E> {
   readonly #read: ReadOwed<E>
   readonly #toItem: (row: DeliveryRow) => WorkItem
   #units: Array<Unit> = []
   #rows = 0
-  /** Rows that are owed again: they come first. */
+  /** Requeued rows, which are taken first. */
   #again: Array<WorkItem> = []
-  /** The last row that was read or handed over. */
+  /** The `seq` of the last row that was read or enqueued. */
   #position = 0
-  /** Rows at the end of a page from a digest on, to which those of the next may belong. */
+  /** The end of the last page, starting at a digest that may continue on the next page. */
   #torn: ReadonlyArray<WorkItem> = []
   #unread: boolean
   readonly #pulls: boolean
@@ -38,7 +38,9 @@ export class Intake<E> {
   readonly #room = Latch.makeUnsafe(true)
   readonly #readBack: Latch.Latch
 
-  /** @param rows `owed`: there are owed rows to read first; `pulled`: all are read from the database */
+  /**
+   * @param rows `handed`: all are enqueued; `owed`: read the backlog first; `pulled`: all are read from the database
+   */
   constructor(read: ReadOwed<E>, rows: "handed" | "owed" | "pulled", toItem: (row: DeliveryRow) => WorkItem) {
     this.#read = read
     this.#toItem = toItem
@@ -47,12 +49,11 @@ export class Intake<E> {
     this.#readBack = Latch.makeUnsafe(rows !== "owed")
   }
 
-  /** Whether there is nothing to take, neither from memory nor, as far as is known, from the database. */
+  /** Whether there is nothing to take, in memory or (as far as is known) in the database. */
   get isEmpty(): boolean {
     return this.#rows === 0 && this.#again.length === 0 && (!this.#unread || this.#ended)
   }
 
-  /** How many rows it takes before who hands over waits. */
   get capacity(): number {
     return CAPACITY
   }
@@ -61,23 +62,25 @@ export class Intake<E> {
     return this.#pulls
   }
 
-  /** Whether nothing follows what is in memory. */
+  /** Whether no rows follow those in memory. */
   get isEnded(): boolean {
     return this.#ended
   }
 
-  /** Completes when what is handed over is in order behind the owed rows of before: they are read, or it pulls. */
+  /**
+   * Completes when the stored backlog has been read, so that new rows can be enqueued in order. Immediate if it pulls.
+   */
   get readBack(): Effect.Effect<void> {
     return this.#readBack.await
   }
 
-  /** Says, while it pulls, that there are new rows to read. */
+  /** Signals that there are new rows to pull. */
   wake(): void {
     this.#unread = true
     this.#arrived.openUnsafe()
   }
 
-  /** Hands over rows in `seq` order; waits while there are too many. */
+  /** Enqueues rows in `seq` order. Waits while the queue is full. */
   hand(items: ReadonlyArray<WorkItem>): Effect.Effect<void> {
     return this.#handUnits(toUnits(items), 0)
   }
@@ -91,7 +94,7 @@ export class Intake<E> {
         this.#push(unit)
         this.#position = Math.max(this.#position, unit.items.at(-1)!.row.seq)
       }
-      // Whoever waits for it goes on at once: not before everything is there that it can take.
+      // The worker resumes at once, so wake it only after all units that fit are queued.
       if (next > from) this.#arrived.openUnsafe()
       if (next === units.length) return Effect.void
       if (this.#rows >= CAPACITY) this.#room.closeUnsafe()
@@ -99,20 +102,20 @@ export class Intake<E> {
     })
   }
 
-  /** Hands over rows from among those before that are owed again, without a wait: they are few and small. */
+  /** Requeues earlier rows. It never waits, because they are few and small. */
   handAgain(items: ReadonlyArray<WorkItem>): void {
     if (this.#closed) return
     this.#again.push(...items)
     this.#arrived.openUnsafe()
   }
 
-  /** No row follows. */
+  /** Signals that no more rows follow. */
   end(): void {
     this.#ended = true
     this.#arrived.openUnsafe()
   }
 
-  /** Nobody takes any more: what waits stays owed, and nobody waits. */
+  /** Drops the queued rows, which stay undelivered in the database, and releases all waiting fibers. */
   close(): void {
     this.#closed = true
     this.#units = []
@@ -122,7 +125,7 @@ export class Intake<E> {
     this.#readBack.openUnsafe()
   }
 
-  /** Completes when there may be something to take, or nothing follows. */
+  /** Completes when there may be something to take, or after `end`. */
   get arrival(): Effect.Effect<void> {
     return Effect.suspend(() => {
       if (!this.isEmpty || this.#ended) return Effect.void
@@ -132,8 +135,8 @@ export class Intake<E> {
   }
 
   /**
-   * Reads what there is to read: a page when nothing is left in memory, as long as it pulls; as much as may wait in memory,
-   * if those wait for it that hand over what follows.
+   * Reads from the database. If it pulls, it reads a page whenever memory is empty. Otherwise it reads as much of the
+   * backlog as fits, because the pipeline waits for that.
    */
   fill(): Effect.Effect<void, E> {
     return Effect.suspend(() => {
@@ -143,7 +146,7 @@ export class Intake<E> {
     })
   }
 
-  /** Takes the units that come next, of about so many rows together; none when none is in memory. */
+  /** Takes the next units from memory, about `rows` rows in total. */
   take(rows: number): ReadonlyArray<Unit> {
     this.#sortAgain()
     let taken = 0
@@ -157,13 +160,13 @@ export class Intake<E> {
 
   #sortAgain(): void {
     if (this.#again.length === 0) return
-    // One that was read between its write and its handing over is there already.
+    // A row may have been read between its write and its requeueing.
     const read = [...this.#units.flatMap(({ items }) => items), ...this.#torn]
     const known = new Set(read.map(({ row }) => row.seq))
     let again: ReadonlyArray<WorkItem> = this.#again.filter(({ row }) => !known.has(row.seq))
     this.#again = []
     if (this.#unread || this.#pulls) {
-      // What lies behind the last row that was read is read in its turn.
+      // Rows after the read position will arrive with a later page.
       again = again.filter(({ row }) => row.seq <= this.#position)
       this.#unread = true
     } else this.#position = Math.max(this.#position, ...again.map(({ row }) => row.seq))
@@ -173,7 +176,7 @@ export class Intake<E> {
 
   get #readPage(): Effect.Effect<void, E> {
     return Effect.suspend(() => {
-      // Whoever wakes it from here on may mean a row that this read does not see.
+      // Reset first: a `wake` from now on may be for a row that this read misses.
       this.#unread = false
       return Effect.map(this.#read({ afterSeq: this.#position, limit: PAGE }), (page) => {
         this.#position = Math.max(this.#position, page.at(-1)?.seq ?? 0)

@@ -4,15 +4,15 @@ import { type Owner, Storage } from "../storage/storage.ts"
 import type { PipelineStatus } from "./status.ts"
 import { untilStored } from "./until-stored.ts"
 
-/** The shortest lease, in ms: how long others wait for an owner of which nothing is known. */
+/** The shortest lease. Other processes wait this long for an owner that has disappeared. */
 const MIN_LEASE_MS = 15_000
 
 /** A lease with room for two of the longest attempts, in ms. */
 export const leaseMs = (longestAttemptMs: number): number => Math.max(MIN_LEASE_MS, 2 * longestAttemptMs)
 
 /**
- * How much is left of the lease under which a network is run. An owner that was stopped or cut off finds it run out and
- * sends nothing until it was renewed, which fails when another has taken over.
+ * Tracks the time left on a network's lease. An owner that was suspended or disconnected finds it expired, and sends
+ * nothing until it is renewed. The renewal fails if another process has taken over.
  */
 export class HeldLease {
   #ms: number
@@ -22,8 +22,8 @@ export class HeldLease {
   readonly #renewed = Latch.makeUnsafe(false)
 
   /**
-   * @param longestAttemptMs of the sinks that are known; one that takes longer makes the lease longer
-   * @param since taken before the claim was sent: the lease is never thought longer than it is
+   * @param longestAttemptMs among the known sinks; a slower sink extends the lease later
+   * @param since taken before the claim was sent, so that the time left is never overestimated
    */
   constructor(longestAttemptMs: number, since: Instant) {
     this.#ms = leaseMs(longestAttemptMs)
@@ -31,12 +31,12 @@ export class HeldLease {
     this.#since = since
   }
 
-  /** Whether an attempt that may take so long, in ms, ends within the lease. */
+  /** Whether an attempt of this length would end within the lease. */
   covers(attemptMs: number): boolean {
     return this.#ms - elapsedMs(this.#since) > attemptMs
   }
 
-  /** Waits until the lease covers an attempt that may take so long, in ms. */
+  /** Requests renewals until the lease covers an attempt of this length. */
   untilCovers(attemptMs: number): Effect.Effect<void> {
     return Effect.suspend(() => {
       this.#longestAttempt = Math.max(this.#longestAttempt, attemptMs)
@@ -47,7 +47,7 @@ export class HeldLease {
     })
   }
 
-  /** Renews for as long as it runs; fails when another owner has taken over. */
+  /** Renews the lease until interrupted. Fails when another process has taken over. */
   keep(owner: Owner, status: PipelineStatus): Effect.Effect<never, StorageError | NotOwner, Storage> {
     return Effect.gen({ self: this }, function* () {
       const storage = yield* Storage
@@ -55,7 +55,7 @@ export class HeldLease {
       this.#wanted.closeUnsafe()
       const ms = leaseMs(this.#longestAttempt)
       yield* Effect.suspend(() => {
-        // Each attempt counts from its own beginning.
+        // Measure from the start of the try that succeeds.
         const since = instant()
         return Effect.map(storage.renew(owner, ms), () => {
           this.#ms = ms
@@ -67,7 +67,7 @@ export class HeldLease {
   }
 }
 
-/** A moment on two clocks: the monotonic one may stand still while the machine sleeps, the other may be set back. */
+/** A time on two clocks: the monotonic clock may stop while the machine sleeps, and the wall clock may be set back. */
 export interface Instant {
   readonly monotonic: number
   readonly wall: number

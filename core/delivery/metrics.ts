@@ -2,13 +2,13 @@ import { Context, Effect, Metric } from "effect"
 import type { DeliveryRow, NewMatch, Outcome } from "../storage/storage.ts"
 import type { WorkItem } from "./work-item.ts"
 
-/** Bounds of the histograms, in seconds: from a chain that is followed at its head to one that is caught up with. */
+/** Histogram boundaries in seconds. They cover both following the head and backfilling. */
 const AGES = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600, 86_400]
 
 type Attributes = Readonly<Record<string, string>>
 
 const counters = {
-  events: ["blockwatcher_events_total", "Events that the source handed over."],
+  events: ["blockwatcher_events_total", "Events that the source emitted."],
   undecodable: ["blockwatcher_undecodable_events_total", "Events that did not decode and were skipped."],
   matches: ["blockwatcher_matches_total", "Matches that were minted."],
   predicateFailures: ["blockwatcher_predicate_failures_total", "Events on which a predicate failed."],
@@ -18,10 +18,10 @@ const counters = {
   digests: ["blockwatcher_digests_total", "Digests that were delivered."],
   gateHits: ["blockwatcher_gate_hits_total", "Hits of gated monitors: their gate decides which become matches."],
   invalidations: ["blockwatcher_invalidations_total", "Invalidations that were carried out."],
-  ended: ["blockwatcher_matches_ended_total", "Matches that were taken back."],
+  ended: ["blockwatcher_matches_ended_total", "Matches that were retracted."],
   rewindsRefused: ["blockwatcher_rewinds_refused_total", "Invalidations that left the checkpoint where it was."],
-  journalGap: ["blockwatcher_journal_gap_total", "Invalidations that the journal did not reach back to."],
-  faults: ["blockwatcher_pipeline_faults_total", "Pipelines that broke and were built again."],
+  journalGap: ["blockwatcher_journal_gap_total", "Invalidations that were deeper than the journal."],
+  faults: ["blockwatcher_pipeline_faults_total", "Restarts of a network after a fault."],
 } as const
 
 const ages = {
@@ -41,8 +41,8 @@ type Count = Metric.Counter<number>
 type Ages = Metric.Histogram<number>
 
 /**
- * What a network measures about itself: Effect metrics with the label `network`, and `monitor`, `sink`, `kind` and
- * `outcome` where they fit. A series is made at its first use and kept, so that an update is one look-up.
+ * A network's metrics, labelled with `network` and, where they apply, `monitor`, `sink`, `kind` and `outcome`. A series
+ * is created on first use and cached, so an update is one lookup.
  */
 export class NetworkMetrics {
   readonly #context: Context.Context<never>
@@ -53,7 +53,7 @@ export class NetworkMetrics {
   constructor(network: string, context: Context.Context<never>) {
     this.#network = network
     this.#context = context
-    // Alerts watch for the first one: the series is there before it.
+    // Alerts can only see the first increase if the series already exists.
     for (const name of ["invalidations", "rewindsRefused", "journalGap", "faults"] as const) this.count(name, 0)
   }
 
@@ -83,7 +83,7 @@ export class NetworkMetrics {
     histogram.updateUnsafe(Math.max(0, now - time) / 1000, this.#context)
   }
 
-  /** Counts deliveries that are over, by sink, kind and outcome. */
+  /** Counts settled deliveries by sink, kind and outcome. */
   settled(deliveries: ReadonlyArray<{ readonly item: WorkItem; readonly outcome: Outcome }>, now: number): void {
     for (const [sink, ofSink] of Map.groupBy(deliveries, ({ item }) => item.row.sink)) {
       const ends = Map.groupBy(ofSink, ({ item, outcome }) => `${item.row.kind} ${outcome.state}`)
@@ -98,7 +98,7 @@ export class NetworkMetrics {
     }
   }
 
-  /** Counts by monitor what is minted: matches, and hits of gates with the matches that they became. */
+  /** Counts minted matches and gate hits by monitor. */
   minted(matches: ReadonlyArray<NewMatch>, rows: ReadonlyArray<DeliveryRow>, now: number): void {
     const counts = { matches: new Map<string, number>(), gateHits: new Map<string, number>() }
     const count = (name: keyof typeof counts, monitor: string) =>
@@ -115,7 +115,7 @@ export class NetworkMetrics {
   }
 }
 
-/** Shows how long the oldest row of a durable buffer waits, read when it is asked for, until the scope closes. */
+/** Registers the gauge for a durable buffer's age until the scope closes. It is computed on each read. */
 export const exposeBuffer = (network: string, sink: string, seconds: () => number) =>
   Effect.acquireRelease(
     Effect.map(Effect.context<never>(), (context) =>
@@ -131,7 +131,7 @@ export const exposeBuffer = (network: string, sink: string, seconds: () => numbe
     (registration) => Effect.sync(() => registration.remove()),
   )
 
-/** Shows present values of a network, read when they are asked for, until the scope closes. */
+/** Registers a network's gauges until the scope closes. They are computed on each read. */
 export const exposeGauges = (network: string, read: () => { readonly [name in keyof typeof gauges]: number | null }) =>
   Effect.acquireRelease(
     Effect.map(Effect.context<never>(), (context) =>

@@ -3,8 +3,8 @@ import { type Unit, unitOfBatch } from "./unit.ts"
 import type { WorkItem } from "./work-item.ts"
 
 /**
- * Matches that wait for the digest in which they are sent. Only one that was not offered yet joins: what a gate emitted,
- * what was offered before and retractions go by themselves, behind the matches that came before them. Times are in ms.
+ * Collects matches for the next digest. A gate's emissions, rows that were already offered and retractions do not join:
+ * they are sent separately, after the matches collected so far. Times are in ms.
  */
 export class OpenBatch {
   #items: Array<WorkItem> = []
@@ -14,14 +14,14 @@ export class OpenBatch {
     return this.#items.length === 0
   }
 
-  /** How long it stays open: 0 when it is to be sent now, also because the sink does not gather any more (null). */
+  /** The time until the digest is due. 0 if it is full, or if the sink no longer aggregates. */
   restMs(aggregate: Aggregate | null, now: number): number {
     if (aggregate === null || this.#items.length >= aggregate.maxBatch) return 0
     // A clock that was set back must not keep it open for longer than a window.
     return Math.min(aggregate.windowMs, Math.max(0, this.#openedAt + aggregate.windowMs - now))
   }
 
-  /** Adds units in their order; answers what is to be sent now, in order. */
+  /** Adds units in order, and returns those that are ready to send. */
   gather(units: ReadonlyArray<Unit>, aggregate: Aggregate | null, now: number): ReadonlyArray<Unit> {
     if (aggregate === null && this.isEmpty) return units
     const ready: Array<Unit> = []
@@ -37,7 +37,7 @@ export class OpenBatch {
     return ready
   }
 
-  /** Ends the batch: its unit, if it has one. */
+  /** Closes the digest and returns its unit, if it has any matches. */
   flush(): ReadonlyArray<Unit> {
     if (this.isEmpty) return []
     const items = this.#items

@@ -4,7 +4,6 @@ import { isGone } from "../storage/holder.ts"
 import { type Owner, Storage } from "../storage/storage.ts"
 import { HeldLease, instant, leaseMs } from "./lease.ts"
 
-/** A network that this process runs, and how long it still may. */
 export interface Ownership {
   readonly owner: Owner
   readonly lease: HeldLease
@@ -24,17 +23,16 @@ export const claimNetwork = (
     }))
   })
 
-/** How long an end waits for the database to take the lease back. */
+/** How long a stop waits for the database to release the lease. */
 const RELEASE_WAIT = "2 seconds"
 
-/** Gives a network back, so that another process need not wait for the lease. */
+/** Releases the lease, so that another process need not wait for it to expire. */
 export const releaseNetwork = (owner: Owner): Effect.Effect<void, never, Storage> =>
   Storage.use((storage) => storage.release(owner)).pipe(
     Effect.timeoutOption(RELEASE_WAIT),
     Effect.asVoid,
     Effect.catchTags({
       NotOwner: () => Effect.void,
-      StorageError: (error) =>
-        Effect.logWarning(`the lease was not given back and runs out by itself: ${error.message}`),
+      StorageError: (error) => Effect.logWarning(`the lease could not be released and will expire: ${error.message}`),
     }),
   )

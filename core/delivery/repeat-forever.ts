@@ -1,13 +1,13 @@
 import { Cause, Effect } from "effect"
 
 /**
- * Repeats for ever, and goes on after failures and defects, a second later: for what a whole process depends on. The first
- * failure of a row is told.
+ * Repeats a background task that the whole process depends on. After a failure or defect it waits a second and
+ * continues.
  */
 export const persistently =
   (what: string) =>
   <E, R>(effect: Effect.Effect<void, E, R>): Effect.Effect<never, never, R> => {
-    // Told once: while the database is away, the networks say so too.
+    // Log only the first of consecutive failures. The networks report a database outage too.
     let failing = false
     return effect.pipe(
       Effect.tap(() =>

@@ -14,26 +14,26 @@ export interface Settlement {
   readonly outcome: Outcome
 }
 
-/** Writes the outcomes of all workers of a network in groups, and only then completes their slots. */
+/** Stores the outcomes of a network's workers in group commits, and only then completes their slots. */
 export interface Settler {
   /**
-   * Hands over the outcomes of what was delivered at once: they are written together, so that a restart never finds a part
-   * of a digest. False while too many are not written yet, or when nothing is written any more.
+   * Enqueues the outcomes of one unit. They commit together, so a restart never finds half a digest. Returns false if
+   * the queue is full or has ended.
    */
   readonly trySettle: (unit: ReadonlyArray<Settlement>) => boolean
-  /** Hands over the attempts at rows that a drain leaves undelivered; they are written at the end. */
+  /** Records the attempt counts of rows that a drain leaves undelivered. They are written after `end`. */
   readonly keepAttempts: (rows: ReadonlyArray<Tried>) => void
   /** Completes when there may be room for more. */
   readonly room: Effect.Effect<void>
-  /** Completes when everything handed over so far is written. */
+  /** Completes when everything enqueued so far is written. */
   readonly written: Effect.Effect<void>
   /** Writes until interrupted, or until everything is written after `end`. */
   readonly run: Effect.Effect<void, StorageError | NotOwner>
-  /** No outcome follows: `run` ends when what was handed over is written. */
+  /** Signals that no more outcomes follow. */
   readonly end: Effect.Effect<void>
 }
 
-/** About as many outcomes go into one transaction, which keeps it to a few ms; a large digest takes longer. */
+/** The approximate number of outcomes per transaction, which keeps it to a few ms. A large digest takes longer. */
 const GROUP = 256
 
 /** @param onWritten called after each commit, with the slots that waited for it */

@@ -2,19 +2,19 @@ import { Deferred, Effect } from "effect"
 import type { Aggregate, Retry, Throttle } from "../model/policy.ts"
 import type { Sink } from "../plugin/sink.ts"
 
-/** A sink as the workers of all networks use it. */
+/** A built sink with its policies, shared by the workers of all networks. */
 export interface SinkRuntime {
   readonly sink: Sink
   readonly retry: Retry
   readonly throttle: Throttle | null
   readonly aggregate: Aggregate | null
-  /** The most deliveries of a network that are under way at once. */
+  /** The maximum number of concurrent deliveries per network. */
   readonly concurrency: number
 }
 
 /**
- * The present runtime of a sink resource, replaced when its config changes. Workers notice a change, or a pause, at once,
- * also in the middle of a back-off or an attempt, and wait while there is none.
+ * Holds a sink's current runtime, which is replaced when its config changes. Workers notice a change or a pause at
+ * once, even during a backoff or an attempt. They wait while there is no runtime.
  */
 export class SinkHandle {
   #runtime: SinkRuntime | null
@@ -46,12 +46,12 @@ export class SinkHandle {
     return this.#error
   }
 
-  /** Whether no such sink exists: nobody can put it right, except by making it. */
+  /** Whether the sink does not exist. */
   get isMissing(): boolean {
     return this.#isMissing
   }
 
-  /** Whether it has a durable buffer: its rows wait in the database, and nothing waits for them. Known without a runtime. */
+  /** Whether the sink has a durable buffer. This is known even without a runtime. */
   get isDurable(): boolean {
     return this.#isDurable
   }
@@ -79,7 +79,7 @@ export class SinkHandle {
     this.#tell()
   }
 
-  /** Pauses it, or lets it go on (null). */
+  /** Pauses the sink, or resumes it if `reason` is null. */
   pause(reason: string | null): void {
     if (this.#paused === reason) return
     this.#paused = reason

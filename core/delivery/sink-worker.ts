@@ -14,36 +14,33 @@ import type { WorkItem } from "./work-item.ts"
 
 /** Delivers a network's rows to one sink, in `seq` order. */
 export interface SinkWorker {
-  /** Hands rows over in `seq` order; waits while too many wait: this is the back-pressure of a slow sink. */
+  /** Enqueues rows in `seq` order. Waits while the queue is full, which is how a slow sink applies backpressure. */
   readonly enqueue: (items: ReadonlyArray<WorkItem>) => Effect.Effect<void>
-  /** Lets a wait for the sink be seen, should it get long, with what the sink is at. */
+  /** Shows a wait for this sink, with the reason, in the network's status if it takes long. */
   readonly told: <A, E>(wait: Effect.Effect<A, E>) => Effect.Effect<A, E>
-  /** The same for a wait that may be long while all is well: it counts anew from each outcome. */
+  /** Like `reportWait`, for a wait that is long even with a healthy sink: each outcome restarts the timer. */
   readonly toldOfStandstill: <A, E>(wait: Effect.Effect<A, E>) => Effect.Effect<A, E>
-  /** Hands over rows from before that are owed again; waits for nothing. */
+  /** Enqueues earlier rows that are undelivered again. Never waits. */
   readonly enqueueAgain: (items: ReadonlyArray<WorkItem>) => void
-  /** Whether it reads its rows from the database by itself: it is woken instead of handed them. */
+  /** Whether it reads all its rows from the database. If so, call `wake` instead of `enqueue`. */
   readonly pulls: boolean
-  /** Says that rows were minted for it to read. */
   readonly wake: () => void
-  /** Completes when the owed rows of earlier runs are read, or need not be waited for. */
+  /** Completes when new rows can be enqueued without overtaking the stored backlog. */
   readonly readBack: Effect.Effect<void>
-  /** Whether it has nothing to do. */
   readonly isIdle: () => boolean
-  /** How many rows may be minted offered, because it would begin with them at once; null when it never does. */
+  /** How many rows it would start on at once, so that they can be minted as offered; null if it never does. */
   readonly room: () => number | null
   /** Works until interrupted; after `end`, until its rows are done or an attempt fails. */
   readonly run: Effect.Effect<void, StorageError | NotOwner>
-  /** No row follows. */
+  /** Signals that no more rows follow. */
   readonly end: Effect.Effect<void>
 }
 
 export interface SinkWorkerOptions extends UnitRunnerOptions {
-  /** The rows that it reads; all unless set. */
+  /** The kind of rows to read. Defaults to all. */
   readonly kind?: DeliveryRow["kind"]
-  /** Whether owed rows of earlier runs are to be read first. */
+  /** Whether to read the stored backlog first. */
   readonly readsOwed: boolean
-  /** An owed row as it is delivered. */
   readonly toItem: (row: DeliveryRow) => WorkItem
   /** Runs before rows are pulled. */
   readonly beforePull: Effect.Effect<void, StorageError | NotOwner>
@@ -74,7 +71,6 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
   let waiting = true
   let gaveUp = false
 
-  /** Says of a wait for the sink, should it get long, what it is for. */
   const toldSince = <A, E>(wait: Effect.Effect<A, E>, since: (begin: number) => number): Effect.Effect<A, E> =>
     Effect.suspend(() => {
       const begin = clock.currentTimeMillisUnsafe()
@@ -83,7 +79,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
           return since(begin)
         },
         reason: (now) =>
-          runner.heldUpBy(now) ?? `it has not taken what was found for ${secondsOf(now - since(begin))} s`,
+          runner.heldUpBy(now) ?? `it has not accepted new deliveries for ${secondsOf(now - since(begin))} s`,
       })
       return Effect.ensuring(
         wait,
@@ -95,7 +91,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
 
   const limit = () => handle.runtime?.concurrency ?? 1
 
-  /** What the sink's matches are gathered by at present: nothing, if they are refused. */
+  /** The sink's digest policy; null while a pause turns its matches into dead letters. */
   const aggregate = () => (handle.paused === null || isDurable ? (handle.runtime?.aggregate ?? null) : null)
 
   const hasMore = () => !intake.isEmpty || !batch.isEmpty
@@ -108,14 +104,14 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
     })
 
   const work = Effect.fnUntraced(function* (fork: (delivering: Effect.Effect<void, Fault>) => Effect.Effect<unknown>) {
-    /** Delivers units in their order, as many beside each other as the sink takes. */
+    /** Starts units in order, up to the sink's concurrency. */
     const execute = Effect.fnUntraced(function* (units: ReadonlyArray<Unit>) {
       if (units.length === 0) return
       if (limit() === 1) {
         if (!inFlight.isEmpty) yield* inFlight.untilNone()
         return yield* deliver(units)
       }
-      // In one commit; a throttle lets them in one by one.
+      // Offer all in one commit, unless a throttle admits them one by one.
       if (handle.paused === null && handle.runtime?.throttle === null) {
         yield* runner.offer(units.flatMap((unit) => withoutLeft(unit, draining) ?? []))
       }
@@ -127,7 +123,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
       }
     })
 
-    /** Waits until it is known how the sink is to be served; false when the pipeline drains before. */
+    /** Waits until the sink can either take or refuse units. Returns false if a drain begins first. */
     const untilKnown: Effect.Effect<boolean> = Effect.suspend(() => {
       const { runtime, changed, paused, error } = handle
       if (runner.refusal() !== null || (paused === null && runtime !== null)) return Effect.succeed(true)
@@ -146,7 +142,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
       return [...due, ...batch.gather(units, by, now)]
     })
 
-    /** Waits until the open batch is due, and sends it; or until it may have grown, or the sink has changed. */
+    /** Sends the open digest if it is due. Otherwise waits for that, for new rows or for a change of the sink. */
     const untilDue = Effect.gen(function* () {
       const { changed } = handle
       const rest = batch.restMs(aggregate(), yield* Clock.currentTimeMillis)
@@ -155,10 +151,10 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
     })
 
     while (!gaveUp) {
-      // What a durable buffer holds may be more than any drain can wait for.
+      // A durable backlog may be too large to drain.
       if (intake.pulls && draining.isBegun) break
       if (!intake.isEmpty) {
-        // Who waits until earlier runs' rows are read does not wait for the sink.
+        // Read the backlog before waiting for the sink, because the pipeline waits for that read.
         yield* intake.pulls ? options.beforePull : intake.fill()
         gaveUp = !(yield* untilKnown)
         if (gaveUp) break

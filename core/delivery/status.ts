@@ -1,25 +1,25 @@
 import type { Cursor } from "../model/cursor.ts"
 
-/** A wait for a sink that takes nothing more. Times are in ms. */
+/** A wait for a sink that accepts no more rows. Times are in ms. */
 export interface SinkWait {
   readonly since: number
-  /** What the sink is at, in words. */
+  /** Describes what delays the sink. */
   readonly reason: (now: number) => string
 }
 
-/** A wait is told when it is this long, in ms: a sink that is merely slower than its network makes many short ones. */
+/** Only waits of this length are reported. A sink that is merely slower than its network causes many short ones. */
 const LONG_MS = 5_000
 
 /**
- * What a network's pipeline tells about itself: read by views and health checks, written by the pipeline's own fibers.
- * Reasons are sentences for a person, null when nothing is wrong.
+ * The live status of a network's source, database and sinks, read by views and health checks. Each reason is a message
+ * for the operator, or null if nothing is wrong.
  */
 export class PipelineStatus {
-  /** The newest position that the source has seen; null while it does not look. */
+  /** The newest cursor that the source has seen; null while the source is stopped. */
   head: Cursor | null = null
   /** When it was seen, in ms. */
   headAt = 0
-  /** Whether the present run of the source has shown that it reads its feed. */
+  /** Whether the source's current run has reported a head or a batch. */
   reading = false
   source: string | null = null
   storage: string | null = null
@@ -28,7 +28,7 @@ export class PipelineStatus {
   /** Sinks that the network waits for at this moment. */
   readonly waits = new Map<string, SinkWait>()
 
-  /** Forgets what an earlier pipeline told. */
+  /** Clears what the previous pipeline reported. */
   begin(): void {
     this.reading = false
     this.source = null
@@ -36,13 +36,13 @@ export class PipelineStatus {
     this.waits.clear()
   }
 
-  /** For how long the network has been waiting for a sink, in ms; 0 while it makes short waits, or none. */
+  /** How long the network has been waiting for a sink. Short waits count as 0. */
   waitMs(now: number): number {
     const longest = Math.max(0, ...[...this.waits.values()].map(({ since }) => now - since))
     return longest < LONG_MS ? 0 : longest
   }
 
-  /** The trouble to show first: without its database a pipeline can do nothing at all. */
+  /** The most important error. The database comes first, because nothing works without it. */
   trouble(now: number): string | null {
     if (this.storage !== null) return this.storage
     const [sink] = this.sinks

@@ -1,25 +1,24 @@
 import { Deferred, Effect } from "effect"
 import type { Throttle } from "../model/policy.ts"
 
-/** Deliveries that were let in and are not over; what is not spent of it is given back. */
+/** Admitted deliveries that have not ended. The unused part is given back. */
 export interface Reservation {
   left: number
 }
 
 /**
- * Counts the deliveries of matches to one sink in fixed windows. A window opens with the first delivery that it lets in, and
- * one whose deliveries all failed was never opened. What is under way when a window ends is counted in the next one, where
- * it may succeed: no window sees more successes than are allowed. Times are in ms.
+ * Counts deliveries of matches to one sink in fixed windows. A window opens with the first delivery that it admits, and
+ * does not count as opened if all of them fail. Deliveries in flight at the end of a window count towards the next one,
+ * so no window has more successes than allowed. Times are in ms.
  */
 export class ThrottleWindow {
   #openedAt = 0
   /** Deliveries that succeeded in the window. */
   #spent = 0
-  /** Deliveries under way, of any window. */
+  /** Deliveries in flight, from any window. */
   #reserved = 0
   #changed = Deferred.makeUnsafe<void>()
 
-  /** Lets nothing in. */
   readonly none: Reservation = { left: 0 }
 
   #isOver({ windowMs }: Throttle, now: number): boolean {
@@ -39,13 +38,13 @@ export class ThrottleWindow {
     return Math.max(0, throttle.maxDeliveries - spent - this.#reserved)
   }
 
-  /** How long it takes at most until a delivery may begin: 0 when one may now, without end while all are under way. */
+  /** The longest wait until a delivery may begin. Infinite if only the end of a delivery in flight can make room. */
   waitMs(throttle: Throttle, now: number): number {
     if (this.left(throttle, now) > 0) return 0
     return this.#isOver(throttle, now) ? Number.POSITIVE_INFINITY : this.#openedAt + throttle.windowMs - now
   }
 
-  /** Completes when the next delivery that is under way ends. To be asked for before `waitMs`. */
+  /** Completes when the next delivery in flight ends. Read it before calling `waitMs`. */
   get changed(): Effect.Effect<void> {
     return Deferred.await(this.#changed)
   }
@@ -56,14 +55,14 @@ export class ThrottleWindow {
     Deferred.doneUnsafe(changed, Effect.void)
   }
 
-  /** Lets deliveries in, at most `left`. */
+  /** Admits deliveries. The caller must not exceed `left`. */
   reserve(throttle: Throttle, deliveries: number, now: number): Reservation {
     this.#open(throttle, now)
     this.#reserved += deliveries
     return { left: deliveries }
   }
 
-  /** One of the deliveries succeeded: it counts in the window in which it did. */
+  /** Counts a success in the current window. */
   spend(throttle: Throttle, reservation: Reservation, now: number): void {
     this.#open(throttle, now)
     reservation.left--
@@ -72,7 +71,7 @@ export class ThrottleWindow {
     this.#tell()
   }
 
-  /** The deliveries that are left of it failed, or were not made. */
+  /** Releases the deliveries that failed or were not made. */
   giveBack(reservation: Reservation): void {
     if (reservation.left === 0) return
     this.#reserved -= reservation.left
@@ -81,6 +80,6 @@ export class ThrottleWindow {
   }
 }
 
-/** Why a match that the throttle refuses is dead. */
+/** The dead-letter reason for a throttled match. */
 export const throttledReason = ({ maxDeliveries, windowMs }: Throttle): string =>
   `permanent: throttled: policy allows ${maxDeliveries} deliveries per ${windowMs}ms; replay this dead letter to deliver it`

@@ -18,47 +18,47 @@ import { untilStored } from "./until-stored.ts"
 
 export interface UnitRunnerOptions {
   readonly sink: string
-  /** Whether the rows are those of a durable buffer; another kind of buffer needs another worker. */
+  /** Whether the sink has a durable buffer. Changing that requires a new worker. */
   readonly isDurable: boolean
   readonly settler: Settler
   readonly draining: Draining
   readonly policy: AttemptPolicy
-  /** Why what is owed dies unsent at present, apart from a pause; unless set, it waits. */
+  /** A reason, other than a pause, to turn rows into dead letters without an attempt. */
   readonly refusal?: (handle: SinkHandle) => string | null
 }
 
-/** Brings units to a sink as it is configured at the time. */
+/** Delivers units through the sink's current runtime. */
 export interface UnitRunner {
-  /** Writes what is to be written before units are sent. */
+  /** Marks units as offered, which must be stored before they are sent. */
   readonly offer: (units: ReadonlyArray<Unit>) => Effect.Effect<void, StorageError | NotOwner>
   /**
-   * Delivers units one after another, each until its outcome is handed over. A change of the sink interrupts it, and it
-   * goes on from where it stood. Answers false when it gave up because the pipeline drains.
+   * Delivers units one by one and passes their outcomes to the settler. If the sink changes, the current attempt is
+   * interrupted and repeated. Returns false if it gave up because of a drain.
    *
-   * @param more whether other units wait behind these
+   * @param more whether other units are waiting after these
    */
   readonly run: (units: ReadonlyArray<Unit>, more: () => boolean) => Effect.Effect<boolean, StorageError | NotOwner>
-  /** Why units are refused at present, if they are. */
+  /** Why units currently become dead letters without an attempt, if they do. */
   readonly refusal: () => string | null
-  /** What holds up its units at a time in ms, in words; null while they go out. */
+  /** Describes what delays the deliveries; null if nothing does. */
   readonly heldUpBy: (now: number) => string | null
   /** When the last unit had its outcome, in ms; 0 before the first. */
   readonly lastOutcomeAt: () => number
 }
 
-/** An attempt that takes this long, in ms, is what others wait for. */
+/** An attempt that takes this long is reported as the cause of a wait. */
 const SLOW_MS = 2_000
 
-/** Units on their way: those before `next` have their outcome. */
+/** The units being delivered. Those before `next` have an outcome. */
 interface Run {
   units: Array<Unit>
   next: number
-  /** How the next one ended, while there is no room to hand that over. */
+  /** The outcomes of the unit at `next`, while the settler has no room for them. */
   ended: ReadonlyArray<Settlement> | null
   readonly more: () => boolean
 }
 
-/** Which units may be sent now, up to `end`, and what the throttle let in for them. */
+/** The units before `end` may be sent now, under this reservation. */
 interface Admission {
   readonly end: number
   readonly throttle: Throttle | null
@@ -67,7 +67,7 @@ interface Admission {
 
 type Dead = DeliveryResult & { readonly _tag: "Dead" }
 
-/** A delivery that got no attempt, because those before it had shown that there is nobody to hear it. */
+/** The result of a delivery that gets no attempt because earlier ones showed that the sink is down. */
 const SINK_DOWN: Dead = { _tag: "Dead", attempts: 0, reason: "transient: sink down", judged: false, failure: null }
 
 /** Attempts that earlier runs made at a unit. */
@@ -83,10 +83,10 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
   const handle = sinkHandle(sink)
   const clock = yield* Clock.Clock
   const window = new ThrottleWindow()
-  /** Deliveries under way: when their attempt began, in ms; null between two attempts, and while none may begin. */
+  /** Deliveries in flight. `since` is the start of the current attempt in ms, or null while there is none. */
   const underWay = new Set<{ since: number | null; readonly timeoutMs: number }>()
   let lastOutcomeAt = 0
-  /** Why units are refused at present, which is told once. */
+  /** The refusal that was logged last, so that it is logged only once. */
   let refusing: string | null = null
   /** A retraction has failed, and the resender does not know of it until that is written. */
   let hasUnwrittenFailure = false
@@ -96,7 +96,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     return Effect.annotateLogs(items.length === 1 ? { sink, monitor, match: matchId } : { sink, firstMatch: matchId })
   }
 
-  /** A durable buffer's rows hold nobody up, but for those that came before the sink had one. */
+  /** Rows in a durable buffer do not block the network, except those minted before the buffer became durable. */
   const showTrouble = (reason: string | null, { items }: Unit) => {
     const holdsUp = !isDurable || items.some(({ slot }) => slot !== null)
     if (reason === null || !holdsUp) status.sinks.delete(sink)
@@ -172,14 +172,14 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     if (longest >= SLOW_MS) return `an attempt has taken ${secondsOf(longest)} s so far`
     const resting = all.filter(({ since }) => since === null)
     if (resting.some(({ timeoutMs }) => !lease.covers(timeoutMs))) {
-      return "no attempt begins, for too little is left of the lease"
+      return "no attempt can start until the lease is renewed"
     }
-    return resting.length > 0 ? "an attempt has failed and is made again after a back-off" : null
+    return resting.length > 0 ? "an attempt failed and will be retried after a backoff" : null
   }
 
   /**
-   * Hands over how a unit ended, and moves on, in one step: a change of the sink in between would leave a row without an
-   * outcome, or complete its slot twice. One that comes while there is no room finds in the run what is still to be done.
+   * Enqueues a unit's outcomes and advances in one step. A change of the sink between the two would leave a row without
+   * an outcome, or complete its slot twice. If a change interrupts the wait for room, `run.ended` keeps the outcomes.
    */
   const handOver = (run: Run): Effect.Effect<void> =>
     Effect.suspend(() => {
@@ -196,7 +196,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     return handOver(run)
   }
 
-  /** Lets units die without an attempt. */
+  /** Turns units into dead letters without an attempt. */
   const refuse = Effect.fnUntraced(function* (run: Run, end: number, reason: string) {
     const units = run.units.slice(run.next, end)
     for (const unit of units) {
@@ -209,16 +209,18 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     }
     if (refusing === reason) return
     refusing = reason
-    yield* Effect.logWarning(`deliveries become dead letters, unsent: ${reason}`).pipe(Effect.annotateLogs({ sink }))
+    yield* Effect.logWarning(`deliveries become dead letters without an attempt: ${reason}`).pipe(
+      Effect.annotateLogs({ sink }),
+    )
   })
 
-  /** Waits for a change of the sink, or a time; false when the pipeline drains. */
+  /** Returns false if a drain begins before the wait ends. */
   const rest = (until: Effect.Effect<void>) =>
     Effect.raceFirst(Effect.as(until, true), Effect.as(draining.begun, false)).pipe(
       Effect.map((goesOn) => goesOn && !draining.isBegun),
     )
 
-  /** Lets in what the throttle allows; null when nothing may be sent now. */
+  /** Admits as many units as the throttle allows; null if none. */
   const admit = Effect.fnUntraced(function* (run: Run, throttle: Throttle | null): Effect.fn.Return<Admission | null> {
     const { units, next } = run
     if (throttle === null) return { end: units.length, throttle, reservation: window.none }
@@ -235,7 +237,10 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     return { end, throttle, reservation: matches === 0 ? window.none : window.reserve(throttle, matches, now) }
   })
 
-  /** What follows from a match that the throttle does not let in; false when the pipeline drains. */
+  /**
+   * Throttled matches wait in a durable buffer, and otherwise become dead letters. Returns false if a drain ends the
+   * wait.
+   */
   const holdBack = Effect.fnUntraced(function* (run: Run, throttle: Throttle, changed: Effect.Effect<void>) {
     if (isDurable) {
       const change = Effect.raceFirst(changed, window.changed)
@@ -276,7 +281,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       if (dead !== null && !dead.judged && isRetraction(unit)) hasUnwrittenFailure = true
       const gone = dead?.failure?._tag === "Permanent" && dead.failure.gone === true ? dead.failure : null
       if (gone !== null && isDurable) {
-        // It rests with those behind it, until the sink is resumed.
+        // The unit stays in the buffer until the sink is resumed.
         unit.attempts += result.attempts
         yield* onGone(sink, gone.reason)
         return "goes on"
@@ -285,7 +290,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
         run.units.splice(run.next, 1, ...halvesOf(unit, dead.attempts))
         return "goes on"
       }
-      // The rows behind a delivery that used up its retries wait for the same sink.
+      // If this delivery used up its retries, the later rows are waiting for a failing sink.
       const waits = dead !== null && !dead.judged && (run.next + 1 < run.units.length || run.more())
       showTrouble(waits ? dead.reason : null, unit)
       const attempted = unit.attempts + result.attempts
@@ -308,7 +313,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     return "goes on"
   })
 
-  /** Keeps the attempts at units that stay undelivered: a sink that is down gets no more by being drained often. */
+  /** Stores the attempt counts of undelivered units, so that frequent drains do not give them extra attempts. */
   const keepCounts = ({ units, next }: Run) => {
     for (const { items, attempts } of units.slice(next)) {
       if (attempts === 0) continue
@@ -321,7 +326,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       annotate(unit),
     )
 
-  /** A drain leaves what lies behind its bound, unless its attempt has begun. */
+  /** Removes the units that the drain skips. */
   const leave = (run: Run) => {
     if (!draining.isBegun) return
     run.units = run.units.slice(run.next).flatMap((unit) => withoutLeft(unit, draining) ?? [])
@@ -343,7 +348,9 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       }
       if (runtime === null || paused !== null) {
         showTrouble(
-          paused === null ? (handle.error ?? "it is being built") : `it is paused: ${paused}; resumeSink lets it go on`,
+          paused === null
+            ? (handle.error ?? "it is being built")
+            : `it is paused: ${paused}; call resumeSink to resume it`,
           next,
         )
         const goesOn = yield* rest(changed)
@@ -359,12 +366,12 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       refusing = null
       yield* offer(run.units.slice(run.next, admission.end))
       if (handle.runtime !== runtime || handle.paused !== paused) {
-        // It was changed meanwhile: nothing goes out through what it was.
+        // The sink changed during the write. Nothing may be sent through the old runtime.
         window.giveBack(admission.reservation)
         continue
       }
       const end = yield* Effect.raceFirst(deliverUpTo(run, admission, runtime), Effect.as(changed, "goes on" as const))
-      // What failed, or was not sent after all, counts for nothing.
+      // Failed and unsent deliveries do not count towards the throttle.
       window.giveBack(admission.reservation)
       if (end === "given up") return false
     }

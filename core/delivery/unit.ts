@@ -12,15 +12,12 @@ import type { DeliveryRow, Digest } from "../storage/storage.ts"
 import type { Draining } from "./draining.ts"
 import type { WorkItem } from "./work-item.ts"
 
-/** What is delivered at once: a row, or the rows of a digest in `seq` order. */
+/** The rows of one message: a single row, or the rows of a digest in `seq` order. */
 export interface Unit {
   readonly items: ReadonlyArray<WorkItem>
-  /** Attempts that no row counts yet: at a larger digest that was split into this one, or before the sink changed. */
+  /** Attempts that are not stored yet, made before a digest was split or the sink changed. */
   attempts: number
-  /**
-   * What is to be written before it is sent: nothing, that its rows are offered, or that they are offered as a digest of
-   * their own.
-   */
+  /** What must be stored before it is sent: nothing, the offered state, or that state together with a new digest id. */
   write: "nothing" | "offered" | "digest"
 }
 
@@ -32,10 +29,7 @@ const unitOf = (items: ReadonlyArray<WorkItem>): Unit => ({
   write: items.every(isOffered) ? "nothing" : "offered",
 })
 
-/**
- * Parts items into units: those with the same digest belong together, whatever stands between them, at the place of the
- * first.
- */
+/** Groups items into units. The items of a digest form one unit at the position of the first, even if not adjacent. */
 export const toUnits = (items: ReadonlyArray<WorkItem>): Array<Unit> => {
   const units: Array<Array<WorkItem>> = []
   const digests = new Map<string, Array<WorkItem>>()
@@ -51,14 +45,14 @@ export const toUnits = (items: ReadonlyArray<WorkItem>): Array<Unit> => {
   return units.map(unitOf)
 }
 
-/** The unit of a batch of matches that was gathered: a digest, or a plain match if it is one alone. */
+/** The unit for collected matches: a digest, or a plain match if there is only one. */
 export const unitOfBatch = (items: ReadonlyArray<WorkItem>): Unit => ({
   items,
   attempts: 0,
   write: items.length === 1 ? "offered" : "digest",
 })
 
-/** The halves of a digest that is too large, after so many attempts at the whole. */
+/** Splits a digest that is too large. Both halves inherit its `failed` attempts. */
 export const halvesOf = ({ items, attempts }: Unit, failed: number): ReadonlyArray<Unit> => {
   const middle = Math.ceil(items.length / 2)
   return [items.slice(0, middle), items.slice(middle)].map((half) => ({
@@ -70,12 +64,12 @@ export const halvesOf = ({ items, attempts }: Unit, failed: number): ReadonlyArr
 
 export const isRetraction = ({ items }: Unit): boolean => items[0]!.row.kind === "retracted"
 
-/** The spans in which its rows were written, each once. */
+/** The distinct spans in which its rows were written. */
 export const spansOf = ({ items }: Unit): ReadonlyArray<Tracer.AnySpan> => [
   ...new Set(items.flatMap(({ span }) => span ?? [])),
 ]
 
-/** What of a unit a drain does not leave; null when it leaves all. */
+/** Removes the rows that a drain skips; null if none remain. */
 export const withoutLeft = (unit: Unit, draining: Draining): Unit | null => {
   if (!draining.isBegun) return unit
   const items = unit.items.filter(({ row }) => !draining.leaves(row.cursor))
@@ -86,7 +80,7 @@ export const withoutLeft = (unit: Unit, draining: Draining): Unit | null => {
 /** The most rows that are offered in one transaction. */
 const OFFER = 256
 
-/** What is to be written before units are sent, in pieces of a few ms each. */
+/** The writes that must precede sending the units, split into transactions of a few ms. */
 export const offersOf = (
   units: ReadonlyArray<Unit>,
 ): ReadonlyArray<{ readonly offered: ReadonlyArray<number>; readonly digests: ReadonlyArray<Digest> }> => {
@@ -142,7 +136,7 @@ export const toSent = ({ items }: Unit): Sent => {
   return { event: { type: "match", ...matchOf(row) }, delivery: { id, body: matchBody(row.payload), nonce: null } }
 }
 
-/** What a unit is, in words. */
+/** Describes a unit for the log. */
 export const nameOf = ({ items }: Unit): string => {
   if (items.length > 1) return `delivery of a digest of ${items.length} matches`
   return items[0]!.row.kind === "match" ? "delivery" : "retraction"

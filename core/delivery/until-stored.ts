@@ -5,8 +5,8 @@ import type { PipelineStatus } from "./status.ts"
 const backoff = Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced("1 second")]).pipe(Schedule.jittered)
 
 /**
- * Repeats a write until the database takes it: a bookkeeping failure never drops or sends anything, the pipeline waits.
- * What no repetition can mend (another owner, a broken statement) fails.
+ * Retries a database operation until it succeeds, so that an outage only delays the network and never loses or repeats
+ * a delivery. Errors that a retry cannot fix, such as another owner or an invalid statement, are passed on.
  */
 export const untilStored =
   (status: PipelineStatus) =>
@@ -16,12 +16,12 @@ export const untilStored =
         if (error._tag !== "StorageError" || !error.retryable) return Effect.void
         const news = status.storage === null
         status.storage = error.message
-        return news ? Effect.logWarning(`${error.message}; the pipeline waits and tries again`) : Effect.void
+        return news ? Effect.logWarning(`${error.message}; the network waits and retries`) : Effect.void
       }),
       Effect.retry({ schedule: backoff, while: (error) => error._tag === "StorageError" && error.retryable }),
       Effect.tap(() => {
         if (status.storage === null) return Effect.void
         status.storage = null
-        return Effect.logInfo("the database takes writes again")
+        return Effect.logInfo("the database accepts writes again")
       }),
     )

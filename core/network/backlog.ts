@@ -2,7 +2,7 @@ import { Clock, Effect } from "effect"
 import { Storage } from "../storage/storage.ts"
 import { countOrphans, type Orphans } from "./orphans.ts"
 
-/** What a network owes a sink, as of the last count. */
+/** A network's undelivered rows for one sink, as of the last count. */
 export interface SinkBacklog {
   readonly sink: string
   readonly deliveries: number
@@ -10,10 +10,10 @@ export interface SinkBacklog {
   readonly since: number
 }
 
-/** Rows of one step of a count, which keeps it to a few ms. */
+/** Rows per query, which keeps it to a few ms. */
 const STEP = 10_000
 
-/** Between two counts, in ms; after a count that takes long, so many times longer than it took. */
+/** The interval between counts: `ms`, or `times` the duration of the last count if that is longer. */
 const EVERY = { ms: 5_000, times: 20 }
 
 const countOf = Effect.fnUntraced(function* (network: string, sink: string) {
@@ -29,10 +29,7 @@ const countOf = Effect.fnUntraced(function* (network: string, sink: string) {
   }
 })
 
-/**
- * Counts from time to time what a network owes each sink, beside its pipeline: whoever asks for the counts reads what was
- * counted last, however many rows there are.
- */
+/** Counts each sink's backlog periodically, so that views and health checks stay fast however large it is. */
 export const watchBacklogs = (
   network: string,
   onCounted: (counts: {
@@ -54,9 +51,9 @@ export const watchBacklogs = (
   })
   return Effect.suspend(() => Effect.sleep(Math.max(EVERY.ms, EVERY.times * took))).pipe(
     Effect.andThen(countAll),
-    // The pipeline meets the same error and tells of it.
+    // The pipeline gets the same error and reports it.
     Effect.catchTag("StorageError", () => Effect.void),
-    Effect.catchDefect((defect) => Effect.logError("the count of what is owed broke; it is tried again", defect)),
+    Effect.catchDefect((defect) => Effect.logError("counting the backlog failed; retrying", defect)),
     Effect.forever,
     Effect.ensuring(Effect.sync(() => onCounted({ backlogs: [], orphans: [] }))),
   )

@@ -4,14 +4,14 @@ import type { StartChange } from "../storage/storage.ts"
 import { rewindCommand } from "./rewind-command.ts"
 
 /**
- * The setting that a network's start was resolved from is stored among its source's records, hidden from the source. Only so
- * can a changed "latest" be told from a restart, which must not resolve it again.
+ * The setting that a network's start was resolved from is stored among its source's records, hidden from the source. It
+ * distinguishes a change to "latest" from a restart, which must not resolve "latest" again.
  */
 const KEY = "blockwatcher:start"
 
 export const isStartRecord = ({ key }: SourceRecord): boolean => key === KEY
 
-/** Records that the configured start is in effect, at a cursor that no rewind removes. */
+/** Records that the configured start is in effect, at a cursor that no rollback removes. */
 export const startChange = (
   { setting }: ConfiguredStart,
   previous: SourceRecord | undefined,

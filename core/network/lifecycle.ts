@@ -303,13 +303,12 @@ export const makeLifecycle = Effect.gen(function* () {
       if (Exit.isSuccess(exit)) return
       condition.rollback = null
       condition.fault = messageOf(exit.cause)
-      if (condition.ending !== null)
-        return yield* Effect.logError("the pipeline broke while it was stopped", exit.cause)
+      if (condition.ending !== null) return yield* Effect.logError("the network failed while stopping", exit.cause)
       if (isFenced(exit.cause)) {
         yield* Effect.logWarning("another process took the network over; this one stands by")
       } else {
         metrics.count("faults", 1)
-        yield* Effect.logError("the pipeline broke; it is built again from its rows", exit.cause)
+        yield* Effect.logError("the network failed; restarting it from the database", exit.cause)
         delay.ranFor((yield* Clock.currentTimeMillis) - startedAt)
         yield* waitIn("Recovering", delay.nextMs())
       }

@@ -7,7 +7,7 @@ import type { Orphans } from "./orphans.ts"
 import type { Readiness } from "./readiness.ts"
 import type { RunningSource } from "./running-source.ts"
 
-/** What a network does at present. */
+/** A snapshot of a network for views. */
 export interface NetworkActivity {
   readonly state: NetworkState
   readonly error: string | null
@@ -16,16 +16,18 @@ export interface NetworkActivity {
   readonly checkpoint: CheckpointView | null
   readonly head: Cursor | null
   readonly inFlightEvents: number
-  /** It only waits for a monitor: nothing is wrong. */
+  /** The network is only waiting for a monitor, which is not an error. */
   readonly idle: boolean
   readonly backlogs: ReadonlyArray<SinkBacklog>
   readonly orphans: ReadonlyArray<Orphans>
 }
 
-/** How a supervisor is to end: leave what is owed to the next start, or finish first what is being taken back. */
+/**
+ * `leave`: shut down, and leave undelivered rows to the next start. `finish`: send all retractions before a deletion.
+ */
 export type Ending = "leave" | "finish"
 
-/** What a supervisor and its parts know of their network; written by them, read by views. */
+/** The mutable state of a network. The supervisor and its parts write it, and views read it. */
 export class NetworkCondition {
   status = new PipelineStatus()
   pipeline: Pipeline | null = null
@@ -35,21 +37,21 @@ export class NetworkCondition {
   checkpoint: CheckpointView | null = null
   phase: "working" | "draining" | "completed" = "working"
   ending: Ending | null = null
-  /** Stored: an operator lets the network rest. */
+  /** Mirrors the stored pause flag. */
   paused = false
   /** Counts writes of the pause flag, to recognise a read that is out of date. */
   pauseChanges = 0
-  /** Why the network is FAILED; the next command tries again. */
+  /** Why the network is FAILED. The next refresh tries again. */
   failure: string | null = null
-  /** Why the last pipeline broke. */
+  /** The fault that the network is recovering from. */
   fault: string | null = null
-  /** Which FAILED sinks the network goes on without, in words; empty when there are none. */
+  /** Describes the FAILED sinks that the network does not wait for; empty if there are none. */
   without = ""
-  /** Who runs the network instead of this process. */
+  /** Describes the other process that runs the network, if any. */
   heldBy: string | null = null
-  /** What is being taken back, in words. */
+  /** Describes the rollback in progress, if any. */
   rollback: string | null = null
-  /** What is owed to each sink, as of the last count; nothing while another process runs the network. */
+  /** As of the last count. Empty while another process runs the network. */
   backlogs: ReadonlyArray<SinkBacklog> = []
   /** Counted with the backlogs. */
   orphans: ReadonlyArray<Orphans> = []

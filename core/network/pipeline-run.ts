@@ -69,7 +69,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
     condition.phase = "working"
     status.reading = false
     status.source = null
-    // Nobody looks any more: what was seen last says nothing of the lag.
+    // A stale head would show a wrong lag.
     status.head = null
     return Effect.andThen(source.stop, cache.clear)
   })
@@ -81,7 +81,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
     return known ? Effect.void : Effect.logError(`the network is FAILED: ${reason}`)
   }
 
-  /** Says once which sinks the network goes on without. */
+  /** Logs once which FAILED sinks the network does not wait for. */
   const tellWithout = (without: string) => {
     const known = condition.without === without
     condition.without = without
@@ -98,7 +98,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
     const failed = condition.failure !== null
     condition.failure = null
     const present = catalog.networks.get(network)?.revision ?? null
-    // A feed whose start was resolved goes on without monitors: it is simply quiet.
+    // Once its start is resolved, a network keeps reading even without monitors.
     const begun = pipeline.minted() !== null
     if (readiness._tag === "Waiting" && !(readiness.idle && begun)) return yield* stopSource
     yield* tellWithout(readiness._tag === "Ready" ? readiness.without.join("; ") : "")
@@ -113,7 +113,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
     if (exit === null) return
     if (Exit.isSuccess(exit)) {
       condition.phase = "completed"
-      return yield* Effect.logInfo("the source's feed has ended")
+      return yield* Effect.logInfo("the source has no more events")
     }
     const error = Cause.findErrorOption(exit.cause)
     if (error._tag === "Some" && (error.value._tag === "PluginRefused" || error.value._tag === "SourceRefused")) {
@@ -122,8 +122,8 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
     status.reading = false
     status.source = messageOf(exit.cause)
     yield* error._tag === "Some"
-      ? Effect.logWarning(`the source stopped: ${status.source}; it is started again`)
-      : Effect.logError("the source broke; it is started again", exit.cause)
+      ? Effect.logWarning(`the source stopped: ${status.source}; restarting it`)
+      : Effect.logError("the source crashed; restarting it", exit.cause)
     yield* source.startLater
   })
 

@@ -5,10 +5,10 @@ import { type Owner, type PruneInput, Storage } from "../storage/storage.ts"
 /** Rows that one pruning transaction may touch, which keeps it to a few ms. */
 const PRUNE_ROWS = 500
 
-/** Removes what the journal, the feed and actions need no longer, every ten seconds, in small transactions. */
+/** Prunes the journal, the feed and finished actions every ten seconds, in small transactions. */
 export const prunePeriodically = (
   owner: Owner,
-  /** As it is at the time; null while nothing may be removed. */
+  /** Read before each transaction; null while nothing may be pruned. */
   kept: () => Omit<PruneInput, "limit"> | null,
 ): Effect.Effect<void, never, Storage> => {
   const pruneAll: Effect.Effect<void, StorageError | NotOwner, Storage> = Storage.use((storage) => {
@@ -17,10 +17,10 @@ export const prunePeriodically = (
   }).pipe(Effect.flatMap((more) => (more ? Effect.andThen(Effect.yieldNow, pruneAll) : Effect.void)))
   return Effect.sleep("10 seconds").pipe(
     Effect.andThen(pruneAll),
-    Effect.catchTag("StorageError", (error) => Effect.logWarning(`pruning waits: ${error.message}`)),
-    Effect.catchDefect((defect) => Effect.logError("pruning broke; it is tried again", defect)),
+    Effect.catchTag("StorageError", (error) => Effect.logWarning(`pruning is postponed: ${error.message}`)),
+    Effect.catchDefect((defect) => Effect.logError("pruning failed; retrying", defect)),
     Effect.forever,
-    // The pipeline's own writes meet the same refusal and end the run.
+    // The network's other writes fail in the same way, and the lifecycle handles that.
     Effect.catchTag("NotOwner", () => Effect.void),
   )
 }

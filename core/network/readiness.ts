@@ -1,17 +1,16 @@
 import type { Catalog } from "../definitions/catalog.ts"
 import type { SinkRegistry } from "../definitions/sink-registry.ts"
 
-/** Whether a network's source may run: `broken` needs a person, `waiting` ends with the next change that mends it. */
+/** Whether a network's source may run. `Broken` shows as FAILED, and `Waiting` as STARTING. */
 export type Readiness =
-  /** `without`: its sinks that are FAILED and hold it up no more, with the reason. */
+  /** `without` describes the FAILED sinks that the network does not wait for. */
   | { readonly _tag: "Ready"; readonly without: ReadonlyArray<string> }
   | { readonly _tag: "Waiting"; readonly reason: string; readonly idle: boolean }
   | { readonly _tag: "Broken"; readonly reason: string }
 
 /**
- * A source does not run without an enabled monitor, into a sink that is FAILED, or past a monitor that does not
- * compile: matching without it would miss what it watches for. A FAILED sink that is paused or has a durable buffer holds
- * nothing up: what it is owed dies replayable, or rests.
+ * A source needs an enabled monitor, and all enabled monitors must compile, or their events would be missed. It also
+ * waits for a FAILED sink, unless that sink is paused (its deliveries become dead letters) or has a durable buffer.
  */
 export const readinessOf = (catalog: Catalog, sinks: SinkRegistry, network: string): Readiness => {
   const monitors = catalog.enabledMonitorsOf(network)
@@ -27,11 +26,11 @@ export const readinessOf = (catalog: Catalog, sinks: SinkRegistry, network: stri
     const { error, paused, isDurable } = sinks.handle(sink)
     if (error === null) continue
     if (paused === null && !isDurable) {
-      const reason = `waits for sink ${sink}: ${error}; pauseSink lets the network go on, with what the sink is owed kept as dead letters`
+      const reason = `waits for sink ${sink}: ${error}; call pauseSink to let the network continue; the sink's deliveries then become dead letters`
       return { _tag: "Waiting", reason, idle: false }
     }
-    const what = isDurable ? "waits in its durable buffer" : "is kept as dead letters"
-    without.push(`sink ${sink} is FAILED (${error}): what it is owed ${what}`)
+    const what = isDurable ? "wait in its durable buffer" : "become dead letters"
+    without.push(`sink ${sink} is FAILED (${error}): its deliveries ${what}`)
   }
   return { _tag: "Ready", without }
 }

@@ -7,25 +7,23 @@ import { inSpan } from "../plugin/tracing.ts"
 import { type Invalidation, type NewInvalidation, type Rewound, Storage } from "../storage/storage.ts"
 import { makeRetractions, type RetractionTask } from "./send-retractions.ts"
 
-/** Matches that end in one transaction: keeps it to about 5 ms. */
+/** Matches retracted per transaction, which keeps it to about 5 ms. */
 const STEP = 100
 
-/** What an invalidation does, in words. */
-export const describeRollback = (from: Cursor): string => `takes back everything behind ${formatCursor(from)}`
+export const describeRollback = (from: Cursor): string => `rolling back to ${formatCursor(from)}`
 
 /** Stores the invalidation for a reorganisation that the source found. Returns the last cursor that still holds. */
 export const storeInvalidation = Effect.fnUntraced(function* ({ from, cause }: NewInvalidation) {
   const storage = yield* Storage
   const { owner, status } = yield* OwnedNetwork
-  yield* Effect.logWarning(`the chain took back everything behind ${formatCursor(from)}: ${cause}`)
+  yield* Effect.logWarning(`reorganisation after ${formatCursor(from)}: ${cause}`)
   yield* storage.invalidate(owner, { from, cause }).pipe(untilStored(status))
   return from
 })
 
 /**
- * Carries out a recorded invalidation (semantics, 'Invalidation', steps 2 to 4): ends the matches behind `from`, sends
- * their retractions, all sinks at once, and moves the pipeline's row back. Each step stands in rows, so that it may be
- * left at any point and begun again.
+ * Carries out a stored invalidation: marks the matches after `from` as retracted, sends their retractions, and moves
+ * the network's cursors back. Each step is stored, so a rollback can be interrupted at any point and restarted.
  */
 export const makeRollback = Effect.fnUntraced(function* (
   invalidation: Invalidation,
@@ -45,7 +43,10 @@ export const makeRollback = Effect.fnUntraced(function* (
       if (step.done) break
       yield* Effect.yieldNow
     }
-    if (ended > 0) yield* Effect.logInfo(`${ended} matches have ended; sinks that may have heard of them are told`)
+    if (ended > 0)
+      yield* Effect.logInfo(
+        `${ended} matches are retracted; sending retractions to the sinks that may have received them`,
+      )
   })
 
   const run = Effect.gen(function* () {
@@ -77,15 +78,15 @@ export const makeRollback = Effect.fnUntraced(function* (
 const report = Effect.fnUntraced(function* ({ from }: Invalidation, { gap, moved, to }: Rewound, journalDepth: number) {
   if (gap !== null) {
     yield* Effect.logError(
-      `journal gap: taken back to ${formatCursor(from)}, but from the checkpoint ${gap} the journal ` +
-        `reaches back ${journalDepth} only: what was delivered before that is not retracted. A larger journal depth ` +
+      `journal gap: rolled back to ${formatCursor(from)}, but the journal keeps only ${journalDepth} blocks before ` +
+        `the checkpoint ${gap}: earlier deliveries are not retracted. A larger journal depth ` +
         `prevents it`,
     )
   }
   if (!moved) {
-    yield* Effect.logInfo(`the checkpoint stays where it is: it is not behind ${formatCursor(from)}`)
+    yield* Effect.logInfo(`the checkpoint stays where it is: it is not after ${formatCursor(from)}`)
   }
   yield* Effect.logInfo(
-    `everything behind ${formatCursor(from)} is taken back${to === null ? "" : `; goes on from ${formatCursor(to)}`}`,
+    `rolled back to ${formatCursor(from)}${to === null ? "" : `; resuming from ${formatCursor(to)}`}`,
   )
 })

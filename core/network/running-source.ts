@@ -17,6 +17,6 @@ export interface RunningSource {
   readonly ended: Effect.Effect<void>
   /** A normal wait, such as for confirmations. */
   waitingFor: string | null
-  /** The feed may have lost everything after this cursor. */
+  /** The chain may have lost everything after this cursor. */
   offeredRewind: Cursor | null
 }

@@ -14,27 +14,27 @@ import { type DeliveryRow, Storage } from "../storage/storage.ts"
 
 type Fault = StorageError | NotOwner
 
-/** Rows of one page when retractions are read back. */
+/** Retractions per database read. */
 const PAGE = 256
 
 /**
- * For whom retractions are sent while no pipeline runs.
+ * Why retractions are sent without a pipeline.
  *
- * - `rewind`: a network that takes something back waits for them. What is owed to a durable buffer is left to its worker.
- * - `rest`: a network rests. They are sent as a pipeline would send them, and nothing waits for them.
- * - `deletion`: a network is about to go, with its rows: each sink gets the chance that it gets in a rewind.
+ * - `rollback`: the network waits for them, except for those in a durable buffer, which the next pipeline sends.
+ * - `pause`: they get the sink's normal retries, and nothing waits for them.
+ * - `deletion`: the network's rows are about to be removed. Every sink gets as many attempts as in a rollback.
  */
 export type RetractionsOf = "rewind" | "rest" | "deletion"
 
-/** What becomes of the dead ones when nobody was waited for without end. */
+/** What happens to retractions that become dead letters. */
 const BEHIND = {
   rewind:
     "they are kept as dead letters, and the receiver may still hold their matches; those that failed with a transient " +
     "error are sent again automatically, offerRetractions sends the others",
-  deletion: "they go with the network: the receiver still holds what they take back",
+  deletion: "they are deleted with the network, and the receiver may still hold their matches",
 }
 
-/** Why a sink's retractions die unsent: nobody is there to hear them, and nobody waits until somebody is. */
+/** Why a sink's retractions become dead letters without an attempt; null if the network waits for the sink. */
 const refusalOf = (of: RetractionsOf, sink: string, { isMissing, error }: SinkHandle): string | null => {
   if (of === "rest") return null
   if (isMissing) return `permanent: sink ${sink} does not exist`
@@ -56,7 +56,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
   const storage = yield* Storage
   const { network, status, sinkHandle } = yield* OwnedNetwork
   const draining = new Draining()
-  /** Of the rewind that the retractions are a part of. */
+  /** The span of the rollback, if this is one. */
   let span: Tracer.AnySpan | null = null
   const toItem = (row: DeliveryRow): WorkItem => ({ row, slot: null, span })
 
@@ -74,7 +74,6 @@ export const makeRetractions = Effect.fnUntraced(function* (
       beforePull: Effect.void,
     })
 
-  /** Sends for as long as it takes. */
   const sendInRest = Effect.fnUntraced(function* (sink: string, settler: Settler) {
     const worker = yield* workerFor(sink, settler, byDefinition, sinkHandle(sink).isDurable)
     yield* Effect.raceFirst(worker.run, Effect.andThen(Effect.andThen(draining.begun, worker.end), Effect.never))
@@ -105,10 +104,10 @@ export const makeRetractions = Effect.fnUntraced(function* (
       }
       yield* worker.end
     })
-    // Once the worker has given up, nobody takes what would still be fed.
+    // If the worker gives up, stop feeding it.
     yield* worker.toldOfStandstill(Effect.raceFirst(worker.run, Effect.andThen(feed, Effect.never)))
     if (dead === 0) return
-    yield* Effect.logError(`retractions that are dead: ${dead}; ${BEHIND[of]}`).pipe(Effect.annotateLogs({ sink }))
+    yield* Effect.logError(`retractions that failed: ${dead}; ${BEHIND[of]}`).pipe(Effect.annotateLogs({ sink }))
   })
 
   return {
@@ -122,7 +121,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
         discard: true,
       }).pipe(Effect.andThen(of === "rest" ? draining.begun : Effect.void))
       yield* Effect.raceFirst(sending, Effect.andThen(Fiber.join(settling), Effect.never)).pipe(
-        // What was told is written also when the rest is left, or it would be told again.
+        // Store the outcomes even after an interruption, or those retractions would be sent again.
         Effect.ensuring(Effect.andThen(settler.end, Fiber.await(settling))),
       )
       yield* Fiber.join(settling)

@@ -19,7 +19,7 @@ import type { RunningSource } from "./running-source.ts"
 import { SourceCache } from "./source-cache.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
-/** How many recorded hashes a source gets at least to verify its resume with. */
+/** A source gets up to this many anchors to verify its resume, or more if the journal is deeper. */
 const ANCHORS = 4096
 
 const startBackoff = Schedule.min([Schedule.exponential("500 millis"), Schedule.spaced("10 seconds")]).pipe(
@@ -40,7 +40,7 @@ export const buildSource = Effect.fnUntraced(function* (definition: NetworkDefin
   return yield* makeInTime(plugin.make(config.success))
 })
 
-/** Records of a source that are read at once. */
+/** Source records per database read. */
 const RECORDS = 5000
 
 const readRecords = Effect.gen(function* () {
@@ -55,14 +55,14 @@ const readRecords = Effect.gen(function* () {
   }
 })
 
-/** Resolves the start of a network that has none; an unreachable feed is asked again for ever. */
+/** Resolves a network's start. Retries for as long as the source is unavailable. */
 const resolveStart = (source: Source<unknown>, status: PipelineStatus): Effect.Effect<Cursor, SourceRefused> =>
   source.start.pipe(
     Effect.tapError((error) => {
       if (error._tag !== "SourceUnavailable") return Effect.void
       const news = status.source === null
       status.source = error.reason
-      return news ? Effect.logWarning(`the source cannot start: ${error.reason}; it is tried again`) : Effect.void
+      return news ? Effect.logWarning(`the source cannot start: ${error.reason}; retrying`) : Effect.void
     }),
     Effect.retry({ schedule: startBackoff, while: (error) => error._tag === "SourceUnavailable" }),
     Effect.catchTag("SourceUnavailable", (error) => Effect.die(error)),
@@ -71,10 +71,7 @@ const resolveStart = (source: Source<unknown>, status: PipelineStatus): Effect.E
 /** Asks the lifecycle to drain the pipeline, apply a change, and start a new run. */
 const restart = (mailbox: Mailbox, apply: Effect.Effect<void>) => mailbox.send({ _tag: "Change", apply, drains: true })
 
-/**
- * Runs a network's source once, from where its pipeline stands. Ends as the source ends. What the source measures and
- * traces names the network.
- */
+/** Runs a network's source once, from the minted cursor. Its metrics and spans are labelled with the network. */
 export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const { network, catalog, condition } = yield* SupervisedNetwork
   const cache = yield* SourceCache
@@ -87,12 +84,12 @@ export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
     .pipe(
       Effect.provideService(Metric.CurrentMetricAttributes, { network }),
       Effect.annotateSpans("blockwatcher.network", network),
-      // It outlives whatever started it.
+      // No parent span: the run outlives the call that started it.
       withinNone,
     )
 })
 
-/** Where the pipeline stands and what is recorded, with the record of the start apart from the source's own. */
+/** Reads what the source needs to resume, and separately the record of the start setting. */
 const readResume = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const storage = yield* Storage
   const { network, status } = yield* OwnedNetwork
@@ -133,13 +130,13 @@ const applyStart = Effect.fnUntraced(function* (
       Effect.andThen(
         Effect.logInfo(`nothing was read yet: the start moves from ${nextOf(start)} to ${nextOf(resolved)}`),
       ),
-      Effect.catch(({ message }) => Effect.logWarning(`the start was not moved: ${message}; it is tried again`)),
+      Effect.catch(({ message }) => Effect.logWarning(`the start was not moved: ${message}; retrying`)),
     ),
   )
   return yield* Effect.never
 })
 
-/** Shows the run to views and commands until its scope closes. */
+/** Exposes the run to views and commands until its scope closes. */
 const publish = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<unknown>) {
   const { condition, interests, mailbox } = yield* SupervisedNetwork
   const context = yield* Effect.context<Storage | OwnedNetwork | SupervisedNetwork>()
@@ -168,8 +165,8 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
   const storage = yield* Storage
   const { owner, status } = yield* OwnedNetwork
   const { condition, interests } = yield* SupervisedNetwork
-  // What an earlier run emitted must be minted before this one asks where to go on.
-  status.source = "waits until what was read before is matched and handed to the sinks"
+  // The previous run's batches must be minted before the resume cursor is read.
+  status.source = "waits until earlier events are matched and enqueued for the sinks"
   yield* pipeline.settled
   status.source = null
   if (pipeline.minted() === null) {
@@ -186,7 +183,7 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
   if (warning !== null && warning !== condition.warning) yield* Effect.logWarning(warning)
   condition.warning = warning
   const running = yield* publish(pipeline, source)
-  /** The first sign of life of this run ends the trouble of the one before; later trouble is the source's to tell. */
+  /** The first head or batch clears the previous run's error. After that, the source reports its own errors. */
   const showsReading = Effect.sync(() => {
     if (!status.reading) status.source = null
     status.reading = true

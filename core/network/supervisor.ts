@@ -93,7 +93,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
     if (current !== null) return Effect.succeed(current)
     if (condition.heldBy !== null) return Effect.fail(new NotOwner({ network, holder: condition.heldBy }))
     const why = condition.fault ?? condition.status.trouble(clock.currentTimeMillisUnsafe()) ?? "it is starting"
-    return Effect.fail(new Conflict({ reason: `network "${network}" does not run yet: ${why}; try again` }))
+    return Effect.fail(new Conflict({ reason: `network "${network}" is not running yet: ${why}; try again` }))
   })
 
   return {
@@ -141,7 +141,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
       const inTime = yield* Effect.timeoutOption(end, options.drainTimeoutMs + STOP_GRACE_MS)
       if (Option.isSome(inTime)) return lifecycle.isFinished()
       // Do not await the interruption: uninterruptible work must not block the shutdown.
-      yield* Effect.logWarning(`network ${network} does not end; it is left behind`)
+      yield* Effect.logWarning(`network ${network} did not stop in time; interrupting it`)
       fiber.interruptUnsafe()
       return false
     }),

@@ -5,36 +5,34 @@ import { NotOwner } from "../storage/error.ts"
 import type { Ending } from "./network-condition.ts"
 import type { Supervisor } from "./supervisor.ts"
 
-/** How a network ended here. */
 export interface Stopped {
-  /** All that was being taken back is told. */
+  /** Whether all retractions were sent. */
   readonly finished: boolean
   readonly heldBy: string | null
 }
 
-/** The supervisors of this process, one a network. */
+/** The supervisors of this process, one per network. */
 export interface Supervisors {
   readonly networks: () => ReadonlyArray<string>
   readonly get: (network: string) => Supervisor | undefined
-  /** The supervisor of a network that runs here, or waits to. */
+  /** Like `get`, but fails if the network is not started or is being deleted. */
   readonly running: (network: string) => Effect.Effect<Supervisor, Conflict>
   /** Starts the networks of the catalog; until then nothing runs. */
   readonly start: Effect.Effect<void>
-  /** Lets networks look again at what concerns them; one that is new begins. */
+  /** Applies the current definitions to these networks, and starts the new ones. */
   readonly refresh: (networks: Iterable<string>) => Effect.Effect<void>
-  /** Runs a change while no pipeline of the networks runs: none mints or goes on with rows that it takes away. */
+  /** Runs a change while the pipelines of these networks are closed, so that none mints or sends the affected rows. */
   readonly between: <A, E>(networks: ReadonlyArray<string>, change: Effect.Effect<A, E>) => Effect.Effect<A, E>
-  /** Ends a network here. Answers whether it got to its end, and who runs it instead. */
   readonly stop: (network: string, ending: Ending) => Effect.Effect<Stopped>
   readonly stopAll: Effect.Effect<void>
-  /** No replay is begun any more: the process is about to stop. */
+  /** Refuses further replays, because the process is about to stop. */
   readonly endReplays: Effect.Effect<void>
   readonly isHeldByOther: (network: string) => boolean
   /** Fails while another process runs the network. */
   readonly ownedHere: (network: string) => Effect.Effect<void, NotOwner>
 }
 
-/** @param scope what runs lives in it, each network in a fork of its own */
+/** @param scope each network runs in its own fork of this scope */
 export const makeSupervisors = (
   catalog: Catalog,
   scope: Scope.Scope,
@@ -65,7 +63,7 @@ export const makeSupervisors = (
     running: (network) => {
       const present = all.get(network)
       return present === undefined || catalog.deleting.has(network)
-        ? Effect.fail(new Conflict({ reason: `network "${network}" does not run at present; try again` }))
+        ? Effect.fail(new Conflict({ reason: `network "${network}" is not running; try again` }))
         : Effect.succeed(present.supervisor)
     },
     start: Effect.suspend(() => {
@@ -77,7 +75,7 @@ export const makeSupervisors = (
       networks.reduce((inner, network) => all.get(network)?.supervisor.between(inner) ?? inner, change),
     stop: Effect.fnUntraced(function* (network: string, ending: Ending) {
       const present = all.get(network)
-      // What never ran here is judged by its rows.
+      // The network never ran here. The caller checks its rows.
       if (present === undefined) return { finished: true, heldBy: null }
       const finished = yield* present.supervisor.stop(ending)
       yield* Scope.close(present.scope, Exit.void)
@@ -85,7 +83,7 @@ export const makeSupervisors = (
       return { finished, heldBy: present.supervisor.heldBy() }
     }),
     stopAll: Effect.suspend(() => {
-      // A deletion that is cut off would let its network begin again.
+      // Otherwise an interrupted deletion would restart its network.
       started = false
       return Effect.forEach(all.values(), ({ supervisor }) => supervisor.stop("leave"), {
         concurrency: "unbounded",

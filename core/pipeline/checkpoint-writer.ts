@@ -6,11 +6,11 @@ import { compareCursors, type Cursor } from "../model/cursor.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 
-/** Follows the tracker's watermark with the stored checkpoint, coalescing what moves while it writes. */
+/** Stores the tracker's watermark as the checkpoint, coalescing advances. */
 export interface CheckpointWriter {
-  /** Says that the watermark may have moved. */
+  /** Signals that the watermark may have moved. */
   readonly wake: () => void
-  /** Says that a checkpoint was stored in another transaction (with a quiet batch). */
+  /** Reports a checkpoint that was stored together with a batch without matches. */
   readonly stored: (cursor: Cursor) => Effect.Effect<void>
   /** Writes the watermark now, if it is ahead of what is stored. */
   readonly flush: Effect.Effect<void, StorageError | NotOwner>
@@ -24,7 +24,7 @@ const COALESCE = "20 millis"
 export const makeCheckpointWriter = Effect.fnUntraced(function* (options: {
   readonly tracker: ProgressTracker
   readonly initial: Cursor | null
-  /** Told after each stored checkpoint. */
+  /** Called after each stored checkpoint. */
   readonly onStored: (cursor: Cursor, at: number) => Effect.Effect<void>
 }): Effect.fn.Return<CheckpointWriter, never, Storage | OwnedNetwork> {
   const { tracker } = options

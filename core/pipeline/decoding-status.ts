@@ -1,8 +1,8 @@
 import type { Decoding, SourceBatch } from "../plugin/source.ts"
 
 /**
- * Whether the selector of one revision of a monitor fits the events that arrive. It outlives the runs of the source: a
- * subject that decoded once is right, and later events that only look like it are no error.
+ * Tracks whether the selector of a monitor revision decodes the events that arrive, across runs of the source. Once a
+ * subject has decoded it counts as correct, and similar events that fail later are not an error.
  */
 export class DecodingStatus {
   readonly #problems = new Map<string, string | null>()
@@ -20,7 +20,7 @@ export class DecodingStatus {
 /** Lists that were noted already: a source repeats its list with each batch. */
 const noted = new WeakSet<ReadonlyArray<Decoding>>()
 
-/** Passes what a batch says about decoding on to the monitors that it was read for. */
+/** Passes a batch's decoding results to the monitors that it was read for. */
 export const noteDecoding = (
   monitors: ReadonlyMap<string, { readonly decoding: DecodingStatus }>,
   { decoding }: SourceBatch,

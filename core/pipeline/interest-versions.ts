@@ -10,7 +10,7 @@ export interface ActiveMonitor {
 
 /**
  * The versions of a network's interests. A batch is matched by the monitors of the version that it was fetched for, so
- * that an edit needs no drain and a range already fetched belongs to the monitors of its time.
+ * editing a monitor needs no drain.
  */
 export class InterestVersions {
   #current: InterestSet<unknown> = { version: 0, interests: [] }
@@ -22,8 +22,8 @@ export class InterestVersions {
   }
 
   /**
-   * Runs what records where monitors took effect, or lets one begin anew, without another one in between: what is recorded is
-   * never that of a time before it was switched off.
+   * Serialises storing where monitors took effect with re-enabling them. Otherwise a re-enabled monitor could get a
+   * cursor from before it was disabled.
    */
   recording<A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     return this.#recording.withPermits(1)(work)
@@ -47,7 +47,7 @@ export class InterestVersions {
     return monitors
   }
 
-  /** The monitors of a version or, if it is forgotten, of the oldest one kept: for finds behind the feed's position. */
+  /** For late batches: the monitors of a version, or of the oldest version that is still kept. */
   peek(version: number): ReadonlyMap<string, CompiledMonitor> {
     return this.#compiled.get(version) ?? this.#compiled.get(Math.min(...this.#compiled.keys())) ?? new Map()
   }

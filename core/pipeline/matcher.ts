@@ -19,23 +19,23 @@ export interface CompiledMonitor {
   readonly decoding: DecodingStatus
 }
 
-/** A gate with the key of its hits, each of which has a count or window of its own. */
+/** A gate with its key function. Each key has its own count or window. */
 export interface CompiledGate extends CompiledKey {
   readonly gate: Gate
 }
 
-/** The sinks that a monitor's matches go to now, or null if the monitor is gone or disabled by now. */
+/** A monitor's current sinks; null if it was deleted or disabled. */
 export type SinksOf = (monitor: string) => ReadonlyArray<string> | null
 
 export interface MatchReport {
   readonly matches: Array<NewMatch>
   /** Events that did not decode, one reason each at most. */
   readonly undecodable: Array<string>
-  /** Predicates that failed, and hits that their gate cannot judge. */
+  /** Predicates and gates that could not be evaluated. */
   readonly failures: Array<MatchFailure>
 }
 
-/** Why it is not known whether an event is a match of a monitor. */
+/** Why a monitor could not be evaluated for an event. */
 export interface MatchFailure {
   readonly monitor: string
   /** The field of the monitor that failed. */
@@ -45,15 +45,15 @@ export interface MatchFailure {
 
 const describe = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
-/** A failure in the words that its monitor shows. */
+/** The text that is shown as the monitor's error. */
 export const failureText = ({ path, reason }: Omit<MatchFailure, "monitor">): string =>
   path === "predicate" ? reason : `${path}: ${reason}`
 
-/** Why a delivery of an event that failed is dead. A gate's key is an expression like the predicate. */
+/** The dead-letter reason. A gate's key is an expression, so its failures also have the `predicate` prefix. */
 const deadReason = (failure: Omit<MatchFailure, "monitor">): string =>
   `permanent: ${failure.path === "gate" ? "" : "predicate: "}${failureText(failure)}`
 
-/** What becomes of an event: left out, or minted: as a hit of its gate if there is one, or with what failed. */
+/** A hit, with its gate if there is one, or a failure. Both are minted. */
 type Verdict = Pick<NewMatch, "gate"> | Omit<MatchFailure, "monitor">
 
 const judge = ({ predicate, gate }: CompiledMonitor, fields: Fields, time: number | null): Verdict | null => {
@@ -73,10 +73,10 @@ const judge = ({ predicate, gate }: CompiledMonitor, fields: Fields, time: numbe
 const PLAIN: Verdict = {}
 
 /**
- * Matches events against the monitors of one version. An event that does not decode is skipped and reported; a
- * predicate or a gate's key that fails is never 'false': its event is minted with the failure.
+ * Matches events against the monitors of one version. An event that does not decode is skipped and reported. A failing
+ * predicate or gate key never counts as false: the event is minted with the failure.
  *
- * @param after events at or before it were processed already and are left out
+ * @param after events at or before this cursor were already processed and are skipped
  */
 export const matchEvents = (
   network: string,
@@ -86,7 +86,7 @@ export const matchEvents = (
   after: Cursor | null,
 ): MatchReport => {
   const report: MatchReport = { matches: [], undecodable: [], failures: [] }
-  // Events come in order: once one lies behind `after`, all do.
+  // Events are ordered, so only a prefix is skipped.
   const first = after === null ? 0 : events.findIndex(({ cursor }) => isAfter(cursor, after))
   if (first === -1) return report
   for (const event of first === 0 ? events : events.slice(first)) {
@@ -123,7 +123,7 @@ export const matchEvents = (
           ...("path" in verdict ? { failure: deadReason(verdict) } : verdict),
         })
       } catch (error) {
-        // Its fields are not of the types that its selector yields.
+        // The fields do not have the types that the selector declares.
         skip(error)
       }
     }

@@ -24,22 +24,21 @@ export type PipelineFault = StorageError | NotOwner
 export interface Pipeline {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   readonly late: Processor["late"]
-  /** The end of what is minted; null before a start was resolved. */
+  /** The cursor of the last stored batch; null until the start is resolved. */
   readonly minted: () => Cursor | null
   /** Stores the resolved start. */
   readonly begin: (start: Cursor) => Effect.Effect<void, PipelineFault>
   /** Succeeds when everything emitted so far is minted. */
   readonly settled: Effect.Effect<void>
-  /** Sends rows of before that are owed again; waits for nothing. */
+  /** Enqueues earlier rows that are undelivered again. Never waits. */
   readonly handOver: (rows: ReadonlyArray<DeliveryRow>) => Effect.Effect<void>
   readonly inFlight: () => number
-  /** Fails, or dies, with what ended one of the pipeline's own fibers; the pipeline is of no use then. */
+  /** Fails with the cause that ended one of the pipeline's fibers. The pipeline is unusable after that. */
   readonly fault: Effect.Effect<never, PipelineFault>
   /**
-   * Ends cooperatively, after its source has ended: mints what was emitted and delivers what is queued, for as long as
-   * `deadlineMs`, then writes outcomes and the checkpoint. Failing sinks get no further attempt. With `leaveAfter`,
-   * nothing more is minted, and of the rows behind that cursor only attempts that have begun are finished. Answers
-   * whether everything was done; what was not stays owed.
+   * Call this after the source has stopped. For up to `deadlineMs`, it mints what was emitted and delivers what is
+   * queued, without retries. Then it stores the outcomes and the checkpoint. With `leaveAfter`, nothing more is minted,
+   * and rows after that cursor are skipped unless their attempt has begun. Returns whether it finished in time.
    */
   readonly drain: (how: {
     readonly deadlineMs: number
@@ -60,7 +59,7 @@ export const makePipeline = Effect.fnUntraced(function* (
   let minted = row?.minted ?? null
   const draining = new Draining()
 
-  /** Forks a fiber whose end other than by success, or by the end of the pipeline, is the pipeline's fault. */
+  /** A failure of any of these fibers, other than an interruption by the drain, becomes the pipeline's fault. */
   const fibers = yield* FiberSet.make<void, PipelineFault>()
   let ending = false
   const supervise = <R>(effect: Effect.Effect<void, PipelineFault, R>) =>
@@ -79,7 +78,7 @@ export const makePipeline = Effect.fnUntraced(function* (
     checkpoints.wake()
   })
 
-  // Slots of owed rows stand before anything new, so that the checkpoint waits for them as before the restart.
+  // Register the stored backlog first, so that the checkpoint keeps waiting for it after a restart.
   const openSlots = new Map<string, Slot>()
   for (const { cursor, rows } of yield* storage.openSlots(network)) {
     openSlots.set(slotKey(cursor), tracker.begin(cursor, rows))
@@ -124,7 +123,7 @@ export const makePipeline = Effect.fnUntraced(function* (
     return worker
   })
 
-  /** Completes when a sink's owed rows of earlier runs are on their way; what is minted now follows behind them. */
+  /** Completes when a sink's stored backlog is queued, so that new rows come after it. */
   const readBack = Effect.fnUntraced(function* (sink: string) {
     const worker = yield* ensureWorker(sink)
     yield* worker.readBack
@@ -161,7 +160,7 @@ export const makePipeline = Effect.fnUntraced(function* (
   const settlerFiber = yield* supervise(settler.run)
   yield* supervise(checkpoints.run)
   const processorFiber = yield* supervise(
-    // Owed rows of all sinks at once: one that is slow does not keep the others waiting.
+    // Concurrently, so that a slow sink does not delay the backlogs of the others.
     Effect.forEach(owedSinks, readBack, { concurrency: "unbounded", discard: true }).pipe(
       Effect.andThen(processor.run),
     ),
@@ -181,7 +180,7 @@ export const makePipeline = Effect.fnUntraced(function* (
       ),
     settled: processor.settled,
     handOver: Effect.fnUntraced(function* (rows: ReadonlyArray<DeliveryRow>) {
-      // A worker that is made behind the drain would not be told to end; the rows are owed to the next start.
+      // A worker created during a drain would never be ended. The rows are read from the database later.
       if (draining.isBegun) return
       for (const [sink, ofSink] of Map.groupBy(rows, (each) => each.sink)) {
         const worker = yield* ensureWorker(sink)
@@ -205,7 +204,7 @@ export const makePipeline = Effect.fnUntraced(function* (
       const delivered = yield* Effect.timeoutOption(deliver, deadlineMs)
       ending = true
       yield* Fiber.interruptAll([processorFiber, ...workerFibers])
-      // What was delivered in time is written also when the rest was not, or it would be sent again.
+      // Store the outcomes even after a timeout, or those deliveries would be repeated.
       yield* settler.end
       yield* Fiber.await(settlerFiber)
       yield* checkpoints.flush

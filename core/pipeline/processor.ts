@@ -17,13 +17,13 @@ import { NetworkMonitors } from "./monitors.ts"
 import { checkRecords, isAmong } from "./records.ts"
 import { withoutRepeats } from "./repeats.ts"
 
-/** Matches what the source emits, mints it, and hands the rows to the sinks' workers. */
+/** Matches what the source emits, mints it, and enqueues the rows for the sink workers. */
 export interface Processor {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   /** `onFound` is called with the number of matches that were not stored before. */
   readonly late: (batch: LateBatch, onFound?: OnFound) => Effect.Effect<void>
   readonly run: Effect.Effect<void, StorageError | NotOwner, Storage>
-  /** Nothing follows: `run` ends when what was emitted is minted and handed over. */
+  /** Signals that no more batches follow. `run` ends when all are minted and enqueued. */
   readonly end: Effect.Effect<void>
   /** Succeeds when everything emitted so far is minted. */
   readonly settled: Effect.Effect<void>
@@ -41,21 +41,23 @@ type Message =
     }
   | { readonly _tag: "Settle"; readonly done: Deferred.Deferred<void> }
 
-/** Batches that wait to be matched; beyond it `emit` waits. */
+/** Batches that may wait to be matched. Beyond this, `emit` waits. */
 const CAPACITY = 2
 
-/** Turns that busy workers get to finish first: for an idle one the piece is minted offered, which saves a write. */
+/**
+ * How often to yield to busy workers before a mint. Rows for an idle worker are minted as offered, which saves a write.
+ */
 const TURNS = 16
 
-/** How long an advance over quiet ground may wait to be written together with what follows, in ms. */
+/** How long batches without matches may wait to be written together with later ones. */
 const QUIET_MS = 250
 
-/** Anchors and records that make a quiet advance worth a write before its time is over. */
+/** With this many anchors and records, they are written without waiting. */
 const QUIET_ROWS = 512
 
 type Effective = ReadonlyArray<{ readonly monitor: CompiledMonitor; readonly from: Cursor }>
 
-/** A piece of the feed as it is written, beside its matches. */
+/** What a mint stores apart from matches. */
 interface Ground {
   readonly upTo: Cursor
   readonly anchors: ReadonlyArray<Anchor>
@@ -65,7 +67,7 @@ interface Ground {
   readonly effective: Effective
 }
 
-/** What was matched and is not written yet: ground without matches. */
+/** The unwritten progress of batches without matches. */
 interface Pending extends Ground {
   readonly since: number
 }
@@ -86,7 +88,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     yield* NetworkMonitors
   const queue = yield* Queue.bounded<Message, Cause.Done>(CAPACITY)
   let pending: Pending | null = null
-  /** The end of what was matched, written or pending; null until the first batch of this run. */
+  /** The end of the last matched batch, written or not; null before the first. */
   let position: Cursor | null = null
 
   const report = Effect.fnUntraced(function* ({ undecodable, failures }: MatchReport) {
@@ -116,7 +118,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
         const writing = write(ground, matches, span)
         return ground.effective.length === 0 ? writing : interests.recording(writing)
       })
-    // Quiet ground may be that of several batches, and nothing follows from it.
+    // No span without matches: the write may cover several batches, and no delivery follows.
     const items = matches.length === 0 ? written(null) : inSpan("mint", () => minting(matches), written)
     return Effect.flatMap(items, (items) => (items.length > 0 ? options.dispatch(items) : Effect.void))
   }
@@ -133,7 +135,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     for (let turn = 0; turn < TURNS && sinks.some((sink) => options.room(sink) === 0); turn++) yield* Effect.yieldNow
     const offer = new Map(sinks.map((sink) => [sink, options.room(sink) ?? 0]))
     const durable = new Set(sinks.filter((sink) => sinkHandle(sink).isDurable))
-    // A monitor that was edited since it was matched has another revision, whose first batch is still to come.
+    // Skip monitors that were edited since matching. Their new revision has not seen a batch yet.
     const effective = seen.filter(({ monitor }) => !isEffective(monitor))
     const checkpoint = matches.length === 0 && tracker.inFlight === 0 ? upTo : null
     const minted = yield* storage
@@ -174,12 +176,12 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   })
 
   /**
-   * The version of the interests whose first-seen monitors are known, and those of it that wait for their source: a batch
-   * costs nothing for the others.
+   * The last interests version that was checked, and its monitors that have not taken effect. Later batches check only
+   * those.
    */
   let noted: { readonly version: number; readonly waiting: ReadonlyArray<CompiledMonitor> } | null = null
 
-  /** The monitors that take effect with a batch, beside those `before` it. */
+  /** Returns `before` plus the monitors that take effect with this batch. */
   const takingEffect = (
     monitors: Iterable<CompiledMonitor>,
     batch: SourceBatch,
@@ -222,7 +224,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     const before = position ?? options.minted()
     if (before !== null && compareCursors(batch.upTo, before) < 0) {
       yield* Effect.logWarning(
-        `the source emitted up to ${formatCursor(batch.upTo)}, behind ${formatCursor(before)}: ignored`,
+        `the source emitted up to ${formatCursor(batch.upTo)}, which is before ${formatCursor(before)}; the batch is ignored`,
       )
       return
     }
@@ -238,7 +240,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     pending = extend(batch, monitors.values(), before ?? batch.upTo, yield* Clock.currentTimeMillis)
     position = batch.upTo
     if (matched.matches.length === 0) {
-      // At the head nothing follows soon that could be written along.
+      // At the head, no further batch is due soon, so write at once.
       const atHead = status.head !== null && compareCursors(batch.upTo, status.head) >= 0
       const { anchors, records, forget } = pending
       const isMuch = anchors.length + records.length + forget.length >= QUIET_ROWS
@@ -256,7 +258,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   const processLate = Effect.fnUntraced(function* (batch: LateBatch, onFound: OnFound) {
     yield* flush
     const minted = options.minted()
-    // What lies ahead is found in its turn, and what lies before a monitor's first batch is none of its events.
+    // Events after the minted cursor will arrive in a normal batch. Events before a monitor took effect do not concern
+    // it.
     const isBehind = ({ cursor }: { readonly cursor: Cursor }) => minted !== null && compareCursors(cursor, minted) <= 0
     checkRecords(batch.records)
     const monitors = interests.peek(batch.interests)
@@ -311,10 +314,9 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     return Effect.flatMap(Clock.currentTimeMillis, (now) => {
       const rest = waiting.since + QUIET_MS - now
       if (rest <= 0) return Effect.succeedNone
-      // What waits is taken before anyone else has a turn, who would only add to it: batches that wait are memory that the
-      // garbage collector copies.
+      // Take a waiting batch without yielding. Otherwise the source queues more, which the garbage collector must copy.
       if (Queue.sizeUnsafe(queue) > 0) return Effect.asSome(Queue.take(queue))
-      // Only the look is raced with the clock: a message is taken when nothing can interrupt the taking.
+      // Only the peek has a timeout, because an interrupted take could lose the message.
       return Effect.timeoutOption(Queue.peek(queue), rest).pipe(
         Effect.flatMap((seen) => (Option.isNone(seen) ? Effect.succeedNone : Effect.asSome(Queue.take(queue)))),
       )
@@ -357,8 +359,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
 })
 
 /**
- * Cuts ground at a cursor. Hashes and records are written with the piece in which they lie, so that a restart behind it
- * finds them, and none of what it has to read again.
+ * Splits progress at a cursor. Each anchor and record goes with the part that contains it, so a restart between the
+ * parts finds exactly those of the blocks that were stored.
  */
 const cut = ({ upTo, anchors, records, forget, effective }: Ground, at: Cursor): readonly [Ground, Ground] => {
   const isBehind = ({ cursor }: SourceRecord) => compareCursors(cursor, at) > 0

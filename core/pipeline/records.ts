@@ -4,11 +4,10 @@ import type { RecordId, SourceRecord } from "../plugin/source.ts"
 const MAX_KEY = 200
 const MAX_VALUE = 1000
 
-/** Whether a record is among those listed. */
 export const isAmong = (listed: ReadonlyArray<RecordId>, { key, value }: RecordId): boolean =>
   listed.some((one) => one.key === key && one.value === value)
 
-/** Throws for records that cannot be kept, or that lie behind the end of their batch: that is a fault of their source. */
+/** Throws for records that are too long or lie after the end of their batch. Both are bugs in the source. */
 export const checkRecords = (records: ReadonlyArray<SourceRecord> = [], upTo: Cursor | null = null): void => {
   for (const { key, value, cursor } of records) {
     if (key.length > MAX_KEY || value.length > MAX_VALUE)

@@ -5,36 +5,35 @@ import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import type { Skipped } from "./skipped.ts"
 
-/** What of a network's letters is replayed. */
+/** Selects the dead letters of a bulk replay. */
 export interface BulkReplay {
   readonly filter: DeadLetterFilter
-  /** Only letters behind this place in the order of dying. */
+  /** Only those whose `died` is greater. That number orders dead letters by when they failed. */
   readonly after: number
-  /** The most letters that are sent. */
+  /** The maximum number to send. */
   readonly first: number
-  /** Why a sink takes nothing at present; null if it does. */
+  /** Why a sink cannot take replays now; null if it can. */
   readonly refusalOf: (sink: string) => string | null
 }
 
-/** A letter that was chosen. */
 export type Chosen = Pick<DeadLetterRow, "seq" | "sink" | "died">
 
-/** What a bulk replay sends, and what it passes over. */
+/** What a bulk replay sends and what it skips. */
 export interface Choice {
   readonly letters: ReadonlyArray<Chosen>
-  /** The place of the last of them, in the order of dying; null when none that can be sent is left behind it. */
+  /** The `died` of the last chosen dead letter; null if none that can be sent remains. */
   readonly end: number | null
-  /** What is passed over on the way, and why. */
+  /** What is skipped, and why. */
   readonly passed: ReadonlyArray<{ readonly filter: LetterFilter; readonly why: string }>
 }
 
-/** Letters of one page. */
+/** Dead letters per read. */
 const PAGE = 256
 
-/** Letters of one step of a count, which keeps it to a few ms. */
+/** Dead letters per counting query, which keeps it to a few ms. */
 const STEP = 10_000
 
-/** The letters of one sink that can be sent, in the order of dying. */
+/** Pages through the replayable dead letters of one sink, oldest first. */
 class Lane {
   readonly #read: (after: number) => Effect.Effect<ReadonlyArray<DeadLetterRow>, StorageError>
   #page: ReadonlyArray<DeadLetterRow> = []
@@ -47,7 +46,7 @@ class Lane {
     this.#after = after
   }
 
-  /** The next letter, once it is sought. */
+  /** The next dead letter. Valid after `seek`. */
   get head(): DeadLetterRow | undefined {
     return this.#page[this.#next]
   }
@@ -56,7 +55,7 @@ class Lane {
     this.#next++
   }
 
-  /** Reads the next page if it has to; answers whether there is a head then. */
+  /** Reads the next page if necessary. Returns whether there is a `head`. */
   readonly seek: Effect.Effect<boolean, StorageError> = Effect.suspend(() => {
     if (this.head !== undefined) return Effect.succeed(true)
     if (this.#isLast) return Effect.succeed(false)
@@ -70,7 +69,7 @@ class Lane {
   })
 }
 
-/** The oldest letters that can be sent, as many as are asked for. */
+/** Chooses the oldest replayable dead letters, up to `first`. */
 export const chooseLetters = Effect.fnUntraced(function* ({
   filter,
   after,
@@ -108,9 +107,9 @@ export const chooseLetters = Effect.fnUntraced(function* ({
   return { letters, end: letters.at(-1)!.died, passed }
 })
 
-const unsendable = (reason: string): string => `a letter cannot be replayed: ${reason}`
+const unsendable = (reason: string): string => `a dead letter cannot be replayed: ${reason}`
 
-/** Counts what a bulk replay passed over between two places, so that calls one behind another count each letter once. */
+/** Counts the skipped dead letters between `after` and `end` only, so that consecutive calls count each one once. */
 export const countPassed = Effect.fnUntraced(function* (
   passed: Choice["passed"],
   after: number,

@@ -6,25 +6,25 @@ import { type BulkReplay, chooseLetters, type Chosen, countPassed } from "./choo
 import type { Replays } from "./replays.ts"
 import { Skipped } from "./skipped.ts"
 
-/** What became of the letters of a bulk replay. */
 export interface BulkOutcome {
   readonly delivered: number
   /** Kept, with the new reason. */
   readonly failed: number
-  /** Left as they were. */
+  /** Unchanged. */
   readonly skipped: number
-  /** Why letters were left, and what to do: each reason once. */
+  /** The distinct reasons for skipping, each with what to do. */
   readonly whySkipped: ReadonlyArray<string>
   /**
-   * Behind which place in the order of dying the next call goes on: that of the last letter that was chosen, or before the
-   * first that was left as it was though it can be sent; null when there is none.
+   * The `after` for the next call: just before the first replayable dead letter that was skipped, or else the last one
+   * that was chosen. Null if none remains.
    */
   readonly end: number | null
 }
 
 /**
- * Replays dead letters, the oldest first and each in its turn; sinks do not wait for each other. A sink that is down costs
- * one delivery's retries and three more attempts: its other letters are left as they are, and so is what cannot be sent.
+ * Replays dead letters, oldest first, sequentially per sink and concurrently across sinks. A sink that is down costs
+ * one delivery's retries and three more attempts. Its other dead letters are skipped, like those that cannot be
+ * replayed.
  */
 export const replayAll = Effect.fnUntraced(function* (
   replays: Replays,
@@ -47,7 +47,7 @@ export const replayAll = Effect.fnUntraced(function* (
             skipped.add(replayed.reason)
             firstLeft = Math.min(firstLeft ?? letter.died, letter.died)
           }
-          // One that was taken back meanwhile is counted with those that were passed over.
+          // `countSkipped` counts those that were retracted in the meantime.
           else if (replayed.why === "NOT_FOUND") skipped.gone()
         }),
       { discard: true },
@@ -59,8 +59,6 @@ export const replayAll = Effect.fnUntraced(function* (
   })
   const end = firstLeft === null ? chosen : firstLeft - 1
   yield* countPassed(passed, what.after, end, skipped)
-  yield* Effect.logInfo(
-    `replayed dead letters: ${delivered} delivered, ${failed} failed, ${skipped.count} left as they were`,
-  )
+  yield* Effect.logInfo(`replayed dead letters: ${delivered} delivered, ${failed} failed, ${skipped.count} skipped`)
   return { delivered, failed, skipped: skipped.count, whySkipped: [...skipped.reasons], end }
 })

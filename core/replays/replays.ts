@@ -17,55 +17,50 @@ import { sinkRefusal } from "./sink-refusal.ts"
 
 type Fault = StorageError | NotOwner
 
-/** What names a dead letter here. */
 export type Letter = Pick<DeadLetterRow, "seq" | "sink">
 
 /** How the replay of a dead letter ended. */
 export type Replayed =
-  /** The letter is gone. */
+  /** The dead letter is removed. */
   | { readonly _tag: "Delivered" }
   /** It is kept, with the new reason and all its attempts. */
   | { readonly _tag: "Dead" }
-  /** No outcome: it is kept as it was. */
+  /** There was no outcome, and it is unchanged. */
   | { readonly _tag: "Left"; readonly reason: string }
-  /** It is no letter that can be sent. */
+  /** It does not exist or cannot be replayed. */
   | { readonly _tag: "Refused"; readonly why: NoReplay | "NOT_FOUND" }
 
 /**
- * The replays of a network, for as long as this process owns it. A letter stays one until its replay has an outcome: what is
- * cut off on the way, by a crash too, leaves it as it was.
+ * The replays of a network that this process owns. A dead letter changes only when its replay has an outcome, so an
+ * interruption or a crash leaves it as it was.
  */
 export interface Replays {
   /**
-   * Sends a dead letter again when it is its turn at its sink: one at a time, and none while they rest. What becomes of it
-   * does not depend on the caller.
+   * Replays a dead letter, one at a time per sink. Waits while replays are suspended. The replay continues if the
+   * caller is interrupted.
    */
   readonly send: (letter: Letter, policy: AttemptPolicy) => Effect.Effect<Replayed, Fault>
-  /** Whether the replay of a row has begun and is not over. */
   readonly isUnderWay: (seq: number) => boolean
   /**
-   * Runs what takes letters away. It is given those of them whose replay is not under way; none of these is sent before it
-   * ended.
+   * Runs `take`, which removes dead letters, with those of `seqs` that are not being replayed. Their replays wait until
+   * it ends.
    */
   readonly holding: <A, E>(
     seqs: ReadonlyArray<number>,
     take: (held: ReadonlyArray<number>) => Effect.Effect<A, E>,
   ) => Effect.Effect<A, E>
-  /** No replay begins any more, and one that waits for another attempt ends. */
+  /** Holds back new replays, and ends those that are waiting for a retry. */
   readonly leave: () => void
-  /**
-   * The same, and waits until none is under way: an attempt that has begun may take so long, in ms; then it is given up.
-   */
+  /** Suspends replays and waits for those in flight. Attempts are interrupted after `deadlineMs`. */
   readonly rest: (deadlineMs: number) => Effect.Effect<void>
-  /** Ends the rest. */
   readonly resume: () => void
-  /** The same as `leave`, for good: those that wait for their turn are told at once. */
+  /** Suspends replays permanently. Waiting ones return at once. */
   readonly end: () => void
 }
 
 const GIVEN_UP: DeliveryResult = { _tag: "GivenUp", attempts: 0 }
 
-/** What lies between two rests. */
+/** The time from one resume to the next. */
 interface Period {
   readonly draining: Draining
   readonly givesUp: Latch.Latch
@@ -77,10 +72,10 @@ const newPeriod = (): Period => ({
 })
 
 const sinkDown = (sink: string): string =>
-  `sink "${sink}" is down: the letters before this one used up their attempts; replay the rest when it answers again`
+  `sink "${sink}" is down: earlier replays used up their attempts; replay the rest when it is back`
 
 const retractionFirst = (sink: string): string =>
-  `sink "${sink}" is still owed a retraction of this match, from before it was found again; replay it when that is sent`
+  `sink "${sink}" has an undelivered retraction of this match from an earlier reorganisation; replay it after that is sent`
 
 const eventOf = (payload: string): SinkEvent => ({ type: "match", ...(JSON.parse(payload) as Match) })
 
@@ -109,14 +104,14 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
   }
 
   const cutShort =
-    `network "${network}" had to stop, to take something back, or to make way for a change of sinks or monitors before ` +
+    `network "${network}" interrupted the replay for a stop, a rollback, or a change of sinks or monitors before ` +
     `the sink answered; the dead letter is kept as it was: replay it again`
 
-  const stopped = `network "${network}" stops; what was not sent is a dead letter as before: replay it again when it runs`
+  const stopped = `network "${network}" is stopping; unsent dead letters are kept: replay them when it runs again`
 
-  const ended = `network "${network}" stopped, or began anew, before this was over; look at its dead letters again when it runs`
+  const ended = `network "${network}" stopped or restarted during the replay; check its dead letters when it runs again`
 
-  /** The attempts, with the sink as it is configured at the time. */
+  /** Makes the attempts of one replay. Starts over if the sink changes. */
   const attempts = Effect.fnUntraced(function* (
     letter: DeadLetterRow,
     payload: string,
@@ -124,7 +119,7 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
     policy: AttemptPolicy,
     { draining }: Period,
   ): Effect.fn.Return<DeliveryResult, Fault> {
-    // The same on each attempt of this replay, so that the receiver can tell these from another replay.
+    // Constant across attempts, so that the receiver can distinguish a retry from another replay.
     const nonce = crypto.randomUUID()
     const delivery = { id: deliveryId(letter.matchId, letter.life, letter.kind), body: matchBody(payload), nonce }
     const event = eventOf(payload)
@@ -155,7 +150,7 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
         Effect.as(changed, "changed" as const),
       )
       if (end === "changed") continue
-      // Before anything is written: that may take long, and the sink be another by then.
+      // Pause before the write, which may take so long that the sink is replaced in the meantime.
       const failure = end._tag === "Dead" ? end.failure : null
       if (failure?._tag === "Permanent" && failure.gone === true && handle.runtime === runtime) {
         yield* onGone(letter.sink, failure.reason)
@@ -178,7 +173,7 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
 
   const taken: Replayed = { _tag: "Refused", why: "NOT_FOUND" }
 
-  /** Sends a letter, and writes what came of it. */
+  /** Sends a dead letter and stores the outcome. */
   const deliver = Effect.fnUntraced(function* (
     letter: DeadLetterRow,
     payload: string,
@@ -195,7 +190,7 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
     if (result._tag === "Delivered") {
       const written = yield* write(letter, { state: "delivered", attempts: tried, reason: null })
       if (!written) {
-        yield* Effect.logWarning("a replay was delivered whose letter was taken away meanwhile")
+        yield* Effect.logWarning("a replay was delivered, but its dead letter had already been removed")
         return taken
       }
       yield* Effect.logInfo("a dead letter was delivered by a replay")
@@ -210,7 +205,7 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
   const emit = Effect.fnUntraced(function* (letter: DeadLetterRow, outbox: Outbox): Effect.fn.Return<Replayed, Fault> {
     const { attempts: tried } = letter
     if (!(yield* write(letter, { state: "delivered", attempts: tried, reason: null }, outbox.replayed))) return taken
-    yield* Effect.logInfo("a dead letter became an event of the program's actions by a replay")
+    yield* Effect.logInfo("a dead letter was replayed to the program's actions")
     return { _tag: "Delivered" }
   })
 
@@ -227,7 +222,7 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
     if (letter === null) return taken
     const why = noReplay(letter)
     if (why !== null) return { _tag: "Refused", why }
-    // Its receiver would take the match back that the replay brings, for the id is the same.
+    // The pending retraction has the same match id, so it would undo the replayed match.
     if (letter.life > 1 && (yield* storage.isRetractionOwed(letter))) {
       return { _tag: "Left", reason: retractionFirst(sink) }
     }

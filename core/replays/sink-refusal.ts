@@ -1,11 +1,11 @@
 import type { SinkHandle } from "../delivery/sink-handle.ts"
 
-/** Why nothing can be sent to a sink by hand at present, and what to do; null if it can. */
+/** Why an operator cannot send to a sink now, and what to do; null if they can. */
 export const sinkRefusal = (sink: string, handle: SinkHandle): string | null => {
-  if (handle.isMissing) return `sink "${sink}" does not exist; make it again with putSink, then repeat this`
+  if (handle.isMissing) return `sink "${sink}" does not exist; create it with putSink, then try again`
   if (handle.paused !== null) {
-    return `sink "${sink}" is paused (${handle.paused}); let it go on with resumeSink, then repeat this`
+    return `sink "${sink}" is paused (${handle.paused}); call resumeSink, then try again`
   }
   if (handle.runtime !== null) return null
-  return `sink "${sink}" is FAILED (${handle.error ?? "it is being built"}); put it right with putSink, then repeat this`
+  return `sink "${sink}" is FAILED (${handle.error ?? "it is being built"}); fix it with putSink, then try again`
 }

@@ -1,4 +1,4 @@
-/** Letters that a bulk replay leaves as they were, and why: each reason once. */
+/** Counts the dead letters that a bulk replay skips, and collects the distinct reasons. */
 export class Skipped {
   count = 0
   readonly reasons = new Set<string>()
@@ -8,8 +8,7 @@ export class Skipped {
     this.reasons.add(reason)
   }
 
-  /** One that is no letter any more. */
   gone(): void {
-    this.add("a letter is none any more: it was replayed or discarded meanwhile")
+    this.add("a dead letter was already replayed or discarded")
   }
 }

@@ -170,9 +170,7 @@ describe("a bulk replay while its server is told to stop", () => {
           delivered: 1,
           failed: 0,
           skipped: 4,
-          whySkipped: [
-            `network "test" stops; what was not sent is a dead letter as before: replay it again when it runs`,
-          ],
+          whySkipped: [`network "test" is stopping; unsent dead letters are kept: replay them when it runs again`],
         },
       })
       assert.deepEqual(yield* lettersOf(runtime), letters.slice(1))
@@ -235,7 +233,7 @@ describe("blockwatcher dead-letters", () => {
       assert.strictEqual(rest.code, 0)
       assert.match(
         rest.stdout,
-        /^3 delivered, 0 failed, 1 skipped\nskipped: a letter cannot be replayed: its match was retracted.*\n$/,
+        /^3 delivered, 0 failed, 1 skipped\nskipped: a dead letter cannot be replayed: its match was retracted.*\n$/,
       )
       const offered = yield* run("offer-retractions", "--network", "test", "--sink", "a")
       assert.deepEqual([offered.code, offered.stdout], [0, "0 retractions are queued again\n"])
@@ -259,7 +257,7 @@ describe("blockwatcher dead-letters", () => {
           1,
           [
             "0 delivered, 0 failed, 3 skipped",
-            `skipped: sink "a" is paused (by an operator); let it go on with resumeSink, then repeat this`,
+            `skipped: sink "a" is paused (by an operator); call resumeSink, then try again`,
             "",
           ],
         ],
@@ -280,7 +278,7 @@ describe("blockwatcher dead-letters", () => {
       yield* waitForLetters(runtime, 3)
       const some = yield* run("replay", "--network", "test")
       assert.strictEqual(some.code, 0)
-      assert.match(some.stdout, /^2 delivered, 0 failed, 1 skipped\nskipped: a letter cannot be replayed: /)
+      assert.match(some.stdout, /^2 delivered, 0 failed, 1 skipped\nskipped: a dead letter cannot be replayed: /)
     }),
   )
 

@@ -3,7 +3,7 @@ import type { DeadRetraction } from "../../storage/dead-retraction.ts"
 import type { StorageError } from "../../storage/error.ts"
 import { Storage } from "../../storage/storage.ts"
 
-/** Rows of one read, which keeps it to a few ms. */
+/** Rows per read, which keeps it to a few ms. */
 const PAGE = 256
 
 /** The sinks of a network that have retractions among their dead letters. */

@@ -40,7 +40,7 @@ export interface Resender {
 /** The timer's delays. They are independent of the sink's policy, so that its return is noticed well within a minute. */
 const TIMER = { initialBackoffMs: 2_000, maxBackoffMs: 15_000 }
 
-/** A sink that accepts only matches gets this many times as long for them as a failed retraction took. */
+/** If a sink accepts only matches, they get this multiple of the time that a failed retraction took. */
 const MATCH_TIME_FACTOR = 10
 
 interface Failed {
@@ -167,7 +167,7 @@ export const makeResender = (sink: string, context: Context.Context<Storage | Ow
     )
   })
 
-  /** Where the timer's last look past the first retraction ended. */
+  /** Where the last round stopped among the retractions after the first. */
   let probed = 0
 
   const round = Effect.fnUntraced(function* (runtime: SinkRuntime) {

@@ -13,7 +13,7 @@ export class Resenders extends Context.Service<
   Resenders,
   {
     readonly of: (sink: string) => Resender
-    /** Finds the stored dead retractions, then runs an effect with the timers of all sinks next to it. */
+    /** Loads the stored dead retractions, then runs an effect concurrently with the resend timers of all sinks. */
     readonly during: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | Fault, R | Storage>
   }
 >()("blockwatcher/Resenders") {}

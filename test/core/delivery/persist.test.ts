@@ -31,8 +31,8 @@ describe("a write that the database does not take", () => {
       assert.strictEqual(yield* Fiber.join(fiber), "written")
       assert.isNull(status.trouble(0))
       assert.deepStrictEqual(lines, [
-        "storage: settle: away; the pipeline waits and tries again",
-        "the database takes writes again",
+        "storage: settle: away; the network waits and retries",
+        "the database accepts writes again",
       ])
     }).pipe(Effect.provide(Logger.layer([logger])))
   })

@@ -6,7 +6,7 @@ import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/script
 import { allTransfers, databaseFile, reasonsOfDeath, recorder, transfer, waitForNetwork } from "./support.ts"
 
 const waiting =
-  "waits for sink f: its secret is not set; pauseSink lets the network go on, with what the sink is owed kept as dead letters"
+  "waits for sink f: its secret is not set; call pauseSink to let the network continue; the sink's deliveries then become dead letters"
 
 /** A database with a network whose sinks are `other` and `f`, which is FAILED from the next start until it is mended. */
 const failed = Effect.fnUntraced(function* (buffer: "MEMORY" | "DURABLE") {
@@ -108,7 +108,7 @@ describe("a sink that is FAILED", () => {
       yield* waitUntil("all is sent", () => values.length === 3)
       assert.deepStrictEqual(values, [1, 2, 4])
       assert.deepStrictEqual(lines, [
-        "the network does not wait: sink f is FAILED (its secret is not set): what it is owed waits in its durable buffer",
+        "the network does not wait: sink f is FAILED (its secret is not set): its deliveries wait in its durable buffer",
       ])
     }),
   )

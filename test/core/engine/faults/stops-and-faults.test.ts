@@ -146,7 +146,7 @@ describe("a pipeline that breaks", () => {
         yield* waitForNetwork(runtime, "all is well", ({ state, error }) => state === "RUNNING" && error === null)
         assert.isAbove(values.length, 3)
         assert.deepStrictEqual(values.slice(-3), [1, 2, 3])
-        assert.deepStrictEqual(errors, ["the pipeline broke; it is built again from its rows"])
+        assert.deepStrictEqual(errors, ["the network failed; restarting it from the database"])
         assert.include(yield* PrometheusMetrics.format(), 'blockwatcher_pipeline_faults_total{network="test"} 1')
       }).pipe(
         Effect.provide(Logger.layer([logger])),

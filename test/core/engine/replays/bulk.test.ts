@@ -51,9 +51,7 @@ describe("a bulk replay", () => {
           delivered: 20,
           failed: 4,
           skipped: 16,
-          whySkipped: [
-            `sink "a" is down: the letters before this one used up their attempts; replay the rest when it answers again`,
-          ],
+          whySkipped: [`sink "a" is down: earlier replays used up their attempts; replay the rest when it is back`],
         })
         assert.strictEqual(a.offered.length, 6)
         const down = "transient: down"
@@ -87,8 +85,8 @@ describe("a bulk replay", () => {
         failed: 0,
         skipped: 4,
         whySkipped: [
-          "a letter cannot be replayed: its match was retracted, so the receiver must no longer get it; discard the dead letter",
-          "a letter cannot be replayed: it is a retraction; use offerRetractions to resend all dead retractions of its sink",
+          "a dead letter cannot be replayed: its match was retracted, so the receiver must no longer get it; discard the dead letter",
+          "a dead letter cannot be replayed: it is a retraction; use offerRetractions to resend all dead retractions of its sink",
         ],
       })
       assert.deepStrictEqual(a.words(), ["+1", "+2", "+30"])
@@ -110,7 +108,7 @@ describe("a bulk replay", () => {
         delivered: total - 1,
         failed: 0,
         skipped: 1,
-        whySkipped: ["a letter is none any more: it was replayed or discarded meanwhile"],
+        whySkipped: ["a dead letter was already replayed or discarded"],
       })
     }),
   )

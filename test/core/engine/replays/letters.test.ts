@@ -155,7 +155,7 @@ describe("a bulk replay", () => {
       )
       assert.deepStrictEqual(
         [...new Set(calls.flatMap(({ whySkipped }) => whySkipped))],
-        [`sink "a" is paused (by an operator); let it go on with resumeSink, then repeat this`],
+        [`sink "a" is paused (by an operator); call resumeSink, then try again`],
       )
       assert.deepInclude(yield* deadLetters.replayAll({ network: "test" }, 2), {
         delivered: 0,
@@ -207,9 +207,7 @@ describe("a bulk replay", () => {
       assert.deepInclude(yield* Fiber.join(replay), {
         delivered: 1,
         skipped: 4,
-        whySkipped: [
-          `network "test" stops; what was not sent is a dead letter as before: replay it again when it runs`,
-        ],
+        whySkipped: [`network "test" is stopping; unsent dead letters are kept: replay them when it runs again`],
       })
       assert.deepStrictEqual(yield* lettersOf(runtime), letters.slice(1))
       // Nor does a back-off hold it up.

@@ -170,7 +170,7 @@ describe("the replay of a dead letter", () => {
         return errors[0]!.message
       })
       yield* resources.pauseSink("a")
-      assert.match(yield* refusals, /^sink "a" is paused \(.*\); let it go on with resumeSink/)
+      assert.match(yield* refusals, /^sink "a" is paused \(.*\); call resumeSink/)
       yield* resources.resumeSink("a")
       assert.deepStrictEqual((yield* lettersOf(runtime)).map(deathOf), [`1 ${NO}`])
       assert.strictEqual(a.offered.length, 0)
@@ -212,7 +212,7 @@ describe("the replay of a dead letter", () => {
       const replay = lettersIn(runtime).replay(letter!.id)
       assert.strictEqual(
         (yield* Effect.flip(replay)).message,
-        `sink "f" is FAILED (its secret is not set); put it right with putSink, then repeat this`,
+        `sink "f" is FAILED (its secret is not set); fix it with putSink, then try again`,
       )
       broken = false
       takes = true
@@ -262,7 +262,7 @@ describe("the replay of a dead letter", () => {
         delivered: 0,
         failed: 1,
         skipped: 2,
-        whySkipped: [`sink "a" is paused (HTTP 410); let it go on with resumeSink, then repeat this`],
+        whySkipped: [`sink "a" is paused (HTTP 410); call resumeSink, then try again`],
       })
       assert.isNotNull(endCursor)
       const [sink] = yield* resourcesOf(runtime).sinks

@@ -66,7 +66,7 @@ describe("a replay that is under way when its match is taken back", () => {
         yield* waitUntil("the attempt began", () => a.offered.length === 1)
         feed.fork(1, "x", [transfer(20)], [])
         const error = yield* Effect.flip(Fiber.join(replay))
-        assert.match(error.message, /^network "test" had to stop, to take something back, .*kept as it was/)
+        assert.match(error.message, /^network "test" interrupted the replay for a stop, a rollback, .*kept as it was/)
         yield* waitForEnd(runtime, 3)
         assert.deepStrictEqual(a.words(), ["-2", "+20"])
         assert.deepStrictEqual((yield* lettersOf(runtime)).map(deathOf), [`1 ${NO}`, `1 ${NO}`])
@@ -224,7 +224,7 @@ describe("a replay that is under way when a sink of its network is deleted", () 
       yield* resourcesOf(runtime).deleteSink("b")
       assert.match(
         (yield* Fiber.join(replay)).message,
-        /^network "test" had to stop, to take something back, or to make way for a change of sinks or monitors.*kept/,
+        /^network "test" interrupted the replay for a stop, a rollback, or a change of sinks or monitors.*kept/,
       )
       assert.deepStrictEqual((yield* lettersOf(runtime)).map(deathOf), [`1 ${NO}`])
     }),

@@ -67,7 +67,7 @@ describe("retractions that died", () => {
         )
       yield* resourcesOf(runtime).pauseSink("a")
       assert.match(yield* refusal("test", "a"), /^Conflict: sink "a" is paused/)
-      assert.match(yield* refusal("test", "b"), /^Conflict: sink "b" does not exist; make it again/)
+      assert.match(yield* refusal("test", "b"), /^Conflict: sink "b" does not exist; create it/)
       assert.match(yield* refusal("none", "a"), /^NotFound: network "none" does not exist/)
       assert.deepStrictEqual(kinds(yield* lettersOf(runtime)).slice(-2), ["retracted", "retracted"])
     }),

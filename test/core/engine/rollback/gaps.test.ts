@@ -85,8 +85,8 @@ describe("an invalidation that reaches further back than the journal", () => {
       assert.deepStrictEqual(
         log.lines.filter((line) => line.includes("gap")),
         [
-          "Error test: journal gap: taken back to 1, but from the checkpoint 6 the journal reaches back 2 only: what was " +
-            "delivered before that is not retracted. A larger journal depth prevents it",
+          "Error test: journal gap: rolled back to 1, but the journal keeps only 2 blocks before the checkpoint 6: " +
+            "earlier deliveries are not retracted. A larger journal depth prevents it",
         ],
       )
       assert.strictEqual(yield* count("blockwatcher_journal_gap_total"), 1)
@@ -114,7 +114,7 @@ describe("an invalidation that reaches further back than the journal", () => {
       const six = a.told.filter(({ what }) => what === "+6").map(({ id }) => id)
       assert.strictEqual(new Set(six).size, 2)
       assert.lengthOf(
-        later.lines.filter((line) => line.startsWith("Error test: journal gap: taken back to 5")),
+        later.lines.filter((line) => line.startsWith("Error test: journal gap: rolled back to 5")),
         1,
       )
     }).pipe(Effect.provide(later.layer)),

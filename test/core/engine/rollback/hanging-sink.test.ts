@@ -51,7 +51,7 @@ describe("a sink that does not take its retractions", () => {
             runtime,
             "the network tells what it waits for",
             ({ error, state }) =>
-              state === "INVALIDATING" && error === "takes back everything behind 1: waits for sink b: transient: down",
+              state === "INVALIDATING" && error === "rolling back to 1: waits for sink b: transient: down",
           )
         }
         assert.deepInclude(yield* networkNow(runtime, "test"), { state: "INVALIDATING" })
@@ -125,7 +125,7 @@ describe("a sink that does not take its retractions", () => {
       yield* waitUntil("the third attempt hangs", () => attempts === 3)
       assert.deepInclude(yield* networkNow(runtime, "test"), {
         state: "INVALIDATING",
-        error: "takes back everything behind 1: waits for sink a: transient: down",
+        error: "rolling back to 1: waits for sink a: transient: down",
       })
     }),
   )
