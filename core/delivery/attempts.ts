@@ -18,14 +18,14 @@ export type DeliveryResult =
       readonly _tag: "Dead"
       readonly attempts: number
       readonly reason: string
-      readonly judged: boolean
+      readonly rejected: boolean
       readonly failure: DeliveryError | null
     }
   /** A drain began. There is no outcome, and the row stays undelivered. */
   | { readonly _tag: "GivenUp"; readonly attempts: number }
 
 /** The dead-letter reason for an error, prefixed with its class. */
-export const classOf = (error: DeliveryError): string => {
+export const reasonOf = (error: DeliveryError): string => {
   switch (error._tag) {
     case "Transient":
       return `transient: ${error.reason}`
@@ -154,9 +154,9 @@ export const deliverWithRetry = Effect.fnUntraced(function* <E>(
       failure = yield* attemptOnceInSpan(sink, event, { ...delivery, attempt: earlier + made }, trace)
     }
     if (failure === null) return { _tag: "Delivered", attempts: made }
-    const reason = classOf(failure)
-    const judged = failure._tag === "Permanent" || failure._tag === "TooLarge"
-    if (judged || attempt >= retry.maxAttempts) return { _tag: "Dead", attempts: made, reason, judged, failure }
+    const reason = reasonOf(failure)
+    const rejected = failure._tag === "Permanent" || failure._tag === "TooLarge"
+    if (rejected || attempt >= retry.maxAttempts) return { _tag: "Dead", attempts: made, reason, rejected, failure }
     yield* onRetry(reason, attempt)
     const wait = Effect.sleep(backoffMs(retry, attempt, yield* Random.next, retryAfterOf(failure)))
     yield* Effect.raceFirst(wait, draining.begun)

@@ -10,7 +10,7 @@ const PAGE = 256
 const CAPACITY = 1024
 
 /** Reads the undelivered rows after a `seq`, in order. */
-export type ReadOwed<E> = (page: {
+export type ReadBacklog<E> = (page: {
   readonly afterSeq: number
   readonly limit: number
 }) => Effect.Effect<ReadonlyArray<DeliveryRow>, E>
@@ -20,7 +20,7 @@ export type ReadOwed<E> = (page: {
  * enqueued. For a durable buffer it *pulls*: all rows come from the database, so the pipeline never waits for it.
  */
 export class Intake<E> {
-  readonly #read: ReadOwed<E>
+  readonly #read: ReadBacklog<E>
   readonly #toItem: (row: DeliveryRow) => WorkItem
   #units: Array<Unit> = []
   #rows = 0
@@ -29,7 +29,7 @@ export class Intake<E> {
   /** The `seq` of the last row that was read or enqueued. */
   #position = 0
   /** The end of the last page, starting at a digest that may continue on the next page. */
-  #torn: ReadonlyArray<WorkItem> = []
+  #partialDigest: ReadonlyArray<WorkItem> = []
   #unread: boolean
   readonly #pulls: boolean
   #ended = false
@@ -41,7 +41,7 @@ export class Intake<E> {
   /**
    * @param rows `handed`: all are enqueued; `owed`: read the backlog first; `pulled`: all are read from the database
    */
-  constructor(read: ReadOwed<E>, rows: "handed" | "owed" | "pulled", toItem: (row: DeliveryRow) => WorkItem) {
+  constructor(read: ReadBacklog<E>, rows: "handed" | "owed" | "pulled", toItem: (row: DeliveryRow) => WorkItem) {
     this.#read = read
     this.#toItem = toItem
     this.#pulls = rows === "pulled"
@@ -148,7 +148,7 @@ export class Intake<E> {
 
   /** Takes the next units from memory, about `rows` rows in total. */
   take(rows: number): ReadonlyArray<Unit> {
-    this.#sortAgain()
+    this.#mergeRequeued()
     let taken = 0
     let count = 0
     while (count < this.#units.length && taken < rows) taken += this.#units[count++]!.items.length
@@ -158,10 +158,10 @@ export class Intake<E> {
     return units
   }
 
-  #sortAgain(): void {
+  #mergeRequeued(): void {
     if (this.#again.length === 0) return
     // A row may have been read between its write and its requeueing.
-    const read = [...this.#units.flatMap(({ items }) => items), ...this.#torn]
+    const read = [...this.#units.flatMap(({ items }) => items), ...this.#partialDigest]
     const known = new Set(read.map(({ row }) => row.seq))
     let again: ReadonlyArray<WorkItem> = this.#again.filter(({ row }) => !known.has(row.seq))
     this.#again = []
@@ -180,12 +180,12 @@ export class Intake<E> {
       this.#unread = false
       return Effect.map(this.#read({ afterSeq: this.#position, limit: PAGE }), (page) => {
         this.#position = Math.max(this.#position, page.at(-1)?.seq ?? 0)
-        const items = [...this.#torn, ...page.map(this.#toItem)]
-        const mayGoOn = page.length === PAGE
-        if (mayGoOn) this.#unread = true
-        const digest = mayGoOn ? page.findLast((row) => row.digest !== null)?.digest : undefined
+        const items = [...this.#partialDigest, ...page.map(this.#toItem)]
+        const hasMore = page.length === PAGE
+        if (hasMore) this.#unread = true
+        const digest = hasMore ? page.findLast((row) => row.digest !== null)?.digest : undefined
         const whole = digest === undefined ? items.length : items.findIndex(({ row }) => row.digest === digest)
-        this.#torn = items.slice(whole)
+        this.#partialDigest = items.slice(whole)
         for (const unit of toUnits(items.slice(0, whole))) this.#push(unit)
         if (!this.#unread) this.#readBack.openUnsafe()
       })

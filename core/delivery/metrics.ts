@@ -19,7 +19,7 @@ const counters = {
   gateHits: ["blockwatcher_gate_hits_total", "Hits of gated monitors: their gate decides which become matches."],
   invalidations: ["blockwatcher_invalidations_total", "Invalidations that were carried out."],
   ended: ["blockwatcher_matches_ended_total", "Matches that were retracted."],
-  rewindsRefused: ["blockwatcher_rewinds_refused_total", "Invalidations that left the checkpoint where it was."],
+  checkpointKept: ["blockwatcher_rewinds_refused_total", "Invalidations that left the checkpoint where it was."],
   journalGap: ["blockwatcher_journal_gap_total", "Invalidations that were deeper than the journal."],
   faults: ["blockwatcher_pipeline_faults_total", "Restarts of a network after a fault."],
 } as const
@@ -54,7 +54,7 @@ export class NetworkMetrics {
     this.#network = network
     this.#context = context
     // Alerts can only see the first increase if the series already exists.
-    for (const name of ["invalidations", "rewindsRefused", "journalGap", "faults"] as const) this.count(name, 0)
+    for (const name of ["invalidations", "checkpointKept", "journalGap", "faults"] as const) this.count(name, 0)
   }
 
   count(name: keyof typeof counters, by: number, labels: Attributes = {}): void {

@@ -1,9 +1,13 @@
 import { Context, type Effect } from "effect"
+import type { NotOwner, StorageError } from "../storage/error.ts"
 import type { Owner } from "../storage/storage.ts"
 import type { HeldLease } from "./lease.ts"
 import type { NetworkMetrics } from "./metrics.ts"
 import type { SinkHandle } from "./sink-handle.ts"
-import type { PipelineStatus } from "./status.ts"
+import type { NetworkStatus } from "./status.ts"
+
+/** An error that ends this process's ownership of a network, until it claims the network again. */
+export type NetworkFault = StorageError | NotOwner
 
 /** The network that the current fiber works for. It is provided from the claim until this process stops owning it. */
 export class OwnedNetwork extends Context.Service<
@@ -12,7 +16,7 @@ export class OwnedNetwork extends Context.Service<
     readonly network: string
     readonly owner: Owner
     readonly lease: HeldLease
-    readonly status: PipelineStatus
+    readonly status: NetworkStatus
     readonly metrics: NetworkMetrics
     readonly sinkHandle: (sink: string) => SinkHandle
     /** Pauses a sink whose receiver reports that it is permanently gone. */

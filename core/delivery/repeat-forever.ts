@@ -16,9 +16,9 @@ export const persistently =
         }),
       ),
       Effect.catchCause((cause) => {
-        const told = failing ? Effect.void : Effect.logWarning(`could not ${what}; trying again`, Cause.squash(cause))
+        const log = failing ? Effect.void : Effect.logWarning(`could not ${what}; trying again`, Cause.squash(cause))
         failing = true
-        return Effect.andThen(told, Effect.sleep("1 second"))
+        return Effect.andThen(log, Effect.sleep("1 second"))
       }),
       Effect.forever,
     )

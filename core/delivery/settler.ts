@@ -1,8 +1,7 @@
 import { type Cause, Clock, Effect, Latch, Queue } from "effect"
-import type { NotOwner, StorageError } from "../storage/error.ts"
 import { type Outcome, Storage, type Tried } from "../storage/storage.ts"
 import type { Slot } from "./checkpoint-tracker.ts"
-import { OwnedNetwork } from "./owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
 import { Resenders } from "./resend/resenders.ts"
 import type { DeliveryServices } from "./services.ts"
 import { untilStored } from "./until-stored.ts"
@@ -28,7 +27,7 @@ export interface Settler {
   /** Completes when everything enqueued so far is written. */
   readonly written: Effect.Effect<void>
   /** Writes until interrupted, or until everything is written after `end`. */
-  readonly run: Effect.Effect<void, StorageError | NotOwner>
+  readonly run: Effect.Effect<void, NetworkFault>
   /** Signals that no more outcomes follow. */
   readonly end: Effect.Effect<void>
 }
@@ -52,7 +51,7 @@ export const makeSettler = Effect.fnUntraced(function* (
       : storage.settle(owner, { outcomes: [], offered: [], tried }).pipe(untilStored(status)),
   )
   const progress = Latch.makeUnsafe(false)
-  const rows = { handed: 0, written: 0 }
+  const rows = { enqueued: 0, written: 0 }
   const untilWritten = (count: number): Effect.Effect<void> =>
     Effect.suspend(() => {
       if (rows.written >= count) return Effect.void
@@ -86,7 +85,7 @@ export const makeSettler = Effect.fnUntraced(function* (
   return {
     trySettle: (unit) => {
       if (Queue.offerUnsafe(queue, unit)) {
-        rows.handed += unit.length
+        rows.enqueued += unit.length
         return true
       }
       taken.closeUnsafe()
@@ -94,7 +93,7 @@ export const makeSettler = Effect.fnUntraced(function* (
     },
     keepAttempts: (left) => tried.push(...left),
     room: taken.await,
-    written: Effect.suspend(() => untilWritten(rows.handed)),
+    written: Effect.suspend(() => untilWritten(rows.enqueued)),
     run: gather.pipe(
       Effect.flatMap(writeGroup),
       Effect.forever,

@@ -76,17 +76,17 @@ export class SinkHandle {
     this.#isDurable = isDurable
     this.#runtime = runtime
     this.#error = error
-    this.#tell()
+    this.#notify()
   }
 
   /** Pauses the sink, or resumes it if `reason` is null. */
   pause(reason: string | null): void {
     if (this.#paused === reason) return
     this.#paused = reason
-    this.#tell()
+    this.#notify()
   }
 
-  #tell(): void {
+  #notify(): void {
     const changed = this.#changed
     this.#changed = Deferred.makeUnsafe<void>()
     Deferred.doneUnsafe(changed, Effect.void)

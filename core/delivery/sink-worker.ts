@@ -1,10 +1,9 @@
 import { Cause, Clock, Deferred, Effect, Exit, FiberSet } from "effect"
-import type { NotOwner, StorageError } from "../storage/error.ts"
 import { type DeliveryRow, Storage } from "../storage/storage.ts"
 import { InFlight } from "./in-flight.ts"
 import { Intake } from "./intake.ts"
 import { OpenBatch } from "./open-digest.ts"
-import { OwnedNetwork } from "./owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
 import type { DeliveryServices } from "./services.ts"
 import { secondsOf } from "./status.ts"
 import { makeUnitRunner, type UnitRunnerOptions } from "./unit-runner.ts"
@@ -17,11 +16,11 @@ export interface SinkWorker {
   /** Enqueues rows in `seq` order. Waits while the queue is full, which is how a slow sink applies backpressure. */
   readonly enqueue: (items: ReadonlyArray<WorkItem>) => Effect.Effect<void>
   /** Shows a wait for this sink, with the reason, in the network's status if it takes long. */
-  readonly told: <A, E>(wait: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  readonly reportWait: <A, E>(wait: Effect.Effect<A, E>) => Effect.Effect<A, E>
   /** Like `reportWait`, for a wait that is long even with a healthy sink: each outcome restarts the timer. */
-  readonly toldOfStandstill: <A, E>(wait: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  readonly reportStall: <A, E>(wait: Effect.Effect<A, E>) => Effect.Effect<A, E>
   /** Enqueues earlier rows that are undelivered again. Never waits. */
-  readonly enqueueAgain: (items: ReadonlyArray<WorkItem>) => void
+  readonly requeue: (items: ReadonlyArray<WorkItem>) => void
   /** Whether it reads all its rows from the database. If so, call `wake` instead of `enqueue`. */
   readonly pulls: boolean
   readonly wake: () => void
@@ -31,7 +30,7 @@ export interface SinkWorker {
   /** How many rows it would start on at once, so that they can be minted as offered; null if it never does. */
   readonly room: () => number | null
   /** Works until interrupted; after `end`, until its rows are done or an attempt fails. */
-  readonly run: Effect.Effect<void, StorageError | NotOwner>
+  readonly run: Effect.Effect<void, NetworkFault>
   /** Signals that no more rows follow. */
   readonly end: Effect.Effect<void>
 }
@@ -40,13 +39,11 @@ export interface SinkWorkerOptions extends UnitRunnerOptions {
   /** The kind of rows to read. Defaults to all. */
   readonly kind?: DeliveryRow["kind"]
   /** Whether to read the stored backlog first. */
-  readonly readsOwed: boolean
+  readonly readsBacklog: boolean
   readonly toItem: (row: DeliveryRow) => WorkItem
   /** Runs before rows are pulled. */
-  readonly beforePull: Effect.Effect<void, StorageError | NotOwner>
+  readonly beforePull: Effect.Effect<void, NetworkFault>
 }
-
-type Fault = StorageError | NotOwner
 
 /** The most rows that are marked offered in one commit before their attempts. */
 const CHUNK = 64
@@ -61,17 +58,17 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const runner = yield* makeUnitRunner(options)
   const kind = options.kind === undefined ? {} : { kind: options.kind }
-  const intake = new Intake<Fault>(
+  const intake = new Intake<NetworkFault>(
     (page) => storage.owed(network, sink, { ...page, ...kind }).pipe(untilStored(status)),
-    isDurable ? "pulled" : options.readsOwed ? "owed" : "handed",
+    isDurable ? "pulled" : options.readsBacklog ? "owed" : "handed",
     options.toItem,
   )
-  const batch = new OpenBatch()
+  const digest = new OpenBatch()
   const inFlight = new InFlight()
   let waiting = true
   let gaveUp = false
 
-  const toldSince = <A, E>(wait: Effect.Effect<A, E>, since: (begin: number) => number): Effect.Effect<A, E> =>
+  const reportWaitSince = <A, E>(wait: Effect.Effect<A, E>, since: (begin: number) => number): Effect.Effect<A, E> =>
     Effect.suspend(() => {
       const begin = clock.currentTimeMillisUnsafe()
       status.waits.set(sink, {
@@ -79,7 +76,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
           return since(begin)
         },
         reason: (now) =>
-          runner.heldUpBy(now) ?? `it has not accepted new deliveries for ${secondsOf(now - since(begin))} s`,
+          runner.delayReason(now) ?? `it has not accepted new deliveries for ${secondsOf(now - since(begin))} s`,
       })
       return Effect.ensuring(
         wait,
@@ -87,23 +84,25 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
       )
     })
 
-  const told = <A, E>(wait: Effect.Effect<A, E>) => toldSince(wait, (begin) => begin)
+  const reportWait = <A, E>(wait: Effect.Effect<A, E>) => reportWaitSince(wait, (begin) => begin)
 
   const limit = () => handle.runtime?.concurrency ?? 1
 
   /** The sink's digest policy; null while a pause turns its matches into dead letters. */
   const aggregate = () => (handle.paused === null || isDurable ? (handle.runtime?.aggregate ?? null) : null)
 
-  const hasMore = () => !intake.isEmpty || !batch.isEmpty
+  const hasMore = () => !intake.isEmpty || !digest.isEmpty
 
   const isIdle = () => waiting && inFlight.isEmpty && !hasMore()
 
   const deliver = (units: ReadonlyArray<Unit>) =>
-    Effect.map(runner.run(units, hasMore), (goesOn) => {
-      if (!goesOn) gaveUp = true
+    Effect.map(runner.run(units, hasMore), (continues) => {
+      if (!continues) gaveUp = true
     })
 
-  const work = Effect.fnUntraced(function* (fork: (delivering: Effect.Effect<void, Fault>) => Effect.Effect<unknown>) {
+  const work = Effect.fnUntraced(function* (
+    fork: (delivering: Effect.Effect<void, NetworkFault>) => Effect.Effect<unknown>,
+  ) {
     /** Starts units in order, up to the sink's concurrency. */
     const execute = Effect.fnUntraced(function* (units: ReadonlyArray<Unit>) {
       if (units.length === 0) return
@@ -124,30 +123,30 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
     })
 
     /** Waits until the sink can either take or refuse units. Returns false if a drain begins first. */
-    const untilKnown: Effect.Effect<boolean> = Effect.suspend(() => {
+    const untilReady: Effect.Effect<boolean> = Effect.suspend(() => {
       const { runtime, changed, paused, error } = handle
       if (runner.refusal() !== null || (paused === null && runtime !== null)) return Effect.succeed(true)
       if (!isDurable) status.sinks.set(sink, error ?? "it is being built")
       return Effect.raceFirst(Effect.as(changed, true), Effect.as(draining.begun, false)).pipe(
         Effect.tap(() => Effect.sync(() => status.sinks.delete(sink))),
-        Effect.flatMap((goesOn) => (goesOn ? untilKnown : Effect.succeed(false))),
+        Effect.flatMap((continues) => (continues ? untilReady : Effect.succeed(false))),
       )
     })
 
     const gather = Effect.fnUntraced(function* (units: ReadonlyArray<Unit>) {
       const by = aggregate()
-      if (by === null && batch.isEmpty) return units
+      if (by === null && digest.isEmpty) return units
       const now = yield* Clock.currentTimeMillis
-      const due = batch.restMs(by, now) === 0 ? batch.flush() : []
-      return [...due, ...batch.gather(units, by, now)]
+      const due = digest.restMs(by, now) === 0 ? digest.flush() : []
+      return [...due, ...digest.gather(units, by, now)]
     })
 
     /** Sends the open digest if it is due. Otherwise waits for that, for new rows or for a change of the sink. */
     const untilDue = Effect.gen(function* () {
       const { changed } = handle
-      const rest = batch.restMs(aggregate(), yield* Clock.currentTimeMillis)
-      if (rest === 0) return yield* execute(batch.flush())
-      yield* Effect.raceFirst(Effect.timeoutOption(intake.arrival, rest), changed)
+      const remainingMs = digest.restMs(aggregate(), yield* Clock.currentTimeMillis)
+      if (remainingMs === 0) return yield* execute(digest.flush())
+      yield* Effect.raceFirst(Effect.timeoutOption(intake.arrival, remainingMs), changed)
     })
 
     while (!gaveUp) {
@@ -156,14 +155,14 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
       if (!intake.isEmpty) {
         // Read the backlog before waiting for the sink, because the pipeline waits for that read.
         yield* intake.pulls ? options.beforePull : intake.fill()
-        gaveUp = !(yield* untilKnown)
+        gaveUp = !(yield* untilReady)
         if (gaveUp) break
         if (intake.pulls) yield* intake.fill()
         const units = intake.take(CHUNK)
         if (units.length > 0) yield* execute(yield* gather(units))
       } else if (intake.isEnded) {
         break
-      } else if (batch.isEmpty) {
+      } else if (digest.isEmpty) {
         waiting = true
         yield* intake.arrival
         waiting = false
@@ -171,18 +170,18 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
         yield* untilDue
       }
     }
-    if (!gaveUp) yield* execute(batch.flush())
+    if (!gaveUp) yield* execute(digest.flush())
     yield* inFlight.untilNone()
   })
 
   return {
     enqueue: (items) => intake.hand(items),
-    told,
-    toldOfStandstill: (wait) => toldSince(wait, (begin) => Math.max(begin, runner.lastOutcomeAt())),
-    enqueueAgain: (items) => intake.handAgain(items),
+    reportWait,
+    reportStall: (wait) => reportWaitSince(wait, (begin) => Math.max(begin, runner.lastOutcomeAt())),
+    requeue: (items) => intake.handAgain(items),
     pulls: intake.pulls,
     wake: () => intake.wake(),
-    readBack: told(intake.readBack),
+    readBack: reportWait(intake.readBack),
     isIdle,
     room: () => {
       const { runtime, paused } = handle
@@ -191,9 +190,9 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
       return isIdle() ? intake.capacity : 0
     },
     run: Effect.gen(function* () {
-      const broken = yield* Deferred.make<never, Fault>()
-      const fibers = yield* FiberSet.make<void, Fault>()
-      const fork = (delivering: Effect.Effect<void, Fault>) =>
+      const broken = yield* Deferred.make<never, NetworkFault>()
+      const fibers = yield* FiberSet.make<void, NetworkFault>()
+      const fork = (delivering: Effect.Effect<void, NetworkFault>) =>
         FiberSet.run(
           fibers,
           Effect.onExit(delivering, (exit) =>

@@ -14,7 +14,7 @@ const LONG_MS = 5_000
  * The live status of a network's source, database and sinks, read by views and health checks. Each reason is a message
  * for the operator, or null if nothing is wrong.
  */
-export class PipelineStatus {
+export class NetworkStatus {
   /** The newest cursor that the source has seen; null while the source is stopped. */
   head: Cursor | null = null
   /** When it was seen, in ms. */
@@ -29,7 +29,7 @@ export class PipelineStatus {
   readonly waits = new Map<string, SinkWait>()
 
   /** Clears what the previous pipeline reported. */
-  begin(): void {
+  reset(): void {
     this.reading = false
     this.source = null
     this.sinks.clear()
@@ -43,7 +43,7 @@ export class PipelineStatus {
   }
 
   /** The most important error. The database comes first, because nothing works without it. */
-  trouble(now: number): string | null {
+  error(now: number): string | null {
     if (this.storage !== null) return this.storage
     const [sink] = this.sinks
     if (sink !== undefined) return `waits for sink ${sink[0]}: ${sink[1]}`

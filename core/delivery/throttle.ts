@@ -49,7 +49,7 @@ export class ThrottleWindow {
     return Deferred.await(this.#changed)
   }
 
-  #tell(): void {
+  #notify(): void {
     const changed = this.#changed
     this.#changed = Deferred.makeUnsafe<void>()
     Deferred.doneUnsafe(changed, Effect.void)
@@ -68,7 +68,7 @@ export class ThrottleWindow {
     reservation.left--
     this.#reserved--
     this.#spent++
-    this.#tell()
+    this.#notify()
   }
 
   /** Releases the deliveries that failed or were not made. */
@@ -76,7 +76,7 @@ export class ThrottleWindow {
     if (reservation.left === 0) return
     this.#reserved -= reservation.left
     reservation.left = 0
-    this.#tell()
+    this.#notify()
   }
 }
 

@@ -1,12 +1,11 @@
 import { Clock, Effect } from "effect"
 import type { Throttle } from "../model/policy.ts"
 import type { Sink } from "../plugin/sink.ts"
-import type { NotOwner, StorageError } from "../storage/error.ts"
 import { type DeliveryRow, type Outcome, Storage } from "../storage/storage.ts"
 import type { AttemptPolicy } from "./attempt-policy.ts"
 import { deliverWithRetry, type DeliveryResult } from "./attempts.ts"
 import type { Draining } from "./draining.ts"
-import { OwnedNetwork } from "./owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
 import { Resenders } from "./resend/resenders.ts"
 import type { DeliveryServices } from "./services.ts"
 import type { Settlement, Settler } from "./settler.ts"
@@ -30,18 +29,18 @@ export interface UnitRunnerOptions {
 /** Delivers units through the sink's current runtime. */
 export interface UnitRunner {
   /** Marks units as offered, which must be stored before they are sent. */
-  readonly offer: (units: ReadonlyArray<Unit>) => Effect.Effect<void, StorageError | NotOwner>
+  readonly offer: (units: ReadonlyArray<Unit>) => Effect.Effect<void, NetworkFault>
   /**
    * Delivers units one by one and passes their outcomes to the settler. If the sink changes, the current attempt is
    * interrupted and repeated. Returns false if it gave up because of a drain.
    *
    * @param more whether other units are waiting after these
    */
-  readonly run: (units: ReadonlyArray<Unit>, more: () => boolean) => Effect.Effect<boolean, StorageError | NotOwner>
+  readonly run: (units: ReadonlyArray<Unit>, more: () => boolean) => Effect.Effect<boolean, NetworkFault>
   /** Why units currently become dead letters without an attempt, if they do. */
   readonly refusal: () => string | null
   /** Describes what delays the deliveries; null if nothing does. */
-  readonly heldUpBy: (now: number) => string | null
+  readonly delayReason: (now: number) => string | null
   /** When the last unit had its outcome, in ms; 0 before the first. */
   readonly lastOutcomeAt: () => number
 }
@@ -68,7 +67,7 @@ interface Admission {
 type Dead = DeliveryResult & { readonly _tag: "Dead" }
 
 /** The result of a delivery that gets no attempt because earlier ones showed that the sink is down. */
-const SINK_DOWN: Dead = { _tag: "Dead", attempts: 0, reason: "transient: sink down", judged: false, failure: null }
+const SINK_DOWN: Dead = { _tag: "Dead", attempts: 0, reason: "transient: sink down", rejected: false, failure: null }
 
 /** Attempts that earlier runs made at a unit. */
 const earlierOf = ({ items }: Unit): number => Math.max(...items.map(({ row }) => row.attempts))
@@ -84,7 +83,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const window = new ThrottleWindow()
   /** Deliveries in flight. `since` is the start of the current attempt in ms, or null while there is none. */
-  const underWay = new Set<{ since: number | null; readonly timeoutMs: number }>()
+  const inFlight = new Set<{ since: number | null; readonly timeoutMs: number }>()
   let lastOutcomeAt = 0
   /** The refusal that was logged last, so that it is logged only once. */
   let refusing: string | null = null
@@ -97,7 +96,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
   }
 
   /** Rows in a durable buffer do not block the network, except those minted before the buffer became durable. */
-  const showTrouble = (reason: string | null, { items }: Unit) => {
+  const showError = (reason: string | null, { items }: Unit) => {
     const holdsUp = !isDurable || items.some(({ slot }) => slot !== null)
     if (reason === null || !holdsUp) status.sinks.delete(sink)
     else status.sinks.set(sink, reason)
@@ -121,7 +120,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     })
   }
 
-  const attempts = (unit: Unit, runtime: SinkRuntime): Effect.Effect<DeliveryResult, StorageError | NotOwner> =>
+  const attempts = (unit: Unit, runtime: SinkRuntime): Effect.Effect<DeliveryResult, NetworkFault> =>
     Effect.suspend(() => {
       const allowed = policy.next(runtime)
       if (allowed === null) return Effect.succeed(SINK_DOWN)
@@ -130,7 +129,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       const { timeoutMs } = runtime.sink
       const earlier = earlierOf(unit)
       const own: { since: number | null; readonly timeoutMs: number } = { since: null, timeoutMs }
-      underWay.add(own)
+      inFlight.add(own)
       let made = 0
       const watched: Sink = {
         timeoutMs,
@@ -142,7 +141,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       }
       const onRetry = (reason: string, attempt: number) => {
         own.since = null
-        showTrouble(reason, unit)
+        showError(reason, unit)
         metrics.count("failedAttempts", 1, { sink })
         const count = isDurable ? `attempt ${attempt}` : `attempt ${attempt} of ${retry.maxAttempts}`
         return Effect.logWarning(`${nameOf(unit)} failed (${count}): ${reason}`).pipe(annotate(unit))
@@ -152,7 +151,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       const terms = { trace, retry, earlier, lease, draining, before, onRetry }
       return Effect.onExit(deliverWithRetry(watched, event, delivery, terms), (exit) =>
         Effect.sync(() => {
-          underWay.delete(own)
+          inFlight.delete(own)
           // No result counts the attempts of an interrupted delivery. One that a drain or a pause cuts off is left out.
           const isCutOff = own.since !== null && (draining.isBegun || handle.paused !== null)
           if (exit._tag === "Failure") unit.attempts += isCutOff ? made - 1 : made
@@ -166,25 +165,25 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     return options.refusal?.(handle) ?? null
   }
 
-  const heldUpBy = (now: number): string | null => {
-    const all = [...underWay]
+  const delayReason = (now: number): string | null => {
+    const all = [...inFlight]
     const longest = now - Math.min(now, ...all.flatMap(({ since }) => since ?? []))
     if (longest >= SLOW_MS) return `an attempt has taken ${secondsOf(longest)} s so far`
-    const resting = all.filter(({ since }) => since === null)
-    if (resting.some(({ timeoutMs }) => !lease.covers(timeoutMs))) {
+    const waiting = all.filter(({ since }) => since === null)
+    if (waiting.some(({ timeoutMs }) => !lease.covers(timeoutMs))) {
       return "no attempt can start until the lease is renewed"
     }
-    return resting.length > 0 ? "an attempt failed and will be retried after a backoff" : null
+    return waiting.length > 0 ? "an attempt failed and will be retried after a backoff" : null
   }
 
   /**
    * Enqueues a unit's outcomes and advances in one step. A change of the sink between the two would leave a row without
    * an outcome, or complete its slot twice. If a change interrupts the wait for room, `run.ended` keeps the outcomes.
    */
-  const handOver = (run: Run): Effect.Effect<void> =>
+  const enqueueOutcomes = (run: Run): Effect.Effect<void> =>
     Effect.suspend(() => {
       if (run.ended === null) return Effect.void
-      if (!settler.trySettle(run.ended)) return Effect.andThen(settler.room, handOver(run))
+      if (!settler.trySettle(run.ended)) return Effect.andThen(settler.room, enqueueOutcomes(run))
       run.ended = null
       run.next++
       lastOutcomeAt = clock.currentTimeMillisUnsafe()
@@ -193,7 +192,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
 
   const finish = (run: Run, unit: Unit, outcomeOf: (row: DeliveryRow) => Outcome): Effect.Effect<void> => {
     run.ended = unit.items.map((item) => ({ item, outcome: outcomeOf(item.row) }))
-    return handOver(run)
+    return enqueueOutcomes(run)
   }
 
   /** Turns units into dead letters without an attempt. */
@@ -215,9 +214,9 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
   })
 
   /** Returns false if a drain begins before the wait ends. */
-  const rest = (until: Effect.Effect<void>) =>
+  const waitUnlessDraining = (until: Effect.Effect<void>) =>
     Effect.raceFirst(Effect.as(until, true), Effect.as(draining.begun, false)).pipe(
-      Effect.map((goesOn) => goesOn && !draining.isBegun),
+      Effect.map((continues) => continues && !draining.isBegun),
     )
 
   /** Admits as many units as the throttle allows; null if none. */
@@ -245,7 +244,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     if (isDurable) {
       const change = Effect.raceFirst(changed, window.changed)
       const wait = window.waitMs(throttle, yield* Clock.currentTimeMillis)
-      return yield* rest(Number.isFinite(wait) ? Effect.raceFirst(Effect.sleep(wait), change) : change)
+      return yield* waitUnlessDraining(Number.isFinite(wait) ? Effect.raceFirst(Effect.sleep(wait), change) : change)
     }
     let end = run.next
     while (end < run.units.length && !isRetraction(run.units[end]!)) end++
@@ -258,7 +257,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     run: Run,
     admission: Admission,
     runtime: SinkRuntime,
-  ): Effect.fn.Return<"goes on" | "given up", StorageError | NotOwner> {
+  ): Effect.fn.Return<"continue" | "given up", NetworkFault> {
     const { end, throttle, reservation } = admission
     while (run.next < end) {
       const unit = withoutLeft(run.units[run.next]!, draining)
@@ -278,21 +277,21 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
         if (throttle !== null) window.spend(throttle, reservation, yield* Clock.currentTimeMillis)
       }
       const dead = result._tag === "Dead" ? result : null
-      if (dead !== null && !dead.judged && isRetraction(unit)) hasUnwrittenFailure = true
+      if (dead !== null && !dead.rejected && isRetraction(unit)) hasUnwrittenFailure = true
       const gone = dead?.failure?._tag === "Permanent" && dead.failure.gone === true ? dead.failure : null
       if (gone !== null && isDurable) {
         // The unit stays in the buffer until the sink is resumed.
         unit.attempts += result.attempts
         yield* onGone(sink, gone.reason)
-        return "goes on"
+        return "continue"
       }
       if (dead?.failure?._tag === "TooLarge" && unit.items.length > 1) {
         run.units.splice(run.next, 1, ...halvesOf(unit, dead.attempts))
-        return "goes on"
+        return "continue"
       }
       // If this delivery used up its retries, the later rows are waiting for a failing sink.
-      const waits = dead !== null && !dead.judged && (run.next + 1 < run.units.length || run.more())
-      showTrouble(waits ? dead.reason : null, unit)
+      const waits = dead !== null && !dead.rejected && (run.next + 1 < run.units.length || run.more())
+      showError(waits ? dead.reason : null, unit)
       const attempted = unit.attempts + result.attempts
       yield* finish(run, unit, (row) => ({
         seq: row.seq,
@@ -304,13 +303,13 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
         if (unit.items.length > 1) metrics.count("digests", 1, { sink })
         continue
       }
-      if (dead !== SINK_DOWN) yield* tell(unit, earlierOf(unit) + attempted, dead.reason)
+      if (dead !== SINK_DOWN) yield* logDeadLetter(unit, earlierOf(unit) + attempted, dead.reason)
       if (gone !== null) {
         yield* onGone(sink, gone.reason)
-        return "goes on"
+        return "continue"
       }
     }
-    return "goes on"
+    return "continue"
   })
 
   /** Stores the attempt counts of undelivered units, so that frequent drains do not give them extra attempts. */
@@ -321,41 +320,41 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     }
   }
 
-  const tell = (unit: Unit, attempted: number, reason: string) =>
+  const logDeadLetter = (unit: Unit, attempted: number, reason: string) =>
     Effect.logError(`${nameOf(unit)} is dead after ${attempted} attempts, kept as a dead letter: ${reason}`).pipe(
       annotate(unit),
     )
 
   /** Removes the units that the drain skips. */
-  const leave = (run: Run) => {
+  const dropSkipped = (run: Run) => {
     if (!draining.isBegun) return
     run.units = run.units.slice(run.next).flatMap((unit) => withoutLeft(unit, draining) ?? [])
     run.next = 0
   }
 
-  const runToEnd = Effect.fnUntraced(function* (run: Run): Effect.fn.Return<boolean, StorageError | NotOwner> {
+  const runToEnd = Effect.fnUntraced(function* (run: Run): Effect.fn.Return<boolean, NetworkFault> {
     while (true) {
-      yield* handOver(run)
-      leave(run)
+      yield* enqueueOutcomes(run)
+      dropSkipped(run)
       if (run.next === run.units.length) return true
       const { runtime, changed, paused } = handle
       const next = run.units[run.next]!
       const refused = refusal()
       if (refused !== null) {
-        showTrouble(null, next)
+        showError(null, next)
         yield* refuse(run, run.units.length, refused)
         continue
       }
       if (runtime === null || paused !== null) {
-        showTrouble(
+        showError(
           paused === null
             ? (handle.error ?? "it is being built")
             : `it is paused: ${paused}; call resumeSink to resume it`,
           next,
         )
-        const goesOn = yield* rest(changed)
-        showTrouble(null, next)
-        if (goesOn) continue
+        const continues = yield* waitUnlessDraining(changed)
+        showError(null, next)
+        if (continues) continue
         return false
       }
       const admission = yield* admit(run, runtime.throttle)
@@ -370,7 +369,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
         window.giveBack(admission.reservation)
         continue
       }
-      const end = yield* Effect.raceFirst(deliverUpTo(run, admission, runtime), Effect.as(changed, "goes on" as const))
+      const end = yield* Effect.raceFirst(deliverUpTo(run, admission, runtime), Effect.as(changed, "continue" as const))
       // Failed and unsent deliveries do not count towards the throttle.
       window.giveBack(admission.reservation)
       if (end === "given up") return false
@@ -383,5 +382,5 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       return Effect.onExit(runToEnd(run), () => Effect.sync(() => keepCounts(run)))
     })
 
-  return { offer, run, refusal, heldUpBy, lastOutcomeAt: () => lastOutcomeAt }
+  return { offer, run, refusal, delayReason, lastOutcomeAt: () => lastOutcomeAt }
 })

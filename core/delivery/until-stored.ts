@@ -1,6 +1,6 @@
 import { Effect, Schedule } from "effect"
 import type { Held, NotOwner, StorageError } from "../storage/error.ts"
-import type { PipelineStatus } from "./status.ts"
+import type { NetworkStatus } from "./status.ts"
 
 const backoff = Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced("1 second")]).pipe(Schedule.jittered)
 
@@ -9,14 +9,14 @@ const backoff = Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced
  * a delivery. Errors that a retry cannot fix, such as another owner or an invalid statement, are passed on.
  */
 export const untilStored =
-  (status: PipelineStatus) =>
+  (status: NetworkStatus) =>
   <A, E extends StorageError | NotOwner | Held, R>(write: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
     write.pipe(
       Effect.tapError((error) => {
         if (error._tag !== "StorageError" || !error.retryable) return Effect.void
-        const news = status.storage === null
+        const isNew = status.storage === null
         status.storage = error.message
-        return news ? Effect.logWarning(`${error.message}; the network waits and retries`) : Effect.void
+        return isNew ? Effect.logWarning(`${error.message}; the network waits and retries`) : Effect.void
       }),
       Effect.retry({ schedule: backoff, while: (error) => error._tag === "StorageError" && error.retryable }),
       Effect.tap(() => {

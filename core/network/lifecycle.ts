@@ -28,13 +28,12 @@
  */
 import { Cause, Clock, Effect, Exit, Fiber, Option, Semaphore } from "effect"
 import { beforeAll } from "../delivery/draining.ts"
-import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { claimNetwork, releaseNetwork } from "../delivery/ownership.ts"
 import { makeResenders, Resenders } from "../delivery/resend/resenders.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import { FeedHub } from "../feed/hub.ts"
 import type { Cursor } from "../model/cursor.ts"
-import type { PipelineFault } from "../pipeline/pipeline.ts"
 import { makeReplays, type Replays } from "../replays/replays.ts"
 import { describeHolder } from "../storage/holder.ts"
 import { type DeliveryRow, type Invalidation, type Owner, Storage } from "../storage/storage.ts"
@@ -86,7 +85,7 @@ const endsState = (state: State, { _tag: command }: Command, { ending, paused }:
   }
 }
 
-const isFenced = (cause: Cause.Cause<PipelineFault>): boolean =>
+const isFenced = (cause: Cause.Cause<NetworkFault>): boolean =>
   Option.exists(Cause.findErrorOption(cause), ({ _tag }) => _tag === "NotOwner")
 
 export const makeLifecycle = Effect.gen(function* () {
@@ -97,7 +96,7 @@ export const makeLifecycle = Effect.gen(function* () {
   const hub = yield* FeedHub
   /** Held while a pipeline opens and while rows are requeued, so that the pipeline gets each row exactly once. */
   const opening = yield* Semaphore.make(1)
-  const reloadMonitors = supervised.onClaimed.pipe(untilStored(status))
+  const reloadMonitors = supervised.reloadMonitors.pipe(untilStored(status))
   let tenure: Tenure | null = null
   let replaysEnded = false
   let isFinished = false
@@ -115,7 +114,7 @@ export const makeLifecycle = Effect.gen(function* () {
 
   const applyChanges = Effect.gen(function* () {
     for (let change = mailbox.takeChange(); change !== undefined; change = mailbox.takeChange()) {
-      if (tenure !== null) yield* tenure.replays.rest(0)
+      if (tenure !== null) yield* tenure.replays.drain(0)
       yield* change
     }
   }).pipe(Effect.uninterruptible)
@@ -178,7 +177,7 @@ export const makeLifecycle = Effect.gen(function* () {
 
   const rollingBack = Effect.fnUntraced(function* (replays: Replays, invalidation: Invalidation) {
     // A replay in flight could otherwise arrive after the retraction of its match.
-    yield* replays.rest(drainTimeoutMs)
+    yield* replays.drain(drainTimeoutMs)
     condition.rollback = describeRollback(invalidation.from)
     yield* Effect.logInfo(`${condition.rollback}: ${invalidation.cause}`)
     const rollback = yield* makeRollback(invalidation, supervised.journalDepth())
@@ -186,7 +185,7 @@ export const makeLifecycle = Effect.gen(function* () {
   })
 
   const finishing = Effect.fnUntraced(function* (replays: Replays) {
-    yield* replays.rest(drainTimeoutMs)
+    yield* replays.drain(drainTimeoutMs)
     isFinished = yield* retractIn("Finishing", yield* makeRetractions("deletion"))
   })
 
@@ -194,12 +193,12 @@ export const makeLifecycle = Effect.gen(function* () {
     replays.resume()
     status.head = null
     yield* (yield* SourceCache).clear
-    yield* (yield* Resenders).during(retractIn("Paused", yield* makeRetractions("rest")))
+    yield* (yield* Resenders).during(retractIn("Paused", yield* makeRetractions("pause")))
   })
 
   const running = Effect.fnUntraced(function* (replays: Replays) {
     replays.resume()
-    status.begin()
+    status.reset()
     const untilEnded = (run: PipelineRun) =>
       Effect.flatMap(stayIn({ _tag: "Running", run }), (command) => leaveRunning(run, replays, command))
     yield* (yield* Resenders).during(withPipelineRun(opening, untilEnded))
@@ -208,8 +207,8 @@ export const makeLifecycle = Effect.gen(function* () {
   /** Drains as much as the command that ended Running calls for. */
   const leaveRunning = Effect.fnUntraced(function* (run: PipelineRun, replays: Replays, command: Command) {
     const drainAll = (deadlineMs: number, leaveAfter: Cursor | null) => {
-      replays.leave()
-      return Effect.all([run.drain(deadlineMs, leaveAfter), replays.rest(deadlineMs)], { concurrency: 2 })
+      replays.suspend()
+      return Effect.all([run.drain(deadlineMs, leaveAfter), replays.drain(deadlineMs)], { concurrency: 2 })
     }
     if (command._tag === "Change") {
       yield* drainAll(command.drains ? drainTimeoutMs : 0, null)
@@ -247,7 +246,7 @@ export const makeLifecycle = Effect.gen(function* () {
 
   const offer: Tenure["offer"] = (write) =>
     write.pipe(
-      Effect.tap((rows) => condition.pipeline?.handOver(rows) ?? Effect.void),
+      Effect.tap((rows) => condition.pipeline?.requeue(rows) ?? Effect.void),
       opening.withPermits(1),
       Effect.tap(() => (condition.pipeline === null ? mailbox.send({ _tag: "Requeued" }) : Effect.void)),
       Effect.uninterruptible,
@@ -264,7 +263,7 @@ export const makeLifecycle = Effect.gen(function* () {
     yield* Effect.forkScoped(watchBacklogs(network, (counts) => Object.assign(condition, counts)))
     const states = Effect.gen(function* () {
       while (yield* nextState(replays)) continue
-      yield* replays.rest(drainTimeoutMs)
+      yield* replays.drain(drainTimeoutMs)
     })
     yield* Effect.raceFirst(states, lease.keep(owner, status))
     yield* releaseNetwork(owner)

@@ -1,5 +1,5 @@
 import type { CheckpointView, NetworkState } from "../definitions/views.ts"
-import { PipelineStatus } from "../delivery/status.ts"
+import { NetworkStatus } from "../delivery/status.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { Pipeline } from "../pipeline/pipeline.ts"
 import type { SinkBacklog } from "./backlog.ts"
@@ -29,7 +29,7 @@ export type Ending = "leave" | "finish"
 
 /** The mutable state of a network. The supervisor and its parts write it, and views read it. */
 export class NetworkCondition {
-  status = new PipelineStatus()
+  status = new NetworkStatus()
   pipeline: Pipeline | null = null
   source: RunningSource | null = null
   /** Why a setting has no effect. */
@@ -60,32 +60,32 @@ export class NetworkCondition {
   activity(readiness: Readiness, now: number): NetworkActivity {
     const { status, pipeline, phase } = this
     const working = pipeline !== null && (status.reading || phase === "completed")
-    const waits = readiness._tag === "Waiting" && !(readiness.idle && working) && !this.#rests
+    const waits = readiness._tag === "Waiting" && !(readiness.idle && working) && !this.#isSuspended
     const waiting = waits ? readiness.reason : null
-    const trouble = this.#trouble(now)
+    const error = this.#error(now)
     return {
       state: this.#state(working),
-      error: trouble ?? waiting,
+      error: error ?? waiting,
       waitingFor: this.source?.waitingFor ?? null,
       warning: this.warning,
       checkpoint: this.checkpoint,
       head: status.head,
       inFlightEvents: pipeline?.inFlight() ?? 0,
-      idle: waits && trouble === null && readiness.idle,
+      idle: waits && error === null && readiness.idle,
       backlogs: this.backlogs,
       orphans: this.orphans,
     }
   }
 
-  get #rests(): boolean {
+  get #isSuspended(): boolean {
     return this.paused || this.heldBy !== null || this.rollback !== null
   }
 
-  #trouble(now: number): string | null {
-    const trouble = this.status.trouble(now)
-    if (this.heldBy !== null) return trouble
-    if (this.rollback !== null) return trouble === null ? null : `${this.rollback}: ${trouble}`
-    return (this.paused ? null : this.failure) ?? this.fault ?? trouble
+  #error(now: number): string | null {
+    const error = this.status.error(now)
+    if (this.heldBy !== null) return error
+    if (this.rollback !== null) return error === null ? null : `${this.rollback}: ${error}`
+    return (this.paused ? null : this.failure) ?? this.fault ?? error
   }
 
   #state(working: boolean): NetworkState {

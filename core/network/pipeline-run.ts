@@ -1,8 +1,9 @@
 import { Cause, Effect, Exit, type Semaphore } from "effect"
+import type { NetworkFault } from "../delivery/owned-network.ts"
 import { FeedHub } from "../feed/hub.ts"
 import type { Cursor } from "../model/cursor.ts"
 import { NetworkMonitors } from "../pipeline/monitors.ts"
-import { makePipeline, type Pipeline, type PipelineFault } from "../pipeline/pipeline.ts"
+import { makePipeline, type Pipeline } from "../pipeline/pipeline.ts"
 import type { NewInvalidation } from "../storage/storage.ts"
 import { catalogMonitors } from "./catalog-monitors.ts"
 import { messageOf } from "./message-of.ts"
@@ -21,7 +22,7 @@ export interface PipelineRun {
   /** Handles any other end of that run: restarts the source, or reports why not. */
   readonly onSourceEnded: Effect.Effect<void>
   /** Stops the source, then calls `Pipeline.drain`. */
-  readonly drain: (deadlineMs: number, leaveAfter: Cursor | null) => Effect.Effect<boolean, PipelineFault>
+  readonly drain: (deadlineMs: number, leaveAfter: Cursor | null) => Effect.Effect<boolean, NetworkFault>
 }
 
 /**
@@ -32,7 +33,7 @@ export interface PipelineRun {
  */
 export const withPipelineRun = Effect.fnUntraced(function* <R>(
   opening: Semaphore.Semaphore,
-  use: (run: PipelineRun) => Effect.Effect<void, PipelineFault, R>,
+  use: (run: PipelineRun) => Effect.Effect<void, NetworkFault, R>,
 ) {
   const { condition } = yield* SupervisedNetwork
   const pipeline = yield* opening.withPermits(1)(openPipeline)
@@ -82,7 +83,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
   }
 
   /** Logs once which FAILED sinks the network does not wait for. */
-  const tellWithout = (without: string) => {
+  const logFailedSinks = (without: string) => {
     const known = condition.without === without
     condition.without = without
     return known || without === "" ? Effect.void : Effect.logWarning(`the network does not wait: ${without}`)
@@ -97,13 +98,13 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
     }
     const failed = condition.failure !== null
     condition.failure = null
-    const present = catalog.networks.get(network)?.revision ?? null
+    const current = catalog.networks.get(network)?.revision ?? null
     // Once its start is resolved, a network keeps reading even without monitors.
     const begun = pipeline.minted() !== null
     if (readiness._tag === "Waiting" && !(readiness.idle && begun)) return yield* stopSource
-    yield* tellWithout(readiness._tag === "Ready" ? readiness.without.join("; ") : "")
-    if (revision === present && !failed) return
-    revision = present
+    yield* logFailedSinks(readiness._tag === "Ready" ? readiness.without.join("; ") : "")
+    if (revision === current && !failed) return
+    revision = current
     condition.phase = "working"
     yield* source.start
   })

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { NotOwner, StorageError } from "../storage/error.ts"
+import type { NetworkFault } from "../delivery/owned-network.ts"
 import { type Owner, type PruneInput, Storage } from "../storage/storage.ts"
 
 /** Rows that one pruning transaction may touch, which keeps it to a few ms. */
@@ -11,7 +11,7 @@ export const prunePeriodically = (
   /** Read before each transaction; null while nothing may be pruned. */
   kept: () => Omit<PruneInput, "limit"> | null,
 ): Effect.Effect<void, never, Storage> => {
-  const pruneAll: Effect.Effect<void, StorageError | NotOwner, Storage> = Storage.use((storage) => {
+  const pruneAll: Effect.Effect<void, NetworkFault, Storage> = Storage.use((storage) => {
     const bounds = kept()
     return bounds === null ? Effect.succeed(false) : storage.prune(owner, { ...bounds, limit: PRUNE_ROWS })
   }).pipe(Effect.flatMap((more) => (more ? Effect.andThen(Effect.yieldNow, pruneAll) : Effect.void)))

@@ -31,9 +31,9 @@ export const makeRollback = Effect.fnUntraced(function* (
 ): Effect.fn.Return<RetractionTask, never, DeliveryServices> {
   const storage = yield* Storage
   const { network, owner, status, metrics, onShown } = yield* OwnedNetwork
-  const retractions = yield* makeRetractions("rewind")
+  const retractions = yield* makeRetractions("rollback")
 
-  const endMatches = Effect.gen(function* () {
+  const retractMatches = Effect.gen(function* () {
     let ended = 0
     while (true) {
       const step = yield* storage.retract(owner, STEP).pipe(untilStored(status))
@@ -50,13 +50,13 @@ export const makeRollback = Effect.fnUntraced(function* (
   })
 
   const run = Effect.gen(function* () {
-    yield* endMatches
+    yield* retractMatches
     if (!(yield* retractions.run)) return false
-    const rewound = yield* storage.rewind(owner, journalDepth).pipe(untilStored(status))
+    const result = yield* storage.rewind(owner, journalDepth).pipe(untilStored(status))
     metrics.count("invalidations", 1)
-    if (rewound.gap !== null) metrics.count("journalGap", 1)
-    if (!rewound.moved) metrics.count("rewindsRefused", 1)
-    yield* report(invalidation, rewound, journalDepth)
+    if (result.gap !== null) metrics.count("journalGap", 1)
+    if (!result.moved) metrics.count("checkpointKept", 1)
+    yield* report(invalidation, result, journalDepth)
     return true
   })
 

@@ -1,7 +1,7 @@
 import { Effect, Fiber, type Scope, type Tracer } from "effect"
 import { type AttemptPolicy, byDefinition, Probation } from "../delivery/attempt-policy.ts"
 import { beforeAll, Draining } from "../delivery/draining.ts"
-import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import type { DeliveryServices } from "../delivery/services.ts"
 import { makeSettler, type Settler } from "../delivery/settler.ts"
 import type { SinkHandle } from "../delivery/sink-handle.ts"
@@ -9,10 +9,7 @@ import { makeSinkWorker } from "../delivery/sink-worker.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { presentSpan } from "../plugin/tracing.ts"
-import type { NotOwner, StorageError } from "../storage/error.ts"
 import { type DeliveryRow, Storage } from "../storage/storage.ts"
-
-type Fault = StorageError | NotOwner
 
 /** Retractions per database read. */
 const PAGE = 256
@@ -24,34 +21,34 @@ const PAGE = 256
  * - `pause`: they get the sink's normal retries, and nothing waits for them.
  * - `deletion`: the network's rows are about to be removed. Every sink gets as many attempts as in a rollback.
  */
-export type RetractionsOf = "rewind" | "rest" | "deletion"
+export type RetractionMode = "rollback" | "pause" | "deletion"
 
 /** What happens to retractions that become dead letters. */
-const BEHIND = {
-  rewind:
+const CONSEQUENCE = {
+  rollback:
     "they are kept as dead letters, and the receiver may still hold their matches; those that failed with a transient " +
     "error are sent again automatically, offerRetractions sends the others",
   deletion: "they are deleted with the network, and the receiver may still hold their matches",
 }
 
 /** Why a sink's retractions become dead letters without an attempt; null if the network waits for the sink. */
-const refusalOf = (of: RetractionsOf, sink: string, { isMissing, error }: SinkHandle): string | null => {
-  if (of === "rest") return null
+const refusalOf = (mode: RetractionMode, sink: string, { isMissing, error }: SinkHandle): string | null => {
+  if (mode === "pause") return null
   if (isMissing) return `permanent: sink ${sink} does not exist`
-  return error !== null && of === "deletion" ? `permanent: sink ${sink} is FAILED: ${error}` : null
+  return error !== null && mode === "deletion" ? `permanent: sink ${sink} is FAILED: ${error}` : null
 }
 
 /** Work that sends retractions without a pipeline. If it is stopped, a later task continues from the database. */
 export interface RetractionTask {
   /** Returns whether it completed. During a pause it runs until it is stopped. */
-  readonly run: Effect.Effect<boolean, Fault, Scope.Scope | DeliveryServices>
+  readonly run: Effect.Effect<boolean, NetworkFault, Scope.Scope | DeliveryServices>
   /** Starts no further attempt. Attempts in flight finish. */
   readonly stop: Effect.Effect<void>
 }
 
 /** Sends a network's undelivered retractions, to all sinks concurrently. */
 export const makeRetractions = Effect.fnUntraced(function* (
-  of: RetractionsOf,
+  mode: RetractionMode,
 ): Effect.fn.Return<RetractionTask, never, DeliveryServices> {
   const storage = yield* Storage
   const { network, status, sinkHandle } = yield* OwnedNetwork
@@ -68,20 +65,20 @@ export const makeRetractions = Effect.fnUntraced(function* (
       draining,
       policy,
       kind: "retracted",
-      readsOwed: of === "rest",
-      refusal: (handle) => refusalOf(of, sink, handle),
+      readsBacklog: mode === "pause",
+      refusal: (handle) => refusalOf(mode, sink, handle),
       toItem,
       beforePull: Effect.void,
     })
 
-  const sendInRest = Effect.fnUntraced(function* (sink: string, settler: Settler) {
+  const sendWhilePaused = Effect.fnUntraced(function* (sink: string, settler: Settler) {
     const worker = yield* workerFor(sink, settler, byDefinition, sinkHandle(sink).isDurable)
     yield* Effect.raceFirst(worker.run, Effect.andThen(Effect.andThen(draining.begun, worker.end), Effect.never))
   })
 
   const sendTo = Effect.fnUntraced(function* (sink: string, settler: Settler) {
-    if (of === "rest") return yield* sendInRest(sink, settler)
-    if (of === "rewind" && sinkHandle(sink).isDurable) return
+    if (mode === "pause") return yield* sendWhilePaused(sink, settler)
+    if (mode === "rollback" && sinkHandle(sink).isDurable) return
     let dead = 0
     const counting: Settler = {
       ...settler,
@@ -105,21 +102,21 @@ export const makeRetractions = Effect.fnUntraced(function* (
       yield* worker.end
     })
     // If the worker gives up, stop feeding it.
-    yield* worker.toldOfStandstill(Effect.raceFirst(worker.run, Effect.andThen(feed, Effect.never)))
+    yield* worker.reportStall(Effect.raceFirst(worker.run, Effect.andThen(feed, Effect.never)))
     if (dead === 0) return
-    yield* Effect.logError(`retractions that failed: ${dead}; ${BEHIND[of]}`).pipe(Effect.annotateLogs({ sink }))
+    yield* Effect.logError(`retractions that failed: ${dead}; ${CONSEQUENCE[mode]}`).pipe(Effect.annotateLogs({ sink }))
   })
 
   return {
     run: Effect.gen(function* () {
-      if (of === "rewind") span = yield* presentSpan
+      if (mode === "rollback") span = yield* presentSpan
       const settler = yield* makeSettler(() => {})
       const settling = yield* Effect.forkScoped(settler.run)
       const sinks = yield* storage.owedSinks(network).pipe(untilStored(status))
       const sending = Effect.forEach(sinks, (sink) => sendTo(sink, settler), {
         concurrency: "unbounded",
         discard: true,
-      }).pipe(Effect.andThen(of === "rest" ? draining.begun : Effect.void))
+      }).pipe(Effect.andThen(mode === "pause" ? draining.begun : Effect.void))
       yield* Effect.raceFirst(sending, Effect.andThen(Fiber.join(settling), Effect.never)).pipe(
         // Store the outcomes even after an interruption, or those retractions would be sent again.
         Effect.ensuring(Effect.andThen(settler.end, Fiber.await(settling))),

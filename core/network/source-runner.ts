@@ -1,6 +1,6 @@
 import { Clock, Effect, Latch, Metric, Result, Schedule } from "effect"
 import { OwnedNetwork } from "../delivery/owned-network.ts"
-import type { PipelineStatus } from "../delivery/status.ts"
+import type { NetworkStatus } from "../delivery/status.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import { compareCursors, type Cursor, nextOf } from "../model/cursor.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
@@ -56,13 +56,13 @@ const readRecords = Effect.gen(function* () {
 })
 
 /** Resolves a network's start. Retries for as long as the source is unavailable. */
-const resolveStart = (source: Source<unknown>, status: PipelineStatus): Effect.Effect<Cursor, SourceRefused> =>
+const resolveStart = (source: Source<unknown>, status: NetworkStatus): Effect.Effect<Cursor, SourceRefused> =>
   source.start.pipe(
     Effect.tapError((error) => {
       if (error._tag !== "SourceUnavailable") return Effect.void
-      const news = status.source === null
+      const isNew = status.source === null
       status.source = error.reason
-      return news ? Effect.logWarning(`the source cannot start: ${error.reason}; retrying`) : Effect.void
+      return isNew ? Effect.logWarning(`the source cannot start: ${error.reason}; retrying`) : Effect.void
     }),
     Effect.retry({ schedule: startBackoff, while: (error) => error._tag === "SourceUnavailable" }),
     Effect.catchTag("SourceUnavailable", (error) => Effect.die(error)),

@@ -1,10 +1,10 @@
 import { Clock, Effect, type Exit, FiberHandle, type Scope } from "effect"
-import type { PipelineFault } from "../pipeline/pipeline.ts"
+import type { NetworkFault } from "../delivery/owned-network.ts"
 import type { PluginRefused, SourceRefused, SourceUnavailable } from "../plugin/error.ts"
 import type { SourceOutcome } from "../plugin/source.ts"
 import { RestartDelay } from "./restart-delay.ts"
 
-type RunError = PluginRefused | SourceRefused | SourceUnavailable | PipelineFault
+type RunError = PluginRefused | SourceRefused | SourceUnavailable | NetworkFault
 type SourceExit = Exit.Exit<SourceOutcome, RunError>
 
 /** Holds at most one run of a network's source. */

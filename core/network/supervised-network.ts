@@ -19,7 +19,7 @@ export interface SupervisorOptions {
   /** What pruning must keep; null while nothing may be pruned. */
   readonly retention: () => Omit<PruneInput, "limit"> | null
   /** Reloads where the network's monitors took effect. Runs after a claim and after a rollback. */
-  readonly onClaimed: Effect.Effect<void, StorageError>
+  readonly reloadMonitors: Effect.Effect<void, StorageError>
   /** Pauses a sink whose receiver reports that it is permanently gone. */
   readonly onGone: (sink: string, reason: string) => Effect.Effect<void>
 }

@@ -24,13 +24,13 @@ export interface Supervisor {
   /** Applies the current definitions of the network, its monitors and its sinks. */
   readonly refresh: Effect.Effect<void>
   /** Closes the pipeline, runs the change, and reopens the pipeline from the database. */
-  readonly between: <A, E>(change: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  readonly withoutPipeline: <A, E>(change: Effect.Effect<A, E>) => Effect.Effect<A, E>
   /** Runs a change that re-enables monitors. No mint records where a monitor took effect in the meantime. */
-  readonly beginAnew: <A, E>(change: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  readonly reenableMonitors: <A, E>(change: Effect.Effect<A, E>) => Effect.Effect<A, E>
   /** Stores the pause flag. The network acts on it afterwards. */
   readonly pause: (paused: boolean) => Effect.Effect<void, Conflict | NotOwner | StorageError>
   /** Stores an operator's invalidation. The rollback runs afterwards. */
-  readonly rollBack: (what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
+  readonly rewind: (what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
   /** Refuses further replays, because the process is about to stop. */
   readonly endReplays: Effect.Effect<void>
   /** Fails while this process does not own the network. */
@@ -92,7 +92,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
     const current = lifecycle.tenure()
     if (current !== null) return Effect.succeed(current)
     if (condition.heldBy !== null) return Effect.fail(new NotOwner({ network, holder: condition.heldBy }))
-    const why = condition.fault ?? condition.status.trouble(clock.currentTimeMillisUnsafe()) ?? "it is starting"
+    const why = condition.fault ?? condition.status.error(clock.currentTimeMillisUnsafe()) ?? "it is starting"
     return Effect.fail(new Conflict({ reason: `network "${network}" is not running yet: ${why}; try again` }))
   })
 
@@ -101,7 +101,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
     source: () => condition.source,
     heldBy: () => condition.heldBy,
     refresh,
-    between: <A, E>(change: Effect.Effect<A, E>) =>
+    withoutPipeline: <A, E>(change: Effect.Effect<A, E>) =>
       Effect.gen(function* () {
         const result = yield* Deferred.make<A, E>()
         yield* mailbox.send({ _tag: "Change", drains: false, apply: Effect.asVoid(Deferred.complete(result, change)) })
@@ -109,7 +109,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
         // If the lifecycle ended first, there is no pipeline for the change to disturb.
         return yield* Deferred.isDoneUnsafe(result) ? Deferred.await(result) : change
       }),
-    beginAnew: (change) => interests.recording(change),
+    reenableMonitors: (change) => interests.recording(change),
     // Uninterruptible: once stored, it must take effect even if the caller is gone.
     pause: (paused) =>
       Effect.uninterruptible(
@@ -120,7 +120,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
           yield* refresh
         }),
       ),
-    rollBack: (what) =>
+    rewind: (what) =>
       Effect.uninterruptible(
         Effect.gen(function* () {
           const notify = mailbox.send({ _tag: "Rewind", from: what.from })

@@ -22,7 +22,7 @@ export interface Supervisors {
   /** Applies the current definitions to these networks, and starts the new ones. */
   readonly refresh: (networks: Iterable<string>) => Effect.Effect<void>
   /** Runs a change while the pipelines of these networks are closed, so that none mints or sends the affected rows. */
-  readonly between: <A, E>(networks: ReadonlyArray<string>, change: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  readonly withoutPipeline: <A, E>(networks: ReadonlyArray<string>, change: Effect.Effect<A, E>) => Effect.Effect<A, E>
   readonly stop: (network: string, ending: Ending) => Effect.Effect<Stopped>
   readonly stopAll: Effect.Effect<void>
   /** Refuses further replays, because the process is about to stop. */
@@ -49,8 +49,8 @@ export const makeSupervisors = (
   const refresh = Effect.fnUntraced(function* (networks: Iterable<string>) {
     if (!started) return
     for (const network of new Set(networks)) {
-      const present = all.get(network)
-      if (present !== undefined) yield* present.supervisor.refresh
+      const entry = all.get(network)
+      if (entry !== undefined) yield* entry.supervisor.refresh
       else if (catalog.networks.has(network) && !catalog.deleting.has(network)) yield* begin(network)
     }
   })
@@ -61,26 +61,26 @@ export const makeSupervisors = (
     networks: () => [...all.keys()],
     get: (network) => all.get(network)?.supervisor,
     running: (network) => {
-      const present = all.get(network)
-      return present === undefined || catalog.deleting.has(network)
+      const entry = all.get(network)
+      return entry === undefined || catalog.deleting.has(network)
         ? Effect.fail(new Conflict({ reason: `network "${network}" is not running; try again` }))
-        : Effect.succeed(present.supervisor)
+        : Effect.succeed(entry.supervisor)
     },
     start: Effect.suspend(() => {
       started = true
       return refresh(catalog.networks.keys())
     }),
     refresh,
-    between: (networks, change) =>
-      networks.reduce((inner, network) => all.get(network)?.supervisor.between(inner) ?? inner, change),
+    withoutPipeline: (networks, change) =>
+      networks.reduce((inner, network) => all.get(network)?.supervisor.withoutPipeline(inner) ?? inner, change),
     stop: Effect.fnUntraced(function* (network: string, ending: Ending) {
-      const present = all.get(network)
+      const entry = all.get(network)
       // The network never ran here. The caller checks its rows.
-      if (present === undefined) return { finished: true, heldBy: null }
-      const finished = yield* present.supervisor.stop(ending)
-      yield* Scope.close(present.scope, Exit.void)
+      if (entry === undefined) return { finished: true, heldBy: null }
+      const finished = yield* entry.supervisor.stop(ending)
+      yield* Scope.close(entry.scope, Exit.void)
       all.delete(network)
-      return { finished, heldBy: present.supervisor.heldBy() }
+      return { finished, heldBy: entry.supervisor.heldBy() }
     }),
     stopAll: Effect.suspend(() => {
       // Otherwise an interrupted deletion would restart its network.

@@ -1,9 +1,8 @@
 import { Clock, Effect, Latch } from "effect"
 import type { ProgressTracker } from "../delivery/checkpoint-tracker.ts"
-import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import { compareCursors, type Cursor } from "../model/cursor.ts"
-import type { NotOwner, StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 
 /** Stores the tracker's watermark as the checkpoint, coalescing advances. */
@@ -13,9 +12,9 @@ export interface CheckpointWriter {
   /** Reports a checkpoint that was stored together with a batch without matches. */
   readonly stored: (cursor: Cursor) => Effect.Effect<void>
   /** Writes the watermark now, if it is ahead of what is stored. */
-  readonly flush: Effect.Effect<void, StorageError | NotOwner>
+  readonly flush: Effect.Effect<void, NetworkFault>
   /** Writes until interrupted. */
-  readonly run: Effect.Effect<void, StorageError | NotOwner>
+  readonly run: Effect.Effect<void, NetworkFault>
 }
 
 /** How long advances are collected before they are written: one write serves many deliveries. */

@@ -56,7 +56,7 @@ const deadReason = (failure: Omit<MatchFailure, "monitor">): string =>
 /** A hit, with its gate if there is one, or a failure. Both are minted. */
 type Verdict = Pick<NewMatch, "gate"> | Omit<MatchFailure, "monitor">
 
-const judge = ({ predicate, gate }: CompiledMonitor, fields: Fields, time: number | null): Verdict | null => {
+const evaluate = ({ predicate, gate }: CompiledMonitor, fields: Fields, time: number | null): Verdict | null => {
   let path: MatchFailure["path"] = "predicate"
   try {
     if (predicate !== null && !predicate.evaluate(fields)) return null
@@ -103,7 +103,7 @@ export const matchEvents = (
           break
         }
       }
-      const verdict = judge(monitor, fields, event.time)
+      const verdict = evaluate(monitor, fields, event.time)
       if (verdict === null) continue
       if ("path" in verdict) report.failures.push({ monitor: monitor.id, ...verdict })
       const sinks = sinksOf(monitor.id)

@@ -4,7 +4,7 @@ import { makeBufferAge } from "../delivery/buffer-age.ts"
 import { ProgressTracker, type Slot } from "../delivery/checkpoint-tracker.ts"
 import { Draining } from "../delivery/draining.ts"
 import { exposeBuffer } from "../delivery/metrics.ts"
-import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { Resenders } from "../delivery/resend/resenders.ts"
 import type { DeliveryServices } from "../delivery/services.ts"
 import { makeSettler } from "../delivery/settler.ts"
@@ -12,13 +12,10 @@ import { makeSinkWorker, type SinkWorker } from "../delivery/sink-worker.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { SourceBatch } from "../plugin/source.ts"
-import type { NotOwner, StorageError } from "../storage/error.ts"
 import { type DeliveryRow, Storage } from "../storage/storage.ts"
 import { makeCheckpointWriter } from "./checkpoint-writer.ts"
 import type { NetworkMonitors } from "./monitors.ts"
 import { makeProcessor, type Processor } from "./processor.ts"
-
-export type PipelineFault = StorageError | NotOwner
 
 /** A network's pipeline: everything between its source and its sinks, in one scope. */
 export interface Pipeline {
@@ -27,14 +24,14 @@ export interface Pipeline {
   /** The cursor of the last stored batch; null until the start is resolved. */
   readonly minted: () => Cursor | null
   /** Stores the resolved start. */
-  readonly begin: (start: Cursor) => Effect.Effect<void, PipelineFault>
+  readonly begin: (start: Cursor) => Effect.Effect<void, NetworkFault>
   /** Succeeds when everything emitted so far is minted. */
   readonly settled: Effect.Effect<void>
   /** Enqueues earlier rows that are undelivered again. Never waits. */
-  readonly handOver: (rows: ReadonlyArray<DeliveryRow>) => Effect.Effect<void>
+  readonly requeue: (rows: ReadonlyArray<DeliveryRow>) => Effect.Effect<void>
   readonly inFlight: () => number
   /** Fails with the cause that ended one of the pipeline's fibers. The pipeline is unusable after that. */
-  readonly fault: Effect.Effect<never, PipelineFault>
+  readonly fault: Effect.Effect<never, NetworkFault>
   /**
    * Call this after the source has stopped. For up to `deadlineMs`, it mints what was emitted and delivers what is
    * queued, without retries. Then it stores the outcomes and the checkpoint. With `leaveAfter`, nothing more is minted,
@@ -43,26 +40,26 @@ export interface Pipeline {
   readonly drain: (how: {
     readonly deadlineMs: number
     readonly leaveAfter: Cursor | null
-  }) => Effect.Effect<boolean, PipelineFault>
+  }) => Effect.Effect<boolean, NetworkFault>
 }
 
 const slotKey = (cursor: Cursor): string => `${cursor.primary}:${cursor.secondary}`
 
 export const makePipeline = Effect.fnUntraced(function* (
   onCheckpoint: (cursor: Cursor, at: number) => Effect.Effect<void>,
-): Effect.fn.Return<Pipeline, PipelineFault, Scope.Scope | DeliveryServices | NetworkMonitors> {
+): Effect.fn.Return<Pipeline, NetworkFault, Scope.Scope | DeliveryServices | NetworkMonitors> {
   const storage = yield* Storage
   const { network, owner, sinkHandle } = yield* OwnedNetwork
-  const fault = yield* Deferred.make<never, PipelineFault>()
+  const fault = yield* Deferred.make<never, NetworkFault>()
   const tracker = new ProgressTracker()
   const row = yield* storage.pipeline(network)
   let minted = row?.minted ?? null
   const draining = new Draining()
 
   /** A failure of any of these fibers, other than an interruption by the drain, becomes the pipeline's fault. */
-  const fibers = yield* FiberSet.make<void, PipelineFault>()
+  const fibers = yield* FiberSet.make<void, NetworkFault>()
   let ending = false
-  const supervise = <R>(effect: Effect.Effect<void, PipelineFault, R>) =>
+  const supervise = <R>(effect: Effect.Effect<void, NetworkFault, R>) =>
     FiberSet.run(
       fibers,
       Effect.onExit(effect, (exit) =>
@@ -97,7 +94,7 @@ export const makePipeline = Effect.fnUntraced(function* (
   const services = Context.pick(Storage, OwnedNetwork, Resenders)(yield* Effect.context<DeliveryServices>())
   const owedSinks = new Set(yield* storage.owedSinks(network))
   const workers = new Map<string, SinkWorker>()
-  const workerFibers: Array<Fiber.Fiber<void, PipelineFault>> = []
+  const workerFibers: Array<Fiber.Fiber<void, NetworkFault>> = []
   const ensureWorker = Effect.fnUntraced(function* (sink: string) {
     const existing = workers.get(sink)
     if (existing !== undefined) return existing
@@ -109,7 +106,7 @@ export const makePipeline = Effect.fnUntraced(function* (
       settler,
       draining,
       policy: byDefinition,
-      readsOwed: owedSinks.has(sink),
+      readsBacklog: owedSinks.has(sink),
       toItem,
       beforePull: age.refresh,
     }).pipe(Effect.provideContext(services))
@@ -139,7 +136,7 @@ export const makePipeline = Effect.fnUntraced(function* (
     for (const [sink, list] of bySink) {
       const worker = yield* ensureWorker(sink)
       if (worker.pulls) worker.wake()
-      else yield* worker.told(worker.enqueue(list))
+      else yield* worker.reportWait(worker.enqueue(list))
     }
   })
 
@@ -179,12 +176,12 @@ export const makePipeline = Effect.fnUntraced(function* (
         }),
       ),
     settled: processor.settled,
-    handOver: Effect.fnUntraced(function* (rows: ReadonlyArray<DeliveryRow>) {
+    requeue: Effect.fnUntraced(function* (rows: ReadonlyArray<DeliveryRow>) {
       // A worker created during a drain would never be ended. The rows are read from the database later.
       if (draining.isBegun) return
       for (const [sink, ofSink] of Map.groupBy(rows, (each) => each.sink)) {
         const worker = yield* ensureWorker(sink)
-        worker.enqueueAgain(ofSink.map((again) => ({ row: again, slot: null, span: null })))
+        worker.requeue(ofSink.map((again) => ({ row: again, slot: null, span: null })))
       }
     }),
     inFlight: () => tracker.inFlight,

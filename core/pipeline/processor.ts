@@ -1,12 +1,11 @@
 import { type Cause, Clock, Deferred, Effect, Option, Queue, type Tracer } from "effect"
 import type { ProgressTracker, Slot } from "../delivery/checkpoint-tracker.ts"
-import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { compareCursors, type Cursor, formatCursor, isAfter } from "../model/cursor.ts"
 import type { Anchor, LateBatch, RecordId, SourceBatch, SourceEvent, SourceRecord } from "../plugin/source.ts"
 import { inSpan, presentSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
-import type { NotOwner, StorageError } from "../storage/error.ts"
 import { type DeliveryRow, type NewMatch, Storage } from "../storage/storage.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks } from "./chunks.ts"
@@ -22,7 +21,7 @@ export interface Processor {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   /** `onFound` is called with the number of matches that were not stored before. */
   readonly late: (batch: LateBatch, onFound?: OnFound) => Effect.Effect<void>
-  readonly run: Effect.Effect<void, StorageError | NotOwner, Storage>
+  readonly run: Effect.Effect<void, NetworkFault, Storage>
   /** Signals that no more batches follow. `run` ends when all are minted and enqueued. */
   readonly end: Effect.Effect<void>
   /** Succeeds when everything emitted so far is minted. */
@@ -58,7 +57,7 @@ const QUIET_ROWS = 512
 type Effective = ReadonlyArray<{ readonly monitor: CompiledMonitor; readonly from: Cursor }>
 
 /** What a mint stores apart from matches. */
-interface Ground {
+interface Progress {
   readonly upTo: Cursor
   readonly anchors: ReadonlyArray<Anchor>
   readonly records: ReadonlyArray<SourceRecord>
@@ -68,7 +67,7 @@ interface Ground {
 }
 
 /** The unwritten progress of batches without matches. */
-interface Pending extends Ground {
+interface Pending extends Progress {
   readonly since: number
 }
 
@@ -112,11 +111,11 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     attributes: { "blockwatcher.network": network, "blockwatcher.matches": matches.length },
   })
 
-  const mint = (ground: Ground, matches: ReadonlyArray<NewMatch>) => {
+  const mint = (progress: Progress, matches: ReadonlyArray<NewMatch>) => {
     const written = (span: Tracer.Span | null) =>
       Effect.suspend(() => {
-        const writing = write(ground, matches, span)
-        return ground.effective.length === 0 ? writing : interests.recording(writing)
+        const writing = write(progress, matches, span)
+        return progress.effective.length === 0 ? writing : interests.recording(writing)
       })
     // No span without matches: the write may cover several batches, and no delivery follows.
     const items = matches.length === 0 ? written(null) : inSpan("mint", () => minting(matches), written)
@@ -127,7 +126,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   const isSent = (sink: string): boolean => sink !== storage.outbox?.sink
 
   const write = Effect.fnUntraced(function* (
-    { upTo, anchors, records, forget, effective: seen }: Ground,
+    { upTo, anchors, records, forget, effective: seen }: Progress,
     matches: ReadonlyArray<NewMatch>,
     span: Tracer.Span | null,
   ) {
@@ -170,9 +169,9 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
 
   const flush = Effect.suspend(() => {
     if (pending === null) return Effect.void
-    const ground = pending
+    const progress = pending
     pending = null
-    return mint(ground, [])
+    return mint(progress, [])
   })
 
   /**
@@ -188,11 +187,11 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     before: Effective,
     from: Cursor,
   ): Effective => {
-    const unsure = noted?.version === batch.interests ? noted.waiting : monitors
+    const unchecked = noted?.version === batch.interests ? noted.waiting : monitors
     const effective = [...before]
     const seen = new Set(before.map(({ monitor }) => monitor))
     const waiting: Array<CompiledMonitor> = []
-    for (const monitor of unsure) {
+    for (const monitor of unchecked) {
       if (isEffective(monitor) || seen.has(monitor)) continue
       const why = batch.pending?.get(monitor.id)
       if (why === undefined) {
@@ -243,15 +242,15 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       // At the head, no further batch is due soon, so write at once.
       const atHead = status.head !== null && compareCursors(batch.upTo, status.head) >= 0
       const { anchors, records, forget } = pending
-      const isMuch = anchors.length + records.length + forget.length >= QUIET_ROWS
-      return yield* atHead || isMuch ? flush : Effect.void
+      const isLarge = anchors.length + records.length + forget.length >= QUIET_ROWS
+      return yield* atHead || isLarge ? flush : Effect.void
     }
-    let rest: Ground = pending
+    let rest: Progress = pending
     pending = null
     for (const { matches, upTo } of chunks(matched.matches)) {
-      const [piece, behind] = upTo === null ? [rest, rest] : cut(rest, upTo)
+      const [piece, remainder] = upTo === null ? [rest, rest] : splitAt(rest, upTo)
       yield* mint(piece, matches)
-      rest = behind
+      rest = remainder
     }
   })
 
@@ -260,7 +259,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     const minted = options.minted()
     // Events after the minted cursor will arrive in a normal batch. Events before a monitor took effect do not concern
     // it.
-    const isBehind = ({ cursor }: { readonly cursor: Cursor }) => minted !== null && compareCursors(cursor, minted) <= 0
+    const isMinted = ({ cursor }: { readonly cursor: Cursor }) => minted !== null && compareCursors(cursor, minted) <= 0
     checkRecords(batch.records)
     const monitors = interests.peek(batch.interests)
     const seenBy = (event: SourceEvent): SourceEvent => ({
@@ -274,7 +273,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       }),
       fields: () => event.fields(),
     })
-    const matched = matchEvents(network, monitors, sinksOf, batch.events.filter(isBehind).map(seenBy), null)
+    const matched = matchEvents(network, monitors, sinksOf, batch.events.filter(isMinted).map(seenBy), null)
     yield* report(matched)
     const hashes = new Map(batch.resume.map(({ primary, hash }) => [primary, hash]))
     const withHash = <A extends { readonly cursor: Cursor }>(found: A) => {
@@ -283,7 +282,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     }
     const fresh = yield* withoutRepeats(network, matched.matches, batch).pipe(untilStored(status))
     const found = fresh.flatMap(withHash)
-    let records = (batch.records ?? []).filter(isBehind).flatMap(withHash)
+    let records = (batch.records ?? []).filter(isMinted).flatMap(withHash)
     const pieces = found.length === 0 && records.length > 0 ? [{ matches: [] }] : chunks(found)
     for (const { matches } of pieces) {
       const items = yield* inSpan(
@@ -332,7 +331,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     },
   })
 
-  const handle = (message: Message): Effect.Effect<void, StorageError | NotOwner, Storage> => {
+  const handle = (message: Message): Effect.Effect<void, NetworkFault, Storage> => {
     if (message._tag === "Settle")
       return Effect.andThen(flush, Effect.asVoid(Deferred.succeed(message.done, undefined)))
     const process = () =>
@@ -362,18 +361,21 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
  * Splits progress at a cursor. Each anchor and record goes with the part that contains it, so a restart between the
  * parts finds exactly those of the blocks that were stored.
  */
-const cut = ({ upTo, anchors, records, forget, effective }: Ground, at: Cursor): readonly [Ground, Ground] => {
-  const isBehind = ({ cursor }: SourceRecord) => compareCursors(cursor, at) > 0
+const splitAt = (
+  { upTo, anchors, records, forget, effective }: Progress,
+  at: Cursor,
+): readonly [Progress, Progress] => {
+  const isLater = ({ cursor }: SourceRecord) => compareCursors(cursor, at) > 0
   const first = anchors.findIndex(({ primary }) => primary > at.primary)
   const until = first === -1 ? anchors.length : first
   return [
     {
       upTo: at,
       anchors: anchors.slice(0, until),
-      records: records.filter((record) => !isBehind(record)),
+      records: records.filter((record) => !isLater(record)),
       forget,
       effective,
     },
-    { upTo, anchors: anchors.slice(until), records: records.filter(isBehind), forget: [], effective: [] },
+    { upTo, anchors: anchors.slice(until), records: records.filter(isLater), forget: [], effective: [] },
   ]
 }

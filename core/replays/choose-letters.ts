@@ -93,7 +93,7 @@ export const chooseLetters = Effect.fnUntraced(function* ({
       { filter: { ...ofSink, kind: "retracted" }, why: unsendable(noReplayReasons.NO_REPLAY_RETRACTED) },
     )
     const sendable: LetterFilter = { ...ofSink, kind: "match", ended: false }
-    lanes.push(new Lane((behind) => storage.deadLetters(sendable, { after: behind, limit: PAGE }), after))
+    lanes.push(new Lane((position) => storage.deadLetters(sendable, { after: position, limit: PAGE }), after))
   }
   const letters: Array<Chosen> = []
   while (letters.length < first) {
@@ -110,7 +110,7 @@ export const chooseLetters = Effect.fnUntraced(function* ({
 const unsendable = (reason: string): string => `a dead letter cannot be replayed: ${reason}`
 
 /** Counts the skipped dead letters between `after` and `end` only, so that consecutive calls count each one once. */
-export const countPassed = Effect.fnUntraced(function* (
+export const countSkipped = Effect.fnUntraced(function* (
   passed: Choice["passed"],
   after: number,
   end: number | null,

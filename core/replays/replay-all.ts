@@ -1,8 +1,8 @@
 import { Effect } from "effect"
 import { Probation } from "../delivery/attempt-policy.ts"
-import type { NotOwner, StorageError } from "../storage/error.ts"
+import type { NetworkFault } from "../delivery/owned-network.ts"
 import type { Storage } from "../storage/storage.ts"
-import { type BulkReplay, chooseLetters, type Chosen, countPassed } from "./choose-letters.ts"
+import { type BulkReplay, chooseLetters, type Chosen, countSkipped } from "./choose-letters.ts"
 import type { Replays } from "./replays.ts"
 import { Skipped } from "./skipped.ts"
 
@@ -29,7 +29,7 @@ export interface BulkOutcome {
 export const replayAll = Effect.fnUntraced(function* (
   replays: Replays,
   what: BulkReplay,
-): Effect.fn.Return<BulkOutcome, StorageError | NotOwner, Storage> {
+): Effect.fn.Return<BulkOutcome, NetworkFault, Storage> {
   const skipped = new Skipped()
   const { letters, end: chosen, passed } = yield* chooseLetters(what)
   let firstLeft: number | null = null
@@ -58,7 +58,7 @@ export const replayAll = Effect.fnUntraced(function* (
     discard: true,
   })
   const end = firstLeft === null ? chosen : firstLeft - 1
-  yield* countPassed(passed, what.after, end, skipped)
+  yield* countSkipped(passed, what.after, end, skipped)
   yield* Effect.logInfo(`replayed dead letters: ${delivered} delivered, ${failed} failed, ${skipped.count} skipped`)
   return { delivered, failed, skipped: skipped.count, whySkipped: [...skipped.reasons], end }
 })

@@ -2,7 +2,7 @@ import { Effect, Exit, Fiber, Latch, Option, type Scope, Semaphore } from "effec
 import type { AttemptPolicy } from "../delivery/attempt-policy.ts"
 import { deliverWithRetry, type DeliveryResult } from "../delivery/attempts.ts"
 import { Draining } from "../delivery/draining.ts"
-import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { Resenders } from "../delivery/resend/resenders.ts"
 import type { DeliveryServices } from "../delivery/services.ts"
 import type { SinkHandle } from "../delivery/sink-handle.ts"
@@ -10,12 +10,9 @@ import { untilStored } from "../delivery/until-stored.ts"
 import { deliveryId, type Match, matchBody, type SinkEvent } from "../model/sink-event.ts"
 import type { Sink } from "../plugin/sink.ts"
 import type { DeadLetterRow, NoReplay } from "../storage/dead-letter.ts"
-import type { NotOwner, StorageError } from "../storage/error.ts"
 import { type Outbox, type Outcome, Storage } from "../storage/storage.ts"
 import { noReplay } from "../storage/tuples/dead-letter.ts"
 import { sinkRefusal } from "./sink-refusal.ts"
-
-type Fault = StorageError | NotOwner
 
 export type Letter = Pick<DeadLetterRow, "seq" | "sink">
 
@@ -39,7 +36,7 @@ export interface Replays {
    * Replays a dead letter, one at a time per sink. Waits while replays are suspended. The replay continues if the
    * caller is interrupted.
    */
-  readonly send: (letter: Letter, policy: AttemptPolicy) => Effect.Effect<Replayed, Fault>
+  readonly send: (letter: Letter, policy: AttemptPolicy) => Effect.Effect<Replayed, NetworkFault>
   readonly isUnderWay: (seq: number) => boolean
   /**
    * Runs `take`, which removes dead letters, with those of `seqs` that are not being replayed. Their replays wait until
@@ -50,9 +47,9 @@ export interface Replays {
     take: (held: ReadonlyArray<number>) => Effect.Effect<A, E>,
   ) => Effect.Effect<A, E>
   /** Holds back new replays, and ends those that are waiting for a retry. */
-  readonly leave: () => void
+  readonly suspend: () => void
   /** Suspends replays and waits for those in flight. Attempts are interrupted after `deadlineMs`. */
-  readonly rest: (deadlineMs: number) => Effect.Effect<void>
+  readonly drain: (deadlineMs: number) => Effect.Effect<void>
   readonly resume: () => void
   /** Suspends replays permanently. Waiting ones return at once. */
   readonly end: () => void
@@ -89,11 +86,11 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
   const resenders = yield* Resenders
   const scope = yield* Effect.scope
   const turns = new Map<string, Semaphore.Semaphore>()
-  const underWay = new Set<number>()
+  const inFlight = new Set<number>()
   const holds = new Set<{ readonly seqs: ReadonlySet<number>; readonly over: Latch.Latch }>()
   const idle = Latch.makeUnsafe(true)
   const resumed = Latch.makeUnsafe(true)
-  let resting = false
+  let isSuspended = false
   let isEnded = false
   let period = newPeriod()
 
@@ -118,7 +115,7 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
     handle: SinkHandle,
     policy: AttemptPolicy,
     { draining }: Period,
-  ): Effect.fn.Return<DeliveryResult, Fault> {
+  ): Effect.fn.Return<DeliveryResult, NetworkFault> {
     // Constant across attempts, so that the receiver can distinguish a retry from another replay.
     const nonce = crypto.randomUUID()
     const delivery = { id: deliveryId(letter.matchId, letter.life, letter.kind), body: matchBody(payload), nonce }
@@ -171,7 +168,7 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
       ),
     )
 
-  const taken: Replayed = { _tag: "Refused", why: "NOT_FOUND" }
+  const notFound: Replayed = { _tag: "Refused", why: "NOT_FOUND" }
 
   /** Sends a dead letter and stores the outcome. */
   const deliver = Effect.fnUntraced(function* (
@@ -179,7 +176,7 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
     payload: string,
     policy: AttemptPolicy,
     during: Period,
-  ): Effect.fn.Return<Replayed, Fault> {
+  ): Effect.fn.Return<Replayed, NetworkFault> {
     const { sink } = letter
     const handle = sinkHandle(sink)
     const given = Effect.as(during.givesUp.await, GIVEN_UP)
@@ -191,20 +188,23 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
       const written = yield* write(letter, { state: "delivered", attempts: tried, reason: null })
       if (!written) {
         yield* Effect.logWarning("a replay was delivered, but its dead letter had already been removed")
-        return taken
+        return notFound
       }
       yield* Effect.logInfo("a dead letter was delivered by a replay")
       return { _tag: "Delivered" }
     }
-    if (!(yield* write(letter, { state: "dead", attempts: tried, reason: result.reason }))) return taken
+    if (!(yield* write(letter, { state: "dead", attempts: tried, reason: result.reason }))) return notFound
     yield* Effect.logWarning(`a replay failed, the dead letter is kept: ${result.reason}`)
     return { _tag: "Dead" }
   })
 
   /** Replays a dead letter of the outbox sink. Its event commits with its outcome. */
-  const emit = Effect.fnUntraced(function* (letter: DeadLetterRow, outbox: Outbox): Effect.fn.Return<Replayed, Fault> {
+  const emit = Effect.fnUntraced(function* (
+    letter: DeadLetterRow,
+    outbox: Outbox,
+  ): Effect.fn.Return<Replayed, NetworkFault> {
     const { attempts: tried } = letter
-    if (!(yield* write(letter, { state: "delivered", attempts: tried, reason: null }, outbox.replayed))) return taken
+    if (!(yield* write(letter, { state: "delivered", attempts: tried, reason: null }, outbox.replayed))) return notFound
     yield* Effect.logInfo("a dead letter was replayed to the program's actions")
     return { _tag: "Delivered" }
   })
@@ -213,13 +213,13 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
     { seq, sink }: Letter,
     policy: AttemptPolicy,
     during: Period,
-  ): Effect.fn.Return<Replayed, Fault> {
+  ): Effect.fn.Return<Replayed, NetworkFault> {
     const handle = sinkHandle(sink)
     const refusal = sinkRefusal(sink, handle)
     if (refusal !== null) return { _tag: "Left", reason: refusal }
     if (policy.next(handle.runtime!) === null) return { _tag: "Left", reason: sinkDown(sink) }
     const letter = yield* storage.deadLetter(network, seq)
-    if (letter === null) return taken
+    if (letter === null) return notFound
     const why = noReplay(letter)
     if (why !== null) return { _tag: "Refused", why }
     // The pending retraction has the same match id, so it would undo the replayed match.
@@ -231,26 +231,26 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
     return yield* replaying.pipe(Effect.annotateLogs({ network, sink, monitor: letter.monitor, match: letter.matchId }))
   })
 
-  const whenAllowed = (letter: Letter, policy: AttemptPolicy): Effect.Effect<Replayed, Fault> =>
-    Effect.suspend((): Effect.Effect<Replayed, Fault> => {
+  const whenAllowed = (letter: Letter, policy: AttemptPolicy): Effect.Effect<Replayed, NetworkFault> =>
+    Effect.suspend((): Effect.Effect<Replayed, NetworkFault> => {
       if (isEnded) return Effect.succeed({ _tag: "Left", reason: stopped })
-      if (resting) return Effect.andThen(resumed.await, whenAllowed(letter, policy))
+      if (isSuspended) return Effect.andThen(resumed.await, whenAllowed(letter, policy))
       const { seq } = letter
       const hold = holds.values().find(({ seqs }) => seqs.has(seq))
       if (hold !== undefined) return Effect.andThen(hold.over.await, whenAllowed(letter, policy))
-      underWay.add(seq)
+      inFlight.add(seq)
       idle.closeUnsafe()
       return Effect.ensuring(
         replay(letter, policy, period),
         Effect.sync(() => {
-          underWay.delete(seq)
-          if (underWay.size === 0) idle.openUnsafe()
+          inFlight.delete(seq)
+          if (inFlight.size === 0) idle.openUnsafe()
         }),
       )
     })
 
-  const leave = () => {
-    resting = true
+  const suspend = () => {
+    isSuspended = true
     resumed.closeUnsafe()
     period.draining.begin(null)
   }
@@ -261,10 +261,10 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
       const exit = yield* Fiber.await(fiber)
       return Exit.hasInterrupts(exit) ? { _tag: "Left", reason: ended } : yield* exit
     }),
-    isUnderWay: (seq) => underWay.has(seq),
+    isUnderWay: (seq) => inFlight.has(seq),
     holding: (seqs, take) =>
       Effect.suspend(() => {
-        const held = seqs.filter((seq) => !underWay.has(seq))
+        const held = seqs.filter((seq) => !inFlight.has(seq))
         const hold = { seqs: new Set(held), over: Latch.makeUnsafe(false) }
         holds.add(hold)
         return Effect.ensuring(
@@ -275,23 +275,23 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
           }),
         )
       }),
-    leave,
-    rest: Effect.fnUntraced(function* (deadlineMs: number) {
-      leave()
+    suspend,
+    drain: Effect.fnUntraced(function* (deadlineMs: number) {
+      suspend()
       const { givesUp } = period
       const inTime = yield* Effect.timeoutOption(idle.await, deadlineMs)
       if (Option.isNone(inTime)) givesUp.openUnsafe()
       yield* idle.await
     }),
     resume: () => {
-      if (!resting || isEnded) return
+      if (!isSuspended || isEnded) return
       period = newPeriod()
-      resting = false
+      isSuspended = false
       resumed.openUnsafe()
     },
     end: () => {
       isEnded = true
-      leave()
+      suspend()
       resumed.openUnsafe()
     },
   }

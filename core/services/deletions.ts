@@ -52,7 +52,7 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
 }): Effect.fn.Return<Deletions, never, Storage> {
   const storage = yield* Storage
   const { catalog, sinks, supervisors, change, exclusively, withLock } = options
-  const { refresh, between, ownedHere } = supervisors
+  const { refresh, withoutPipeline, ownedHere } = supervisors
 
   /** Fails if there are undelivered deliveries or dead letters, unless `discard` is set. */
   const requireNoBacklog = Effect.fnUntraced(function* (
@@ -91,7 +91,7 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
       yield* ownedHere(network)
       // Checked again: a network that was starting may have found another owner meanwhile.
       const remove = Effect.suspend(() => change({ deleteMonitors: [id], discard: [{ monitor: id }] }))
-      yield* between([network], Effect.andThen(ownedHere(network), remove))
+      yield* withoutPipeline([network], Effect.andThen(ownedHere(network), remove))
     }
     catalog.monitors.delete(id)
     if (network !== undefined) yield* refresh([network])
@@ -107,7 +107,7 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
       }
       yield* change({ deleteSinks: [id], ...(discard ? { discard: [{ sink: id }] } : {}) })
     })
-    yield* between(supervisors.networks(), remove)
+    yield* withoutPipeline(supervisors.networks(), remove)
     yield* sinks.remove(id)
   })
 

@@ -76,7 +76,7 @@ export class Engine extends Context.Service<
     /** Stores whether a network is paused. */
     readonly pauseNetwork: (id: string, paused: boolean) => Effect.Effect<void, Conflict | NotOwner | StorageError>
     /** Stores an invalidation for the network to roll back. */
-    readonly rollBack: (id: string, what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
+    readonly rewind: (id: string, what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
     /** The network's supervisor in this process, which may be on standby. */
     readonly supervisor: (network: string) => Effect.Effect<Supervisor, Conflict>
     /** Stops all replays before the process shuts down. */
@@ -170,7 +170,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       sinks,
       drainTimeoutMs: settings.drainTimeoutMs,
       journalDepth: () => journalDepthOf(network),
-      onClaimed: readEffectiveFrom((id) => id === network),
+      reloadMonitors: readEffectiveFrom((id) => id === network),
       onGone: (sink, reason) => pauses.gone(sink, reason),
       retention: () =>
         catalog.rechecking.has(network)
@@ -182,7 +182,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
             },
     }).pipe(Scope.provide(own), Effect.provideContext(context)),
   )
-  const { refresh, between, isHeldByOther } = supervisors
+  const { refresh, withoutPipeline, isHeldByOther } = supervisors
   yield* Effect.addFinalizer(() => supervisors.stopAll)
 
   /**
@@ -220,7 +220,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       for (const [i, sink] of set.sinks.entries()) {
         // Build first: that can be slow, and nothing is sent while the pipelines are closed.
         const swapIn = yield* sinks.build(sink)
-        yield* between(reopened[i]!, swapIn)
+        yield* withoutPipeline(reopened[i]!, swapIn)
         concerned.push(...catalog.networksOfSink(sink.definition.id))
       }
       for (const monitor of set.monitors) {
@@ -237,7 +237,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       return concerned
     })
     const concerned = yield* [...new Set(reenabled)].reduce(
-      (inner, network) => supervisors.get(network)?.beginAnew(inner) ?? inner,
+      (inner, network) => supervisors.get(network)?.reenableMonitors(inner) ?? inner,
       take,
     )
     const written = new Set([
@@ -255,7 +255,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     const failed = failedSinks()
     const putSink = (sink: Stored<SinkDefinition>) =>
       Effect.flatMap(sinks.build(sink), (swapIn) =>
-        Effect.flatMap(reopenedBy(sink), (networks) => between(networks, swapIn)),
+        Effect.flatMap(reopenedBy(sink), (networks) => withoutPipeline(networks, swapIn)),
       )
     const { concerned, gone } = yield* syncResources(present, { catalog, sinks, putSink, pauses }).pipe(
       Effect.provideService(Plugins, plugins),
@@ -269,7 +269,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     for (const id of gone.sinks) {
       // Discard what was minted here after the sink was deleted. `basedOn` protects a sink that was recreated.
       const discard = Effect.suspend(() => storage.change({ basedOn: reached, discard: [{ sink: id }] }))
-      reached = yield* between(supervisors.networks(), discard)
+      reached = yield* withoutPipeline(supervisors.networks(), discard)
       yield* sinks.remove(id)
     }
     version = reached
@@ -366,7 +366,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     ...deletions,
     pauseSink,
     pauseNetwork,
-    rollBack: (id, what) => Effect.flatMap(supervisors.running(id), (supervisor) => supervisor.rollBack(what)),
+    rewind: (id, what) => Effect.flatMap(supervisors.running(id), (supervisor) => supervisor.rewind(what)),
     supervisor: supervisors.running,
     endReplays: supervisors.endReplays,
     start: supervisors.start,

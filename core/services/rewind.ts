@@ -42,6 +42,6 @@ export const makeRewind = Effect.fnUntraced(function* () {
       return yield* refuse(`it started after ${formatCursor(start)}${remedy}`)
     }
     if (moveStart && to.primary < -1) return yield* refuse("that is not a valid cursor")
-    yield* engine.rollBack(id, { from: to, cause: "rewound by an operator", moveStart })
+    yield* engine.rewind(id, { from: to, cause: "rewound by an operator", moveStart })
   })
 })

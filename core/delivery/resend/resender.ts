@@ -2,16 +2,13 @@ import { Clock, Context, Effect, Latch, Random, Semaphore, Stream } from "effect
 import { deliveryId, retractedBody } from "../../model/sink-event.ts"
 import { type DeliveryError, RateLimited, Transient } from "../../plugin/error.ts"
 import type { DeadRetraction } from "../../storage/dead-retraction.ts"
-import type { NotOwner, StorageError } from "../../storage/error.ts"
 import { type DeliveryRow, Storage } from "../../storage/storage.ts"
-import { attemptOnceInSpan, classOf, retryAfterOf } from "../attempts.ts"
+import { attemptOnceInSpan, reasonOf, retryAfterOf } from "../attempts.ts"
 import { backoffMs } from "../backoff.ts"
-import { OwnedNetwork } from "../owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../owned-network.ts"
 import type { SinkRuntime } from "../sink-handle.ts"
 import { untilStored } from "../until-stored.ts"
 import { deadRetractionsOf, isResendable, isTransient } from "./dead-retractions.ts"
-
-type Fault = StorageError | NotOwner
 
 /**
  * Sends a network's retractions to one sink again after they failed with a transient error. Each stays a dead letter until
@@ -30,11 +27,11 @@ export interface Resender {
     matches: ReadonlyArray<Pick<DeliveryRow, "matchId">>,
     runtime: SinkRuntime,
     isLastAttempt: boolean,
-  ) => Effect.Effect<DeliveryError | null, Fault>
+  ) => Effect.Effect<DeliveryError | null, NetworkFault>
   /** Reports that the sink accepted a match. */
   readonly matchDelivered: () => void
   /** Resends on a timer, for when no match comes. */
-  readonly run: Effect.Effect<never, Fault>
+  readonly run: Effect.Effect<never, NetworkFault>
 }
 
 /** The timer's delays. They are independent of the sink's policy, so that its return is noticed well within a minute. */
@@ -91,7 +88,7 @@ export const makeResender = (sink: string, context: Context.Context<Storage | Ow
   const resend = Effect.fnUntraced(function* (
     { seq, matchId, life }: DeadRetraction,
     runtime: SinkRuntime,
-  ): Effect.fn.Return<DeliveryError | null, Fault> {
+  ): Effect.fn.Return<DeliveryError | null, NetworkFault> {
     // An operator may have discarded or offered it since it was loaded.
     const letter = yield* storage.deadLetter(network, seq).pipe(untilStored(status))
     if (letter === null || !isTransient(letter.reason)) return null
@@ -106,7 +103,7 @@ export const makeResender = (sink: string, context: Context.Context<Storage | Ow
       { network, sink },
     )
     const state = error === null ? "delivered" : "dead"
-    const reason = error === null ? null : classOf(error)
+    const reason = error === null ? null : reasonOf(error)
     yield* storage.replayed(owner, { seq, state, attempts, reason }).pipe(untilStored(status))
     if (reason !== null && isTransient(reason)) {
       metrics.count("failedAttempts", 1, { sink })
@@ -128,7 +125,7 @@ export const makeResender = (sink: string, context: Context.Context<Storage | Ow
   const resendAll = Effect.fnUntraced(function* (
     runtime: SinkRuntime,
     isChosen: (retraction: DeadRetraction) => boolean = () => true,
-  ): Effect.fn.Return<Failed | null, Fault> {
+  ): Effect.fn.Return<Failed | null, NetworkFault> {
     for (const retraction of backlog.values().filter(isChosen)) {
       const startedAt = yield* Clock.currentTimeMillis
       const error = yield* resend(retraction, runtime)
@@ -179,7 +176,7 @@ export const makeResender = (sink: string, context: Context.Context<Storage | Ow
     probed = next?.died ?? 0
   }, exclusively)
 
-  const runWith = Effect.fnUntraced(function* (runtime: SinkRuntime): Effect.fn.Return<never, Fault> {
+  const runWith = Effect.fnUntraced(function* (runtime: SinkRuntime): Effect.fn.Return<never, NetworkFault> {
     while (true) {
       refreshed.closeUnsafe()
       if (loadedVersion !== version) yield* exclusively(load)

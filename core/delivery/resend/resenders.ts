@@ -1,12 +1,9 @@
 import { Context, Effect, FiberMap, Latch } from "effect"
-import type { NotOwner, StorageError } from "../../storage/error.ts"
 import type { Storage } from "../../storage/storage.ts"
-import { OwnedNetwork } from "../owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../owned-network.ts"
 import { untilStored } from "../until-stored.ts"
 import { sinksWithDeadRetractions } from "./dead-retractions.ts"
 import { makeResender, type Resender } from "./resender.ts"
-
-type Fault = StorageError | NotOwner
 
 /** The resenders of a network, one for each sink, for as long as this process owns it. */
 export class Resenders extends Context.Service<
@@ -14,7 +11,7 @@ export class Resenders extends Context.Service<
   {
     readonly of: (sink: string) => Resender
     /** Loads the stored dead retractions, then runs an effect concurrently with the resend timers of all sinks. */
-    readonly during: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | Fault, R | Storage>
+    readonly during: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | NetworkFault, R | Storage>
   }
 >()("blockwatcher/Resenders") {}
 
@@ -34,7 +31,7 @@ export const makeResenders = Effect.gen(function* () {
   }
 
   const runTimers = Effect.gen(function* () {
-    const timers = yield* FiberMap.make<string, never, Fault>()
+    const timers = yield* FiberMap.make<string, never, NetworkFault>()
     const startNew = Effect.gen(function* () {
       added.closeUnsafe()
       for (const [sink, { run }] of resenders) yield* FiberMap.run(timers, sink, run, { onlyIfMissing: true })

@@ -3,7 +3,7 @@ import { Effect, Exit, Fiber } from "effect"
 import { afterEach, vi } from "vitest"
 import { NotOwner, Storage, StorageError } from "../../../core/index.ts"
 import { HeldLease, instant, leaseMs } from "../../../core/delivery/lease.ts"
-import { PipelineStatus } from "../../../core/delivery/status.ts"
+import { NetworkStatus } from "../../../core/delivery/status.ts"
 import { waitUntil } from "../../support/scripted-source.ts"
 
 const owner = { network: "test", epoch: 1 }
@@ -62,7 +62,7 @@ describe("a lease", () => {
           answer = () => resume(Effect.void)
         }),
       )
-      yield* Effect.forkScoped(lease.keep(owner, new PipelineStatus()).pipe(Effect.provideService(Storage, storage)))
+      yield* Effect.forkScoped(lease.keep(owner, new NetworkStatus()).pipe(Effect.provideService(Storage, storage)))
       passed(20_000)
       const waiting = yield* Effect.forkScoped(lease.untilCovers(1_000), { startImmediately: true })
       yield* waitUntil("it is renewed", () => renewals.length === 1)
@@ -85,7 +85,7 @@ describe("a lease", () => {
       const lease = new HeldLease(1_000, instant())
       const renewals: Array<number> = []
       const storage = renewing((_, ms) => Effect.sync(() => void renewals.push(ms)))
-      yield* Effect.forkScoped(lease.keep(owner, new PipelineStatus()).pipe(Effect.provideService(Storage, storage)))
+      yield* Effect.forkScoped(lease.keep(owner, new NetworkStatus()).pipe(Effect.provideService(Storage, storage)))
       assert.isFalse(lease.covers(30_000))
       yield* lease.untilCovers(30_000)
       assert.deepStrictEqual(renewals, [60_000])
@@ -96,7 +96,7 @@ describe("a lease", () => {
   it.live("is asked for again while the database does not answer, and that is shown", () =>
     Effect.gen(function* () {
       const lease = new HeldLease(1_000, instant())
-      const status = new PipelineStatus()
+      const status = new NetworkStatus()
       let broken = true
       const storage = renewing(() =>
         broken ? Effect.fail(new StorageError({ operation: "renew", reason: "away", retryable: true })) : Effect.void,
@@ -117,7 +117,7 @@ describe("a lease", () => {
       const lease = new HeldLease(1_000, instant())
       const storage = renewing(() => Effect.fail(new NotOwner({ network: "test" })))
       const keeping = yield* Effect.forkScoped(
-        lease.keep(owner, new PipelineStatus()).pipe(Effect.provideService(Storage, storage)),
+        lease.keep(owner, new NetworkStatus()).pipe(Effect.provideService(Storage, storage)),
       )
       passed(20_000)
       const waiting = yield* Effect.forkScoped(lease.untilCovers(1_000), { startImmediately: true })

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Logger } from "effect"
 import { TestClock } from "effect/testing"
 import { untilStored } from "../../../core/delivery/until-stored.ts"
-import { PipelineStatus } from "../../../core/delivery/status.ts"
+import { NetworkStatus } from "../../../core/delivery/status.ts"
 import { StorageError } from "../../../core/storage/error.ts"
 
 const away = (retryable: boolean) => new StorageError({ operation: "settle", reason: "away", retryable })
@@ -12,7 +12,7 @@ describe("a write that the database does not take", () => {
     const lines: Array<string> = []
     const logger = Logger.make(({ message }) => void lines.push(String(message)))
     return Effect.gen(function* () {
-      const status = new PipelineStatus()
+      const status = new NetworkStatus()
       let tries = 0
       let isAway = true
       const write = Effect.suspend(() => {
@@ -25,11 +25,11 @@ describe("a write that the database does not take", () => {
       assert.isAtLeast(tries, 2)
       yield* TestClock.adjust("1 minute")
       assert.isAbove(tries, 50)
-      assert.strictEqual(status.trouble(0), "storage: settle: away")
+      assert.strictEqual(status.error(0), "storage: settle: away")
       isAway = false
       yield* TestClock.adjust("1200 millis")
       assert.strictEqual(yield* Fiber.join(fiber), "written")
-      assert.isNull(status.trouble(0))
+      assert.isNull(status.error(0))
       assert.deepStrictEqual(lines, [
         "storage: settle: away; the network waits and retries",
         "the database accepts writes again",
@@ -39,7 +39,7 @@ describe("a write that the database does not take", () => {
 
   it.effect("fails at once where no repetition can mend it", () =>
     Effect.gen(function* () {
-      const error = yield* Effect.flip(untilStored(new PipelineStatus())(Effect.fail(away(false))))
+      const error = yield* Effect.flip(untilStored(new NetworkStatus())(Effect.fail(away(false))))
       assert.strictEqual(error.message, "storage: settle: away")
     }),
   )

@@ -6,7 +6,7 @@ import { HeldLease, instant } from "../../../../core/delivery/lease.ts"
 import { NetworkMetrics } from "../../../../core/delivery/metrics.ts"
 import { OwnedNetwork } from "../../../../core/delivery/owned-network.ts"
 import { SinkHandle } from "../../../../core/delivery/sink-handle.ts"
-import { PipelineStatus } from "../../../../core/delivery/status.ts"
+import { NetworkStatus } from "../../../../core/delivery/status.ts"
 import { endOf, SourceUnavailable, Storage } from "../../../../core/index.ts"
 import { InterestVersions } from "../../../../core/pipeline/interest-versions.ts"
 import { NetworkMonitors } from "../../../../core/pipeline/monitors.ts"
@@ -103,7 +103,7 @@ describe("a source", () => {
           owner: { network: "test", epoch: 1 },
           lease: new HeldLease(0, instant()),
           metrics: new NetworkMetrics("test", Context.empty()),
-          status: new PipelineStatus(),
+          status: new NetworkStatus(),
           sinkHandle: SinkHandle.missing,
           onGone: () => Effect.void,
           onShown: () => Effect.void,
