@@ -23,8 +23,6 @@ export class Probation implements AttemptPolicy {
   #runtime: SinkRuntime | null = null
   /** Null while the sink is trusted. */
   #chances: number | null = null
-  /** Deliveries that got no attempt. */
-  givenUp = 0
 
   next(runtime: SinkRuntime): Retry | null {
     if (runtime !== this.#runtime) {
@@ -33,7 +31,6 @@ export class Probation implements AttemptPolicy {
     }
     if (this.#chances === null) return runtime.retry
     if (this.#chances > 0) return { ...runtime.retry, maxAttempts: 1 }
-    this.givenUp++
     return null
   }
 

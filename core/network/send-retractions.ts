@@ -95,9 +95,9 @@ export const makeRetractions = Effect.fnUntraced(function* (
         const rows = yield* storage
           .owed(network, sink, { kind: "retracted", afterSeq, limit: PAGE })
           .pipe(untilStored(status))
-        if (rows.length === 0) break
-        afterSeq = rows.at(-1)!.seq
         yield* worker.enqueue(rows.map(toItem))
+        if (rows.length < PAGE) break
+        afterSeq = rows.at(-1)!.seq
       }
       yield* worker.end
     })
