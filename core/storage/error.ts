@@ -39,3 +39,11 @@ export class StaleResources extends Schema.TaggedError<StaleResources>()("StaleR
     return "the resources were changed by another process at the same moment; try again"
   }
 }
+
+/** The errors of a database's group-commit queue. */
+export const writerErrors = {
+  closedError: ({ operation }: { readonly operation: string }): StorageError =>
+    new StorageError({ operation, reason: "the storage is closed", retryable: false }),
+  defectError: ({ operation }: { readonly operation: string }, cause: unknown): StorageError =>
+    new StorageError({ operation, reason: `the writer failed unexpectedly: ${String(cause)}`, retryable: false }),
+}

@@ -1,8 +1,8 @@
-import { type Cause, Deferred, Effect, Exit, Fiber, Queue, Schedule, type Scope } from "effect"
+import { Effect, Exit, Schedule, type Scope } from "effect"
+import { makeGroupCommit, type Queued } from "../../storage/group-commit.ts"
 import { type StoreFailed, storeFailed } from "./error.ts"
 import type { Session, Sessions } from "./session.ts"
 
-const QUEUED = 1024
 /** The most works of one transaction. */
 const GROUP = 32
 
@@ -33,15 +33,12 @@ export interface Transactions {
 }
 
 /** A work on its way into a transaction. */
-interface Waiting {
+interface Write {
   readonly operation: string
   readonly work: (session: Session) => Promise<unknown>
   /** What it shares statements with, and what it is there; null if nothing. */
   readonly kind: Kind<any> | null
   readonly item: unknown
-  readonly done: Deferred.Deferred<any, StoreFailed>
-  /** Its caller was interrupted: if it was not run yet, it never is. */
-  abandoned: boolean
 }
 
 /** What came of a group: an exit for each of the first works, or the error that took all of them back. */
@@ -63,28 +60,26 @@ export const makeTransactions = Effect.fnUntraced(function* (
   database: "sqlite" | "postgres",
   sessions: Sessions,
 ): Effect.fn.Return<Transactions, never, Scope.Scope> {
-  const queue = yield* Queue.bounded<Waiting, Cause.Done>(QUEUED)
+  const failed = ({ operation }: Write, cause: unknown) => Exit.fail(storeFailed(store, operation, cause))
 
-  const failed = ({ operation }: Waiting, cause: unknown) => Exit.fail(storeFailed(store, operation, cause))
-
-  const inSavepoint = async (session: Session, waiting: Waiting, name: string) => {
+  const inSavepoint = async (session: Session, write: Write, name: string) => {
     try {
       // While it is on its way the work finds out what it writes: statements are run in the order of their asking.
-      const [, answer] = await Promise.all([session.run(`savepoint ${name}`), waiting.work(session)])
+      const [, answer] = await Promise.all([session.run(`savepoint ${name}`), write.work(session)])
       return Exit.succeed(answer)
     } catch (cause) {
       await session.run(`rollback to savepoint ${name}`)
-      return failed(waiting, cause)
+      return failed(write, cause)
     } finally {
       // On PostgreSQL all are released at once, which saves a round trip each.
       if (database === "sqlite") await session.run(`release savepoint ${name}`)
     }
   }
 
-  const runGroup = async (session: Session, works: ReadonlyArray<Waiting>, onTry: () => void) => {
+  const runGroup = async (session: Session, works: ReadonlyArray<Queued<Write>>, onTry: () => void) => {
     const until = performance.now() + GROUP_MS[database]
     const kinds = Map.groupBy(
-      works.filter(({ kind, abandoned }) => kind !== null && !abandoned),
+      works.filter(({ write, abandoned }) => write.kind !== null && !abandoned).map(({ write }) => write),
       ({ kind }) => kind!,
     )
     const refused = new Map<unknown, unknown>()
@@ -93,19 +88,19 @@ export const makeTransactions = Effect.fnUntraced(function* (
       for (const [item, cause] of await kind.check(session, items)) refused.set(item, cause)
     }
     const exits: Array<Exit.Exit<unknown, StoreFailed>> = []
-    const done = new Set<Waiting>()
+    const done = new Set<Write>()
     let savepoints = 0
-    for (const waiting of works) {
+    for (const { write, abandoned } of works) {
       onTry()
-      if (waiting.abandoned) exits.push(Exit.void)
-      else if (refused.has(waiting.item)) exits.push(failed(waiting, refused.get(waiting.item)))
+      if (abandoned) exits.push(Exit.void)
+      else if (refused.has(write.item)) exits.push(failed(write, refused.get(write.item)))
       else {
         // The transaction is taken back with its only work.
         const alone = works.length === 1
         const exit = alone
-          ? Exit.succeed(await waiting.work(session))
-          : await inSavepoint(session, waiting, `work_${savepoints++}`)
-        if (Exit.isSuccess(exit)) done.add(waiting)
+          ? Exit.succeed(await write.work(session))
+          : await inSavepoint(session, write, `work_${savepoints++}`)
+        if (Exit.isSuccess(exit)) done.add(write)
         exits.push(exit)
       }
       if (performance.now() >= until) break
@@ -113,13 +108,13 @@ export const makeTransactions = Effect.fnUntraced(function* (
     // With the first go those inside it. Else the rows that were locked before it would be changed from within it.
     if (database === "postgres" && savepoints > 0) await session.run("release savepoint work_0")
     for (const [kind, own] of kinds) {
-      const items = own.filter((waiting) => done.has(waiting)).map(({ item }) => item)
+      const items = own.filter((write) => done.has(write)).map(({ item }) => item)
       if (items.length > 0) await kind.finish(session, items)
     }
     return exits
   }
 
-  const attempt = async (works: ReadonlyArray<Waiting>): Promise<Attempt> => {
+  const attempt = async (works: ReadonlyArray<Queued<Write>>): Promise<Attempt> => {
     let tried = 0
     try {
       const exits = await sessions.transaction((session) => runGroup(session, works, () => tried++))
@@ -129,73 +124,28 @@ export const makeTransactions = Effect.fnUntraced(function* (
     }
   }
 
-  const settle = (waiting: Waiting, exit: Exit.Exit<unknown, StoreFailed>): void => {
-    Deferred.doneUnsafe(waiting.done, exit)
-  }
-
-  /** Writes the first works of the backlog and takes them off it. */
-  const writeGroup = Effect.fnUntraced(function* (backlog: Array<Waiting>) {
-    const group = backlog.slice(0, GROUP)
+  const commit = Effect.fnUntraced(function* (queued: ReadonlyArray<Queued<Write>>) {
+    const group = queued.slice(0, GROUP)
     const outcome = yield* Effect.promise(() => attempt(group)).pipe(
       // Left half way, the transaction would stay open on its connection.
       Effect.uninterruptible,
       Effect.flatMap((done) => {
         if (done.committed || done.tried > 0) return Effect.succeed(done)
-        const failed = storeFailed(store, group[0]!.operation, done.cause)
+        const failed = storeFailed(store, group[0]!.write.operation, done.cause)
         return failed.failure === "locked" ? Effect.fail(failed) : Effect.succeed(done)
       }),
       Effect.retry(whileLocked),
       Effect.catch((cause) => Effect.succeed<Attempt>({ committed: false, tried: group.length, cause })),
     )
-    if (outcome.committed) {
-      for (const [i, waiting] of backlog.splice(0, outcome.exits.length).entries()) settle(waiting, outcome.exits[i]!)
-      return
-    }
-    for (const waiting of backlog.splice(0, Math.max(outcome.tried, 1))) {
-      settle(waiting, Exit.fail(storeFailed(store, waiting.operation, outcome.cause)))
-    }
+    if (outcome.committed) return { exits: outcome.exits }
+    return { exits: group.slice(0, Math.max(outcome.tried, 1)).map(({ write }) => failed(write, outcome.cause)) }
   })
 
-  const backlog: Array<Waiting> = []
-  const loop = Effect.gen(function* () {
-    while (true) {
-      if (backlog.length === 0) backlog.push(...(yield* Queue.takeAll(queue)))
-      // What others are about to write joins this transaction: a commit costs far more than a turn of theirs.
-      yield* Effect.yieldNow
-      backlog.push(...(yield* Queue.clear(queue)))
-      yield* writeGroup(backlog)
-    }
-  })
-  const supervised: Effect.Effect<void> = loop.pipe(
-    Effect.catchDefect((defect) =>
-      Effect.logError(`the writing of event store ${store} broke and starts again`, defect).pipe(
-        Effect.andThen(
-          Effect.sync(() => {
-            for (const waiting of backlog.splice(0)) {
-              settle(waiting, Exit.fail(storeFailed(store, waiting.operation, defect)))
-            }
-          }),
-        ),
-        Effect.andThen(Effect.suspend(() => supervised)),
-      ),
-    ),
-    Effect.catchTag("Done", () => Effect.void),
-  )
-  const fiber = yield* Effect.forkScoped(supervised)
-  yield* Effect.addFinalizer(() => Queue.end(queue).pipe(Effect.andThen(Fiber.await(fiber))))
-
-  const write = Effect.fnUntraced(function* (parts: Pick<Waiting, "operation" | "work" | "kind" | "item">) {
-    const waiting: Waiting = { ...parts, done: Deferred.makeUnsafe(), abandoned: false }
-    if (!(yield* Queue.offer(queue, waiting))) {
-      return yield* storeFailed(store, parts.operation, new Error("the store is closed"))
-    }
-    return yield* Deferred.await(waiting.done).pipe(
-      Effect.onInterrupt(() =>
-        Effect.sync(() => {
-          waiting.abandoned = true
-        }),
-      ),
-    )
+  const enqueue = yield* makeGroupCommit<Write, StoreFailed>({
+    name: `the writer of event store ${store}`,
+    commit,
+    closedError: ({ operation }) => storeFailed(store, operation, new Error("the store is closed")),
+    defectError: ({ operation }, defect) => storeFailed(store, operation, defect),
   })
 
   return {
@@ -204,8 +154,8 @@ export const makeTransactions = Effect.fnUntraced(function* (
         // Left half way, a statement would be under way when the connections are closed.
         Effect.uninterruptible,
       ),
-    write: (operation, work) => write({ operation, work, kind: null, item: null }),
+    write: (operation, work) => enqueue({ operation, work, kind: null, item: null }) as Effect.Effect<any, StoreFailed>,
     writeOf: (kind, item) =>
-      write({ operation: kind.operation, work: (session) => kind.each(session, item), kind, item }),
+      Effect.asVoid(enqueue({ operation: kind.operation, work: (session) => kind.each(session, item), kind, item })),
   }
 })

@@ -1,12 +1,12 @@
-import { Deferred, Effect, Exit, FiberSet, Result, Schema, type Scope, Semaphore } from "effect"
-import { type Held, NotOwner, StorageError } from "../error.ts"
+import { Effect, Exit, Schema, type Scope, Semaphore } from "effect"
+import { type Held, NotOwner, StorageError, writerErrors } from "../error.ts"
+import { type GroupResult, makeGroupCommit, type Queued } from "../group-commit.ts"
 import type { Owner } from "../storage.ts"
 import type { Connection, Session } from "./connection.ts"
 import { classify, isConflict, QueryFailed } from "./error.ts"
 import { beginGroup, commitGroup, type Group } from "./group.ts"
 import type { Numbers } from "./queries/numbers.ts"
 
-const QUEUED = 1024
 const GROUP_MS = 20
 /** How many networks are written to at the same time. */
 const WRITING = 6
@@ -19,15 +19,10 @@ type Work<A> = (group: Group) => Effect.Effect<A, QueryFailed>
 interface Command {
   readonly operation: string
   /** Makes the network's row if there is none. */
-  readonly makes: boolean
+  readonly createsRow: boolean
   /** Whether the caller may simply repeat it when it is not known whether it was stored. */
   readonly repeatable: boolean
   readonly run: (group: Group | undefined) => Effect.Effect<Exit.Exit<any, Refused>, QueryFailed>
-  readonly done: Deferred.Deferred<any, StorageError | Refused>
-  /** It is part of a transaction that may be committed. */
-  begun: boolean
-  /** Its caller was interrupted: if it was not run yet, it never is. */
-  abandoned: boolean
 }
 
 /** A group failed before or while it did something. */
@@ -74,30 +69,26 @@ export const makeWriter = Effect.fn("Storage.writer")(function* (
   grew: (feed: { readonly network: string; readonly position: number }) => void,
   onEvents: () => void,
 ): Effect.fn.Return<Writer, never, Scope.Scope> {
-  const lanes = new Map<string, Array<Command>>()
-  const running = yield* FiberSet.make<void>()
-  const queued = Semaphore.makeUnsafe(QUEUED)
   const turns = Semaphore.makeUnsafe(WRITING)
-  let closed = false
 
-  const settle = (command: Command, exit: Exit.Exit<any, StorageError | Refused>): void => {
-    Deferred.doneUnsafe(command.done, exit)
-  }
-
-  const attempt = Effect.fnUntraced(function* (network: string, commands: ReadonlyArray<Command>, session: Session) {
-    const make = commands.some(({ makes }) => makes)
+  const attempt = Effect.fnUntraced(function* (
+    network: string,
+    commands: ReadonlyArray<Queued<Command>>,
+    session: Session,
+  ) {
+    const make = commands.some(({ write }) => write.createsRow)
     const group = yield* beginGroup(session, numbers, network, make).pipe(failing("locking", commands.length))
     const before = group?.network.feedPosition
     const exits: Array<Exit.Exit<any, Refused>> = []
     const until = performance.now() + GROUP_MS
     // Those that came meanwhile join, but for one that needs a row where none was to be made.
     for (const command of commands) {
-      if (command.makes && group === undefined) break
+      if (command.write.createsRow && group === undefined) break
       if (command.abandoned && !command.begun) {
         exits.push(Exit.void)
       } else {
         command.begun = true
-        exits.push(yield* command.run(group).pipe(failing("writing", exits.length + 1)))
+        exits.push(yield* command.write.run(group).pipe(failing("writing", exits.length + 1)))
       }
       if (performance.now() >= until) break
     }
@@ -108,7 +99,7 @@ export const makeWriter = Effect.fn("Storage.writer")(function* (
     return exits
   })
 
-  const commit = (network: string, commands: ReadonlyArray<Command>) =>
+  const commit = (network: string, commands: ReadonlyArray<Queued<Command>>) =>
     connection.session.pipe(
       failing("connecting", commands.length),
       Effect.flatMap((session) => attempt(network, commands, session)),
@@ -116,7 +107,7 @@ export const makeWriter = Effect.fn("Storage.writer")(function* (
       Effect.retry({ times: CONFLICTS, while: ({ cause }) => isConflict(cause) }),
     )
 
-  const meaning = ({ operation, repeatable }: Command, failed: GroupFailed): StorageError => {
+  const toStorageError = ({ operation, repeatable }: Command, failed: GroupFailed): StorageError => {
     if (failed.while === "committing" && failed.cause.lost) {
       const reason = `${failed.cause.reason}; it is not known whether the write was stored`
       return new StorageError({ operation, reason, retryable: repeatable })
@@ -125,104 +116,46 @@ export const makeWriter = Effect.fn("Storage.writer")(function* (
     return new StorageError({ operation, reason: failed.cause.reason, retryable: true })
   }
 
-  /** Writes the first commands of a lane and takes them off it. */
-  const writeGroup: (network: string, commands: Array<Command>) => Effect.Effect<void> = Effect.fnUntraced(
-    function* (network, commands) {
-      const result = yield* Effect.result(commit(network, commands))
-      if (Result.isSuccess(result)) {
-        const exits = result.success
-        const written = commands.splice(0, exits.length)
-        for (let i = 0; i < written.length; i++) settle(written[i]!, exits[i]!)
-        return
-      }
-      const failed = result.failure
-      const tried = commands.splice(0, failed.tried)
-      const before = failed.while === "connecting" || failed.while === "locking"
-      if (tried.length === 1 || before || failed.cause.lost) {
-        for (const command of tried) settle(command, Exit.fail(meaning(command, failed)))
-        return
-      }
-      // The one that broke the group is found by writing each alone.
-      for (const command of tried) yield* writeGroup(network, [command])
-    },
-  )
-
-  const lane = (network: string, commands: Array<Command>): Effect.Effect<void> =>
-    Effect.gen(function* () {
-      while (commands.length > 0) {
-        // What others are about to write joins this group: a commit costs far more than a turn of theirs.
-        yield* Effect.yieldNow
-        yield* turns.withPermits(1)(writeGroup(network, commands))
-      }
-      lanes.delete(network)
-    }).pipe(
-      Effect.catchDefect((defect) =>
-        Effect.logError("the storage writer broke and goes on with what comes next", defect).pipe(
-          Effect.andThen(
-            Effect.sync(() => {
-              lanes.delete(network)
-              for (const command of commands.splice(0)) settle(command, Exit.fail(broken(command.operation, defect)))
-            }),
-          ),
-        ),
-      ),
-    )
-
-  // In the order that brings what is queued to an end before the fibers are interrupted.
-  yield* Effect.addFinalizer(() =>
-    Effect.suspend(() => {
-      closed = true
-      return FiberSet.awaitEmpty(running)
-    }),
-  )
-
-  const enqueue = (network: string, command: Command): Effect.Effect<unknown> => {
-    const present = lanes.get(network)
-    if (present !== undefined) return Effect.sync(() => present.push(command))
-    const commands = [command]
-    lanes.set(network, commands)
-    return FiberSet.run(running, lane(network, commands))
+  const afterFailure = (commands: ReadonlyArray<Queued<Command>>, failed: GroupFailed): GroupResult<StorageError> => {
+    const affectsAll = failed.while === "connecting" || failed.while === "locking" || failed.cause.lost
+    if (failed.tried > 1 && !affectsAll) return { retryAlone: failed.tried }
+    return { exits: commands.slice(0, failed.tried).map(({ write }) => Exit.fail(toStorageError(write, failed))) }
   }
 
-  const submit = (network: string, command: Omit<Command, "done" | "begun" | "abandoned">) =>
-    queued.withPermits(1)(
-      Effect.suspend(() => {
-        const { operation } = command
-        if (closed) return new StorageError({ operation, reason: "the storage is closed", retryable: false })
-        const waiting: Command = { ...command, done: Deferred.makeUnsafe(), begun: false, abandoned: false }
-        return Effect.uninterruptible(enqueue(network, waiting)).pipe(
-          Effect.andThen(Deferred.await(waiting.done)),
-          Effect.onInterrupt(() =>
-            Effect.suspend(() => {
-              waiting.abandoned = true
-              // Whoever reads next must see what it wrote, or know that it never will.
-              return waiting.begun ? Effect.exit(Deferred.await(waiting.done)) : Effect.void
-            }),
-          ),
-        )
-      }),
-    )
+  const enqueue = yield* makeGroupCommit<Command, StorageError | Refused>({
+    name: "the storage writer",
+    commit: (commands, network) =>
+      turns
+        .withPermit(Effect.suspend(() => commit(network, commands)))
+        .pipe(
+          Effect.match({ onSuccess: (exits) => ({ exits }), onFailure: (failed) => afterFailure(commands, failed) }),
+        ),
+    ...writerErrors,
+  })
 
   return {
     write: (operation, network, work) =>
-      submit(network, {
-        operation,
-        makes: true,
-        repeatable: true,
-        run: (group) => work(group!),
-      }) as Effect.Effect<any, any>,
+      enqueue(
+        {
+          operation,
+          createsRow: true,
+          repeatable: true,
+          run: (group) => work(group!),
+        },
+        network,
+      ) as Effect.Effect<any, any>,
     writeAs: (operation, owner, work, { repeatable } = { repeatable: true }) =>
-      submit(owner.network, {
-        operation,
-        makes: false,
-        repeatable,
-        run: (group) =>
-          group === undefined || group.network.epoch !== owner.epoch
-            ? Effect.succeed(Exit.fail(new NotOwner({ network: owner.network })))
-            : Effect.map(work(group), Exit.succeed),
-      }) as Effect.Effect<any, StorageError | NotOwner>,
+      enqueue(
+        {
+          operation,
+          createsRow: false,
+          repeatable,
+          run: (group) =>
+            group === undefined || group.network.epoch !== owner.epoch
+              ? Effect.succeed(Exit.fail(new NotOwner({ network: owner.network })))
+              : Effect.map(work(group), Exit.succeed),
+        },
+        owner.network,
+      ) as Effect.Effect<any, StorageError | NotOwner>,
   }
 })
-
-const broken = (operation: string, defect: unknown): StorageError =>
-  new StorageError({ operation, reason: `the writer broke: ${String(defect)}`, retryable: false })
