@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { Outcome, Storage } from "../../storage.ts"
+import type { Outcome, SettleInput } from "../../storage.ts"
 import type { QueryFailed } from "../error.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
@@ -10,7 +10,7 @@ const none = (some: ReadonlyArray<unknown>) => some.map(() => null)
 /** Writes outcomes and offers. A statement may touch a row but once: of each the first outcome counts, or else its last offer. */
 export const settle = Effect.fnUntraced(function* (
   group: Group,
-  input: Parameters<Storage["Service"]["settle"]>[1],
+  input: SettleInput,
   now: number,
 ): Effect.fn.Return<void, QueryFailed> {
   const { tried = [] } = input

@@ -1,5 +1,5 @@
 import type { NetworkRow } from "../../network-row.ts"
-import type { Storage } from "../../storage.ts"
+import type { SettleInput } from "../../storage.ts"
 import type { Group } from "../group.ts"
 import type { Native } from "../native.ts"
 import { sql } from "./sql.ts"
@@ -12,7 +12,7 @@ export const makeSettle = (native: Native) => {
   const offeredAs = native.prepare(sql.offeredAs)
   const tried = native.prepare(sql.tried)
 
-  return (group: Group, network: NetworkRow, input: Parameters<Storage["Service"]["settle"]>[1], now: number): void => {
+  return (group: Group, network: NetworkRow, input: SettleInput, now: number): void => {
     for (const { seq, state, attempts, reason } of input.outcomes) {
       if (state === "delivered") delivered.run(attempts, reason, now, seq, network.id)
       else dead.run(attempts, reason, now, group.take("died", 1), seq, network.id)
