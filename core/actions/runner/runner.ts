@@ -9,7 +9,7 @@ import { type Backlog, exposeBacklog } from "./metrics.ts"
 import { type InRunner, processJob, type Running } from "./process.ts"
 import type { Job } from "./job.ts"
 import { makeSweep } from "./sweep.ts"
-import { giveBackLeft, tryUnreadableAgain } from "./upkeep.ts"
+import { giveBackLeft, tryUnreadableAgain } from "./recovery.ts"
 
 export interface RunnerOptions extends Running {
   /** Where events stand. */

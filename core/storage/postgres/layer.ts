@@ -17,7 +17,7 @@ import {
 } from "./queries/dead-letters.ts"
 import { emitOwed } from "./queries/events.ts"
 import { readFeedPage, readFeedStates } from "./queries/feed.ts"
-import { makeGrowth } from "./growth.ts"
+import { makeGrowth } from "./feed-notifications.ts"
 import { claim, renew } from "./queries/leases.ts"
 import { changeStart, mint, mintLate } from "./queries/mint.ts"
 import { makeNumbers } from "./queries/numbers.ts"

@@ -15,7 +15,7 @@ import { makeRewind } from "./queries/rollback.ts"
 import { makeRowReads } from "./queries/rows.ts"
 import { makeSettle } from "./queries/settle.ts"
 import { sql } from "./queries/sql.ts"
-import { makeOwedEvents } from "./queries/owed-events.ts"
+import { makeOwedEvents } from "./queries/outbox-backlog.ts"
 import { makeInvalidationRead, makeRetract } from "./queries/retract.ts"
 import { makeWriter } from "./writer.ts"
 

@@ -7,7 +7,7 @@ import { type DeadLetterTuple, filterParts, filterValues, toDeadLetterRow } from
 import { type DeliveryTuple, toDeliveryRow } from "../../tuples/delivery.ts"
 import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
-import { makeOwedEvents } from "./owed-events.ts"
+import { makeOwedEvents } from "./outbox-backlog.ts"
 import { deadLetterCountSql, deadLettersSql, lettersBetweenSql, sql } from "./sql.ts"
 
 /** The reads of dead letters. */

@@ -1,7 +1,7 @@
 import { Clock, Effect, PubSub } from "effect"
 import type { CANCELLABLE, RETRYABLE } from "./decisions.ts"
 import { isResolvable } from "./decisions.ts"
-import type { ListError, Look, Part } from "./look.ts"
+import type { ListError, Look, Part } from "./queries.ts"
 import { shownId } from "./runner/job.ts"
 import { cancelMany, startManyAgain } from "./store/decide.ts"
 import { type DeliveryRow, type DeliveryState, readDeliveries } from "./store/views.ts"
