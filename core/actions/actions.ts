@@ -7,7 +7,7 @@ import type { DefinitionInvalid } from "./definition-invalid.ts"
 import { type Emit, makeEmit } from "./emit.ts"
 import { EventStore } from "./event-store.ts"
 import { MatchStateUnavailable } from "./match-states.ts"
-import { makeOperating, type Operating } from "./commands.ts"
+import { makeCommands, type Commands } from "./commands.ts"
 import { makeRegistry } from "./registry.ts"
 import { shownId } from "./runner/job.ts"
 import { ActionMetrics } from "./runner/metrics.ts"
@@ -38,7 +38,7 @@ const CHANGES = 1_024
 /** Durable actions of the program: its own events, and the deliveries of all. */
 export class Actions extends Context.Service<
   Actions,
-  Operating & {
+  Commands & {
     /** Emits an event: it is stored when this succeeds, and reaches each action that subscribes to its type. */
     readonly emit: Emit
     /** Each change of a delivery's state that this process makes, from now on; a slow reader misses the oldest. */
@@ -117,7 +117,7 @@ const make = Effect.fnUntraced(function* ({
         })
   yield* Effect.forkScoped(Stream.runForEach(storage.newEvents, () => runner.wake))
   return Actions.of({
-    ...makeOperating(stores, written, registry, hub, runner.wake),
+    ...makeCommands(stores, written, registry, hub, runner.wake),
     emit: makeEmit(written, registry, runner.wake),
     changes: Stream.fromPubSub(hub),
   })

@@ -1,7 +1,7 @@
 import { Clock, Effect, PubSub } from "effect"
 import type { CANCELLABLE, RETRYABLE } from "./decisions.ts"
 import { isResolvable } from "./decisions.ts"
-import type { ListError, Look, Part } from "./queries.ts"
+import type { ListError, InternalQueries, Part } from "./queries.ts"
 import { shownId } from "./runner/job.ts"
 import { cancelMany, startManyAgain } from "./store/decide.ts"
 import { type DeliveryRow, type DeliveryState, readDeliveries } from "./store/views.ts"
@@ -13,7 +13,7 @@ const LIMIT = { usual: 500, most: 10_000 }
 const STEP = 200
 
 /** What operators can do with many deliveries at once, the oldest first. */
-export interface Many {
+export interface BulkCommands {
   /** Retries deliveries in these states, except those of unknown outcome. */
   readonly retryAll: (request: ManyRequest<(typeof RETRYABLE)[number]>) => Effect.Effect<ManyOutcome, ListError>
   /** Gives deliveries up that are in these states. */
@@ -31,11 +31,11 @@ interface Change {
 const RETRY: Change = { operation: "retry deliveries", to: "waiting", leaves: isResolvable, write: startManyAgain }
 const CANCEL: Change = { operation: "cancel deliveries", to: "cancelled", leaves: () => false, write: cancelMany }
 
-export const makeMany = (
-  parts: Look["parts"],
+export const makeBulkCommands = (
+  parts: InternalQueries["parts"],
   changes: PubSub.PubSub<DeliveryChange>,
   wake: Effect.Effect<void>,
-): Many => {
+): BulkCommands => {
   /** Changes those of a page that can be; answers how many. */
   const step = Effect.fnUntraced(function* (
     { store, filter }: Part,
@@ -63,26 +63,26 @@ export const makeMany = (
     }: ManyRequest<State>): Effect.fn.Return<ManyOutcome, ListError> {
       const most = Math.min(Math.max(limit, 1), LIMIT.most)
       let changed = 0
-      let looked = 0
+      let scanned = 0
       for (const part of yield* parts(request)) {
-        let { behind } = part
+        let { afterPk } = part
         while (true) {
           const size = Math.min(STEP, most - changed)
           // One more tells whether there are any behind.
           const rows = yield* part.store.read("list deliveries", (session) =>
-            readDeliveries(session, part.filter, behind, size + 1),
+            readDeliveries(session, part.filter, afterPk, size + 1),
           )
           if (size === 0 && rows.length > 0) {
-            return { changed, skipped: looked - changed, next: shownId(part.store.name, behind) }
+            return { changed, skipped: scanned - changed, next: shownId(part.store.name, afterPk) }
           }
           const page = rows.slice(0, size)
           changed += yield* step(part, page, change)
-          looked += page.length
+          scanned += page.length
           if (rows.length <= size) break
-          behind = page.at(-1)!.pk
+          afterPk = page.at(-1)!.pk
         }
       }
-      return { changed, skipped: looked - changed, next: null }
+      return { changed, skipped: scanned - changed, next: null }
     })
 
   return { retryAll: changeAll("Actions.retryAll", RETRY), cancelAll: changeAll("Actions.cancelAll", CANCEL) }

@@ -2,8 +2,8 @@ import { Clock, Effect, PubSub, Result, Schema } from "effect"
 import { CANCELLABLE, isCancellable, isResolvable, isRetryable, RETRYABLE } from "./decisions.ts"
 import { type DeliveryNotFound, DeliveryRefused, ResultInvalid } from "./error.ts"
 import { deliveryKey } from "./keys.ts"
-import { type Found, type Looking, makeLook, viewOf } from "./queries.ts"
-import { makeMany, type Many } from "./bulk-commands.ts"
+import { type Found, type Queries, makeQueries, viewOf } from "./queries.ts"
+import { makeBulkCommands, type BulkCommands } from "./bulk-commands.ts"
 import { payloadProblems } from "./payload-problems.ts"
 import type { Registry } from "./registry.ts"
 import { cancelDelivery, setResult, startAgain } from "./store/decide.ts"
@@ -16,7 +16,7 @@ import type { CallOutcome, DeliveryChange, DeliveryView } from "./views.ts"
 type Decision<E = never> = Effect.Effect<DeliveryView, DeliveryNotFound | DeliveryRefused | StoreFailed | E>
 
 /** What operators can see and do. */
-export interface Operating extends Looking, Many {
+export interface Commands extends Queries, BulkCommands {
   /** Runs a delivery again that is failed, parked or cancelled, with all its attempts; one that waits at once. */
   readonly retry: (id: string) => Decision
   /** Ends the wait of a delivery that is parked as `outcome_unknown`: its call counts as done, or as never sent. */
@@ -28,15 +28,15 @@ export interface Operating extends Looking, Many {
 const refuse = (id: string, reason: string) => new DeliveryRefused({ id, reason })
 
 /** @param wake makes the runner look for what may be run */
-export const makeOperating = (
+export const makeCommands = (
   stores: ReadonlyArray<Store>,
   written: Store,
   registry: Registry,
   changes: PubSub.PubSub<DeliveryChange>,
   wake: Effect.Effect<void>,
-): Operating => {
-  const { find, parts, ...looking } = makeLook(stores, written, registry)
-  const { get } = looking
+): Commands => {
+  const { find, parts, ...queries } = makeQueries(stores, written, registry)
+  const { get } = queries
 
   /** Decides about a delivery, if it is in one of these states, and tells it; answers it as it is then, or null. */
   const decide = Effect.fnUntraced(function* (
@@ -120,5 +120,5 @@ export const makeOperating = (
     return (yield* decide(found, "go on with a delivery", startAgain, ["parked"])) ?? (yield* get(id))
   })
 
-  return { ...looking, ...makeMany(parts, changes, wake), retry, resolve, cancel }
+  return { ...queries, ...makeBulkCommands(parts, changes, wake), retry, resolve, cancel }
 }

@@ -1,6 +1,6 @@
 import type { DeliveryState } from "./store/views.ts"
 
-type Standing = { readonly state: DeliveryState; readonly code: string | null }
+type Status = { readonly state: DeliveryState; readonly code: string | null }
 
 /** What can be run again: also what waits, at once. */
 export const RETRYABLE = ["failed", "parked", "cancelled", "waiting"] as const satisfies ReadonlyArray<DeliveryState>
@@ -9,10 +9,10 @@ export const RETRYABLE = ["failed", "parked", "cancelled", "waiting"] as const s
 export const CANCELLABLE = ["waiting", "failed", "parked"] as const satisfies ReadonlyArray<DeliveryState>
 
 /** Whether a delivery rests because nobody knows what came of its call. */
-export const isResolvable = ({ state, code }: Standing): boolean => state === "parked" && code === "outcome_unknown"
+export const isResolvable = ({ state, code }: Status): boolean => state === "parked" && code === "outcome_unknown"
 
 /** A run would only find again that the outcome of its call is not known. */
-export const isRetryable = (delivery: Standing): boolean =>
+export const isRetryable = (delivery: Status): boolean =>
   RETRYABLE.some((state) => state === delivery.state) && !isResolvable(delivery)
 
-export const isCancellable = ({ state }: Standing): boolean => CANCELLABLE.some((one) => one === state)
+export const isCancellable = ({ state }: Status): boolean => CANCELLABLE.some((one) => one === state)

@@ -26,7 +26,7 @@ const LIMIT = { usual: 100, most: 1_000 }
 export type ListError = ActionNotFound | InvalidCursor | StoreFailed
 
 /** What operators can see. */
-export interface Looking {
+export interface Queries {
   readonly list: (request?: DeliveriesRequest) => Effect.Effect<DeliveryPage, ListError>
   readonly get: (id: string) => Effect.Effect<DeliveryView, DeliveryNotFound | StoreFailed>
   /** How many deliveries a filter shows. Of an action's in one state and store no more than 10,000 are counted. */
@@ -51,11 +51,11 @@ export interface Found {
 export interface Part {
   readonly store: Store
   readonly filter: DeliveryFilter
-  readonly behind: number
+  readonly afterPk: number
 }
 
 /** What operators can see, and how it is looked for. */
-export interface Look extends Looking {
+export interface InternalQueries extends Queries {
   readonly find: (id: string) => Effect.Effect<Found, DeliveryNotFound | StoreFailed>
   readonly parts: (
     request: Omit<DeliveriesFilter, "state"> & {
@@ -91,7 +91,7 @@ const countsOf = (of: ReadonlyArray<Store>, states: ReadonlyArray<DeliveryState>
   )
 
 /** @param written the store that actions write, which holds the records of calls */
-export const makeLook = (stores: ReadonlyArray<Store>, written: Store, registry: Registry): Look => {
+export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, registry: Registry): InternalQueries => {
   const find = Effect.fnUntraced(function* (id: string) {
     const place = parseId(id)
     const store = stores.find(({ name }) => name === place?.store)
@@ -107,7 +107,7 @@ export const makeLook = (stores: ReadonlyArray<Store>, written: Store, registry:
     (kept) => [...new Set([...registry.actions.keys(), ...kept.flat().toSorted()])],
   )
 
-  const parts: Look["parts"] = Effect.fnUntraced(function* ({ states, action, store: only, after = null }) {
+  const parts: InternalQueries["parts"] = Effect.fnUntraced(function* ({ states, action, store: only, after = null }) {
     const among = stores.filter(({ name }) => only === undefined || name === only)
     if (among.length === 0) {
       const known = stores.map(({ name }) => name)
@@ -118,7 +118,7 @@ export const makeLook = (stores: ReadonlyArray<Store>, written: Store, registry:
     if (begin < 0 || (place === null && after !== null)) return yield* new InvalidCursor({ after: after! })
     const actions = yield* actionsIn(action, states)
     const filter = { ...(states === undefined ? {} : { states }), ...(actions === undefined ? {} : { actions }) }
-    return among.slice(begin).map((store) => ({ store, filter, behind: store.name === place?.store ? place.pk : 0 }))
+    return among.slice(begin).map((store) => ({ store, filter, afterPk: store.name === place?.store ? place.pk : 0 }))
   })
 
   /** The actions whose deliveries are meant; undefined where it makes no difference. */
@@ -141,12 +141,12 @@ export const makeLook = (stores: ReadonlyArray<Store>, written: Store, registry:
     const most = Math.min(Math.max(limit, 1), LIMIT.most)
     const found: Array<DeliveryView> = []
     // One more tells whether there are any behind.
-    for (const { store, filter, behind } of yield* parts({
+    for (const { store, filter, afterPk } of yield* parts({
       ...request,
       ...(state === undefined ? {} : { states: [state] }),
     })) {
       const rows = yield* store.read("list deliveries", (session) =>
-        readDeliveries(session, filter, behind, most + 1 - found.length),
+        readDeliveries(session, filter, afterPk, most + 1 - found.length),
       )
       found.push(...rows.map((row) => viewOf(store.name, row)))
       if (found.length > most) break

@@ -26,7 +26,7 @@ export class NetworkRow {
   /** How many invalidations were carried out. */
   invalidations: number
 
-  constructor(id: string, tuple: PipelineTuple) {
+  constructor(id: string, tuple: NetworkTuple) {
     const [epoch, deleted, leaseOwner, leaseUntil, mintedPrimary, mintedSecondary] = tuple
     const [, , , , , , checkpointPrimary, checkpointSecondary, checkpointAt, feedPosition] = tuple
     const [
@@ -71,7 +71,7 @@ export class NetworkRow {
   }
 
   /** What is stored of it, in the order of `PipelineTuple`. */
-  get values(): PipelineTuple {
+  get values(): NetworkTuple {
     return [
       this.epoch,
       this.deleted ? 1 : 0,
@@ -94,7 +94,7 @@ export class NetworkRow {
   }
 
   /** The row as its readers see it; null for a network that was deleted. */
-  get pipeline(): Pipeline | null {
+  get progress(): Pipeline | null {
     if (this.deleted) return null
     const { id: network, minted, checkpoint, checkpointAt, feedPosition, start, paused } = this
     return { network, minted, checkpoint, checkpointAt, feedPosition, start, paused }
@@ -213,7 +213,7 @@ export class NetworkRow {
   }
 
   /** The last step of an invalidation: back to `from`, but not behind the start. */
-  rewind(from: Cursor, journalDepth: number, now: number): Rewound & { readonly target: Cursor } {
+  finishRollback(from: Cursor, journalDepth: number, now: number): Rewound & { readonly target: Cursor } {
     const floor = this.#journalFrom(journalDepth)
     const gap = from.primary < floor ? this.highPrimary : null
     if (gap !== null) this.prunedPrimary = Math.max(this.prunedPrimary ?? floor, floor)
@@ -236,7 +236,7 @@ export class NetworkRow {
   }
 }
 
-export type PipelineTuple = readonly [
+export type NetworkTuple = readonly [
   epoch: number,
   deleted: number,
   leaseOwner: string | null,
@@ -263,7 +263,7 @@ const cursorOf = (primary: number | null, secondary: number | null): Cursor | nu
  * Ends what a pipeline's row tells of a network that is deleted, by its id. The row stays, for positions that never
  * restart; the next epoch keeps out an owner that still writes.
  */
-export const RESET_PIPELINE = `UPDATE pipelines SET epoch = epoch + 1, deleted = 1,
+export const RESET_NETWORK = `UPDATE pipelines SET epoch = epoch + 1, deleted = 1,
   minted_primary = NULL, minted_secondary = NULL, checkpoint_primary = NULL, checkpoint_secondary = NULL,
   checkpoint_at = 0, start_primary = NULL, start_secondary = NULL, high_primary = NULL, swept_primary = NULL,
   pruned_primary = NULL, paused = 0, invalidations = 0, lease_until = 0, lease_owner = NULL WHERE network = ?`

@@ -95,12 +95,12 @@ const apply = async <Manager extends EntityManager>(
   for (const { id, paused } of changes.pauseSinks ?? []) await em.nativeUpdate(SinkEntity, { id }, { paused })
   for (const { definition, revision, matchRevision, effectiveFrom } of changes.putMonitors ?? []) {
     const before = await em.findOne(MonitorEntity, { id: definition.id })
-    const goesOn = before?.matchRevision === matchRevision
-    if (before !== null && !goesOn) await dropHits(em, definition.id)
+    const isSameRevision = before?.matchRevision === matchRevision
+    if (before !== null && !isSameRevision) await dropHits(em, definition.id)
     // A batch that was minted since the change was made may have recorded it. One that was minted while the monitor was
     // off says nothing: what followed was missed.
     const recorded =
-      goesOn && effectiveFrom === null && definition.enabled && isEnabled(before.definition) ? before : null
+      isSameRevision && effectiveFrom === null && definition.enabled && isEnabled(before.definition) ? before : null
     await em.upsert(MonitorEntity, {
       id: definition.id,
       network: definition.network,

@@ -12,7 +12,7 @@ export const toInvalidation = (tuple: InvalidationTuple | undefined): Invalidati
 }
 
 /** A match that has not ended; `position` is its place in the feed, `kept…` the cursor of its emission's newest member. */
-export type StandingTuple = readonly [
+export type CanonicalTuple = readonly [
   pk: number,
   primary: number,
   secondary: number,
@@ -41,7 +41,7 @@ export const noStep = (network: NetworkRow): Step => ({
 })
 
 /** The cursor right behind another. */
-export const behind = ({ primary, secondary }: Cursor): Cursor => ({ primary, secondary: secondary + 1 })
+export const nextCursor = ({ primary, secondary }: Cursor): Cursor => ({ primary, secondary: secondary + 1 })
 
 /**
  * How far the steps of this process came, network by network, so that each need not begin at the proven point again. Kept
@@ -55,7 +55,7 @@ export class RetractProgress {
     const known = this.#reached.get(network.id)
     return known !== undefined && known.epoch === network.epoch && compareCursors(known.from, from) === 0
       ? known.next
-      : behind(from)
+      : nextCursor(from)
   }
 
   /** Keeps how far a step came; only once it is committed. */
@@ -67,7 +67,7 @@ export class RetractProgress {
 }
 
 /** Nothing may be rewound before everything behind has ended: the caller skipped a step. */
-export const stillStanding = (network: string): StorageError =>
+export const retractionIncomplete = (network: string): StorageError =>
   new StorageError({
     operation: "rewind",
     reason: `matches of network ${network} are still standing that its invalidation takes back`,

@@ -9,7 +9,7 @@ export type SweptTuple = readonly [...Place, over: number]
 /** What came of a look at the next rows. */
 export interface Swept {
   readonly over: ReadonlyArray<SweptTuple>
-  readonly looked: number
+  readonly scanned: number
   /** Whether no row is left behind these. */
   readonly atEnd: boolean
 }
@@ -36,6 +36,6 @@ export class Sweeps {
     const atEnd = found.length < limit
     if (atEnd && (sweep.kept <= limit || now - sweep.startedAt >= FULL_SWEEP_MS)) this.#sweeps.delete(network)
     else this.#sweeps.set(network, sweep)
-    return { over, looked: found.length, atEnd }
+    return { over, scanned: found.length, atEnd }
   }
 }

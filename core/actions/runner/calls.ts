@@ -17,11 +17,11 @@ export interface RunCalls {
 }
 
 /** How long a result is kept from getting lost while the database does not take it. */
-const untilTaken = Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced("1 second")]).pipe(
+const untilStored = Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced("1 second")]).pipe(
   Schedule.upTo({ duration: "30 seconds" }),
 )
 
-const passes = ({ failure }: StoreFailed): boolean => failure !== "refused"
+const isTransient = ({ failure }: StoreFailed): boolean => failure !== "refused"
 
 const unknownOutcome = (operation: string): Verdict => ({
   kind: "park",
@@ -66,7 +66,7 @@ export const makeCalls = (
         await work(session)
       })
       .pipe(
-        Effect.retry({ while: passes, schedule: untilTaken }),
+        Effect.retry({ while: isTransient, schedule: untilStored }),
         Effect.catch((failed) =>
           stop(
             failed.cause instanceof Overtaken ? { kind: "overtaken" } : { kind: "unstored", reason: failed.message },

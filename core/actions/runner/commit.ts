@@ -9,7 +9,7 @@ import type { Kind } from "../store/transactions.ts"
 import type { Executed } from "./execute.ts"
 import type { Job } from "./job.ts"
 
-const untilTaken = Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced("1 second")]).pipe(
+const untilStored = Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced("1 second")]).pipe(
   Schedule.upTo({ duration: "50 seconds" }),
 )
 
@@ -21,7 +21,7 @@ export const settleDelivery = (
 ): Effect.Effect<void, StoreFailed> =>
   store
     .write(operation, work)
-    .pipe(Effect.retry({ while: ({ failure }) => failure !== "refused", schedule: untilTaken }))
+    .pipe(Effect.retry({ while: ({ failure }) => failure !== "refused", schedule: untilStored }))
 
 /** A run that ended well, to be committed. */
 interface Ending extends Pick<Executed, "staging" | "emitted"> {

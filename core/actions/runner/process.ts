@@ -32,7 +32,7 @@ export interface Running extends Environment {
 /** What the runner has for those of its own. */
 export interface InRunner extends Running {
   /** Gives the place of a run to another delivery until its commit is over. */
-  readonly givingPlace: <A, E>(commit: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  readonly withoutSlot: <A, E>(commit: Effect.Effect<A, E>) => Effect.Effect<A, E>
 }
 
 const shortened = (text: string): string => (text.length > REASON ? `${text.slice(0, REASON)}…` : text)
@@ -43,7 +43,7 @@ const reasonOf = (cause: Cause.Cause<unknown>): string => {
 }
 
 /** How one run went: over, or to be run again with what is recorded by then. */
-type Went = { readonly over: RunOutcome } | { readonly again: string }
+type RunResult = { readonly over: RunOutcome } | { readonly again: string }
 
 /** Runs a claimed delivery to an end: handled, failed, parked, to be tried later, or given back when it is interrupted. */
 export const processJob = (job: Job, running: InRunner): Effect.Effect<void> =>
@@ -98,11 +98,11 @@ const runUntilOver = Effect.fnUntraced(function* (
 ): Effect.fn.Return<RunOutcome, StoreFailed> {
   let job = claimed
   for (let reruns = 0; ; reruns++) {
-    const went = yield* runOnce(job, action, subscribed, payload, running, restore)
-    if ("over" in went) return went.over
+    const result = yield* runOnce(job, action, subscribed, payload, running, restore)
+    if ("over" in result) return result.over
     running.metrics.ended(action.name, "conflict")
     if (reruns === RERUNS) {
-      return yield* endRetried(job, action, running, `it met other changes ${RERUNS} times: ${went.again}`)
+      return yield* endRetried(job, action, running, `it met other changes ${RERUNS} times: ${result.again}`)
     }
     const random = yield* Random.next
     const pause = yield* Effect.exit(restore(Effect.sleep(backoffMs(RERUN_MS, reruns + 1, random, null))))
@@ -125,7 +125,7 @@ const runOnce = Effect.fnUntraced(function* (
   payload: unknown,
   running: InRunner,
   restore: Restore,
-): Effect.fn.Return<Went, StoreFailed> {
+): Effect.fn.Return<RunResult, StoreFailed> {
   const done = yield* Effect.exit(restore(execute(job, action, subscription, payload, running)))
   if (Exit.isFailure(done)) {
     if (Cause.hasInterruptsOnly(done.cause)) return { over: yield* giveBack(job, running) }
@@ -147,7 +147,7 @@ const runOnce = Effect.fnUntraced(function* (
     if (Cause.hasInterruptsOnly(exit.cause)) return { over: yield* giveBack(job, running) }
     return yield* failedRun(job, action, running, exit.cause)
   }
-  const committed = yield* Effect.exit(running.givingPlace(commitRun(job, running.written, done.value)))
+  const committed = yield* Effect.exit(running.withoutSlot(commitRun(job, running.written, done.value)))
   if (Exit.isSuccess(committed)) {
     yield* running.changed(job, "succeeded", null)
     return { over: "succeeded" }
@@ -160,7 +160,7 @@ const notCommitted = Effect.fnUntraced(function* (
   action: Action,
   running: Running,
   cause: Cause.Cause<StoreFailed>,
-): Effect.fn.Return<Went, StoreFailed> {
+): Effect.fn.Return<RunResult, StoreFailed> {
   const failed = Cause.findErrorOption(cause)
   if (failed._tag === "None") return yield* failedRun(job, action, running, cause)
   const { failure, cause: thrown, reason } = failed.value

@@ -2,18 +2,18 @@ import { Clock, Effect } from "effect"
 import { isGone } from "../../storage/holder.ts"
 import { readsEncoding } from "../payload.ts"
 import type { Registry } from "../registry.ts"
-import { giveBackExpired, giveBackOf, holders } from "../store/claim.ts"
+import { releaseExpired, releaseHeldBy, holders } from "../store/claim.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
 import { readUnreadable, tryAgain } from "../store/unreadable.ts"
 
 /** Gives back what nobody works on any more: under leases that ran out, or held by processes that have ended. */
-export const giveBackLeft = Effect.fnUntraced(function* (store: Store): Effect.fn.Return<boolean, StoreFailed> {
+export const releaseAbandoned = Effect.fnUntraced(function* (store: Store): Effect.fn.Return<boolean, StoreFailed> {
   const now = yield* Clock.currentTimeMillis
   const gone = (yield* store.read("read holders", holders)).filter(isGone)
   const given = yield* store.write("give deliveries back", async (session) => {
-    const expired = await giveBackExpired(session, now)
-    return gone.length === 0 ? expired : expired + (await giveBackOf(session, gone, now))
+    const expired = await releaseExpired(session, now)
+    return gone.length === 0 ? expired : expired + (await releaseHeldBy(session, gone, now))
   })
   return given > 0
 })

@@ -9,7 +9,7 @@ import { type Backlog, exposeBacklog } from "./metrics.ts"
 import { type InRunner, processJob, type Running } from "./process.ts"
 import type { Job } from "./job.ts"
 import { makeSweep } from "./sweep.ts"
-import { giveBackLeft, tryUnreadableAgain } from "./recovery.ts"
+import { releaseAbandoned, tryUnreadableAgain } from "./recovery.ts"
 
 export interface RunnerOptions extends Running {
   /** Where events stand. */
@@ -35,7 +35,7 @@ const IDLE_MS = { least: 250, most: 1_000 }
 /** How long the runner waits for more room while most of it is taken, in ms: runs may take minutes. */
 const GATHER_MS = 50
 
-const UPKEEP_EVERY = "1 second"
+const RECOVERY_EVERY = "1 second"
 const UNREADABLE_EVERY = "1 minute"
 const BACKLOG_EVERY = "2 seconds"
 const SWEEP_EVERY = "10 seconds"
@@ -74,7 +74,7 @@ export const startRunner = Effect.fnUntraced(function* (
   }
   const inRunner: InRunner = {
     ...options,
-    givingPlace: (commit) =>
+    withoutSlot: (commit) =>
       Effect.suspend(() => {
         taken.places--
         wanted.openUnsafe()
@@ -130,7 +130,7 @@ export const startRunner = Effect.fnUntraced(function* (
 
   let backlog: Backlog = { waiting: 0, oldestSeconds: 0 }
   yield* exposeBacklog(() => backlog)
-  const lookAtBacklog = Effect.gen(function* () {
+  const measureBacklog = Effect.gen(function* () {
     const now = yield* Clock.currentTimeMillis
     const all = yield* Effect.forEach(stores, (store) =>
       store.read("read what waits", (session) => readBacklog(session)),
@@ -145,7 +145,7 @@ export const startRunner = Effect.fnUntraced(function* (
       [
         persistently("run actions")(work),
         persistently("give deliveries of ended runners back")(
-          Effect.andThen(forAll(giveBackLeft), Effect.sleep(UPKEEP_EVERY)),
+          Effect.andThen(forAll(releaseAbandoned), Effect.sleep(RECOVERY_EVERY)),
         ),
         persistently("try unreadable payloads again")(
           Effect.andThen(
@@ -157,7 +157,7 @@ export const startRunner = Effect.fnUntraced(function* (
           const sweep = makeSweep(store, written, options.retentionMs)
           return persistently("remove events that are over")(Effect.andThen(sweep, Effect.sleep(SWEEP_EVERY)))
         }),
-        persistently("look at what waits for actions")(Effect.andThen(lookAtBacklog, Effect.sleep(BACKLOG_EVERY))),
+        persistently("look at what waits for actions")(Effect.andThen(measureBacklog, Effect.sleep(BACKLOG_EVERY))),
       ],
       { concurrency: "unbounded", discard: true },
     ),

@@ -2,7 +2,7 @@ import { Clock, Effect } from "effect"
 import { deliveryKey } from "../keys.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
-import { forget, type Over, readOldEvents, readSucceeded, removeEvents } from "../store/sweep.ts"
+import { forget, type Settled, readOldEvents, readSucceeded, removeEvents } from "../store/sweep.ts"
 
 /** Rows that one step may touch, which keeps it to a few ms. */
 const STEP = 200
@@ -15,7 +15,7 @@ const STEP = 200
 export const makeSweep = (store: Store, written: Store, retentionMs: number): Effect.Effect<void, StoreFailed> => {
   let seen = 0
 
-  const forgetRecords = (over: ReadonlyArray<Over>) => {
+  const forgetRecords = (over: ReadonlyArray<Settled>) => {
     if (over.length === 0) return Effect.void
     const keys = over.map((one) => deliveryKey(store.name, one))
     const subjects = over.map(({ matchId }, i) => matchId ?? keys[i]!)

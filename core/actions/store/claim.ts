@@ -134,7 +134,7 @@ export const takeNumbers = async (
 }
 
 /** Gives back what is held under leases that ran out; answers how many. */
-export const giveBackExpired = (session: Session, now: number): Promise<number> =>
+export const releaseExpired = (session: Session, now: number): Promise<number> =>
   session.run(
     `update blockwatcher_action_deliveries set state = 'waiting', due = ?, holder = null, lease_until = null
       where state = 'running' and lease_until <= ?`,
@@ -150,7 +150,7 @@ export const holders = async (session: Session): Promise<ReadonlyArray<string>> 
 }
 
 /** Gives back what some hold; answers how many. */
-export const giveBackOf = (session: Session, gone: ReadonlyArray<string>, now: number): Promise<number> =>
+export const releaseHeldBy = (session: Session, gone: ReadonlyArray<string>, now: number): Promise<number> =>
   session.run(
     `update blockwatcher_action_deliveries set state = 'waiting', due = ?, holder = null, lease_until = null
       where state = 'running' and holder in ${places(1, gone.length)}`,

@@ -31,10 +31,19 @@ const conflicts = new Set([
 ])
 const locks = ["SQLITE_BUSY", "SQLITE_LOCKED"]
 // What may pass by itself: a full or failing disk, a server that is away, shuts down, or has no connection left.
-const passing = ["SQLITE_FULL", "SQLITE_IOERR", "SQLITE_READONLY", "SQLITE_CANTOPEN", "SQLITE_NOMEM", "53", "57", "58"]
+const transient = [
+  "SQLITE_FULL",
+  "SQLITE_IOERR",
+  "SQLITE_READONLY",
+  "SQLITE_CANTOPEN",
+  "SQLITE_NOMEM",
+  "53",
+  "57",
+  "58",
+]
 const lost = ["08", "25P03", "25P04", "ECONN", "EPIPE", "ETIMEDOUT", "EHOSTUNREACH", "ENETUNREACH", "ENOTFOUND", "EAI_"]
 // The driver has no codes for these.
-const lostInWords = /^(Connection terminated|Client (has encountered|was closed)|timeout expired|Cannot use a pool)/
+const lostMessage = /^(Connection terminated|Client (has encountered|was closed)|timeout expired|Cannot use a pool)/
 
 const codeOf = (cause: unknown): string =>
   typeof cause === "object" && cause !== null && "code" in cause && typeof cause.code === "string" ? cause.code : ""
@@ -47,8 +56,8 @@ const failureOf = (cause: unknown): Failure => {
   const code = codeOf(cause)
   if (conflicts.has(code)) return "conflict"
   if (beginsWith(code, locks)) return "locked"
-  if (beginsWith(code, passing) || beginsWith(code, lost)) return "away"
-  return cause instanceof Error && lostInWords.test(cause.message) ? "away" : "refused"
+  if (beginsWith(code, transient) || beginsWith(code, lost)) return "away"
+  return cause instanceof Error && lostMessage.test(cause.message) ? "away" : "refused"
 }
 
 /** What was thrown in the course of an operation, said in one line. */

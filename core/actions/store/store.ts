@@ -14,7 +14,7 @@ export interface Store extends Transactions {
   /** The property that names whom an entity belongs to. */
   readonly tenantProperty: string
   /** As `write`, but apart from what is written there, where the database has more than one writer. */
-  readonly writeBeside: Transactions["write"]
+  readonly writeInParallel: Transactions["write"]
 }
 
 /** Starts the writing of a store, until the scope closes. */
@@ -28,6 +28,6 @@ export const makeStore = (parts: {
     const { name, database } = parts
     const sessions = sessionsOf(parts.orm, database)
     const transactions = yield* makeTransactions(name, database, sessions)
-    const beside = database === "postgres" ? yield* makeTransactions(name, database, sessions) : transactions
-    return { ...parts, ...transactions, writeBeside: beside.write }
+    const parallel = database === "postgres" ? yield* makeTransactions(name, database, sessions) : transactions
+    return { ...parts, ...transactions, writeInParallel: parallel.write }
   })

@@ -2,7 +2,7 @@ import type { DeliveryName } from "../keys.ts"
 import { places, type Session } from "./session.ts"
 
 /** A delivery that is over. */
-export interface Over extends DeliveryName {
+export interface Settled extends DeliveryName {
   readonly matchId: string | null
 }
 
@@ -17,7 +17,7 @@ export const readSucceeded = async (
   after: number,
   before: number,
   limit: number,
-): Promise<{ readonly over: ReadonlyArray<Over>; readonly last: number; readonly more: boolean }> => {
+): Promise<{ readonly over: ReadonlyArray<Settled>; readonly last: number; readonly more: boolean }> => {
   const rows = await session.all<Row>(
     `select d.pk, d.action, d.state, d.created_at, d.settled_at, e.id as event, e.match_id
       from blockwatcher_action_deliveries d join blockwatcher_events e on e.seq = d.event_seq
@@ -56,7 +56,7 @@ export const readOldEvents = async (
   session: Session,
   before: number,
   limit: number,
-): Promise<{ readonly seqs: ReadonlyArray<number>; readonly over: ReadonlyArray<Over> }> => {
+): Promise<{ readonly seqs: ReadonlyArray<number>; readonly over: ReadonlyArray<Settled> }> => {
   const rows = await session.all<Row>(
     `select e.seq, e.id from blockwatcher_events e where e.network is null and e.created_at < ? and not exists (
         select 1 from blockwatcher_action_deliveries d

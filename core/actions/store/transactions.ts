@@ -76,10 +76,10 @@ export const makeTransactions = Effect.fnUntraced(function* (
     }
   }
 
-  const runGroup = async (session: Session, works: ReadonlyArray<Queued<Write>>, onTry: () => void) => {
+  const runGroup = async (session: Session, writes: ReadonlyArray<Queued<Write>>, onTry: () => void) => {
     const until = performance.now() + GROUP_MS[database]
     const kinds = Map.groupBy(
-      works.filter(({ write, abandoned }) => write.kind !== null && !abandoned).map(({ write }) => write),
+      writes.filter(({ write, abandoned }) => write.kind !== null && !abandoned).map(({ write }) => write),
       ({ kind }) => kind!,
     )
     const refused = new Map<unknown, unknown>()
@@ -90,13 +90,13 @@ export const makeTransactions = Effect.fnUntraced(function* (
     const exits: Array<Exit.Exit<unknown, StoreFailed>> = []
     const done = new Set<Write>()
     let savepoints = 0
-    for (const { write, abandoned } of works) {
+    for (const { write, abandoned } of writes) {
       onTry()
       if (abandoned) exits.push(Exit.void)
       else if (refused.has(write.item)) exits.push(failed(write, refused.get(write.item)))
       else {
         // The transaction is taken back with its only work.
-        const alone = works.length === 1
+        const alone = writes.length === 1
         const exit = alone
           ? Exit.succeed(await write.work(session))
           : await inSavepoint(session, write, `work_${savepoints++}`)
@@ -114,10 +114,10 @@ export const makeTransactions = Effect.fnUntraced(function* (
     return exits
   }
 
-  const attempt = async (works: ReadonlyArray<Queued<Write>>): Promise<Attempt> => {
+  const attempt = async (writes: ReadonlyArray<Queued<Write>>): Promise<Attempt> => {
     let tried = 0
     try {
-      const exits = await sessions.transaction((session) => runGroup(session, works, () => tried++))
+      const exits = await sessions.transaction((session) => runGroup(session, writes, () => tried++))
       return { committed: true, exits }
     } catch (cause) {
       return { committed: false, tried, cause }

@@ -40,7 +40,7 @@ const isOneOf = (code: string, prefixes: ReadonlyArray<string>): boolean => pref
 const losses = ["0800", "57P01", "57P02", "57P03", "57P05", "25P03", "25P04"]
 // What may pass without a change of ours: no room (disk, memory, connections), a lock that was not to be had, a statement
 // that was cancelled, a standby that is not promoted yet, a failing disk.
-const passing = [...losses, "53", "55P03", "57014", "25006", "40", "58030"]
+const transient = [...losses, "53", "55P03", "57014", "25006", "40", "58030"]
 // The driver has no codes for these.
 const driverLoss =
   /^(Connection terminated|Client (has encountered|was closed)|timeout exceeded|timeout expired|Cannot use a pool|no answer)/
@@ -60,5 +60,5 @@ export const classify = (operation: string, failed: QueryFailed): StorageError =
   new StorageError({
     operation,
     reason: failed.reason,
-    retryable: failed.lost || isOneOf(failed.code, passing),
+    retryable: failed.lost || isOneOf(failed.code, transient),
   })

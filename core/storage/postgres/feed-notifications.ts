@@ -14,21 +14,21 @@ const PING = "3 seconds"
 const notify = `SELECT pg_notify($1, $2)`
 
 /** The newest position of a network's feed. */
-interface Grown {
+interface FeedPosition {
   readonly network: string
   readonly position: number
 }
 
 /** What commits of any process add to the feeds, told over a connection of its own. It may leave some out. */
-export interface Growth {
+export interface FeedNotifications {
   /** Tells everyone, this process too, how far the feed of a network grew. */
-  readonly tell: (grown: Grown) => void
-  readonly told: Stream.Stream<Grown>
+  readonly publish: (grown: FeedPosition) => void
+  readonly positions: Stream.Stream<FeedPosition>
 }
 
-const write = ({ network, position }: Grown): string => `${position} ${network}`
+const write = ({ network, position }: FeedPosition): string => `${position} ${network}`
 
-const read = (payload: string): Grown => {
+const read = (payload: string): FeedPosition => {
   const space = payload.indexOf(" ")
   return { position: Number(payload.slice(0, space)), network: payload.slice(space + 1) }
 }
@@ -37,12 +37,12 @@ const read = (payload: string): Grown => {
  * Starts to listen, for the life of the scope. What is told is sent after the commit and not by it: a transaction that
  * notifies holds back every other that does until it is on disk.
  */
-export const makeGrowth = Effect.fn("Storage.growth")(function* ({
+export const makeFeedNotifications = Effect.fn("Storage.growth")(function* ({
   pool,
   url,
-}: Opened): Effect.fn.Return<Growth, never, Scope.Scope> {
-  const hub = yield* PubSub.sliding<Grown>(KEPT)
-  const grown = yield* Queue.sliding<Grown>(KEPT)
+}: Opened): Effect.fn.Return<FeedNotifications, never, Scope.Scope> {
+  const hub = yield* PubSub.sliding<FeedPosition>(KEPT)
+  const grown = yield* Queue.sliding<FeedPosition>(KEPT)
 
   const connect = Effect.gen(function* () {
     const lost = yield* Deferred.make<never, QueryFailed>()
@@ -91,7 +91,7 @@ export const makeGrowth = Effect.fn("Storage.growth")(function* ({
   )
 
   return {
-    tell: (one) => void Queue.offerUnsafe(grown, one),
-    told: Stream.fromPubSub(hub),
+    publish: (one) => void Queue.offerUnsafe(grown, one),
+    positions: Stream.fromPubSub(hub),
   }
 })

@@ -1,9 +1,9 @@
 import { Effect } from "effect"
-import { NetworkRow, type PipelineTuple } from "../network-row.ts"
+import { NetworkRow, type NetworkTuple } from "../network-row.ts"
 import type { Session } from "./connection.ts"
 import type { QueryFailed } from "./error.ts"
 import type { NumberName, Numbers } from "./queries/numbers.ts"
-import { pipelineColumns, sql } from "./queries/sql.ts"
+import { networkColumns, sql } from "./queries/sql.ts"
 
 /** What the writes of one transaction share: the network's row, locked and written back once, and its session. */
 export interface Group {
@@ -26,11 +26,11 @@ const literal = (value: string | number | null): string => {
 // Both ends of a transaction are written out, without parameters: several statements then go in one message.
 
 const lockSql = (id: string): string =>
-  `SELECT ${pipelineColumns}
+  `SELECT ${networkColumns}
     FROM pipelines WHERE network = ${literal(id)} FOR UPDATE`
 
 const updateSql = (network: NetworkRow): string =>
-  `UPDATE pipelines SET (${pipelineColumns}) = (${network.values.map(literal).join(", ")})
+  `UPDATE pipelines SET (${networkColumns}) = (${network.values.map(literal).join(", ")})
     WHERE network = ${literal(network.id)}`
 
 /**
@@ -43,10 +43,10 @@ export const beginGroup = Effect.fnUntraced(function* (
   id: string,
   make: boolean,
 ): Effect.fn.Return<Group | undefined, QueryFailed> {
-  let [tuple] = yield* session.say<PipelineTuple>("BEGIN ISOLATION LEVEL READ COMMITTED", lockSql(id))
+  let [tuple] = yield* session.say<NetworkTuple>("BEGIN ISOLATION LEVEL READ COMMITTED", lockSql(id))
   if (tuple === undefined && make) {
     yield* session.run(sql.insertNetwork, [id])
-    ;[tuple] = yield* session.say<PipelineTuple>(lockSql(id))
+    ;[tuple] = yield* session.say<NetworkTuple>(lockSql(id))
   }
   if (tuple === undefined) return undefined
   return {

@@ -8,16 +8,16 @@ import {
   countLettersBetween,
   discard,
   isRetractionOwed,
-  offerRetractions,
   readDeadLetter,
   readDeadLetterCounts,
   readDeadLetters,
   readDeadRetractions,
   replayed,
+  requeueDeadRetractions,
 } from "./queries/dead-letters.ts"
 import { emitOwed } from "./queries/events.ts"
 import { readFeedPage, readFeedStates } from "./queries/feed.ts"
-import { makeGrowth } from "./feed-notifications.ts"
+import { makeFeedNotifications } from "./feed-notifications.ts"
 import { claim, renew } from "./queries/leases.ts"
 import { changeStart, mint, mintLate } from "./queries/mint.ts"
 import { makeNumbers } from "./queries/numbers.ts"
@@ -26,19 +26,19 @@ import { open } from "./open.ts"
 import { openOrm } from "./orm.ts"
 import { makePrune } from "./queries/prune.ts"
 import { makeResources, RESOURCES, versionIn } from "../resources.ts"
-import { lockPipelines, networksOf, releaseRows, removeNetwork } from "./queries/remove.ts"
-import { rewind } from "./queries/rollback.ts"
+import { lockNetworks, networksOf, releaseRows, removeNetwork } from "./queries/remove.ts"
+import { finishRollback } from "./queries/rollback.ts"
 import {
   countOwed,
   readAnchors,
   readPayloads,
   readBacklogs,
   readMatchState,
-  readOldestOwed,
+  readOldestUndelivered,
   readOpenSlots,
-  readOwed,
-  readOwedSinks,
-  readPipeline,
+  readUndelivered,
+  readBacklogSinks,
+  readProgress,
   readRecords,
 } from "./queries/rows.ts"
 import { settle } from "./queries/settle.ts"
@@ -64,7 +64,7 @@ const release = async (em: EntityManager, changes: ResourceChanges, now: number)
     ...deleteNetworks,
     ...(monitors.length > 0 ? await networksOf(em, monitors) : []),
   ]
-  const locked = await lockPipelines(em, discard.length > 0 ? "all" : new Set(named))
+  const locked = await lockNetworks(em, discard.length > 0 ? "all" : new Set(named))
   for (const by of discard) await releaseRows(em, locked, by, now)
 }
 
@@ -76,9 +76,9 @@ const make = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Storage["Service"], OpenError, Scope.Scope> {
   const opened = yield* open(url)
   const connection = makeConnection(opened)
-  const growth = yield* makeGrowth(opened)
+  const growth = yield* makeFeedNotifications(opened)
   const newEvents = yield* PubSub.sliding<void>(1)
-  const { write, writeAs } = yield* makeWriter(connection, makeNumbers(), growth.tell, () => {
+  const { write, writeAs } = yield* makeWriter(connection, makeNumbers(), growth.publish, () => {
     PubSub.publishUnsafe(newEvents, undefined)
   })
   const { read } = connection
@@ -122,15 +122,15 @@ const make = Effect.fnUntraced(function* (
         Effect.map((step) => remember(owner.network, step)),
       ),
     rewind: (owner, journalDepth) =>
-      at((now) => writeAs("rewind", owner, (group) => rewind(group, journalDepth, now))).pipe(
+      at((now) => writeAs("rewind", owner, (group) => finishRollback(group, journalDepth, now))).pipe(
         Effect.flatMap((result) => result),
       ),
 
-    pipeline: (network) => read("pipeline", (session) => readPipeline(session, network)),
-    owed: (network, sink, page) => read("owed", (session) => readOwed(session, network, sink, page)),
+    pipeline: (network) => read("pipeline", (session) => readProgress(session, network)),
+    owed: (network, sink, page) => read("owed", (session) => readUndelivered(session, network, sink, page)),
     openSlots: (network) => read("openSlots", (session) => readOpenSlots(session, network)),
-    owedSinks: (network) => read("owedSinks", (session) => readOwedSinks(session, network)),
-    oldestOwed: (network, sink) => read("oldestOwed", (session) => readOldestOwed(session, network, sink)),
+    owedSinks: (network) => read("owedSinks", (session) => readBacklogSinks(session, network)),
+    oldestOwed: (network, sink) => read("oldestOwed", (session) => readOldestUndelivered(session, network, sink)),
     countOwed: (network, sink, page) => read("countOwed", (session) => countOwed(session, network, sink, page)),
     debts: (by) => read("debts", (session) => readBacklogs(session, by)),
     payloads: (network, from, to) => read("payloads", (session) => readPayloads(session, network, from, to)),
@@ -143,7 +143,7 @@ const make = Effect.fnUntraced(function* (
     matchState: (matchId) => read("matchState", (session) => readMatchState(session, matchId)),
 
     feedPage: (page) => read("feedPage", (session) => readFeedPage(session, page)),
-    feedGrowth: growth.told,
+    feedGrowth: growth.positions,
     feedStates: (network) => read("feedStates", (session) => readFeedStates(session, network)),
 
     deadLetters: (filter, page) => read("deadLetters", (session) => readDeadLetters(session, filter, page)),
@@ -159,7 +159,7 @@ const make = Effect.fnUntraced(function* (
       at((now) => writeAs("replayed", owner, (group) => replayed(group, outcome, terms, now))),
     discard: (owner, seqs) => at((now) => writeAs("discard", owner, (group) => discard(group, seqs, now))),
     offerRetractions: (owner, sink, limit) =>
-      writeAs("offerRetractions", owner, (group) => offerRetractions(group, sink, limit), once),
+      writeAs("offerRetractions", owner, (group) => requeueDeadRetractions(group, sink, limit), once),
   })
 })
 

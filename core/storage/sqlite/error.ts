@@ -15,7 +15,7 @@ export const reasonOf = (cause: unknown): string => {
 }
 
 // What may pass without a change of ours: no space, a failing or absent disk, no memory.
-const passing = [
+const transient = [
   "SQLITE_FULL",
   "SQLITE_IOERR",
   "SQLITE_READONLY",
@@ -33,7 +33,7 @@ export const isLock = (cause: unknown): boolean => isOneOf(codeOf(cause), locks)
 export const classify = (operation: string, cause: unknown): StorageError | Locked =>
   isLock(cause)
     ? new Locked({ reason: reasonOf(cause) })
-    : new StorageError({ operation, reason: reasonOf(cause), retryable: isOneOf(codeOf(cause), passing) })
+    : new StorageError({ operation, reason: reasonOf(cause), retryable: isOneOf(codeOf(cause), transient) })
 
 const backoff = Schedule.min([Schedule.exponential("1 millis"), Schedule.spaced("40 millis")]).pipe(
   Schedule.jittered,

@@ -1,4 +1,4 @@
-import { NetworkRow, type PipelineTuple } from "../network-row.ts"
+import { NetworkRow, type NetworkTuple } from "../network-row.ts"
 import { type Native, rows } from "./native.ts"
 import { sql } from "./queries/sql.ts"
 
@@ -19,7 +19,7 @@ export interface Group {
 
 /** Prepares the statements and answers a maker of groups. */
 export const makeGroups = (native: Native): (() => Group) => {
-  const read = rows<PipelineTuple>(native, sql.network)
+  const read = rows<NetworkTuple>(native, sql.network)
   const insert = native.prepare(sql.insertNetwork)
   const update = native.prepare(sql.updateNetwork)
   const readCounter = rows<readonly [number]>(native, sql.counter)

@@ -11,11 +11,11 @@ import { rows } from "./native.ts"
 import { makePrune } from "./queries/prune.ts"
 import { releaseRows, removeNetwork } from "./queries/remove.ts"
 import { makeResources, RESOURCES, versionIn } from "../resources.ts"
-import { makeRewind } from "./queries/rollback.ts"
+import { makeFinishRollback } from "./queries/rollback.ts"
 import { makeRowReads } from "./queries/rows.ts"
 import { makeSettle } from "./queries/settle.ts"
 import { sql } from "./queries/sql.ts"
-import { makeOwedEvents } from "./queries/outbox-backlog.ts"
+import { makeOutboxBacklog } from "./queries/outbox-backlog.ts"
 import { makeInvalidationRead, makeRetract } from "./queries/retract.ts"
 import { makeWriter } from "./writer.ts"
 
@@ -43,14 +43,14 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
   const prune = makePrune(native)
   const invalidation = makeInvalidationRead(native)
   const { invalidate, retract, remember } = makeRetract(native)
-  const rewind = makeRewind(native)
+  const finishRollback = makeFinishRollback(native)
   const reads = makeRowReads(native)
   const existing = native.prepare(sql.exists)
   const exists = (network: string): boolean => existing.get(network) !== undefined
   const feed = makeFeedReads(native)
   const deadLetters = makeDeadLetterReads(native)
   const letters = makeDeadLetterWrites(native)
-  const { emitOwed } = makeOwedEvents(native)
+  const { emitOwed } = makeOutboxBacklog(native)
 
   return Storage.of({
     database: "sqlite",
@@ -87,17 +87,17 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
         Effect.map((step) => remember(owner.network, step)),
       ),
     rewind: (owner, journalDepth) =>
-      at((now) => writeAs("rewind", owner, (_, network) => rewind(network, journalDepth, now))).pipe(
+      at((now) => writeAs("rewind", owner, (_, network) => finishRollback(network, journalDepth, now))).pipe(
         Effect.flatMap(Effect.fromResult),
       ),
 
-    pipeline: (network) => run("pipeline", () => reads.pipeline(network)),
+    pipeline: (network) => run("pipeline", () => reads.progress(network)),
     owed: (network, sink, page) => run("owed", () => reads.owed(network, sink, page)),
     openSlots: (network) => run("openSlots", () => reads.openSlots(network)),
     owedSinks: (network) => run("owedSinks", () => reads.owedSinks(network)),
     oldestOwed: (network, sink) => run("oldestOwed", () => reads.oldestOwed(network, sink)),
     countOwed: (network, sink, page) => run("countOwed", () => reads.countOwed(network, sink, page)),
-    debts: (by) => run("debts", () => reads.debts(by)),
+    debts: (by) => run("debts", () => reads.backlogs(by)),
     payloads: (network, from, to) => run("payloads", () => reads.payloads(network, from, to)),
     anchors: (network, atOrBefore, limit) => run("anchors", () => reads.anchors(network, atOrBefore, limit)),
     records: (network, page) => run("records", () => reads.records(network, page)),
@@ -126,7 +126,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     discard: (owner, seqs) =>
       at((now) => writeAs("discard", owner, (_, network) => letters.discard(network, seqs, now))),
     offerRetractions: (owner, sink, limit) =>
-      writeAs("offerRetractions", owner, (_, network) => letters.offerRetractions(network, sink, limit)),
+      writeAs("offerRetractions", owner, (_, network) => letters.requeueDeadRetractions(network, sink, limit)),
   })
 })
 

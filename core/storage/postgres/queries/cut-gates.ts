@@ -13,7 +13,7 @@ export const cutGates = Effect.fnUntraced(function* (
   { primary, secondary }: Cursor,
   limit: number,
 ): Effect.fn.Return<number, QueryFailed> {
-  const removed = yield* session.run(sql.deleteHitsBehind, [network.id, primary, secondary, limit])
+  const removed = yield* session.run(sql.deleteHitsAfter, [network.id, primary, secondary, limit])
   if (removed === limit) return removed
   const survivors = yield* session.all<readonly [pk: number, present: number]>(sql.survivors, [
     network.id,

@@ -7,7 +7,7 @@ import { type DeadLetterTuple, filterParts, filterValues, toDeadLetterRow } from
 import { type DeliveryTuple, toDeliveryRow } from "../../tuples/delivery.ts"
 import type { Session } from "../connection.ts"
 import type { QueryFailed } from "../error.ts"
-import { emitLetter } from "./events.ts"
+import { emitDeadLetter } from "./events.ts"
 import type { Group } from "../group.ts"
 import { deadLetterCountSql, deadLettersSql, lettersBetweenSql, sql } from "./sql.ts"
 import { storable } from "../text.ts"
@@ -94,7 +94,7 @@ export const replayed = Effect.fnUntraced(function* (
   now: number,
 ): Effect.fn.Return<boolean, QueryFailed> {
   const { session, network } = group
-  if (terms !== undefined && !(yield* emitLetter(group, seq, terms, now))) return false
+  if (terms !== undefined && !(yield* emitDeadLetter(group, seq, terms, now))) return false
   const rows =
     state === "delivered"
       ? yield* session.run(sql.replayDelivered, [attempts, now, seq, network.id])
@@ -110,12 +110,12 @@ export const discard = (
 ): Effect.Effect<number, QueryFailed> => session.run(sql.discard, [now, seqs, network.id])
 
 /** Owes retractions again that died at a sink, in the order of dying; answers them. */
-export const offerRetractions = Effect.fnUntraced(function* (
+export const requeueDeadRetractions = Effect.fnUntraced(function* (
   { session, network }: Group,
   sink: string,
   limit: number,
 ): Effect.fn.Return<ReadonlyArray<DeliveryRow>, QueryFailed> {
-  const found = yield* session.all<DeliveryTuple>(sql.unheardRetractions, [network.id, sink, limit])
-  if (found.length > 0) yield* session.run(sql.offerRetractions, [found.map(([seq]) => seq)])
+  const found = yield* session.all<DeliveryTuple>(sql.requeueableRetractions, [network.id, sink, limit])
+  if (found.length > 0) yield* session.run(sql.requeueDeadRetractions, [found.map(([seq]) => seq)])
   return found.map(toDeliveryRow(network.id, sink))
 })

@@ -66,7 +66,7 @@ export const emitOwed = Effect.fnUntraced(function* (
 })
 
 /** Makes an event of a dead letter of the sink `actions` whose match stands; false if it is none. */
-export const emitLetter = Effect.fnUntraced(function* (
+export const emitDeadLetter = Effect.fnUntraced(function* (
   group: Group,
   seq: number,
   terms: EventTerms,

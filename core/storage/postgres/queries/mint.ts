@@ -28,9 +28,9 @@ const anyStored = (
 const lives = Effect.fnUntraced(function* (
   { session, network }: Group,
   matches: ReadonlyArray<NewMatch>,
-  look: boolean,
+  mayExist: boolean,
 ): Effect.fn.Return<ReadonlyMap<NewMatch, number>, QueryFailed> {
-  if (!look) return new Map(matches.map((match) => [match, network.firstLife(match.cursor)]))
+  if (!mayExist) return new Map(matches.map((match) => [match, network.firstLife(match.cursor)]))
   const newest = yield* session.all<readonly [place: number, life: number, ended: number]>(sql.newestLives, [
     network.id,
     matches.map(({ cursor }) => cursor.primary),
@@ -51,17 +51,17 @@ const lives = Effect.fnUntraced(function* (
 interface Terms extends RowTerms {
   readonly late: boolean
   /** Whether matches may be stored already, so that each must be looked up. */
-  readonly look: boolean
+  readonly mayExist: boolean
 }
 
 /** What is minted of a batch: of each match once, those that open a life and pass their gate. */
 const toMint = Effect.fnUntraced(function* (
   group: Group,
   matches: ReadonlyArray<NewMatch>,
-  { late, look }: Terms,
+  { late, mayExist }: Terms,
 ): Effect.fn.Return<ReadonlyArray<Emission>, QueryFailed> {
   const batch = distinct(matches)
-  const opened = yield* lives(group, batch, look)
+  const opened = yield* lives(group, batch, mayExist)
   const units = yield* passGates(group, batch, (match) => opened.has(match))
   const present = new Set(batch)
   const held = units.flat().filter((match) => !present.has(match))
@@ -172,8 +172,8 @@ export const mint = Effect.fnUntraced(function* (
     ])
   }
   yield* keepRecords(group, input)
-  const look = yield* anyStored(group, input.matches)
-  const minted = yield* insert(group, input.matches, { ...input, late: false, look }, now)
+  const mayExist = yield* anyStored(group, input.matches)
+  const minted = yield* insert(group, input.matches, { ...input, late: false, mayExist }, now)
   network.advanceMinted(input.upTo)
   if (input.checkpoint !== null) network.advanceCheckpoint(input.checkpoint, now)
   return minted
@@ -207,6 +207,6 @@ export const mintLate = Effect.fnUntraced(function* (
   const isProven = ({ cursor, hash }: { readonly cursor: Cursor; readonly hash: string }) =>
     recorded.get(cursor.primary) === hash
   yield* keepRecords(group, { records: records.filter(isProven) })
-  const terms = { ...input, late: true, offer: new Map(), durable: new Set<string>(), look: true }
+  const terms = { ...input, late: true, offer: new Map(), durable: new Set<string>(), mayExist: true }
   return yield* insert(group, matches.filter(isProven), terms, now)
 })

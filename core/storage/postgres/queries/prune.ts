@@ -105,7 +105,7 @@ export const makePrune = () => {
     const bound = network.checkpoint.primary - input.journalDepth
     const swept = yield* sweepDeliveries(group, bound, input.limit, now)
     const upTo = network.feedPosition - input.feedRetention
-    let left = input.limit - swept.looked
+    let left = input.limit - swept.scanned
     let removed = swept.over.length
     const remove = (count: number) => {
       left -= count

@@ -1,6 +1,6 @@
 import type { EntityManager, QueryResult } from "@mikro-orm/postgresql"
 import { openEvents } from "../../events.ts"
-import { RESET_PIPELINE } from "../../network-row.ts"
+import { RESET_NETWORK } from "../../network-row.ts"
 import { letterKinds } from "../../tuples/dead-letter.ts"
 
 type Bound = string | number
@@ -20,7 +20,7 @@ const all = (em: EntityManager, statement: string, values: ReadonlyArray<Bound>)
  * Locks the rows of pipelines, so that their writers wait: those named, or all. In the order of their names, as everyone
  * does who locks several.
  */
-export const lockPipelines = async (
+export const lockNetworks = async (
   em: EntityManager,
   networks: ReadonlySet<string> | "all",
 ): Promise<ReadonlyArray<string>> => {
@@ -88,13 +88,13 @@ export const removeNetwork = async (em: EntityManager, network: string): Promise
   await run(em, `DELETE FROM anchors WHERE network = ?`, [network])
   await run(em, `DELETE FROM invalidations WHERE network = ?`, [network])
   await run(em, `DELETE FROM feed_trims WHERE network = ?`, [network])
-  await run(em, RESET_PIPELINE, [network])
+  await run(em, RESET_NETWORK, [network])
 }
 
-type Owing = { readonly sink: string } | { readonly monitor: string }
+type DeletedResource = { readonly sink: string } | { readonly monitor: string }
 
 /** Lets go of rows in the order of a column that they all have, some at a time. */
-const letGo = async (
+const cancelOrDiscard = async (
   em: EntityManager,
   order: "seq" | "died",
   where: string,
@@ -143,7 +143,7 @@ const owedSinks = async (em: EntityManager, network: string): Promise<ReadonlyAr
 export const releaseRows = async (
   em: EntityManager,
   networks: ReadonlyArray<string>,
-  by: Owing,
+  by: DeletedResource,
   now: number,
 ): Promise<void> => {
   const [monitor, dead, own] =
@@ -153,17 +153,17 @@ export const releaseRows = async (
   for (const network of networks) {
     for (const sink of "sink" in by ? [by.sink] : await owedSinks(em, network)) {
       const values = [network, sink, ...("sink" in by ? [] : own)]
-      await letGo(em, "seq", `d.network = ? AND d.sink = ? AND d.settled_at IS NULL${monitor}`, values, now)
+      await cancelOrDiscard(em, "seq", `d.network = ? AND d.sink = ? AND d.settled_at IS NULL${monitor}`, values, now)
     }
     for (const kind of letterKinds) {
-      await letGo(em, "died", `d.network = ?${dead} AND d.dead_kind = ?`, [network, ...own, kind], now)
+      await cancelOrDiscard(em, "died", `d.network = ?${dead} AND d.dead_kind = ?`, [network, ...own, kind], now)
     }
   }
   await cancelDeliveries(em, by, now)
 }
 
 /** Cancels deliveries to actions, some at a time. One that has begun to run meanwhile is left. */
-const cancelDeliveries = async (em: EntityManager, by: Owing, now: number): Promise<void> => {
+const cancelDeliveries = async (em: EntityManager, by: DeletedResource, now: number): Promise<void> => {
   const toCancel = openEvents(by)
   if (toCancel === null) return
   const statement = `UPDATE blockwatcher_action_deliveries SET state = 'cancelled', settled_at = ?

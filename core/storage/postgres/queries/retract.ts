@@ -1,11 +1,11 @@
 import { Effect } from "effect"
 import type { Cursor } from "../../../model/cursor.ts"
 import {
-  behind,
+  nextCursor,
   type InvalidationTuple,
   noStep,
   RetractProgress,
-  type StandingTuple,
+  type CanonicalTuple,
   type Step,
   toInvalidation,
 } from "../../retracting.ts"
@@ -39,7 +39,7 @@ export const invalidate = (
 /** Ends matches: lets go of what they owe, and owes their retractions to whoever may have heard of them. */
 const end = Effect.fnUntraced(function* (
   group: Group,
-  matches: ReadonlyArray<StandingTuple>,
+  matches: ReadonlyArray<CanonicalTuple>,
   terms: EventTerms | undefined,
   now: number,
 ): Effect.fn.Return<number, QueryFailed> {
@@ -60,7 +60,7 @@ const end = Effect.fnUntraced(function* (
     pks,
   ])
   const open = deliveries.filter(([, , , state]) => state === "pending" || state === "offered")
-  if (open.length > 0) yield* session.run(sql.letGo, [now, open.map(([, seq]) => seq)])
+  if (open.length > 0) yield* session.run(sql.cancelOrDiscard, [now, open.map(([, seq]) => seq)])
   const dead = deliveries.filter(([, , , state]) => state === "dead")
   if (dead.length > 0) yield* session.run(sql.endLetters, [dead.map(([, seq]) => seq)])
   const heard = deliveries.filter(([, , , state]) => state !== "pending" && state !== "cancelled")
@@ -85,8 +85,8 @@ const end = Effect.fnUntraced(function* (
 })
 
 /** Matches from a cursor on that have not ended. */
-const findStanding = ({ session, network }: Group, { primary, secondary }: Cursor, limit: number) =>
-  session.all<StandingTuple>(sql.standing, [network.id, primary, secondary, limit])
+const findCanonical = ({ session, network }: Group, { primary, secondary }: Cursor, limit: number) =>
+  session.all<CanonicalTuple>(sql.standing, [network.id, primary, secondary, limit])
 
 /** Prepares the steps that end matches; a process that goes on with them need not begin at the proven point each time. */
 export const makeRetract = () => {
@@ -103,16 +103,16 @@ export const makeRetract = () => {
       const recorded = yield* readInvalidation(session, network.id)
       if (recorded === null || recorded.retracted) return noStep(network)
       const { from } = recorded
-      const first = behind(from)
+      const first = nextCursor(from)
       const start = progress.next(network, from)
       // Members of an emission that is cut lie before the point; the others of it keep it standing until these have ended.
-      const members = yield* session.all<StandingTuple>(sql.standingMembers, [
+      const members = yield* session.all<CanonicalTuple>(sql.standingMembers, [
         network.id,
         first.primary,
         first.secondary,
         limit,
       ])
-      const matches = members.length === limit ? [] : yield* findStanding(group, start, limit - members.length)
+      const matches = members.length === limit ? [] : yield* findCanonical(group, start, limit - members.length)
       const shown = yield* end(group, [...members, ...matches], terms, now)
       const ended = members.length + matches.length
       const left = limit - ended
@@ -126,7 +126,7 @@ export const makeRetract = () => {
         return { retracted: { ...step, done: false }, reached: { epoch: network.epoch, from, next } }
       }
       // A late find may have been minted before the point that was reached.
-      const done = (yield* findStanding(group, first, 1)).length === 0
+      const done = (yield* findCanonical(group, first, 1)).length === 0
       if (done) yield* session.run(sql.retracted, [network.id])
       return { retracted: { ...step, done }, reached: null }
     }),

@@ -1,5 +1,5 @@
 import { Effect, Exit } from "effect"
-import { stillStanding } from "../../retracting.ts"
+import { retractionIncomplete } from "../../retracting.ts"
 import type { StorageError } from "../../error.ts"
 import type { Rewound } from "../../storage.ts"
 import type { QueryFailed } from "../error.ts"
@@ -9,7 +9,7 @@ import { sql } from "./sql.ts"
 import { readInvalidation } from "./retract.ts"
 
 /** The last step of taking back. */
-export const rewind = Effect.fnUntraced(function* (
+export const finishRollback = Effect.fnUntraced(function* (
   group: Group,
   journalDepth: number,
   now: number,
@@ -17,14 +17,14 @@ export const rewind = Effect.fnUntraced(function* (
   const { session, network } = group
   const recorded = yield* readInvalidation(session, network.id)
   if (recorded === null) return Exit.succeed({ to: network.minted, moved: false, gap: null })
-  if (!recorded.retracted) return Exit.fail(stillStanding(network.id))
+  if (!recorded.retracted) return Exit.fail(retractionIncomplete(network.id))
   const { from } = recorded
-  const { target, ...rewound } = network.rewind(from, journalDepth, now)
-  yield* session.run(sql.deleteAnchorsBehind, [network.id, from.primary])
-  yield* session.run(sql.deleteRecordsBehind, [network.id, from.primary, from.secondary])
+  const { target, ...result } = network.finishRollback(from, journalDepth, now)
+  yield* session.run(sql.deleteAnchorsAfter, [network.id, from.primary])
+  yield* session.run(sql.deleteRecordsAfter, [network.id, from.primary, from.secondary])
   yield* session.run(sql.lowerEffective, [network.id, target.primary, target.secondary])
   // The steps left but what was found late since.
   yield* cutGates(group, from, Number.MAX_SAFE_INTEGER)
   yield* session.run(sql.deleteInvalidation, [network.id])
-  return Exit.succeed(rewound)
+  return Exit.succeed(result)
 })

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import type { Anchor, RecordId, SourceRecord } from "../../../plugin/source.ts"
-import { NetworkRow, type PipelineTuple } from "../../network-row.ts"
+import { NetworkRow, type NetworkTuple } from "../../network-row.ts"
 import { countedEvents, type MatchState } from "../../events.ts"
 import type { DeliveryRow, Pipeline } from "../../storage.ts"
 import { type DeliveryTuple, toDeliveryRow } from "../../tuples/delivery.ts"
@@ -11,12 +11,12 @@ import { deadLetterCountSql, openActionsSql, owedCountSql, sql } from "./sql.ts"
 
 type Reading<A> = Effect.Effect<A, QueryFailed>
 
-export const readPipeline = (session: Session, network: string): Reading<Pipeline | null> =>
-  Effect.map(session.all<PipelineTuple>(sql.network, [network]), ([tuple]) =>
-    tuple === undefined ? null : new NetworkRow(network, tuple).pipeline,
+export const readProgress = (session: Session, network: string): Reading<Pipeline | null> =>
+  Effect.map(session.all<NetworkTuple>(sql.network, [network]), ([tuple]) =>
+    tuple === undefined ? null : new NetworkRow(network, tuple).progress,
   )
 
-export const readOwed = (
+export const readUndelivered = (
   session: Session,
   network: string,
   sink: string,
@@ -35,7 +35,7 @@ export const readOpenSlots = (session: Session, network: string) =>
     (found) => found.map(([primary, secondary, rows]) => ({ cursor: { primary, secondary }, rows })),
   )
 
-export const readOwedSinks = Effect.fnUntraced(function* (
+export const readBacklogSinks = Effect.fnUntraced(function* (
   session: Session,
   network: string,
 ): Effect.fn.Return<ReadonlyArray<string>, QueryFailed> {
@@ -48,7 +48,7 @@ export const readOwedSinks = Effect.fnUntraced(function* (
   }
 })
 
-export const readOldestOwed = (session: Session, network: string, sink: string): Reading<number | null> =>
+export const readOldestUndelivered = (session: Session, network: string, sink: string): Reading<number | null> =>
   Effect.map(session.all<readonly [number]>(sql.oldestOwed, [network, sink]), ([row]) => row?.[0] ?? null)
 
 export const countOwed = (

@@ -14,20 +14,20 @@ const matchOf = `JOIN matches m ON m.pk = d.match_pk`
 const sentPayload = `CASE d.kind WHEN 'match' THEN m.payload ELSE '' END`
 const deliveryRow = `d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, d.state, d.attempts, d.slot, d.digest, m.event_time, ${sentPayload}`
 const matchItem = `position, life, emission, late, id, monitor, primary_pos, secondary_pos, event_time, payload`
-const standingMatch = `pk, primary_pos, secondary_pos, position, kept_primary, kept_secondary`
+const canonicalMatch = `pk, primary_pos, secondary_pos, position, kept_primary, kept_secondary`
 const retractedItem = `ended_position, life, id, monitor, primary_pos, secondary_pos`
 const deadLetter = `d.seq, d.died, d.network, d.sink, m.monitor, m.id, m.life, m.primary_pos, m.secondary_pos, d.kind, d.attempts, d.reason, d.settled_at, m.payload, m.ended`
 
 /** Columns of a pipeline, in the order of its tuple. */
-export const pipelineColumns = `epoch, deleted, lease_owner, lease_until, minted_primary, minted_secondary,
+export const networkColumns = `epoch, deleted, lease_owner, lease_until, minted_primary, minted_secondary,
   checkpoint_primary, checkpoint_secondary, checkpoint_at, feed_position,
   start_primary, start_secondary, high_primary, swept_primary, pruned_primary, paused, invalidations`
 
 /** What a retraction that died becomes when it is owed again. */
-const owedAgain = `state = 'pending', attempts = 0, reason = NULL, settled_at = NULL, died = NULL, dead_monitor = NULL, dead_kind = NULL`
+const requeued = `state = 'pending', attempts = 0, reason = NULL, settled_at = NULL, died = NULL, dead_monitor = NULL, dead_kind = NULL`
 
 /** That no later life of a match stands, for which the receiver would take its retraction. */
-const standsNoMore = `NOT EXISTS (SELECT 1 FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
+const noLaterLife = `NOT EXISTS (SELECT 1 FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
       AND later.secondary_pos = m.secondary_pos AND later.id = m.id AND later.life > m.life AND later.ended = 0)`
 
 const deliveryColumns = `seq, network, sink, match_pk, kind, primary_pos, secondary_pos, state, attempts, slot, digest, created_at, settled_at, died, dead_monitor, dead_kind, reason`
@@ -75,7 +75,7 @@ const actionRow = `d.seq, d.kind, m.monitor, m.pk, m.id, m.life, d.primary_pos, 
 export const sql = {
   exists: `SELECT 1 FROM networks WHERE id = $1`,
   clock: `SELECT floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint`,
-  network: `SELECT ${pipelineColumns} FROM pipelines WHERE network = $1`,
+  network: `SELECT ${networkColumns} FROM pipelines WHERE network = $1`,
   insertNetwork: `INSERT INTO pipelines (network, epoch) VALUES ($1, 0) ON CONFLICT DO NOTHING`,
   nextBlock: `SELECT nextval($1::text::regclass)`,
   counter: `SELECT value FROM counters WHERE name = $1`,
@@ -159,11 +159,11 @@ export const sql = {
     VALUES ($1, $2, $3, $4, 0) ON CONFLICT (network) DO UPDATE SET from_primary = excluded.from_primary,
     from_secondary = excluded.from_secondary, cause = excluded.cause, retracted = 0
     WHERE (excluded.from_primary, excluded.from_secondary) < (i.from_primary, i.from_secondary)`,
-  standingMembers: `SELECT ${standingMatch} FROM (SELECT * FROM matches
+  standingMembers: `SELECT ${canonicalMatch} FROM (SELECT * FROM matches
       WHERE network = $1 AND kept_primary IS NOT NULL AND (kept_primary, kept_secondary) >= ($2, $3)
       ORDER BY kept_primary, kept_secondary OFFSET 0) m
     WHERE (primary_pos, secondary_pos) < ($2, $3) AND ended = 0 LIMIT $4`,
-  standing: `SELECT ${standingMatch} FROM matches
+  standing: `SELECT ${canonicalMatch} FROM matches
     WHERE network = $1 AND (primary_pos, secondary_pos) >= ($2, $3) AND ended = 0
     ORDER BY primary_pos, secondary_pos, pk LIMIT $4`,
   endMatches: `UPDATE matches m SET ended = 1, ended_position = u.position
@@ -173,20 +173,20 @@ export const sql = {
     CROSS JOIN LATERAL (SELECT d.seq, d.sink, d.state FROM deliveries d
       WHERE d.network = $1 AND d.primary_pos = u.p AND d.match_pk = u.pk AND d.kind = 'match' OFFSET 0) n
     ORDER BY u.place, n.seq`,
-  letGo: `UPDATE deliveries SET state = CASE state WHEN 'pending' THEN 'cancelled' ELSE 'discarded' END,
+  cancelOrDiscard: `UPDATE deliveries SET state = CASE state WHEN 'pending' THEN 'cancelled' ELSE 'discarded' END,
     settled_at = $1 WHERE seq = ANY($2::bigint[])`,
   endLetters: `UPDATE deliveries SET dead_kind = 'ended' WHERE seq = ANY($1::bigint[])`,
-  reviveDead: `UPDATE deliveries SET ${owedAgain}
+  reviveDead: `UPDATE deliveries SET ${requeued}
     WHERE seq = ANY(ARRAY(SELECT d.seq FROM deliveries d ${matchOf} WHERE d.network = $1 AND d.kind = 'retracted'
-      AND d.died IS NOT NULL AND (d.primary_pos, d.secondary_pos) >= ($2, $3) AND ${standsNoMore}
+      AND d.died IS NOT NULL AND (d.primary_pos, d.secondary_pos) >= ($2, $3) AND ${noLaterLife}
       ORDER BY d.primary_pos, d.secondary_pos LIMIT $4))`,
   retracted: `UPDATE invalidations SET retracted = 1 WHERE network = $1`,
   deleteInvalidation: `DELETE FROM invalidations WHERE network = $1`,
-  deleteAnchorsBehind: `DELETE FROM anchors WHERE network = $1 AND primary_pos > $2`,
-  deleteRecordsBehind: `DELETE FROM source_records WHERE network = $1 AND (primary_pos, secondary_pos) > ($2, $3)`,
+  deleteAnchorsAfter: `DELETE FROM anchors WHERE network = $1 AND primary_pos > $2`,
+  deleteRecordsAfter: `DELETE FROM source_records WHERE network = $1 AND (primary_pos, secondary_pos) > ($2, $3)`,
   lowerEffective: `UPDATE monitors SET effective_primary = $2, effective_secondary = $3
     WHERE network = $1 AND (effective_primary, effective_secondary) > ($2, $3)`,
-  deleteHitsBehind: `DELETE FROM gate_hits WHERE pk = ANY(ARRAY(SELECT pk FROM gate_hits
+  deleteHitsAfter: `DELETE FROM gate_hits WHERE pk = ANY(ARRAY(SELECT pk FROM gate_hits
     WHERE network = $1 AND (primary_pos, secondary_pos) > ($2, $3) ORDER BY primary_pos, secondary_pos LIMIT $4))`,
   survivors: `SELECT h.pk, EXISTS (SELECT 1 FROM monitors r WHERE r.id = h.monitor AND r.match_revision = h.revision)::integer
     FROM gate_hits h WHERE h.network = $1 AND (h.kept_primary, h.kept_secondary) > ($2, $3)
@@ -223,12 +223,12 @@ export const sql = {
         AND t.position > coalesce(m.ended_position, 0))::integer
     FROM deliveries d ${matchOf}
     WHERE d.network = $1 AND d.sink = $2 AND d.died > $3 AND d.kind = 'retracted' ORDER BY d.died LIMIT $4`,
-  unheardRetractions: `SELECT d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, 'pending', 0, d.slot, d.digest, m.event_time, ''
+  requeueableRetractions: `SELECT d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, 'pending', 0, d.slot, d.digest, m.event_time, ''
     FROM deliveries d ${matchOf}
     WHERE d.network = $1 AND d.sink = $2 AND d.died > 0 AND d.kind = 'retracted'
-    AND ${standsNoMore}
+    AND ${noLaterLife}
     ORDER BY d.died LIMIT $3`,
-  offerRetractions: `UPDATE deliveries SET ${owedAgain} WHERE seq = ANY($1::bigint[])`,
+  requeueDeadRetractions: `UPDATE deliveries SET ${requeued} WHERE seq = ANY($1::bigint[])`,
 
   owed: `SELECT ${deliveryRow} FROM deliveries d ${matchOf}
     WHERE d.network = $1 AND d.sink = $2 AND d.seq > $3 AND ${owed} ORDER BY d.seq LIMIT $4`,

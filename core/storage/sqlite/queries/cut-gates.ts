@@ -7,13 +7,13 @@ import { sql } from "./sql.ts"
  * again, if they are of their monitor's present revision. Touches up to `limit` rows; answers how many.
  */
 export const makeCutGates = (native: Native) => {
-  const deleteBehind = native.prepare(sql.deleteHitsBehind)
+  const deleteAfter = native.prepare(sql.deleteHitsAfter)
   const survivors = rows<readonly [pk: number, present: number]>(native, sql.survivors)
   const deleteHit = native.prepare(sql.deleteHit)
   const holdHit = native.prepare(sql.holdHit)
 
   return (network: string, { primary, secondary }: Cursor, limit: number): number => {
-    const removed = deleteBehind.run(network, primary, secondary, limit).changes
+    const removed = deleteAfter.run(network, primary, secondary, limit).changes
     const cut = removed === limit ? [] : survivors.all(network, primary, secondary, limit - removed)
     for (const [pk, present] of cut) (present === 1 ? holdHit : deleteHit).run(pk)
     return removed + cut.length

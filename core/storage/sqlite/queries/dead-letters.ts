@@ -7,7 +7,7 @@ import { type DeadLetterTuple, filterParts, filterValues, toDeadLetterRow } from
 import { type DeliveryTuple, toDeliveryRow } from "../../tuples/delivery.ts"
 import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
-import { makeOwedEvents } from "./outbox-backlog.ts"
+import { makeOutboxBacklog } from "./outbox-backlog.ts"
 import { deadLetterCountSql, deadLettersSql, lettersBetweenSql, sql } from "./sql.ts"
 
 /** The reads of dead letters. */
@@ -77,10 +77,10 @@ export const makeDeadLetterReads = (native: Native) => {
 export const makeDeadLetterWrites = (native: Native) => {
   const delivered = native.prepare(sql.replayDelivered)
   const failed = native.prepare(sql.replayFailed)
-  const { emitLetter } = makeOwedEvents(native)
+  const { emitDeadLetter } = makeOutboxBacklog(native)
   const discard = native.prepare(sql.discard)
-  const unheard = rows<DeliveryTuple>(native, sql.unheardRetractions)
-  const offer = native.prepare(sql.offerRetraction)
+  const requeueable = rows<DeliveryTuple>(native, sql.requeueableRetractions)
+  const offer = native.prepare(sql.requeueDeadRetraction)
 
   return {
     replayed: (
@@ -90,7 +90,7 @@ export const makeDeadLetterWrites = (native: Native) => {
       terms: EventTerms | undefined,
       now: number,
     ): boolean => {
-      if (terms !== undefined && !emitLetter(group, network, seq, terms, now)) return false
+      if (terms !== undefined && !emitDeadLetter(group, network, seq, terms, now)) return false
       const written =
         state === "delivered"
           ? delivered.run(attempts, now, seq, network.id)
@@ -101,8 +101,8 @@ export const makeDeadLetterWrites = (native: Native) => {
     discard: (network: NetworkRow, seqs: ReadonlyArray<number>, now: number): number =>
       seqs.reduce((discarded, seq) => discarded + discard.run(now, seq, network.id).changes, 0),
 
-    offerRetractions: (network: NetworkRow, sink: string, limit: number): ReadonlyArray<DeliveryRow> =>
-      unheard.all(network.id, sink, limit).map((row) => {
+    requeueDeadRetractions: (network: NetworkRow, sink: string, limit: number): ReadonlyArray<DeliveryRow> =>
+      requeueable.all(network.id, sink, limit).map((row) => {
         offer.run(row[0])
         return toDeliveryRow(network.id, sink)(row)
       }),

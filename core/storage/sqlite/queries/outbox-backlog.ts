@@ -7,7 +7,7 @@ import { type Native, rows } from "../native.ts"
 import { sql } from "./sql.ts"
 
 /** Prepares what makes events of rows of the sink `actions` that were stored without them. */
-export const makeOwedEvents = (native: Native) => {
+export const makeOutboxBacklog = (native: Native) => {
   const events = makeEvents(native)
   const owed = rows<ActionRowTuple>(native, sql.owedToActions)
   const letter = rows<ActionRowTuple>(native, sql.letterToActions)
@@ -25,7 +25,7 @@ export const makeOwedEvents = (native: Native) => {
     },
 
     /** The dead letter of a match that stands; false if it is none. */
-    emitLetter: (group: Group, network: NetworkRow, seq: number, terms: EventTerms, now: number): boolean => {
+    emitDeadLetter: (group: Group, network: NetworkRow, seq: number, terms: EventTerms, now: number): boolean => {
       const found = letter.get(seq, network.id)
       if (found !== undefined) events.add(group, network.id, [toNewEvent(found)], terms, now)
       return found !== undefined

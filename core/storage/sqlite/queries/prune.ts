@@ -94,7 +94,7 @@ export const makePrune = (native: Native) => {
     const bound = network.checkpoint.primary - input.journalDepth
     const swept = sweepDeliveries(network.id, bound, input.limit, now)
     if (swept.over.length > 0) network.sweep(bound)
-    let left = input.limit - swept.looked
+    let left = input.limit - swept.scanned
     let removed = swept.over.length
     const remove = (count: number) => {
       left -= count

@@ -1,6 +1,6 @@
 import type { EntityManager, QueryResult } from "@mikro-orm/sqlite"
 import { openEvents } from "../../events.ts"
-import { RESET_PIPELINE } from "../../network-row.ts"
+import { RESET_NETWORK } from "../../network-row.ts"
 import { setImmediate } from "node:timers/promises"
 import type { Value } from "../native.ts"
 
@@ -51,7 +51,7 @@ export const removeNetwork = async (em: EntityManager, network: string): Promise
   await once(`DELETE FROM dead_letter_counts WHERE network = ?`)
   await once(`DELETE FROM invalidations WHERE network = ?`)
   await once(`DELETE FROM feed_trims WHERE network = ?`)
-  await once(RESET_PIPELINE)
+  await once(RESET_NETWORK)
 }
 
 /**

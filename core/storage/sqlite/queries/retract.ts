@@ -5,11 +5,11 @@ import { bulkInsert } from "./bulk-insert.ts"
 import { makeCutGates } from "./cut-gates.ts"
 import type { NetworkRow } from "../../network-row.ts"
 import {
-  behind,
+  nextCursor,
   type InvalidationTuple,
   noStep,
   RetractProgress,
-  type StandingTuple,
+  type CanonicalTuple,
   type Step,
   toInvalidation,
 } from "../../retracting.ts"
@@ -18,7 +18,7 @@ import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
 import { deliveryColumns, sql } from "./sql.ts"
 
-type HeardTuple = readonly [sink: string]
+type SinkTuple = readonly [sink: string]
 
 /** Prepares the read of what a network takes back. */
 export const makeInvalidationRead = (native: Native): ((network: string) => Invalidation | null) => {
@@ -30,12 +30,12 @@ export const makeInvalidationRead = (native: Native): ((network: string) => Inva
 export const makeRetract = (native: Native) => {
   const invalidation = makeInvalidationRead(native)
   const put = native.prepare(sql.putInvalidation)
-  const standing = rows<StandingTuple>(native, sql.standing)
-  const standingMembers = rows<StandingTuple>(native, sql.standingMembers)
+  const standing = rows<CanonicalTuple>(native, sql.standing)
+  const standingMembers = rows<CanonicalTuple>(native, sql.standingMembers)
   const endMatch = native.prepare(sql.endMatch)
-  const letGo = native.prepare(sql.letGo)
+  const cancelOrDiscard = native.prepare(sql.cancelOrDiscard)
   const endLetters = native.prepare(sql.endLetters)
-  const heard = rows<HeardTuple>(native, sql.heard)
+  const heard = rows<SinkTuple>(native, sql.heard)
   const reviveDead = native.prepare(sql.reviveDead)
   const retracted = native.prepare(sql.retracted)
   const cutGates = makeCutGates(native)
@@ -43,14 +43,14 @@ export const makeRetract = (native: Native) => {
   const deliveryRows = bulkInsert(native, "deliveries", deliveryColumns)
   const progress = new RetractProgress()
 
-  const findStanding = (network: NetworkRow, { primary, secondary }: Cursor, limit: number) =>
+  const findCanonical = (network: NetworkRow, { primary, secondary }: Cursor, limit: number) =>
     standing.all(network.id, primary, secondary, limit)
 
   /** Ends matches: lets go of what they owe, and owes their retractions to whoever may have heard of them. */
   const end = (
     group: Group,
     network: NetworkRow,
-    matches: ReadonlyArray<StandingTuple>,
+    matches: ReadonlyArray<CanonicalTuple>,
     terms: EventTerms | undefined,
     now: number,
   ): number => {
@@ -62,7 +62,7 @@ export const makeRetract = (native: Native) => {
       const primary = keptPrimary ?? ownPrimary
       const secondary = keptSecondary ?? ownSecondary
       endMatch.run(shownAt === null ? null : position++, pk)
-      letGo.run(now, network.id, primary, pk)
+      cancelOrDiscard.run(now, network.id, primary, pk)
       endLetters.run(network.id, primary, pk)
       for (const [sink] of heard.all(network.id, primary, pk)) {
         const seq = group.take("delivery", 1)
@@ -104,7 +104,7 @@ export const makeRetract = (native: Native) => {
       const recorded = invalidation(network.id)
       if (recorded === null || recorded.retracted) return noStep(network)
       const { from } = recorded
-      const first = behind(from)
+      const first = nextCursor(from)
       const start = progress.next(network, from)
       // Members of an emission that is cut lie before the point; the others of it keep it standing until these have ended.
       const members = standingMembers.all(
@@ -115,7 +115,7 @@ export const makeRetract = (native: Native) => {
         first.secondary,
         limit,
       )
-      const matches = members.length === limit ? [] : findStanding(network, start, limit - members.length)
+      const matches = members.length === limit ? [] : findCanonical(network, start, limit - members.length)
       const shown = end(group, network, [...members, ...matches], terms, now)
       const ended = members.length + matches.length
       const left = limit - ended
@@ -128,7 +128,7 @@ export const makeRetract = (native: Native) => {
         return { retracted: { ...step, done: false }, reached: { epoch: network.epoch, from, next } }
       }
       // A late find may have been minted before the point that was reached.
-      const done = findStanding(network, first, 1).length === 0
+      const done = findCanonical(network, first, 1).length === 0
       if (done) retracted.run(network.id)
       return { retracted: { ...step, done }, reached: null }
     },

@@ -1,7 +1,7 @@
 import type { Anchor, RecordId } from "../../../plugin/source.ts"
 import { countedEvents, type MatchState } from "../../events.ts"
 import type { DeliveryRow, Pipeline } from "../../storage.ts"
-import { NetworkRow, type PipelineTuple } from "../../network-row.ts"
+import { NetworkRow, type NetworkTuple } from "../../network-row.ts"
 import { type DeliveryTuple, toDeliveryRow } from "../../tuples/delivery.ts"
 import { type RecordTuple, toRecord } from "../../tuples/record.ts"
 import { type Native, rows, type Value } from "../native.ts"
@@ -9,7 +9,7 @@ import { deadLetterCountSql, openActionsSql, owedCountSql, sql } from "./sql.ts"
 
 /** Prepares the reads that a pipeline starts and runs from. */
 export const makeRowReads = (native: Native) => {
-  const pipeline = rows<PipelineTuple>(native, sql.network)
+  const progress = rows<NetworkTuple>(native, sql.network)
   const owed = rows<DeliveryTuple>(native, sql.owed)
   const owedOfKind = rows<DeliveryTuple>(native, sql.owedOfKind)
   const openSlots = rows<readonly [primary: number, secondary: number, rows: number]>(native, sql.openSlots)
@@ -25,9 +25,9 @@ export const makeRowReads = (native: Native) => {
     rows<readonly [number]>(native, text).get(...values)![0]
 
   return {
-    pipeline: (network: string): Pipeline | null => {
-      const tuple = pipeline.get(network)
-      return tuple === undefined ? null : new NetworkRow(network, tuple).pipeline
+    progress: (network: string): Pipeline | null => {
+      const tuple = progress.get(network)
+      return tuple === undefined ? null : new NetworkRow(network, tuple).progress
     },
 
     owed: (
@@ -59,7 +59,7 @@ export const makeRowReads = (native: Native) => {
       return { rows: owedRows, lastSeq }
     },
 
-    debts: (by: { readonly network?: string; readonly monitor?: string; readonly sink?: string }) => {
+    backlogs: (by: { readonly network?: string; readonly monitor?: string; readonly sink?: string }) => {
       const named = {
         network: by.network !== undefined,
         sink: by.sink !== undefined,

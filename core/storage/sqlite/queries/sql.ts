@@ -16,15 +16,15 @@ const matchItem = `position, life, emission, late, id, monitor, primary_pos, sec
 const retractedItem = `ended_position, life, id, monitor, primary_pos, secondary_pos`
 const deadLetter = `d.seq, d.died, d.network, d.sink, m.monitor, m.id, m.life, m.primary_pos, m.secondary_pos, d.kind, d.attempts, d.reason, d.settled_at, m.payload, m.ended`
 
-const stillOwed = `settled_at IS NULL
+const stillUndelivered = `settled_at IS NULL
   AND (kind = 'retracted' OR NOT EXISTS (SELECT 1 FROM matches m WHERE m.pk = match_pk AND m.ended = 1))`
 
 /** That no later life of a match stands, for which the receiver would take its retraction. */
-const standsNoMore = `NOT EXISTS (SELECT 1 FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
+const noLaterLife = `NOT EXISTS (SELECT 1 FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
       AND later.secondary_pos = m.secondary_pos AND later.id = m.id AND later.life > m.life AND later.ended = 0)`
 
 /** What a retraction that died becomes when it is owed again. */
-const owedAgain = `state = 'pending', attempts = 0, reason = NULL, settled_at = NULL, died = NULL, dead_monitor = NULL, dead_kind = NULL`
+const requeued = `state = 'pending', attempts = 0, reason = NULL, settled_at = NULL, died = NULL, dead_monitor = NULL, dead_kind = NULL`
 const discarded = `state = 'discarded', settled_at = ?, died = NULL, dead_monitor = NULL, dead_kind = NULL`
 
 /** Letters of each kind, in the order of dying over all of them. Parameters: for each kind those of `where` behind its filter. */
@@ -81,12 +81,12 @@ export const sql = {
     WHERE id = ? AND network = ? AND match_revision = ?`,
 
   delivered: `UPDATE deliveries SET state = 'delivered', attempts = ?, reason = ?, settled_at = ?
-    WHERE seq = ? AND network = ? AND ${stillOwed}`,
+    WHERE seq = ? AND network = ? AND ${stillUndelivered}`,
   dead: `UPDATE deliveries SET state = 'dead', attempts = ?, reason = ?, settled_at = ?, died = ?,
-    dead_monitor = (SELECT monitor FROM matches WHERE pk = match_pk), dead_kind = kind WHERE seq = ? AND network = ? AND ${stillOwed}`,
+    dead_monitor = (SELECT monitor FROM matches WHERE pk = match_pk), dead_kind = kind WHERE seq = ? AND network = ? AND ${stillUndelivered}`,
   tried: `UPDATE deliveries SET attempts = ? WHERE seq = ? AND network = ? AND settled_at IS NULL`,
-  offeredAs: `UPDATE deliveries SET state = 'offered', digest = ? WHERE seq = ? AND network = ? AND ${stillOwed}`,
-  offered: `UPDATE deliveries SET state = 'offered' WHERE seq = ? AND network = ? AND state = 'pending' AND ${stillOwed}`,
+  offeredAs: `UPDATE deliveries SET state = 'offered', digest = ? WHERE seq = ? AND network = ? AND ${stillUndelivered}`,
+  offered: `UPDATE deliveries SET state = 'offered' WHERE seq = ? AND network = ? AND state = 'pending' AND ${stillUndelivered}`,
 
   invalidation: `SELECT from_primary, from_secondary, cause, retracted FROM invalidations WHERE network = ?`,
   putInvalidation: `INSERT INTO invalidations (network, from_primary, from_secondary, cause, retracted)
@@ -101,16 +101,16 @@ export const sql = {
     WHERE network = ? AND (primary_pos, secondary_pos) >= (?, ?) AND ended = 0
     ORDER BY primary_pos, secondary_pos, pk LIMIT ?`,
   endMatch: `UPDATE matches SET ended = 1, ended_position = ? WHERE pk = ?`,
-  letGo: `UPDATE deliveries SET state = CASE state WHEN 'pending' THEN 'cancelled' ELSE 'discarded' END, settled_at = ?
+  cancelOrDiscard: `UPDATE deliveries SET state = CASE state WHEN 'pending' THEN 'cancelled' ELSE 'discarded' END, settled_at = ?
     WHERE network = ? AND primary_pos = ? AND match_pk = ? AND kind = 'match' AND settled_at IS NULL`,
   endLetters: `UPDATE deliveries SET dead_kind = 'ended' WHERE network = ? AND primary_pos = ? AND match_pk = ?
     AND dead_kind = 'match'`,
   heard: `SELECT sink FROM deliveries WHERE network = ? AND primary_pos = ? AND match_pk = ? AND kind = 'match'
     AND state <> 'cancelled' ORDER BY seq`,
-  reviveDead: `UPDATE deliveries SET ${owedAgain}
+  reviveDead: `UPDATE deliveries SET ${requeued}
     WHERE seq IN (SELECT d.seq FROM deliveries d INDEXED BY deliveries_dead_retracted ${matchOf}
       WHERE d.network = ? AND d.kind = 'retracted' AND d.died IS NOT NULL AND (d.primary_pos, d.secondary_pos) >= (?, ?)
-      AND ${standsNoMore} LIMIT ?)`,
+      AND ${noLaterLife} LIMIT ?)`,
   deadLetter: `SELECT ${deadLetter} FROM deliveries d ${matchOf} WHERE d.seq = ? AND d.network = ? AND d.died > 0`,
   retractionOwed: `SELECT 1 FROM matches m INDEXED BY matches_identity CROSS JOIN deliveries d INDEXED BY deliveries_journal
     WHERE m.network = ? AND m.primary_pos = ? AND m.secondary_pos = ? AND m.id = ?
@@ -134,20 +134,20 @@ export const sql = {
         AND t.position > coalesce(m.ended_position, 0))
     FROM deliveries d INDEXED BY deliveries_dead_retracted_sink ${matchOf}
     WHERE d.network = ? AND d.sink = ? AND d.died > ? AND d.kind = 'retracted' ORDER BY d.died LIMIT ?`,
-  unheardRetractions: `SELECT d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, 'pending', 0, d.slot, d.digest, m.event_time, ''
+  requeueableRetractions: `SELECT d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, 'pending', 0, d.slot, d.digest, m.event_time, ''
     FROM deliveries d INDEXED BY deliveries_dead_retracted_sink ${matchOf}
     WHERE d.network = ? AND d.sink = ? AND d.died > 0 AND d.kind = 'retracted'
-    AND ${standsNoMore}
+    AND ${noLaterLife}
     ORDER BY d.died LIMIT ?`,
-  offerRetraction: `UPDATE deliveries SET ${owedAgain} WHERE seq = ?`,
+  requeueDeadRetraction: `UPDATE deliveries SET ${requeued} WHERE seq = ?`,
   countOwed: `SELECT count(*), coalesce(max(seq), 0) FROM (SELECT seq FROM deliveries INDEXED BY deliveries_owed
     WHERE network = ? AND sink = ? AND settled_at IS NULL AND seq > ? ORDER BY seq LIMIT ?)`,
   oldestOwed: `SELECT d.created_at FROM deliveries d INDEXED BY deliveries_owed ${matchOf}
     WHERE d.network = ? AND d.sink = ? AND ${owed} ORDER BY d.seq LIMIT 1`,
   retracted: `UPDATE invalidations SET retracted = 1 WHERE network = ?`,
   deleteInvalidation: `DELETE FROM invalidations WHERE network = ?`,
-  deleteAnchorsBehind: `DELETE FROM anchors WHERE network = ? AND primary_pos > ?`,
-  deleteRecordsBehind: `DELETE FROM source_records WHERE network = ? AND (primary_pos, secondary_pos) > (?, ?)`,
+  deleteAnchorsAfter: `DELETE FROM anchors WHERE network = ? AND primary_pos > ?`,
+  deleteRecordsAfter: `DELETE FROM source_records WHERE network = ? AND (primary_pos, secondary_pos) > (?, ?)`,
   lowerEffective: `UPDATE monitors SET effective_primary = ?, effective_secondary = ?
     WHERE network = ? AND (effective_primary, effective_secondary) > (?, ?)`,
 
@@ -158,7 +158,7 @@ export const sql = {
   hitPayload: `SELECT payload FROM gate_hits WHERE pk = ?`,
   consumeHit: `UPDATE gate_hits SET consumed = 1, kept_primary = ?, kept_secondary = ? WHERE pk = ?`,
   hasRevision: `SELECT 1 FROM monitors WHERE id = ? AND network = ? AND match_revision = ?`,
-  deleteHitsBehind: `DELETE FROM gate_hits WHERE pk IN (
+  deleteHitsAfter: `DELETE FROM gate_hits WHERE pk IN (
     SELECT pk FROM gate_hits WHERE network = ? AND (primary_pos, secondary_pos) > (?, ?) LIMIT ?)`,
   survivors: `SELECT pk, EXISTS (SELECT 1 FROM monitors r WHERE r.id = monitor AND r.match_revision = gate_hits.revision)
     FROM gate_hits WHERE network = ? AND (kept_primary, kept_secondary) > (?, ?) LIMIT ?`,

@@ -118,7 +118,7 @@ describe.each(["empty", "full"] as const)("hot statements on tables that are %s"
     ["endMatches", "matches_pkey", "pk = u.pk)"],
     ["deliveriesOf", "deliveries_journal", "network = $1) AND (primary_pos = u.p) AND (match_pk = u.pk)"],
     ["reviveDead", "deliveries_dead_retracted", "network = $1) AND (ROW(primary_pos, secondary_pos) >= ROW($2, $3))"],
-    ["letGo", "deliveries_pkey", "seq = ANY ($2))"],
+    ["cancelOrDiscard", "deliveries_pkey", "seq = ANY ($2))"],
     ["feedMatches", "matches_position", 'network = $1) AND ("position" > $2) AND ("position" <= $3)'],
     ["feedMatchesOf", "matches_monitor_position", 'network = $1) AND (monitor = $6) AND ("position" > $2)'],
     ["feedRetracted", "matches_ended", "network = $1) AND (ended_position > $2)"],
@@ -130,7 +130,7 @@ describe.each(["empty", "full"] as const)("hot statements on tables that are %s"
     ["replayDelivered", "deliveries_pkey", "seq = $3)"],
     ["replayFailed", "deliveries_pkey", "seq = $3)"],
     ["discard", "deliveries_pkey", "seq = ANY ($2))"],
-    ["unheardRetractions", "deliveries_dead_retracted_sink", "network = $1) AND (sink = $2) AND (died > 0)"],
+    ["requeueableRetractions", "deliveries_dead_retracted_sink", "network = $1) AND (sink = $2) AND (died > 0)"],
     ["deadLetter", "deliveries_pkey", "seq = $1)"],
     ["recordedHits", "gate_hits_identity", "network = $1) AND (primary_pos = u.p) AND (secondary_pos = u.s)"],
     [
@@ -147,11 +147,11 @@ describe.each(["empty", "full"] as const)("hot statements on tables that are %s"
     ["deleteHits", "gate_hits_pkey", "pk = ANY ($1))"],
     ["consumeHits", "gate_hits_pkey", "pk = u.pk)"],
     ["holdHits", "gate_hits_pkey", "pk = ANY ($1))"],
-    ["deleteHitsBehind", "gate_hits_identity", "network = $1) AND (ROW(primary_pos, secondary_pos) > ROW($2, $3))"],
+    ["deleteHitsAfter", "gate_hits_identity", "network = $1) AND (ROW(primary_pos, secondary_pos) > ROW($2, $3))"],
     ["records", "source_records_pkey", "network = $1) AND (ROW(record_key, value) > ROW($2, $3))"],
     ["forgetRecords", "source_records_pkey", "network = $1) AND (record_key = u.key) AND (value = u.value)"],
     [
-      "deleteRecordsBehind",
+      "deleteRecordsAfter",
       "source_records_cursor",
       "network = $1) AND (ROW(primary_pos, secondary_pos) > ROW($2, $3))",
     ],
@@ -231,7 +231,7 @@ describe.each(["empty", "full"] as const)("hot statements on tables that are %s"
   }
 
   const bare =
-    /^(owed|oldestOwed|nextOwedSink|feedMatches|feedMatchesOf|feedRetracted|feedRetractedOf|sweep|sweepHits|newestHit|reviveDead|unheardRetractions|standingMembers|survivors|deleteHitsBehind|sweepEvents|owedToActions|deadLetters(Between)? .*kinds=1)$/
+    /^(owed|oldestOwed|nextOwedSink|feedMatches|feedMatchesOf|feedRetracted|feedRetractedOf|sweep|sweepHits|newestHit|reviveDead|requeueableRetractions|standingMembers|survivors|deleteHitsAfter|sweepEvents|owedToActions|deadLetters(Between)? .*kinds=1)$/
   for (const name of Object.keys(statements).filter((statement) => bare.test(statement))) {
     it(`${name} needs no sort`, () => {
       assert.notMatch(plans[tables].get(name)!, /Sort/)
