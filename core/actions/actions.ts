@@ -100,7 +100,7 @@ const make = Effect.fnUntraced(function* ({
             state: (matchId) =>
               Effect.mapError(
                 storage.matchState(matchId),
-                (error) => new MatchStateUnavailable({ reason: error.message }),
+                (error) => new MatchStateUnavailable({ reason: error.message, cause: error }),
               ),
           },
           changed: ({ store, held, claimed }, state, code) =>

@@ -4,6 +4,7 @@ import type { MatchState } from "../storage/events.ts"
 /** The database that holds the matches did not answer. */
 export class MatchStateUnavailable extends Schema.TaggedError<MatchStateUnavailable>()("MatchStateUnavailable", {
   reason: Schema.String,
+  cause: Schema.optionalKey(Schema.Defect()),
 }) {
   override get message() {
     return `the state of a match cannot be read: ${this.reason}`

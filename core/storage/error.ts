@@ -5,6 +5,7 @@ export class StorageError extends Schema.TaggedError<StorageError>()("StorageErr
   operation: Schema.String,
   reason: Schema.String,
   retryable: Schema.Boolean,
+  cause: Schema.optionalKey(Schema.Defect()),
 }) {
   override get message() {
     return `storage: ${this.operation}: ${this.reason}`
@@ -45,5 +46,10 @@ export const writerErrors = {
   closedError: ({ operation }: { readonly operation: string }): StorageError =>
     new StorageError({ operation, reason: "the storage is closed", retryable: false }),
   defectError: ({ operation }: { readonly operation: string }, cause: unknown): StorageError =>
-    new StorageError({ operation, reason: `the writer failed unexpectedly: ${String(cause)}`, retryable: false }),
+    new StorageError({
+      operation,
+      reason: `the writer failed unexpectedly: ${String(cause)}`,
+      retryable: false,
+      cause,
+    }),
 }

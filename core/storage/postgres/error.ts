@@ -6,6 +6,7 @@ export class QueryFailed extends Schema.TaggedError<QueryFailed>()("QueryFailed"
   /** SQLSTATE, the system's code of a connection that failed, or an empty string. */
   code: Schema.String,
   reason: Schema.String,
+  cause: Schema.optionalKey(Schema.Defect()),
 }) {
   override get message() {
     return this.reason
@@ -30,7 +31,7 @@ const textOf = (cause: unknown): string => {
 export const queryFailed = (cause: unknown): QueryFailed => {
   const code = codeOf(cause)
   const text = textOf(cause)
-  return new QueryFailed({ code, reason: code === "" || text.includes(code) ? text : `${text} (${code})` })
+  return new QueryFailed({ code, reason: code === "" || text.includes(code) ? text : `${text} (${code})`, cause })
 }
 
 const isSqlState = (code: string): boolean => /^[0-9A-Z]{5}$/.test(code) && /\d/.test(code)
@@ -61,4 +62,5 @@ export const classify = (operation: string, failed: QueryFailed): StorageError =
     operation,
     reason: failed.reason,
     retryable: failed.lost || isOneOf(failed.code, transient),
+    cause: failed.cause,
   })

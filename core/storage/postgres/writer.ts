@@ -110,10 +110,10 @@ export const makeWriter = Effect.fn("Storage.writer")(function* (
   const toStorageError = ({ operation, repeatable }: Command, failed: GroupFailed): StorageError => {
     if (failed.while === "committing" && failed.cause.lost) {
       const reason = `${failed.cause.reason}; it is not known whether the write was stored`
-      return new StorageError({ operation, reason, retryable: repeatable })
+      return new StorageError({ operation, reason, retryable: repeatable, cause: failed.cause })
     }
     if (failed.while !== "connecting") return classify(operation, failed.cause)
-    return new StorageError({ operation, reason: failed.cause.reason, retryable: true })
+    return new StorageError({ operation, reason: failed.cause.reason, retryable: true, cause: failed.cause })
   }
 
   const afterFailure = (commands: ReadonlyArray<Queued<Command>>, failed: GroupFailed): GroupResult<StorageError> => {

@@ -33,7 +33,7 @@ export const isLock = (cause: unknown): boolean => isOneOf(codeOf(cause), locks)
 export const classify = (operation: string, cause: unknown): StorageError | Locked =>
   isLock(cause)
     ? new Locked({ reason: reasonOf(cause) })
-    : new StorageError({ operation, reason: reasonOf(cause), retryable: isOneOf(codeOf(cause), transient) })
+    : new StorageError({ operation, reason: reasonOf(cause), retryable: isOneOf(codeOf(cause), transient), cause })
 
 const backoff = Schedule.min([Schedule.exponential("1 millis"), Schedule.spaced("40 millis")]).pipe(
   Schedule.jittered,

@@ -16,7 +16,7 @@ export const openOrm = (
   Effect.acquireRelease(
     Effect.tryPromise({
       try: () => DatabaseOrm.init({ ...options, dbName: path, driverOptions: new SharedDialect(native, turn) }),
-      catch: (cause) => new StorageError({ operation: "orm", reason: reasonOf(cause), retryable: false }),
+      catch: (cause) => new StorageError({ operation: "orm", reason: reasonOf(cause), retryable: false, cause }),
     }),
     (orm) => Effect.promise(() => orm.close(true)),
   )

@@ -65,7 +65,9 @@ export const makeWriter = Effect.fn("Storage.writer")(function* (
       const { operation } = queued[0]!.write
       const error = classify(operation, cause)
       const failure =
-        error instanceof StorageError ? error : new StorageError({ operation, reason: error.reason, retryable: true })
+        error instanceof StorageError
+          ? error
+          : new StorageError({ operation, reason: error.reason, retryable: true, cause })
       return { exits: [Exit.fail(failure)] }
     }
   }
