@@ -11,14 +11,14 @@ import type { MatchEvent, MatchOf } from "./match.ts"
 import type { MatchStates } from "./match-states.ts"
 import type { Operation } from "./provider.ts"
 
-/** What an action can be subscribed to. */
+/** What an action can subscribe to. */
 export type Subscription = EventType<any, any> | MatchOf<any>
 
-/** The event that a subscription brings. */
+/** The type of event that a subscription delivers. */
 export type EventOf<S> =
   S extends EventType<infer Name, infer A> ? EmittedEvent<Name, A> : S extends MatchOf<infer A> ? MatchEvent<A> : never
 
-/** Operations, by the name that the action calls them by. */
+/** Operations, keyed by the name that the action uses. */
 export type Operations = Readonly<Record<string, Operation>>
 
 /** Declared operations as an action calls them. */
@@ -28,15 +28,15 @@ export type Calls<Ops extends Operations> = {
     : never
 }
 
-/** What an action works with. */
+/** The argument of an action's `run`. */
 export interface ActionContext<On = Subscription, Ops extends Operations = Operations> {
   readonly event: EventOf<On>
-  /** Whom the event belongs to; null: to nobody, the action sees everything. */
+  /** The event's tenant. If null, the action sees the entities of all tenants. */
   readonly tenant: string | null
   /**
-   * The program's entities. What is persisted, changed or removed is written when `run` has succeeded, in one transaction
-   * with the emitted events: nothing can be flushed or written past it, and no transaction is open meanwhile. An entity
-   * that is changed needs a version property, by which a change of someone else is seen; then `run` runs again.
+   * The program's entities. Changes are staged and committed with the emitted events after `run` succeeds. Flushes and
+   * direct writes are refused, and no transaction is open during the run. A changed entity needs a version property,
+   * which detects concurrent changes. After such a conflict, `run` runs again.
    */
   readonly em: EntityManager
   /** Emits an event that commits with the writes. It belongs to the tenant of this event. */
@@ -44,12 +44,12 @@ export interface ActionContext<On = Subscription, Ops extends Operations = Opera
     type: EventType<Name, A>,
     payload: A,
     options?: {
-      /** Whom it belongs to, if this event belongs to nobody. */
+      /** The new event's tenant. Only used if the current event has none. */
       readonly tenant?: string
     },
   ) => Effect.Effect<void, InvalidPayload>
   readonly matches: MatchStates
-  /** The declared operations. They go one after another, each is recorded, and a rerun gets what was recorded. */
+  /** The declared operations. Calls run one at a time and are recorded. A rerun gets the recorded results. */
   readonly calls: Calls<Ops>
 }
 
@@ -64,29 +64,28 @@ export interface Action<E = any, R = any> {
   readonly run: (context: ActionContext<any, any>) => Effect.Effect<unknown, E, R>
 }
 
-/** What an action needs of the program, besides the scope of its run. */
+/** The services that an action requires, except the scope of its run. */
 export type Requirements<A extends Action> = A extends Action<any, infer R> ? Exclude<R, Scope.Scope> : never
 
 const TIMEOUT_MS = 30_000
-/** An hour: what takes longer is a process of its own. */
+/** One hour. Longer work belongs in a separate process. */
 const MAX_TIMEOUT_MS = 3_600_000
 
-/** Actions. */
 export const Action = {
-  /** Defines an action. Throws `DefinitionInvalid` with all that is wrong. */
+  /** Defines an action. Throws `DefinitionInvalid` with all problems. */
   make: <
     const On extends Subscription | ReadonlyArray<Subscription>,
     E,
     R,
     const Ops extends Operations = {},
   >(definition: {
-    /** Stored with each delivery: another name is another action. */
+    /** Stored with each delivery, so renaming creates a different action. */
     readonly name: string
     readonly on: On
     readonly calls?: Ops
-    /** How often a run that fails is tried; 8 attempts with delays of up to 30 s unless set. */
+    /** The retry policy for failed runs. Default: 8 attempts, with delays of up to 30 s. */
     readonly retry?: Partial<Retry>
-    /** 30 s unless set, at most an hour. */
+    /** Default: 30 s. At most one hour. */
     readonly timeoutMs?: number
     readonly run: (
       context: ActionContext<On extends ReadonlyArray<infer One> ? One : On, Ops>,

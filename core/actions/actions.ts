@@ -15,13 +15,12 @@ import { startRunner } from "./runner/runner.ts"
 import { makeStore, RUNTIME } from "./store/store.ts"
 import type { DeliveryChange, DeliveryState } from "./views.ts"
 
-/** How actions are run. */
 export interface ActionSettings {
-  /** How many deliveries this process runs at once; 0: it leaves them to others. */
+  /** How many deliveries this process runs at once. With 0, it leaves them to other processes. */
   readonly concurrency: number
-  /** How long a stop lets runs go on, in ms. */
+  /** How long a stop waits for running actions, in ms. */
   readonly drainTimeoutMs: number
-  /** How long events are kept whose deliveries are all over, in ms. */
+  /** How long an event is kept after all its deliveries have finished, in ms. */
   readonly retentionMs: number
 }
 
@@ -32,27 +31,27 @@ export interface ActionsOptions<A extends Action> {
 
 const NO_ENTITIES = { entities: [], discovery: { warnWhenNoEntities: false } }
 
-/** How many changes a slow reader of `changes` may be behind before it misses the oldest. */
+/** How many changes are buffered for a slow reader of `changes`. */
 const CHANGES = 1_024
 
-/** Durable actions of the program: its own events, and the deliveries of all. */
+/** The program's durable actions: emit events, and inspect and manage deliveries. */
 export class Actions extends Context.Service<
   Actions,
   Commands & {
-    /** Emits an event: it is stored when this succeeds, and reaches each action that subscribes to its type. */
+    /** Stores an event, with a delivery for each action that subscribes to its type. */
     readonly emit: Emit
-    /** Each change of a delivery's state that this process makes, from now on; a slow reader misses the oldest. */
+    /** The state changes of deliveries that this process makes from now on. A slow reader misses the oldest. */
     readonly changes: Stream.Stream<DeliveryChange>
   }
 >()("blockwatcher/Actions") {
   /**
-   * Runs the actions of a program until its scope closes. They write the database of the `EventStore` that is provided; the
-   * runtime's own where none is.
+   * Runs a program's actions until the scope closes. They write to the provided `EventStore`, or by default to the
+   * runtime's database.
    */
   static readonly layer = <A extends Action>(
     options: ActionsOptions<A>,
   ): Layer.Layer<Actions, StorageError | DefinitionInvalid, Storage | Requirements<A>> =>
-    // What the actions require is taken from the context as it is.
+    // `make` captures the whole context, which includes the actions' requirements.
     Layer.effect(Actions, make(options) as Effect.Effect<Actions["Service"], StorageError | DefinitionInvalid, any>)
 }
 

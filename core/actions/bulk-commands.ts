@@ -9,21 +9,21 @@ import type { DeliveryChange, ManyOutcome, ManyRequest } from "./views.ts"
 
 const LIMIT = { usual: 500, most: 10_000 }
 
-/** Deliveries of one transaction: keeps it to a few ms. */
+/** Deliveries per transaction, which keeps it to a few ms. */
 const STEP = 200
 
-/** What operators can do with many deliveries at once, the oldest first. */
+/** Operations on many deliveries, oldest first. */
 export interface BulkCommands {
   /** Retries deliveries in these states, except those of unknown outcome. */
   readonly retryAll: (request: ManyRequest<(typeof RETRYABLE)[number]>) => Effect.Effect<ManyOutcome, ListError>
-  /** Gives deliveries up that are in these states. */
+  /** Cancels deliveries in these states. */
   readonly cancelAll: (request: ManyRequest<(typeof CANCELLABLE)[number]>) => Effect.Effect<ManyOutcome, ListError>
 }
 
 interface Change {
   readonly operation: string
   readonly to: DeliveryState
-  /** Whether one is left as it is. */
+  /** Whether to skip a delivery. */
   readonly leaves: (row: DeliveryRow) => boolean
   readonly write: typeof startManyAgain
 }
@@ -36,7 +36,7 @@ export const makeBulkCommands = (
   changes: PubSub.PubSub<DeliveryChange>,
   wake: Effect.Effect<void>,
 ): BulkCommands => {
-  /** Changes those of a page that can be; answers how many. */
+  /** Changes the eligible deliveries of a page and returns their number. */
   const step = Effect.fnUntraced(function* (
     { store, filter }: Part,
     rows: ReadonlyArray<DeliveryRow>,
@@ -68,7 +68,7 @@ export const makeBulkCommands = (
         let { afterPk } = part
         while (true) {
           const size = Math.min(STEP, most - changed)
-          // One more tells whether there are any behind.
+          // Read one extra row to see whether there is a next page.
           const rows = yield* part.store.read("list deliveries", (session) =>
             readDeliveries(session, part.filter, afterPk, size + 1),
           )

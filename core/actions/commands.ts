@@ -15,19 +15,19 @@ import type { CallOutcome, DeliveryChange, DeliveryView } from "./views.ts"
 
 type Decision<E = never> = Effect.Effect<DeliveryView, DeliveryNotFound | DeliveryRefused | StoreFailed | E>
 
-/** What operators can see and do. */
+/** All operations for operators. */
 export interface Commands extends Queries, BulkCommands {
-  /** Runs a delivery again that is failed, parked or cancelled, with all its attempts; one that waits at once. */
+  /** Retries a failed, parked or cancelled delivery with a fresh attempt count. A waiting one becomes due at once. */
   readonly retry: (id: string) => Decision
-  /** Ends the wait of a delivery that is parked as `outcome_unknown`: its call counts as done, or as never sent. */
+  /** Resumes a delivery that is parked as `outcome_unknown`. Its call counts as done or as never sent. */
   readonly resolve: (id: string, outcome: CallOutcome) => Decision<ResultInvalid>
-  /** Gives a delivery up that does not run: what it did stays, nothing more is done. */
+  /** Cancels a delivery that is not running. Its earlier effects remain. */
   readonly cancel: (id: string) => Decision
 }
 
 const refuse = (id: string, reason: string) => new DeliveryRefused({ id, reason })
 
-/** @param wake makes the runner look for what may be run */
+/** @param wake makes the runner check for due deliveries */
 export const makeCommands = (
   stores: ReadonlyArray<Store>,
   written: Store,
@@ -38,7 +38,7 @@ export const makeCommands = (
   const { find, parts, ...queries } = makeQueries(stores, written, registry)
   const { get } = queries
 
-  /** Decides about a delivery, if it is in one of these states, and tells it; answers it as it is then, or null. */
+  /** Changes a delivery and publishes the change. Returns the new view, or null if its state was not in `from`. */
   const decide = Effect.fnUntraced(function* (
     { store, row }: Found,
     operation: string,
@@ -47,7 +47,7 @@ export const makeCommands = (
   ) {
     const now = yield* Clock.currentTimeMillis
     const decided = yield* store.write(operation, async (session) =>
-      // Read with the change: a runner may have it right behind it.
+      // Read in the same transaction, because a runner may claim it right after the commit.
       (await change(session, row.pk, from, now)) ? readDelivery(session, row.pk) : null,
     )
     if (decided === null) return null
@@ -79,7 +79,7 @@ export const makeCommands = (
 
   const operationsOf = (action: string) => Object.values(registry.actions.get(action)?.calls ?? {})
 
-  /** The result of a call as it is recorded. */
+  /** Validates a call's result and encodes it for storage. */
   const resultOf = Effect.fnUntraced(function* (id: string, action: string, name: string, result: unknown) {
     const operation = operationsOf(action).find((one) => one.name === name)
     if (operation === undefined) {
@@ -104,7 +104,7 @@ export const makeCommands = (
     const recorded = calls.get(key) ?? []
     const call = recorded.find(({ state }) => state === "intent")
     if (call === undefined) {
-      // A crash came between this and the next step: an answer that is recorded is not given up for another one.
+      // An earlier resolve recorded its outcome and crashed before requeueing. Do not accept a different outcome.
       const safe = operationsOf(row.action).filter(({ repeat }) => repeat === "safe")
       const done = recorded.some(({ operation }) => !safe.some(({ name }) => name === operation))
       if (done !== outcome.done) {

@@ -1,9 +1,9 @@
 import { Schema } from "effect"
 import { Problem } from "../model/problem.ts"
 
-/** An event type, a provider operation, an action, or a set of them, is not as it must be. Holds all problems. */
+/** An event type, provider operation, action or set of actions is invalid. Lists all problems. */
 export class DefinitionInvalid extends Schema.TaggedError<DefinitionInvalid>()("DefinitionInvalid", {
-  /** What it is, with its name. */
+  /** The kind and name of the definition. */
   what: Schema.String,
   problems: Schema.Array(Problem),
 }) {
@@ -13,12 +13,12 @@ export class DefinitionInvalid extends Schema.TaggedError<DefinitionInvalid>()("
   }
 }
 
-/** Definitions are made while a program's modules load, where nothing but a throw can refuse them. */
+/** Throws, because definitions are created while modules load, outside any Effect. */
 export const refuseInvalid = (what: string, problems: ReadonlyArray<Problem>): void => {
   if (problems.length > 0) throw new DefinitionInvalid({ what, problems })
 }
 
-/** What is wrong with a name that is stored with rows. */
+/** Validates a name that is stored with rows. */
 export const nameProblems = (name: string): ReadonlyArray<Problem> =>
   /^[\w.-]{1,100}$/.test(name)
     ? []

@@ -13,13 +13,13 @@ import { sessionIn } from "./store/session.ts"
 import type { Store } from "./store/store.ts"
 
 export interface EmitOptions {
-  /** Whom the event belongs to: the actions that get it see only what is that tenant's. Nobody unless set. */
+  /** The event's tenant. Actions that receive the event see only that tenant's entities. Default: none. */
   readonly tenant?: string
-  /** An EntityManager of the store in an open transaction, which the event then commits with. */
+  /** An EntityManager of the store with an open transaction. The event commits with that transaction. */
   readonly em?: EntityManager
 }
 
-/** Emits an event of the host program; answers its id. */
+/** Emits an event of the host program and returns its id. */
 export type Emit = <Name extends string, A>(
   type: EventType<Name, A>,
   payload: A,

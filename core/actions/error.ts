@@ -1,7 +1,6 @@
 import { Schema } from "effect"
 import { Problem } from "../model/problem.ts"
 
-/** There is no such delivery. */
 export class DeliveryNotFound extends Schema.TaggedError<DeliveryNotFound>()("DeliveryNotFound", {
   id: Schema.String,
 }) {
@@ -10,7 +9,7 @@ export class DeliveryNotFound extends Schema.TaggedError<DeliveryNotFound>()("De
   }
 }
 
-/** The program has no such action and no deliveries to one are kept, or it has no such store. */
+/** The store is unknown, or the action is neither declared nor has stored deliveries. */
 export class ActionNotFound extends Schema.TaggedError<ActionNotFound>()("ActionNotFound", {
   what: Schema.Literals(["action", "event store"]),
   name: Schema.String,
@@ -22,14 +21,14 @@ export class ActionNotFound extends Schema.TaggedError<ActionNotFound>()("Action
   }
 }
 
-/** What is to be gone on behind is no delivery of what is listed. */
+/** The `after` cursor does not belong to this list. */
 export class InvalidCursor extends Schema.TaggedError<InvalidCursor>()("InvalidCursor", { after: Schema.String }) {
   override get message() {
     return `"${this.after}" is no cursor of these deliveries: pass the cursor of one of them, or null to begin with the oldest`
   }
 }
 
-/** A delivery is not in a state in which this can be done with it. */
+/** The delivery's state does not allow the operation. */
 export class DeliveryRefused extends Schema.TaggedError<DeliveryRefused>()("DeliveryRefused", {
   id: Schema.String,
   reason: Schema.String,
@@ -39,7 +38,7 @@ export class DeliveryRefused extends Schema.TaggedError<DeliveryRefused>()("Deli
   }
 }
 
-/** What an operator says that a call answered is not what its operation answers. Nothing was changed. */
+/** The result that an operator gave for a call does not match the operation's output schema. Nothing was changed. */
 export class ResultInvalid extends Schema.TaggedError<ResultInvalid>()("ResultInvalid", {
   id: Schema.String,
   operation: Schema.String,

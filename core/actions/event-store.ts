@@ -8,13 +8,13 @@ import { createEventTables, type EventTablesError } from "./store/create-tables.
 import { RUNTIME } from "./store/store.ts"
 
 export interface EventStoreOptions {
-  /** Stored with each delivery: it names this database among those of the program. `program` unless set. */
+  /** Identifies this database among the program's stores, and is part of each delivery's id. Default: `program`. */
   readonly name?: string
-  /** The property that says whom an entity belongs to; entities without it belong to nobody. `tenant` unless set. */
+  /** The entity property that holds the tenant. Entities without it are shared. Default: `tenant`. */
   readonly tenantProperty?: string
 }
 
-/** The database that a program's actions write. */
+/** The database that a program's actions write to. */
 export class EventStore extends Context.Service<
   EventStore,
   {
@@ -25,9 +25,8 @@ export class EventStore extends Context.Service<
   }
 >()("blockwatcher/EventStore") {
   /**
-   * A database of the program, by its MikroORM with the driver for SQLite or PostgreSQL. It gets tables named
-   * `blockwatcher_…`, which are brought up to date here. A database of SQLite is best opened with
-   * `driverOptions: { timeout: 0 }`: a lock is waited for without stopping the program.
+   * Uses the program's own SQLite or PostgreSQL database, and creates or migrates the `blockwatcher_…` tables in it.
+   * Open SQLite with `driverOptions: { timeout: 0 }`, so that waiting for a lock does not block the event loop.
    */
   static readonly layer = (
     orm: MikroORM<any, any, any>,
@@ -45,9 +44,9 @@ export class EventStore extends Context.Service<
     )
 
   /**
-   * The runtime's own database, with the entities of the program. Its tables are the program's to make: `prepare` gets the
-   * MikroORM before anything runs, and is where migrations go (`orm.migrator.up()`). They are recorded in the table
-   * `program_migrations` unless `migrations.tableName` is set: the runtime's own list stands in the same database.
+   * Uses the runtime's database for the program's entities. The program creates its tables in `prepare`, which runs
+   * before any action (for example `orm.migrator.up()`). Its migrations are recorded in `program_migrations` unless
+   * `migrations.tableName` is set, because the runtime uses the default table.
    */
   static readonly layerRuntime = ({
     tenantProperty = "tenant",
@@ -73,7 +72,7 @@ export class EventStore extends Context.Service<
     )
 }
 
-/** The program's own preparation of its tables failed. */
+/** The program's `prepare` function failed. */
 export class PrepareFailed extends Schema.TaggedError<PrepareFailed>()("PrepareFailed", {
   reason: Schema.String,
   cause: Schema.Defect(),

@@ -1,11 +1,11 @@
 import type { Schema } from "effect"
 import { nameProblems, refuseInvalid } from "./definition-invalid.ts"
 
-/** A kind of event: its name, and what its payload is. */
+/** An event type: its name and payload schema. */
 export interface EventType<Name extends string = string, A = any> {
   readonly kind: "event"
   readonly name: Name
-  /** Counts the changes of the payload, from 1. An event of a later version than a program's own is not read by it. */
+  /** The payload's version, starting at 1. A program does not read events of a later version than its own. */
   readonly version: number
   readonly schema: Schema.Codec<A, any>
 }
@@ -13,20 +13,20 @@ export interface EventType<Name extends string = string, A = any> {
 /** An event that an action or the host program emitted, as an action gets it. */
 export interface EmittedEvent<Name extends string, A> {
   readonly type: Name
-  /** Names this event among all. */
+  /** The event's unique id. */
   readonly id: string
   readonly payload: A
 }
 
-/** The names that events of monitors have. */
+/** Names that are reserved for the events of monitors. */
 const OF_MATCHES = new Set(["match", "retracted"])
 
-/** Defines a kind of event. Throws `DefinitionInvalid` with all that is wrong. */
+/** Defines an event type. Throws `DefinitionInvalid` with all problems. */
 export const EventType = {
   make: <const Name extends string, A, I>(definition: {
     readonly name: Name
     readonly version: number
-    /** Its JSON is what is stored: amounts keep every digit, as text. */
+    /** Payloads are stored in the schema's JSON encoding. Big integers are stored exactly, as text. */
     readonly schema: Schema.Codec<A, I>
   }): EventType<Name, A> => {
     const { name, version } = definition

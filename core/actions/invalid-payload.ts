@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import { Problem } from "../model/problem.ts"
 
-/** What is emitted is not what its event type says. Nothing was emitted; names rules and fields, never a value. */
+/** A payload does not match its event type. Nothing was emitted. The message names rules and fields, never a value. */
 export class InvalidPayload extends Schema.TaggedError<InvalidPayload>()("InvalidPayload", {
   type: Schema.String,
   problems: Schema.Array(Problem),

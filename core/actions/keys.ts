@@ -3,7 +3,7 @@ import { canonicalJson } from "../model/canonical.ts"
 
 const hashed = (...parts: ReadonlyArray<string | number>): string => hash("sha256", JSON.stringify(parts), "hex")
 
-/** A delivery of a store, by its number there. */
+/** Identifies a delivery within a store. */
 export interface DeliveryName {
   readonly pk: number
   /** The event's id. */
@@ -12,14 +12,14 @@ export interface DeliveryName {
 }
 
 /**
- * What a delivery is known by in every table: the same on each run, and no other delivery's. The number is part of it, for
- * the events of a network that is deleted and made again have the ids of those before.
+ * The unique key of a delivery, the same on every run. It includes `pk`, because a network that is deleted and created
+ * again repeats its event ids.
  */
 export const deliveryKey = (store: string, { pk, event, action }: DeliveryName): string =>
   hashed(store, pk, event, action)
 
-/** The idempotency key of a delivery's call, which is the `place`-th, from 0. */
+/** The idempotency key of a delivery's call. `place` is the call's index, from 0. */
 export const callKey = (delivery: string, place: number): string => hashed(delivery, place)
 
-/** Tells the arguments of calls apart, whatever the order of their keys. */
+/** Hashes a call's arguments, ignoring the order of keys. */
 export const argumentsHash = (json: unknown): string => hash("sha256", canonicalJson(json) ?? "", "hex")

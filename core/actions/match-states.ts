@@ -1,7 +1,7 @@
 import { type Effect, Schema } from "effect"
 import type { MatchState } from "../storage/events.ts"
 
-/** The database that holds the matches did not answer. */
+/** The database that holds the matches could not be read. */
 export class MatchStateUnavailable extends Schema.TaggedError<MatchStateUnavailable>()("MatchStateUnavailable", {
   reason: Schema.String,
   cause: Schema.optionalKey(Schema.Defect()),
@@ -11,8 +11,8 @@ export class MatchStateUnavailable extends Schema.TaggedError<MatchStateUnavaila
   }
 }
 
-/** The present state of matches. Events carry no order: an action makes its effect agree with this. */
+/** The current state of matches. Events may arrive in any order, so an action should act on this state. */
 export interface MatchStates {
-  /** Null when the match is not kept any more, or was never there. */
+  /** Null if the match was pruned or never existed. */
   readonly state: (matchId: string) => Effect.Effect<MatchState | null, MatchStateUnavailable>
 }

@@ -6,7 +6,9 @@ import { refuseInvalid } from "./definition-invalid.ts"
 export interface MatchOf<A = any> {
   readonly kind: "match"
   readonly monitor: string
-  /** Counts the changes of `schema`, from 1: what an earlier one did not read is tried again by a later one. */
+  /**
+   * The version of `schema`, starting at 1. A later version retries the payloads that an earlier one could not read.
+   */
   readonly version: number
   readonly schema: Schema.Codec<A, any>
 }
@@ -14,17 +16,20 @@ export interface MatchOf<A = any> {
 /** A match, or its retraction, as an action gets it. */
 export interface MatchEvent<A> {
   readonly type: "match" | "retracted"
-  /** The delivery id that other sinks know it by: `<match id>`, `<match id>-<life>`, with `-r` behind a retraction's. */
+  /**
+   * The delivery id that other sinks also use: `<match id>` or `<match id>-<life>`, with `-r` appended for a
+   * retraction.
+   */
   readonly id: string
   readonly monitor: string
   readonly network: string
-  /** The same in every life, and in the retractions: what an action's effect is to be filed under. */
+  /** The same in every life and in retractions. Use it as the key of the action's effect. */
   readonly matchId: string
-  /** 1 at first, one more each time the chain takes it back and brings it again. */
+  /** Starts at 1 and increases each time a retracted match becomes canonical again. */
   readonly life: number
-  /** Names the emission of a gate that this match is a member of. */
+  /** The id of the gate emission that this match belongs to. */
   readonly emission: string | null
-  /** The match's event; of a retraction, that of the match which is taken back. */
+  /** The match's event. A retraction carries the event of the retracted match. */
   readonly payload: A
 }
 
@@ -34,8 +39,7 @@ export type Match = MatchBody
 /** The matches of monitors, as events. */
 export const Match = {
   /**
-   * Matches and retractions of a monitor. The monitor names `actions` among its sinks.
-   *
+   * Subscribes to a monitor's matches and retractions. The monitor must list `actions` among its sinks.
    * @param schema of the match's event: `Schema.Struct({ args: Schema.Struct({ value: Schema.String }) })`
    */
   of: <A, I>(

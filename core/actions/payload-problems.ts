@@ -2,7 +2,7 @@ import type { SchemaIssue } from "effect"
 import type { Problem } from "../model/problem.ts"
 import { expected } from "../plugin/decode-expected.ts"
 
-/** What is wrong with a payload: the field and the rule, never the value, which may be anything. */
+/** Lists a payload's problems by field and rule. Values are omitted, because they may be sensitive. */
 export const payloadProblems = (issue: SchemaIssue.Issue, path: ReadonlyArray<string> = []): ReadonlyArray<Problem> => {
   switch (issue._tag) {
     case "Pointer":

@@ -6,26 +6,25 @@ import type { EventType } from "./event-type.ts"
 import { InvalidPayload } from "./invalid-payload.ts"
 import { payloadProblems } from "./payload-problems.ts"
 
-/** A payload as it stands in a row. */
+/** A payload as it is stored. */
 export interface StoredPayload {
   /** Its type's version when it was written. */
   readonly version: number
-  /** Null in rows of before encodings were recorded: then it is the first. */
+  /** Null in old rows, which use encoding 1. */
   readonly encoding: number | null
   readonly text: string | null
 }
 
-/** Why a payload is not read. */
+/** Why a payload cannot be read. */
 export interface Unreadable {
   readonly reason: string
-  /** The version of the type that did not read it; null when no version helps, but another way of encoding. */
+  /** The type version that failed to read it. Null if the encoding is the problem. */
   readonly reader: number | null
 }
 
-/** Whether payloads in this encoding are read by this build. */
+/** Whether this build can read the encoding. */
 export const readsEncoding = (encoding: number | null): boolean => (encoding ?? ENCODING) === ENCODING
 
-/** Makes the text of payloads of a type. */
 export const writerOf = <A>(type: EventType<string, A>): ((payload: A) => Result.Result<string, InvalidPayload>) => {
   const encode = Schema.encodeUnknownResult(Schema.toCodecJson(type.schema))
   return (payload) =>
@@ -35,10 +34,9 @@ export const writerOf = <A>(type: EventType<string, A>): ((payload: A) => Result
     })
 }
 
-/** Reads stored payloads by a subscription's schema as it is now, also those of older versions. */
+/** Decodes stored payloads, including older versions, with a subscription's current schema. */
 export type Reader = (stored: StoredPayload) => Result.Result<unknown, Unreadable>
 
-/** Makes the reader of a subscription. */
 export const readerOf = (subscription: Subscription): Reader => {
   const { version } = subscription
   const decode = Schema.decodeUnknownResult(Schema.toCodecJson(subscription.schema))
@@ -52,7 +50,7 @@ export const readerOf = (subscription: Subscription): Reader => {
     }
     const json = parse(stored.text)
     if (Result.isFailure(json)) return unreadable("it is not JSON")
-    // A match is stored as it is sent: its event is a field of it.
+    // A match is stored as it is sent, with the event in one field.
     const value = subscription.kind === "match" ? (json.success as { readonly event?: unknown }).event : json.success
     return Result.mapError(decode(value, { errors: "all" }), ({ issue }) => {
       const problems = under(subscription.kind === "match" ? "event" : "payload", payloadProblems(issue))

@@ -2,16 +2,18 @@ import { type Effect, Schema } from "effect"
 import { nameProblems, refuseInvalid } from "./definition-invalid.ts"
 
 /**
- * What repeating a call does. `keyed`: the provider ignores a repeat with the same idempotency key. `safe`: a repeat
- * changes nothing, as a look-up. `never`: a repeat does it again, so that the call is sent at most once.
+ * The effect of repeating a call.
+ * - `keyed`: the provider ignores a repeat with the same idempotency key.
+ * - `safe`: a repeat changes nothing, as with a lookup.
+ * - `never`: a repeat takes effect again, so the call is sent at most once.
  */
 export type Repeat = "keyed" | "safe" | "never"
 
-/** What a call is sent with. */
+/** The options that a call receives. */
 export interface CallOptions {
-  /** The idempotency key: the same on every repetition of this call, and no other call's. */
+  /** The idempotency key. It is unique to this call and the same on every retry. */
   readonly key: string
-  /** The trace of the event (`traceparent`), for a provider that goes on with it. */
+  /** The event's `traceparent` header, for providers that continue the trace. */
   readonly headers: Readonly<Record<string, string>>
 }
 
@@ -25,8 +27,8 @@ export interface Operation<In = any, Out = any, E = any, R = any> {
 }
 
 /**
- * Fails a call that is known to have done nothing, such as one that was refused or never reached the provider: a `never`
- * call that fails with it may be sent again. After any other failure nobody knows, and an operator has to look.
+ * The error for a call that certainly had no effect, for example because it was refused or never reached the provider.
+ * A `never` call that fails with it may be sent again. After any other failure, an operator must resolve the outcome.
  */
 export class NothingDone extends Schema.TaggedError<NothingDone>()("NothingDone", { reason: Schema.String }) {
   override get message() {
@@ -34,16 +36,15 @@ export class NothingDone extends Schema.TaggedError<NothingDone>()("NothingDone"
   }
 }
 
-/** The operations of providers. */
 export const Provider = {
-  /** Defines an operation. Throws `DefinitionInvalid` with all that is wrong. */
+  /** Defines an operation. Throws `DefinitionInvalid` with all problems. */
   operation: <In, InI, Out, OutI, E, R>(definition: {
-    /** Stored with each call: a call that was recorded under another name is not this one's. */
+    /** Stored with each call, so renaming creates a different operation. */
     readonly name: string
     readonly repeat: Repeat
-    /** The JSON of the arguments tells calls apart. */
+    /** Calls are compared by the JSON of their arguments. */
     readonly input: Schema.Codec<In, InI>
-    /** Its JSON is recorded, and is what a rerun gets in place of a second call. */
+    /** The result is recorded as JSON. A rerun gets it instead of calling again. */
     readonly output: Schema.Codec<Out, OutI>
     readonly call: (input: In, options: CallOptions) => Effect.Effect<Out, E, R>
   }): Operation<In, Out, E, R> => {

@@ -22,39 +22,38 @@ import type { ActionView, CallView, DeliveriesFilter, DeliveriesRequest, Deliver
 
 const LIMIT = { usual: 100, most: 1_000 }
 
-/** Why a list cannot be shown. */
 export type ListError = ActionNotFound | InvalidCursor | StoreFailed
 
-/** What operators can see. */
+/** The read operations for operators. */
 export interface Queries {
   readonly list: (request?: DeliveriesRequest) => Effect.Effect<DeliveryPage, ListError>
   readonly get: (id: string) => Effect.Effect<DeliveryView, DeliveryNotFound | StoreFailed>
-  /** How many deliveries a filter shows. Of an action's in one state and store no more than 10,000 are counted. */
+  /** Counts the deliveries that match a filter, up to 10,000 per action, state and store. */
   readonly count: (filter?: DeliveriesFilter) => Effect.Effect<number, ActionNotFound | StoreFailed>
-  /** Counts all that are kept, by store, action and state, as `count` does. */
+  /** Counts all deliveries by store, action and state, with the same cap as `count`. */
   readonly counts: Effect.Effect<ReadonlyArray<DeliveryCount & { readonly store: string }>, StoreFailed>
-  /** The calls that deliveries have made, by their ids. */
+  /** The recorded calls, by delivery id. */
   readonly calls: (
     deliveries: ReadonlyArray<Pick<DeliveryView, "id" | "store" | "event" | "action">>,
   ) => Effect.Effect<ReadonlyMap<string, ReadonlyArray<CallView>>, StoreFailed>
-  /** The actions, with counts of their deliveries in these states; counted as `count` does. */
+  /** The actions with their delivery counts in these states, with the same cap as `count`. */
   readonly overview: (states?: ReadonlyArray<DeliveryState>) => Effect.Effect<ReadonlyArray<ActionView>, StoreFailed>
 }
 
-/** A delivery where it is kept. */
+/** A delivery and its store. */
 export interface Found {
   readonly store: Store
   readonly row: DeliveryRow
 }
 
-/** Where to look for the deliveries of a request: stores, each with the number to go on behind. */
+/** The part of a request that one store serves. */
 export interface Part {
   readonly store: Store
   readonly filter: DeliveryFilter
   readonly afterPk: number
 }
 
-/** What operators can see, and how it is looked for. */
+/** Adds the lookups that the commands need. */
 export interface InternalQueries extends Queries {
   readonly find: (id: string) => Effect.Effect<Found, DeliveryNotFound | StoreFailed>
   readonly parts: (
@@ -90,7 +89,7 @@ const countsOf = (of: ReadonlyArray<Store>, states: ReadonlyArray<DeliveryState>
     (all) => all.flat(),
   )
 
-/** @param written the store that actions write, which holds the records of calls */
+/** @param written the store that actions write to, which holds the recorded calls */
 export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, registry: Registry): InternalQueries => {
   const find = Effect.fnUntraced(function* (id: string) {
     const place = parseId(id)
@@ -101,7 +100,7 @@ export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, regist
     return { store, row }
   })
 
-  /** All actions: those of the program first. */
+  /** The declared actions, followed by those that only have stored deliveries. */
   const actionNames = Effect.map(
     Effect.forEach(stores, (store) => store.read("read actions", readActions)),
     (kept) => [...new Set([...registry.actions.keys(), ...kept.flat().toSorted()])],
@@ -121,7 +120,7 @@ export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, regist
     return among.slice(begin).map((store) => ({ store, filter, afterPk: store.name === place?.store ? place.pk : 0 }))
   })
 
-  /** The actions whose deliveries are meant; undefined where it makes no difference. */
+  /** The actions to filter by. Undefined if no filter is needed. */
   const actionsIn = Effect.fnUntraced(function* (
     action: string | undefined,
     states: ReadonlyArray<DeliveryState> | undefined,
@@ -140,7 +139,7 @@ export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, regist
   }: DeliveriesRequest = {}) {
     const most = Math.min(Math.max(limit, 1), LIMIT.most)
     const found: Array<DeliveryView> = []
-    // One more tells whether there are any behind.
+    // Read one extra row to see whether there is a next page.
     for (const { store, filter, afterPk } of yield* parts({
       ...request,
       ...(state === undefined ? {} : { states: [state] }),

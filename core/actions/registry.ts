@@ -10,7 +10,7 @@ export interface Subscribed {
   readonly read: Reader
 }
 
-/** The actions of a program, and what they are subscribed to. */
+/** A program's actions and their subscriptions. */
 export interface Registry {
   readonly actions: ReadonlyMap<string, Action>
   /** The actions that get events of this type. */
@@ -19,7 +19,7 @@ export interface Registry {
   readonly subscribed: (action: string, type: string) => Subscribed | undefined
 }
 
-/** The type of the events that a subscription brings. */
+/** The event type that a subscription receives. */
 export const typeOf = (subscription: Subscription): string =>
   subscription.kind === "event" ? subscription.name : matchType(subscription.monitor)
 
@@ -27,7 +27,6 @@ const add = (map: Map<string, Array<string>>, key: string, name: string): void =
   map.set(key, [...(map.get(key) ?? []), name])
 }
 
-/** Puts the actions of a program together. */
 export const makeRegistry = Effect.fnUntraced(function* (
   all: ReadonlyArray<Action>,
 ): Effect.fn.Return<Registry, DefinitionInvalid> {

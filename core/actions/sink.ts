@@ -7,7 +7,7 @@ import type { Plugins } from "../plugin/registry.ts"
 import { SinkPlugin } from "../plugin/sink.ts"
 import { OUTBOX_SINK } from "../storage/events.ts"
 
-/** The names of the actions that each monitor's matches go to; undefined without any action. */
+/** The names of the actions that subscribe to each monitor. Undefined if the program has no actions. */
 export const subscriptions = (
   actions: ReadonlyArray<Pick<Action, "name" | "on">>,
 ): ReadonlyMap<string, ReadonlyArray<string>> | undefined => {
@@ -22,7 +22,7 @@ export const subscriptions = (
   return names
 }
 
-/** The plugin of the built-in sink. Its rows are delivered as they are stored, with their events, and no worker sees them. */
+/** The plugin of the built-in sink. Its deliveries commit with the match, so no worker calls it. */
 export const actionsPlugin: SinkPlugin = SinkPlugin.make({
   name: OUTBOX_SINK,
   config: Schema.Struct({}),
@@ -36,7 +36,7 @@ export const actionsPlugin: SinkPlugin = SinkPlugin.make({
 /** The built-in sink, as it is stored. */
 export const actionsDefinition = { id: OUTBOX_SINK, module: OUTBOX_SINK, config: {} }
 
-/** Whether this program has actions: the sink is built in as long as it has. */
+/** The built-in sink exists only in a program that has actions. */
 const hasActions = (plugins: Plugins["Service"]): boolean => plugins.sink(OUTBOX_SINK) === actionsPlugin
 
 export const isBuiltInSink = (plugins: Plugins["Service"], id: string): boolean =>
@@ -49,7 +49,7 @@ const isDefault = ({ maxAttempts, initialBackoffMs, maxBackoffMs }: SinkDefiniti
 
 const ownPolicies = `is not for the sink "${OUTBOX_SINK}": what it gets is stored with the match and waits for nobody; leave it out`
 
-/** What is wrong with a sink that is, or would be, the one of a program's actions. */
+/** Validates a sink definition that uses the built-in sink's id or module. */
 export const actionsProblems = (
   plugins: Plugins["Service"],
   { id, module, retry, throttle, aggregate, concurrency, buffer }: Partial<SinkDefinition>,
@@ -76,7 +76,7 @@ export const actionsProblems = (
   return problems
 }
 
-/** Another sink that is stored under the id would lose its rows to the actions. */
+/** Refuses another sink that is stored under the built-in id, because its deliveries would go to the actions. */
 export const idConflicts = (stored: SinkDefinition | undefined): ReadonlyArray<Problem> => {
   const module = stored?.module
   if (module === undefined || module === OUTBOX_SINK) return []
@@ -86,14 +86,14 @@ export const idConflicts = (stored: SinkDefinition | undefined): ReadonlyArray<P
   return [{ path: "", message }]
 }
 
-/** Why the built-in sink is not changed so, and what to do. */
+/** The reasons for refusing to pause or delete the built-in sink. */
 export const unpausable =
   `sink "${OUTBOX_SINK}" cannot be paused: what it gets is stored with the match, and its actions run on from there; ` +
   `let the networks rest with pauseNetwork, or take it out of the sinks of their monitors`
 
 export const undeletable = `sink "${OUTBOX_SINK}" is that of the program's actions and is there for as long as the program has any`
 
-/** Warns of actions that hear nothing: of a monitor that is not there, or that does not name the sink. */
+/** Warns about subscriptions to a monitor that does not exist or does not list the built-in sink. */
 export const warnOfUnreachableActions = (
   subscribed: ReadonlyMap<string, ReadonlyArray<string>>,
   sinksOf: (monitor: string) => ReadonlyArray<string> | undefined,

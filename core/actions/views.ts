@@ -8,20 +8,20 @@ export interface DeliveryView extends Omit<DeliveryRow, "pk"> {
   /** `<store>:<number>`. */
   readonly id: string
   readonly store: string
-  /** Whether `retry`, `resolve` and `cancel` would do something, as it stands. */
+  /** Whether the current state allows `retry`, `resolve` and `cancel`. */
   readonly retryable: boolean
   readonly resolvable: boolean
   readonly cancellable: boolean
 }
 
-/** A page of deliveries, in the order of their coming, one store after another. */
+/** A page of deliveries, ordered by store and then by creation. */
 export interface DeliveryPage {
   readonly deliveries: ReadonlyArray<DeliveryView>
-  /** What to go on behind; null at the end. */
+  /** The `after` value for the next page. Null at the end. */
   readonly next: string | null
 }
 
-/** Which deliveries are meant; all unless set. */
+/** Selects deliveries. An omitted field matches all. */
 export interface DeliveriesFilter {
   readonly state?: DeliveryState
   readonly action?: string
@@ -29,56 +29,56 @@ export interface DeliveriesFilter {
 }
 
 export interface DeliveriesRequest extends DeliveriesFilter {
-  /** The id of a delivery, such as `next` of the page before. */
+  /** The id of a delivery, usually `next` of the previous page. */
   readonly after?: string | null
-  /** At most 1000; 100 unless set. */
+  /** Default: 100. At most 1,000. */
   readonly limit?: number
 }
 
-/** Which deliveries something is done with, the oldest first. */
+/** Selects the deliveries for a bulk operation, oldest first. */
 export interface ManyRequest<State extends DeliveryState> {
   readonly states: ReadonlyArray<State>
   readonly action?: string
   readonly store?: string
-  /** `next` of the call before. */
+  /** `next` of the previous call. */
   readonly after?: string | null
-  /** The most that are changed, at most 10,000; 500 unless set. */
+  /** The most deliveries to change. Default: 500. At most 10,000. */
   readonly limit?: number
 }
 
-/** What became of many deliveries. */
+/** The result of a bulk operation. */
 export interface ManyOutcome {
   readonly changed: number
-  /** Left as they were: their outcome is unknown, or something else changed them meanwhile. */
+  /** Deliveries that were skipped because their outcome is unknown or they changed concurrently. */
   readonly skipped: number
-  /** What to go on behind; null at the end. */
+  /** The `after` value for the next page. Null at the end. */
   readonly next: string | null
 }
 
-/** A call to a provider that a delivery has made; what was sent and answered is not shown. */
+/** A delivery's call to a provider, without its arguments and result. */
 export interface CallView {
-  /** From 0, in the order of making. */
+  /** The call's index, from 0. */
   readonly place: number
   readonly operation: string
   /** The idempotency key that it was sent with. */
   readonly key: string
-  /** `intent`: it may have been sent, and nobody knows what came of it. `done`: its result is recorded. */
+  /** `intent`: it may have been sent, and its outcome is unknown. `done`: its result is recorded. */
   readonly state: "intent" | "done"
   /** In ms since 1970. */
   readonly sentAt: number
 }
 
-/** An action of the program, or one that it does not have any more while deliveries to it are kept. */
+/** A declared action, or a removed one that still has deliveries. */
 export interface ActionView {
   readonly name: string
-  /** Whether the program has it. */
+  /** Whether the program declares it. */
   readonly declared: boolean
   readonly subscriptions: ReadonlyArray<{
-    /** As that of `DeliveryView`. */
+    /** The same as `DeliveryView.type`. */
     readonly type: string
-    /** Of the schema that payloads are read by. */
+    /** The version of the payload schema. */
     readonly version: number
-    /** The monitor whose matches and retractions it gets; null of an event type. */
+    /** The monitor that it subscribes to. Null for an event type. */
     readonly monitor: string | null
   }>
   /** How many deliveries it has, by store and state. */
@@ -99,7 +99,7 @@ export interface DeliveryChange {
 export type CallOutcome =
   | {
       readonly done: true
-      /** What the call would have answered, as JSON that its operation's output schema reads. */
+      /** The call's result, as JSON that matches the operation's output schema. */
       readonly result: unknown
     }
   | { readonly done: false }

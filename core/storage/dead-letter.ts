@@ -1,9 +1,9 @@
 import type { Cursor } from "../model/cursor.ts"
 
-/** A delivery that used up its retries, as it is listed. Times are in ms since 1970. */
+/** A dead letter as it is listed. Times are in ms since 1970. */
 export interface DeadLetterRow {
   readonly seq: number
-  /** Order of dying, over all networks. */
+  /** Its sequence number among the dead letters of all networks. */
   readonly died: number
   readonly network: string
   readonly sink: string
@@ -16,30 +16,30 @@ export interface DeadLetterRow {
   readonly reason: string
   readonly createdAt: number
   readonly payload: string | null
-  /** Whether the match was taken back since. */
+  /** Whether the match has been retracted since. */
   readonly ended: boolean
 }
 
-/** Why a dead letter is not sent again. */
+/** Why a dead letter cannot be replayed. */
 export type NoReplay = "RETRACTED" | "NO_REPLAY_RETRACTED" | "NO_REPLAY_PAYLOAD"
 
-/** How many dead letters a sink has of a monitor. */
+/** The number of dead letters of one sink and monitor. */
 export interface DeadLetterCount {
   readonly sink: string
   readonly monitor: string
   readonly letters: number
 }
 
-/** The dead letters of a network, or those of a sink or monitor of it. */
+/** Selects the dead letters of a network, optionally of one sink or monitor. */
 export interface DeadLetterFilter {
   readonly network: string
   readonly sink?: string
   readonly monitor?: string
 }
 
-/** Dead letters by what they are, too. */
+/** Also selects by kind. */
 export interface LetterFilter extends DeadLetterFilter {
   readonly kind?: DeadLetterRow["kind"]
-  /** Whether their matches were taken back. */
+  /** Whether the match was retracted. */
   readonly ended?: boolean
 }

@@ -1,7 +1,7 @@
 /** A retraction that is a dead letter. */
 export interface DeadRetraction {
   readonly seq: number
-  /** Its place among the dead letters. */
+  /** Its sequence number among the dead letters. */
   readonly died: number
   readonly matchId: string
   readonly life: number

@@ -2,29 +2,28 @@ import { type Cursor, isAfter } from "../model/cursor.ts"
 import { digestId } from "../model/sink-event.ts"
 import type { NewMatch } from "./storage.ts"
 
-/** A match that opens a life. */
+/** A match that starts a new life. */
 export interface OpenedMatch {
   readonly match: NewMatch
   readonly life: number
 }
 
-/** What is minted, delivered and taken back as one: a match, or the members of a gate's emission. */
+/** The unit that is minted, delivered and retracted: one match, or the members of a gate's emission. */
 export interface Emission {
   readonly members: ReadonlyArray<OpenedMatch>
   readonly sinks: ReadonlyArray<string>
-  /** Of several members: what they have in common, in the feed and as the digest of their rows. */
+  /** The id that several members share in the feed, and the digest of their deliveries. Null for one member. */
   readonly emission: string | null
-  /** Of several members: the cursor of the newest, where the rows of all lie. */
+  /** The cursor of the newest member, under which the deliveries of all members are stored. Null for one member. */
   readonly kept: Cursor | null
-  /** Whether its cursor's slot of the checkpoint waits for its rows. */
+  /** Whether the checkpoint waits for its deliveries. */
   readonly slot: boolean
 }
 
-/** The last of the cursors. */
 export const newestOf = (members: ReadonlyArray<{ readonly cursor: Cursor }>): Cursor =>
   members.reduce((newest, { cursor }) => (isAfter(cursor, newest) ? cursor : newest), members[0]!.cursor)
 
-/** Makes one of a unit's matches that open a life. A gate's rows hold no slot: its hits stand in rows themselves. */
+/** The checkpoint does not wait for the deliveries of a gate, because its hits are stored themselves. */
 export const emissionOf = (members: ReadonlyArray<OpenedMatch>, slot: boolean): Emission => {
   const first = members[0]!.match
   const several = members.length > 1
@@ -37,7 +36,7 @@ export const emissionOf = (members: ReadonlyArray<OpenedMatch>, slot: boolean): 
   }
 }
 
-/** Each match once, without those whose predicate failed for no sink. */
+/** Removes duplicates, and predicate failures of monitors without sinks. */
 export const distinct = (matches: ReadonlyArray<NewMatch>): ReadonlyArray<NewMatch> => {
   const seen = new Set<string>()
   return matches.filter(({ id, failure, sinks }) => {

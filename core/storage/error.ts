@@ -1,6 +1,9 @@
 import { Schema } from "effect"
 
-/** A database operation failed after its retries. `retryable`: the same call may succeed later (locked, full, away). */
+/**
+ * A database operation failed after its retries. If `retryable`, the same call may succeed later: the database was
+ * locked, full or unreachable.
+ */
 export class StorageError extends Schema.TaggedError<StorageError>()("StorageError", {
   operation: Schema.String,
   reason: Schema.String,
@@ -12,10 +15,10 @@ export class StorageError extends Schema.TaggedError<StorageError>()("StorageErr
   }
 }
 
-/** The writer does not own the network, or no longer: another claim has a later epoch. Nothing was written. */
+/** The writer does not own the network: another claim has a later epoch. Nothing was written. */
 export class NotOwner extends Schema.TaggedError<NotOwner>()("NotOwner", {
   network: Schema.String,
-  /** Who runs it, in words, where that is known. */
+  /** A description of the owner, if known. */
   holder: Schema.optionalKey(Schema.String),
 }) {
   override get message() {
@@ -23,10 +26,10 @@ export class NotOwner extends Schema.TaggedError<NotOwner>()("NotOwner", {
   }
 }
 
-/** Another process runs the network: its lease has not run out. */
+/** Another process holds an unexpired lease on the network. */
 export class Held extends Schema.TaggedError<Held>()("Held", {
   network: Schema.String,
-  /** As its claim named it. */
+  /** The `holder` of its lease. */
   holder: Schema.String,
 }) {
   override get message() {
@@ -34,14 +37,13 @@ export class Held extends Schema.TaggedError<Held>()("Held", {
   }
 }
 
-/** The resources were changed by someone else since they were read; nothing was written. */
+/** Another process changed the resources since they were read. Nothing was written. */
 export class StaleResources extends Schema.TaggedError<StaleResources>()("StaleResources", {}) {
   override get message() {
     return "the resources were changed by another process at the same moment; try again"
   }
 }
 
-/** The errors of a database's group-commit queue. */
 export const writerErrors = {
   closedError: ({ operation }: { readonly operation: string }): StorageError =>
     new StorageError({ operation, reason: "the storage is closed", retryable: false }),

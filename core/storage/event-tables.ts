@@ -1,12 +1,10 @@
 import type { Dialect } from "./migrations/dialect.ts"
 
 /**
- * The statements that make the tables of durable actions. They are the same in every store, beside the tables of whatever
- * program the database belongs to.
+ * The statements that create the tables of durable actions. They are the same in every store.
  *
- * An event's `payload` is null where it is that of the match of `match_pk`; `network` and
- * `primary_pos` are those of the match. A
- * delivery's `settled_at` is null while it is waiting, running or parked.
+ * The event of a match has a null `payload` and uses that of the row `match_pk`. Its `network` and `primary_pos` are
+ * the match's. A delivery's `settled_at` is null while it is waiting, running or parked.
  */
 export const eventTables = (dialect: Dialect): ReadonlyArray<string> => [
   ...events(dialect),
@@ -39,7 +37,7 @@ const events = ({ numbered, text, entryKey }: Dialect) => [
   `create index blockwatcher_events_age on blockwatcher_events (network, created_at${entryKey("seq")})`,
 ]
 
-// That two deliveries about one match never run at once is kept by the index, whoever claims.
+// A unique index ensures that two deliveries for one match never run at once, across all processes.
 const deliveries = ({ numbered, text, entryKey, updated }: Dialect) => [
   `create table blockwatcher_action_deliveries (
     pk ${numbered},

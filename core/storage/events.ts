@@ -8,43 +8,43 @@ export const OUTBOX_SINK = "actions"
 export const goesToOutbox = (sink: string, terms: Partial<EventTerms> | undefined): boolean =>
   sink === OUTBOX_SINK && terms?.actions !== undefined
 
-/** The encoding of the payloads that this version writes; a row without one was written in the first. */
+/** The payload encoding that this version writes. A row without an encoding uses encoding 1. */
 export const ENCODING = 1
 
-/** The type of the events of a monitor's matches and of their retractions. */
+/** The event type of a monitor's matches and retractions. */
 export const matchType = (monitor: string): string => `match:${monitor}`
 
-/** An event of a match on its way in. */
+/** The event of a match, before it is stored. */
 export interface NewEvent {
   readonly monitor: string
   readonly pk: number
   readonly matchId: string
   readonly life: number
-  /** Where the match's rows lie. */
+  /** The primary under which the match's deliveries are stored. */
   readonly primary: number
-  /** What the members of a gate's emission have in common. */
+  /** The id that the members of a gate's emission share. */
   readonly emission: string | null
 }
 
-/** What makes events of the rows of the sink `actions`; without it they are rows of a sink like any other. */
+/** Turns deliveries to the outbox sink into events. Without it, they are stored like those of any other sink. */
 export interface EventTerms {
-  /** The names of the actions that are subscribed to each monitor: each gets a delivery of its events. */
+  /** The names of the actions that subscribe to each monitor. Each gets one delivery per event. */
   readonly actions: ReadonlyMap<string, ReadonlyArray<string>>
-  /** The W3C trace context that new events keep. */
+  /** The W3C trace context to store with new events. */
   readonly traceparent?: string | null
 }
 
-/** The state of a match, as the events of it tell. */
+/** The current state of a match that has events. */
 export interface MatchState {
-  /** Whether it stands: the chain has not taken it back. */
+  /** False if it has been retracted. */
   readonly canonical: boolean
   /** Its newest life. */
   readonly life: number
 }
 
 /**
- * The events whose deliveries to actions are given up with a sink or a monitor, as a condition on `e`; null if there are none.
- * Whoever got a match still hears of its retraction when the monitor is gone.
+ * An SQL condition on `e` for the events whose deliveries are cancelled when a sink or monitor is deleted. Null if
+ * there are none. Retractions are still delivered after their monitor is deleted.
  */
 export const openEvents = (
   by: { readonly sink: string } | { readonly monitor: string },
@@ -53,7 +53,7 @@ export const openEvents = (
   return by.sink === OUTBOX_SINK ? { where: `e.match_id IS NOT NULL`, values: [] } : null
 }
 
-/** By what deliveries to actions are counted that a deletion would take away; null if it takes none. */
+/** The filter that counts the deliveries to actions that a deletion would cancel. Null if it cancels none. */
 export const countedEvents = ({
   network,
   monitor,

@@ -1,6 +1,6 @@
 import type { Cursor } from "../model/cursor.ts"
 
-/** What of a network's feed is read: items behind `after` and at or before `upTo`. */
+/** Selects the feed items of a network with `after` < position <= `upTo`. */
 export interface FeedPage {
   readonly network: string
   readonly monitor?: string
@@ -8,7 +8,7 @@ export interface FeedPage {
   readonly after: number
   readonly upTo?: number
   readonly limit: number
-  /** Leave out matches that a retraction took back. */
+  /** Leave out retracted matches. */
   readonly standing?: boolean
 }
 
@@ -38,7 +38,7 @@ export interface RetractedItem {
 
 export type StoredFeedItem = MatchItem | RetractedItem
 
-/** The newest item of a network, and the newest one that was trimmed, for each monitor and kind. */
+/** A network's newest feed position, and the newest trimmed position per monitor and kind. */
 export interface FeedState {
   readonly network: string
   readonly position: number

@@ -2,13 +2,13 @@ import type { EntityManager } from "@mikro-orm/core"
 import { setImmediate } from "node:timers/promises"
 import { GateHitEntity } from "./entities/rows.ts"
 
-/** How many rows a statement touches: on SQLite nothing else runs meanwhile. */
+/** Rows per statement. On SQLite, a statement blocks everything else. */
 const CHUNK = 1000
 
-/** The revision of hits whose monitor has had another since; the first in the order of the index. */
+/** The revision that marks hits of an earlier revision of their monitor. It sorts first in the index. */
 const NONE = ""
 
-/** Takes up what a monitor's gate recorded, some rows at a time; each must be gone from what is found next. */
+/** Processes a monitor's hits in chunks. After `take`, the hits must no longer match the query. */
 const inChunks = async (
   em: EntityManager,
   found: { readonly monitor: string; readonly revision?: { readonly $gt: string } },
@@ -28,13 +28,13 @@ const inChunks = async (
 
 const pks = (hits: ReadonlyArray<{ readonly pk: number }>) => ({ pk: { $in: hits.map(({ pk }) => pk) } })
 
-/** Removes all that the gate of a deleted monitor recorded. */
+/** Removes all hits of a deleted monitor. */
 export const removeHits = (em: EntityManager, monitor: string): Promise<void> =>
   inChunks(em, { monitor }, (hits) => em.nativeDelete(GateHitEntity, pks(hits)))
 
 /**
- * Lets a monitor's gate begin anew: what is held is removed. What was consumed, or opened a window, counts no more, also when
- * the revision is put back; its rows stay for as long as a fork may cut the emission that it was part of.
+ * Resets a monitor's gate. Held hits are removed. Hits that were consumed or opened a window stop counting, even if the
+ * old revision is restored. Their rows stay as long as a reorganisation may retract their emission.
  */
 export const dropHits = (em: EntityManager, monitor: string): Promise<void> =>
   inChunks(em, { monitor, revision: { $gt: NONE } }, async (hits) => {

@@ -2,19 +2,19 @@ import { compareCursors, type Cursor } from "../model/cursor.ts"
 import type { Gate } from "../model/policy.ts"
 import type { NewMatch } from "./storage.ts"
 
-/** A hit of a gated monitor on its way into a batch. */
+/** A hit of a gated monitor, before it is stored. */
 export type GatedMatch = NewMatch & Required<Pick<NewMatch, "gate">> & { readonly time: number }
 
 export const isGated = (match: NewMatch): match is GatedMatch =>
   match.gate !== undefined && match.failure === undefined && match.time !== null
 
-/** Names the session that a hit belongs to. */
+/** The key of the session that a hit belongs to. */
 export const sessionOf = ({ monitor, revision, gate: { key } }: GatedMatch): string =>
   JSON.stringify([monitor, revision, key])
 
-/** A hit of a gated monitor, as its session counts it. */
+/** The part of a hit that a session needs. */
 export interface GateHit {
-  /** Its row. */
+  /** The key of its row. */
   readonly pk: number
   readonly id: string
   readonly cursor: Cursor
@@ -22,11 +22,11 @@ export interface GateHit {
   readonly time: number
 }
 
-/** What a gate makes of the hits of one key, in one transaction. Pure: rows are read before and written behind it. */
+/** Evaluates a gate for the hits of one key within one transaction. The caller reads and writes the rows. */
 export interface GateSession {
   /**
-   * Takes a hit: answers the members of the emission that it completes, in cursor order, or whether it is to be recorded as
-   * held, or not at all.
+   * Adds a hit. Returns the members of the emission that it completes, in cursor order. Otherwise the hit is `held`
+   * (store it) or `discarded` (do not).
    */
   readonly add: (hit: GateHit) => ReadonlyArray<GateHit> | "held" | "discarded"
 }
@@ -35,9 +35,7 @@ const inOrder = (a: GateHit, b: GateHit): number =>
   compareCursors(a.cursor, b.cursor) || (a.id < b.id ? -1 : a.id > b.id ? 1 : 0)
 
 /**
- * The hits that make an emission with the last of them, if there are `count` whose times span at most the window: those from
- * the earliest time on that is enough.
- *
+ * Finds at least `count` hits, including the last one, whose times fit in the window. Picks the earliest such window.
  * @param hits in cursor order
  */
 const enough = (
@@ -48,18 +46,16 @@ const enough = (
   const near = hits.filter(({ time }) => Math.abs(newest - time) <= windowMs)
   if (near.length < count) return null
   if (near.every(({ time }) => time <= newest)) return near
-  // Times may go back: what is near on both sides of the newest spans more than the window.
+  // Times are not monotonic, so the hits on both sides of the newest may span more than the window.
   const times = near.map(({ time }) => time).toSorted((a, b) => a - b)
   const from = times.find((time, i) => time <= newest && times[i + count - 1]! - time <= windowMs)
   return from === undefined ? null : near.filter(({ time }) => from <= time && time - from <= windowMs)
 }
 
 /**
- * `threshold`: a hit is counted with the earlier ones that no emission consumed; when `count` of them span at most the window
- * they become one emission. A hit that is found late is folded at its cursor: it may complete
- * the count of a hit that was held behind it.
- *
- * @param held hits that no emission consumed, in any order
+ * `threshold`: a hit is counted with the earlier unconsumed hits. When `count` of them fit in the window, they become
+ * one emission. A late hit is inserted at its cursor, so it may complete the count of a later held hit.
+ * @param held the unconsumed hits, in any order
  */
 const threshold = (gate: Gate & { readonly type: "threshold" }, held: ReadonlyArray<GateHit>): GateSession => {
   let open = held.toSorted(inOrder)
@@ -80,8 +76,7 @@ const threshold = (gate: Gate & { readonly type: "threshold" }, held: ReadonlyAr
 }
 
 /**
- * `max_once`: a hit opens a window, which begins at its time, and is emitted; those in a window that is open are left out.
- *
+ * `max_once`: a hit passes and opens a window at its time. Hits inside an open window are discarded.
  * @param openers hits that opened a window
  */
 const maxOnce = ({ windowMs }: Gate, openers: ReadonlyArray<GateHit>): GateSession => {
@@ -96,19 +91,17 @@ const maxOnce = ({ windowMs }: Gate, openers: ReadonlyArray<GateHit>): GateSessi
 }
 
 /**
- * The session of a key.
- *
- * @param recorded of `threshold` the hits that are held, of `max_once` those that opened a window; of times that `reachOf`
- *   names
+ * Creates the session of a key.
+ * @param recorded the stored hits within `reachOf`: held hits for `threshold`, window openers for `max_once`
  */
 export const gateSession = (gate: Gate, recorded: ReadonlyArray<GateHit>): GateSession =>
   gate.type === "threshold" ? threshold(gate, recorded) : maxOnce(gate, recorded)
 
-/** The event times of recorded hits that hits of these times may meet, both ends included. */
+/** The inclusive range of event times in which stored hits can affect hits with these times. */
 export const reachOf = (gate: Gate, times: ReadonlyArray<number>): { readonly from: number; readonly to: number } => {
   const first = Math.min(...times)
   const last = Math.max(...times)
-  // A late hit may complete the count of a hit behind it, whose window reaches as far again.
+  // A late hit may complete the count of a later hit, which has a window of its own.
   const windows = gate.type === "threshold" ? 2 : 1
   return { from: first - windows * gate.windowMs, to: last + windows * gate.windowMs }
 }

@@ -2,14 +2,14 @@ import { readFileSync, readlinkSync } from "node:fs"
 import { hostname } from "node:os"
 
 /**
- * A name for this runtime as the holder of leases: host, boot, process namespace, process id, start time of the process
- * (in clock ticks since boot, from /proc), and a number of its own. Boot, namespace, id and start time tell a process
- * apart from every other one (proc_pid_stat(5), namespaces(7)), so that others on the machine can see that it has ended.
+ * Creates this runtime's lease holder id: host, boot id, pid namespace, pid, process start time (clock ticks since
+ * boot) and a random UUID. Boot id, namespace, pid and start time identify a process uniquely (proc_pid_stat(5),
+ * namespaces(7)), so other processes on the machine can detect that it has exited.
  */
 export const makeHolder = (): string =>
   [hostname(), boot() ?? "", namespace() ?? "", process.pid, startOf(process.pid) ?? "", crypto.randomUUID()].join(" ")
 
-/** Whether the process of this holder has ended: only if it ran on this machine, where that can be seen. */
+/** Whether the holder's process has exited. Always false for a process on another machine. */
 export const isGone = (holder: string): boolean => {
   const [, theirBoot, theirNamespace, pid, start] = holder.split(" ")
   if (theirBoot === undefined || theirNamespace === undefined || pid === undefined || start === undefined) return false
@@ -18,7 +18,7 @@ export const isGone = (holder: string): boolean => {
   return started === null ? !isAlive(Number(pid)) : started !== start
 }
 
-/** The holder in words. */
+/** Describes a holder for messages. */
 export const describeHolder = (holder: string): string => {
   const [host, , , pid] = holder.split(" ")
   return pid === undefined ? holder : `process ${pid} on ${host}`
@@ -28,7 +28,7 @@ const read = (path: string): string | null => {
   try {
     return readFileSync(path, "utf8")
   } catch {
-    // No such process, or no such system.
+    // The process does not exist, or the system has no /proc.
     return null
   }
 }
@@ -43,7 +43,7 @@ const namespace = (): string | null => {
   }
 }
 
-/** Whether there is a process of this id: where /proc hides those of other users, a signal still finds them. */
+/** Signal 0 also finds the processes of other users, which /proc may hide. */
 const isAlive = (pid: number): boolean => {
   try {
     return process.kill(pid, 0)
@@ -52,12 +52,12 @@ const isAlive = (pid: number): boolean => {
   }
 }
 
-/** When a process started, or an empty text if it only waits to be buried (a zombie); null if that cannot be read. */
+/** The start time of a process. Empty for a zombie, and null if it cannot be read. */
 const startOf = (pid: number): string | null => {
   const stat = read(`/proc/${pid}/stat`)
   if (stat === null) return null
-  // The name of the program, in parentheses, may hold anything; the state is the field behind it, the start time the
-  // twentieth from there.
+  // The command name in parentheses may contain any character. After it, the state is field 1 and the start time is
+  // field 20.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
   return fields[0] === "Z" || fields[0] === "X" ? "" : (fields[19] ?? null)
 }

@@ -3,30 +3,28 @@ import { type EventTerms, goesToOutbox, type NewEvent } from "./events.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { DeliveryRow } from "./storage.ts"
 
-/** A match as it is stored. */
 export interface MintedMatch extends OpenedMatch {
   readonly pk: number
-  /** Its place in the feed; null when the feed does not show it. */
+  /** Its feed position. Null if it is not in the feed. */
   readonly position: number | null
   readonly emission: string | null
   readonly kept: Cursor | null
 }
 
-/** A delivery as it is stored. */
 export interface NewDelivery {
   readonly seq: number
   readonly sink: string
   readonly pk: number
   readonly cursor: Cursor
-  /** Only rows of the sink `actions` are stored as delivered. */
+  /** Only deliveries to the outbox sink start as delivered. */
   readonly state: "pending" | "offered" | "delivered" | "dead"
   readonly slot: boolean
   readonly digest: string | null
-  /** Of a dead one: its place in the order of dying, the match's monitor, and why. */
+  /** Set for a dead letter: its sequence number, the match's monitor, and the reason. */
   readonly dead: { readonly died: number; readonly monitor: string; readonly reason: string } | null
 }
 
-/** How many numbers of each kind the rows take. */
+/** How many numbers of each kind the rows need. */
 export interface RowCounts {
   readonly match: number
   readonly delivery: number
@@ -46,10 +44,10 @@ export const countRows = (emissions: ReadonlyArray<Emission>): RowCounts => {
   return { match, delivery, died, shown }
 }
 
-/** Gives the next number of each kind. */
+/** Returns the next number of each kind. */
 export type NextNumber = Readonly<Record<keyof RowCounts, () => number>>
 
-/** The rows of a mint, in the order of their numbers; those that are owed also as their workers see them. */
+/** The rows of a mint, in key order. `owed` repeats the undelivered ones in the form that workers use. */
 export interface MintedRows {
   readonly matches: ReadonlyArray<MintedMatch>
   readonly deliveries: ReadonlyArray<NewDelivery>
@@ -57,17 +55,16 @@ export interface MintedRows {
   readonly events: ReadonlyArray<NewEvent>
 }
 
-/** How rows are minted. */
 export interface RowTerms extends Partial<EventTerms> {
   /** How many rows of each sink are offered at once. */
   readonly offer: ReadonlyMap<string, number>
-  /** The sinks whose rows hold no slot. */
+  /** The sinks whose deliveries the checkpoint does not wait for. */
   readonly durable: ReadonlySet<string>
 }
 
 /**
- * The rows that emissions are stored as. The sinks of an emission follow one another, and each has all of its members. What
- * goes to the sink `actions` is delivered with its event.
+ * Builds the rows for emissions. The deliveries of an emission are ordered by sink, then by member. A delivery to the
+ * outbox sink is stored as delivered, with an event.
  */
 export const rowsOf = (
   network: string,

@@ -3,7 +3,7 @@ import { type Cursor, isAfter } from "../model/cursor.ts"
 import { Held } from "./error.ts"
 import type { History, Lease, Owner, Pipeline, Rewound } from "./storage.ts"
 
-/** A network's pipeline row, as the rules of a claim, of progress and of taking back change it; read and written by its storage. */
+/** A network's row in `pipelines`, with the rules for claims, progress and rollbacks that both databases share. */
 export class NetworkRow {
   dirty = false
   readonly id: string
@@ -15,15 +15,15 @@ export class NetworkRow {
   checkpoint: Cursor | null
   checkpointAt: number
   feedPosition: number
-  /** The highest primary that the checkpoint ever had: rows are pruned by it. */
+  /** The highest primary that the checkpoint ever reached. Pruning is measured from it. */
   highPrimary: number | null
   start: Cursor | null
-  /** The highest bound that rows were pruned below. */
+  /** The highest bound below which rows were pruned. */
   sweptPrimary: number | null
-  /** Rows at and before it may have been lost before an invalidation could retract them. */
+  /** Rows at or before this primary may have been pruned before a rollback could retract them. */
   prunedPrimary: number | null
   paused: boolean
-  /** How many invalidations were carried out. */
+  /** The number of completed rollbacks. */
   invalidations: number
 
   constructor(id: string, tuple: NetworkTuple) {
@@ -65,12 +65,12 @@ export class NetworkRow {
     this.invalidations = invalidations
   }
 
-  /** A network that nobody claimed yet. */
+  /** A network that has never been claimed. */
   static unclaimed(id: string): NetworkRow {
     return new NetworkRow(id, [0, 0, null, 0, null, null, null, null, 0, 0, null, null, null, null, null, 0, 0])
   }
 
-  /** What is stored of it, in the order of `PipelineTuple`. */
+  /** The column values, in the order of `NetworkTuple`. */
   get values(): NetworkTuple {
     return [
       this.epoch,
@@ -93,22 +93,22 @@ export class NetworkRow {
     ]
   }
 
-  /** The row as its readers see it; null for a network that was deleted. */
+  /** Null for a deleted network. */
   get progress(): Pipeline | null {
     if (this.deleted) return null
     const { id: network, minted, checkpoint, checkpointAt, feedPosition, start, paused } = this
     return { network, minted, checkpoint, checkpointAt, feedPosition, start, paused }
   }
 
-  /** The life of a match without a row. Where a gap may have left none of earlier lives, it is one that none of them had. */
+  /** The life of a match that has no row. In a journal gap, it is higher than any life that may have been pruned. */
   firstLife({ primary }: Cursor): number {
     return this.prunedPrimary !== null && primary <= this.prunedPrimary ? 1 + this.invalidations : 1
   }
 
   /**
-   * Takes the network over where its lease allows it: its next epoch. A deleted network begins anew, if it was made again.
-   *
-   * @param exists whether there is such a network; asked for a deleted one only
+   * Takes over the network with the next epoch, if the lease allows it. A deleted network starts from scratch once it
+   * is created again.
+   * @param exists whether the network is defined; only used for a deleted one
    */
   claim(lease: Lease, now: number, exists: boolean): Result.Result<Owner, Held> {
     if (this.deleted && !exists) return Result.fail(new Held({ network: this.id, holder: "nobody" }))
@@ -123,13 +123,11 @@ export class NetworkRow {
     return Result.succeed({ network: this.id, epoch: this.epoch })
   }
 
-  /** The lease begins anew. */
   renew(ms: number, now: number): void {
     this.leaseUntil = now + ms
     this.dirty = true
   }
 
-  /** Gives the lease back. */
   release(): void {
     this.leaseOwner = null
     this.leaseUntil = 0
@@ -144,7 +142,7 @@ export class NetworkRow {
     this.advanceCheckpoint(start, now)
   }
 
-  /** Replaces the start of a network that never advanced from it; answers whether it did. */
+  /** Replaces the start of a network that never advanced from it. Returns whether it did. */
   replaceStart(start: Cursor, now: number): boolean {
     if (!this.#isUnread) return false
     this.minted = null
@@ -169,18 +167,17 @@ export class NetworkRow {
     return this.start !== null && this.minted !== null && !isAfter(this.minted, this.start) && this.invalidations === 0
   }
 
-  /** Rows may have been pruned by another depth than that of today. */
+  /** Earlier pruning may have used a different depth. */
   #journalFrom(journalDepth: number): number {
     return Math.max((this.highPrimary ?? -Infinity) - journalDepth, this.sweptPrimary ?? -Infinity)
   }
 
-  /** Lets the network rest, or go on. */
   pause(paused: boolean): void {
     this.paused = paused
     this.dirty = true
   }
 
-  /** Takes `count` feed positions; answers the first. */
+  /** Allocates `count` feed positions and returns the first. */
   takePositions(count: number): number {
     const first = this.feedPosition + 1
     this.feedPosition += count
@@ -205,14 +202,14 @@ export class NetworkRow {
     this.dirty = true
   }
 
-  /** Rows below a bound were pruned. */
+  /** Records that rows below `bound` were pruned. */
   sweep(bound: number): void {
     if (this.sweptPrimary !== null && bound <= this.sweptPrimary) return
     this.sweptPrimary = bound
     this.dirty = true
   }
 
-  /** The last step of an invalidation: back to `from`, but not behind the start. */
+  /** Moves the cursors back to `from`, but not before the start. */
   finishRollback(from: Cursor, journalDepth: number, now: number): Rewound & { readonly target: Cursor } {
     const floor = this.#journalFrom(journalDepth)
     const gap = from.primary < floor ? this.highPrimary : null
@@ -223,7 +220,7 @@ export class NetworkRow {
     return { to: this.minted, moved, gap, target }
   }
 
-  /** Answers whether the checkpoint moved. */
+  /** Returns whether the checkpoint moved. */
   #moveBack(to: Cursor, now: number): boolean {
     const moved = this.checkpoint !== null && isAfter(this.checkpoint, to)
     if (moved) {
@@ -260,8 +257,8 @@ const cursorOf = (primary: number | null, secondary: number | null): Cursor | nu
   primary === null || secondary === null ? null : { primary, secondary }
 
 /**
- * Ends what a pipeline's row tells of a network that is deleted, by its id. The row stays, for positions that never
- * restart; the next epoch keeps out an owner that still writes.
+ * Resets the row of a deleted network. The row stays so that feed positions never restart. The new epoch fences an
+ * owner that is still writing.
  */
 export const RESET_NETWORK = `UPDATE pipelines SET epoch = epoch + 1, deleted = 1,
   minted_primary = NULL, minted_secondary = NULL, checkpoint_primary = NULL, checkpoint_secondary = NULL,

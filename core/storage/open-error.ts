@@ -27,5 +27,4 @@ export class DatabaseUnusable extends Schema.TaggedError<DatabaseUnusable>()("Da
   }
 }
 
-/** Why a database is of no use. */
 export type OpenError = DatabaseTooNew | DatabaseUnusable

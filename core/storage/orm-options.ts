@@ -1,6 +1,6 @@
 import type { Options } from "@mikro-orm/core"
 
-/** MikroORM's options of a program, but for those that say which database it is and how it is reached. */
+/** A program's MikroORM options, without those that select the database and the connection. */
 export type OrmOptions = Omit<
   Partial<Options>,
   | "driver"

@@ -9,18 +9,17 @@ import { StaleResources, StorageError } from "./error.ts"
 import { dropHits, removeHits } from "./gate-rows.ts"
 import type { ResourceChanges, ResourceKind, SeedRecord, Stored, StoredResources } from "./stored.ts"
 
-/** The transactions of a database. */
 export interface Transactions<Manager extends EntityManager> {
-  /** Reads that all see one moment. */
+  /** Reads from a consistent snapshot. */
   readonly snapshot: <A>(operation: string, work: (em: Manager) => Promise<A>) => Effect.Effect<A, StorageError>
   readonly unit: <A>(operation: string, work: (em: Manager) => Promise<A>) => Effect.Effect<A, StorageError>
 }
 
-/** What a change of resources does to the rows of pipelines, in the way of a database. */
+/** The database-specific parts of a resource change. */
 export interface RowChanges<Manager extends EntityManager> {
-  /** Reads the version; other changes wait from then on. */
+  /** Reads the version and blocks other changes until the commit. */
   readonly lockVersion: (em: Manager) => Promise<number>
-  /** Keeps out the writers that the changes concern, and lets go of the rows that they discard. */
+  /** Blocks the writers of the affected networks, and applies `changes.discard`. */
   readonly release: (em: Manager, changes: ResourceChanges, now: number) => Promise<void>
   /** Removes every row keyed by a network. */
   readonly removeNetwork: (em: Manager, network: string) => Promise<void>
@@ -32,7 +31,7 @@ interface ResourceRow {
   readonly revision: string
 }
 
-/** Reads the definition of a row, or adds what is wrong with it to the problems. */
+/** Decodes a row's definition, or appends its errors to `problems`. */
 const decode = <D>(
   kind: ResourceKind,
   schema: Schema.Codec<D, any>,
@@ -69,7 +68,7 @@ export const versionIn = async (em: EntityManager, options: { readonly lockMode?
 
 const isEnabled = (definition: string): boolean => (JSON.parse(definition) as MonitorDefinition).enabled
 
-/** Writes a set of changes, in the present transaction. */
+/** Writes a set of changes in the current transaction. */
 const apply = async <Manager extends EntityManager>(
   em: Manager,
   { release, removeNetwork }: RowChanges<Manager>,
@@ -97,8 +96,8 @@ const apply = async <Manager extends EntityManager>(
     const before = await em.findOne(MonitorEntity, { id: definition.id })
     const isSameRevision = before?.matchRevision === matchRevision
     if (before !== null && !isSameRevision) await dropHits(em, definition.id)
-    // A batch that was minted since the change was made may have recorded it. One that was minted while the monitor was
-    // off says nothing: what followed was missed.
+    // A batch may have stored `effectiveFrom` since the change was prepared. Ignore that value if the monitor was
+    // disabled, because it has missed events since.
     const recorded =
       isSameRevision && effectiveFrom === null && definition.enabled && isEnabled(before.definition) ? before : null
     await em.upsert(MonitorEntity, {

@@ -11,7 +11,7 @@ export const toInvalidation = (tuple: InvalidationTuple | undefined): Invalidati
   return { from: { primary, secondary }, cause, retracted: retracted === 1 }
 }
 
-/** A match that has not ended; `position` is its place in the feed, `kept…` the cursor of its emission's newest member. */
+/** A canonical match. `position` is its feed position, and `kept…` is the cursor of its emission's newest member. */
 export type CanonicalTuple = readonly [
   pk: number,
   primary: number,
@@ -21,36 +21,36 @@ export type CanonicalTuple = readonly [
   keptSecondary: number | null,
 ]
 
-/** Where the next step goes on: what lies between `from` and it has ended, and need not be looked at again. */
+/** Where the next step resumes. The matches between `from` and `next` are already retracted. */
 interface Reached {
   readonly epoch: number
   readonly from: Cursor
   readonly next: Cursor
 }
 
-/** What a step did, and how far it came. */
+/** The result and progress of a retraction step. */
 export interface Step {
   readonly retracted: Retracted
   readonly reached: Reached | null
 }
 
-/** The step of a network that has nothing to take back. */
+/** The result when there is nothing to retract. */
 export const noStep = (network: NetworkRow): Step => ({
   retracted: { matches: 0, done: true, feedPosition: network.feedPosition, shown: 0 },
   reached: null,
 })
 
-/** The cursor right behind another. */
+/** The smallest cursor after this one. */
 export const nextCursor = ({ primary, secondary }: Cursor): Cursor => ({ primary, secondary: secondary + 1 })
 
 /**
- * How far the steps of this process came, network by network, so that each need not begin at the proven point again. Kept
- * in memory alone: who does not know begins there.
+ * Remembers per network how far the retraction steps got, so that they do not rescan. It is kept only in memory: after
+ * a restart, the scan starts at the invalidated cursor.
  */
 export class RetractProgress {
   readonly #reached = new Map<string, Reached>()
 
-  /** Where to look for matches that stand. */
+  /** Where to resume the scan for canonical matches. */
   next(network: NetworkRow, from: Cursor): Cursor {
     const known = this.#reached.get(network.id)
     return known !== undefined && known.epoch === network.epoch && compareCursors(known.from, from) === 0
@@ -58,7 +58,7 @@ export class RetractProgress {
       : nextCursor(from)
   }
 
-  /** Keeps how far a step came; only once it is committed. */
+  /** Call this only after the step has committed. */
   remember(network: string, { reached, retracted }: Step): Retracted {
     if (reached === null) this.#reached.delete(network)
     else this.#reached.set(network, reached)
@@ -66,7 +66,7 @@ export class RetractProgress {
   }
 }
 
-/** Nothing may be rewound before everything behind has ended: the caller skipped a step. */
+/** The caller tried to finish a rollback before all matches were retracted. */
 export const retractionIncomplete = (network: string): StorageError =>
   new StorageError({
     operation: "rewind",

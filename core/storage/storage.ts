@@ -29,15 +29,14 @@ export interface StorageOperations
     ResourceOperations {
   readonly database: "sqlite" | "postgres"
   /**
-   * A MikroORM with the entities of a program over this very database, until the scope closes. On SQLite it shares the one
-   * connection and takes its turn with everyone else: whoever is inside its transaction must not wait for anything else that
-   * uses the database.
+   * Opens a MikroORM for a program's entities on this database, until the scope closes. On SQLite it shares the single
+   * connection, so code inside its transactions must not wait for anything else that uses the database.
    */
   readonly orm: (options: OrmOptions) => Effect.Effect<MikroORM, StorageError, Scope.Scope>
 }
 
 /**
- * Everything durable. Rows are the truth: what a call wrote is on disk when it succeeds. Hot writes of all networks are
- * committed in groups; each call stands alone in its group, one that fails takes no other with it.
+ * All durable state. A write is on disk when its call succeeds. Frequent writes are committed in groups, but a faulty
+ * write does not fail the others in its group.
  */
 export class Storage extends Context.Service<Storage, StorageOperations>()("blockwatcher/Storage") {}

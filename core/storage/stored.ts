@@ -1,7 +1,6 @@
 import type { Cursor } from "../model/cursor.ts"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
 
-/** A resource as it is stored. */
 export interface Stored<D> {
   readonly definition: D
   /** Changes with every change of the definition. */
@@ -24,13 +23,13 @@ export interface StoredResources {
   readonly networks: ReadonlyArray<Stored<NetworkDefinition>>
   readonly monitors: ReadonlyArray<StoredMonitor>
   readonly sinks: ReadonlyArray<StoredSink>
-  /** Grows with every change of any of them. */
+  /** Increases with every change of any resource. */
   readonly version: number
 }
 
 export type ResourceKind = "network" | "monitor" | "sink"
 
-/** The content of a seed file that was last applied to a resource, by its hash. */
+/** The hash of the seed file that was last applied to a resource. */
 export interface SeedRecord {
   readonly kind: ResourceKind
   readonly id: string
@@ -39,22 +38,22 @@ export interface SeedRecord {
 }
 
 /**
- * A set of resource changes, applied whole or not at all. A monitor that is put enabled without `effectiveFrom` keeps
- * what is recorded for the same `matchRevision`.
+ * An atomic set of resource changes. An enabled monitor without `effectiveFrom` keeps the value that is stored for the
+ * same `matchRevision`.
  */
 export interface ResourceChanges {
-  /** The version that the change rests on: refused with `StaleResources` when another has been stored since. */
+  /** The expected version. The change fails with `StaleResources` if the stored version differs. */
   readonly basedOn?: number
   readonly putNetworks?: ReadonlyArray<Stored<NetworkDefinition>>
   readonly putMonitors?: ReadonlyArray<StoredMonitor>
   readonly putSinks?: ReadonlyArray<Stored<SinkDefinition>>
-  /** Pauses sinks, or lets them go on (null). */
+  /** Pauses sinks with a reason, or resumes them with null. */
   readonly pauseSinks?: ReadonlyArray<{ readonly id: string; readonly paused: string | null }>
   readonly deleteMonitors?: ReadonlyArray<string>
   readonly deleteSinks?: ReadonlyArray<string>
-  /** Removes the networks with every row keyed by them; their feed positions go on from where they were. */
+  /** Removes the networks and all their rows. Feed positions continue if a network is created again. */
   readonly deleteNetworks?: ReadonlyArray<string>
   readonly seeds?: ReadonlyArray<SeedRecord>
-  /** Owed and dead rows of a sink or monitor to give up: never attempted ones are cancelled, the others discarded. */
+  /** Drops the backlog and dead letters of sinks or monitors. Pending rows are cancelled, and the others discarded. */
   readonly discard?: ReadonlyArray<{ readonly sink: string } | { readonly monitor: string }>
 }

@@ -1,32 +1,32 @@
 const FULL_SWEEP_MS = 60_000
 
-/** Where a row stands in the order of a sweep; the last part is its key. */
+/** A row's position in the order of a sweep. The last element is its key. */
 export type Place = readonly [first: number, second: number, key: number]
 
-/** A row that is looked at: its place, and whether no one needs it any more. */
+/** A scanned row: its position, and whether it can be removed. */
 export type SweptTuple = readonly [...Place, over: number]
 
-/** What came of a look at the next rows. */
+/** The result of scanning one page. `over` holds the rows to remove. */
 export interface Swept {
   readonly over: ReadonlyArray<SweptTuple>
   readonly scanned: number
-  /** Whether no row is left behind these. */
+  /** Whether this was the last page. */
   readonly atEnd: boolean
 }
 
 /**
- * Where the search for rows to remove goes on, network by network. Those that are needed stay behind it, maybe a great many,
- * so that it does not begin at the oldest row every time, and never looks at more than it may.
+ * Remembers per network where the scan for removable rows resumes. Many old rows may have to stay, so a bounded scan
+ * cannot start at the oldest row every time.
  */
 export class Sweeps {
   readonly #sweeps = new Map<string, { place: Place; kept: number; readonly startedAt: number }>()
 
-  /** The place to go on behind. */
+  /** The position after which the scan resumes. */
   place(network: string): Place {
     return this.#sweeps.get(network)?.place ?? [Number.MIN_SAFE_INTEGER, 0, 0]
   }
 
-  /** Takes up the rows that were found behind the place, at most `limit`. */
+  /** Advances past a page of at most `limit` rows. */
   take(network: string, found: ReadonlyArray<SweptTuple>, limit: number, now: number): Swept {
     const sweep = this.#sweeps.get(network) ?? { place: this.place(network), kept: 0, startedAt: now }
     const over = found.filter((row) => row[3] === 1)

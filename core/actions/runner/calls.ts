@@ -12,11 +12,11 @@ import { RunStopped, type Verdict } from "./verdict.ts"
 /** The calls of one run. */
 export interface RunCalls {
   readonly calls: Readonly<Record<string, (input: any) => Effect.Effect<any, any, any>>>
-  /** What ends the run whatever comes of it; null if nothing does. `completed`: whether the action came to its end. */
+  /** The verdict that overrides the run's result, or null. `completed` is whether the action succeeded. */
   readonly verdict: (completed: boolean) => Verdict | null
 }
 
-/** How long a result is kept from getting lost while the database does not take it. */
+/** Retries recording a call while the database is unavailable, so that its result is not lost. */
 const untilStored = Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced("1 second")]).pipe(
   Schedule.upTo({ duration: "30 seconds" }),
 )
@@ -32,7 +32,7 @@ const unknownOutcome = (operation: string): Verdict => ({
 
 const diverged = (reason: string): Verdict => ({ kind: "park", code: "call_diverged", reason, reader: null })
 
-/** The declared operations as the action calls them: one after another, recorded, and replayed in a rerun. */
+/** Wraps the declared operations: calls run one at a time, are recorded, and are replayed in a rerun. */
 export const makeCalls = (
   store: Store,
   run: RunId,
@@ -49,7 +49,7 @@ export const makeCalls = (
   const lost = recorded.find(({ state }) => state === "intent")
   let place = 0
   let verdict: Verdict | null = lost === undefined ? null : unknownOutcome(lost.operation)
-  /** A call that may never be repeated, of which nobody knows what came of it. */
+  /** The name of a `never` call whose outcome is unknown. */
   let unclear: string | null = null
 
   const stop = (why: Verdict): Effect.Effect<never> =>
@@ -58,7 +58,7 @@ export const makeCalls = (
       return Effect.die(new RunStopped("the run is over"))
     })
 
-  /** Writes what must be known of a call, unless a later run has begun. */
+  /** Records a call, unless a later run has begun. */
   const record = (work: Parameters<typeof store.write<void>>[1]): Effect.Effect<void> =>
     store
       .write("record a call", async (session) => {

@@ -8,8 +8,8 @@ import { RUNTIME, type Store } from "../store/store.ts"
 import type { Job } from "./job.ts"
 
 /**
- * Claims deliveries of a store, takes the next number of each run, and reads what is recorded of them: in one transaction,
- * or two where actions write another store.
+ * Claims deliveries, numbers their runs and reads their records. This takes one transaction, or two if actions write to
+ * another store.
  */
 export const claimJobs = Effect.fnUntraced(function* (
   store: Store,

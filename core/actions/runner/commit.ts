@@ -13,7 +13,7 @@ const untilStored = Schedule.min([Schedule.exponential("20 millis"), Schedule.sp
   Schedule.upTo({ duration: "50 seconds" }),
 )
 
-/** Changes the row of a delivery that is held; tried again while the database does not take it, as long as its lease is. */
+/** Updates a claimed delivery. While the database is unavailable, it retries for less than the lease margin. */
 export const settleDelivery = (
   { store }: Job,
   operation: string,
@@ -23,13 +23,13 @@ export const settleDelivery = (
     .write(operation, work)
     .pipe(Effect.retry({ while: ({ failure }) => failure !== "refused", schedule: untilStored }))
 
-/** A run that ended well, to be committed. */
+/** A successful run to commit. */
 interface Ending extends Pick<Executed, "staging" | "emitted"> {
   readonly job: Job
-  /** Whether the delivery stands in the store that is written. */
+  /** Whether the delivery is in the store that actions write to. */
   readonly own: boolean
   readonly now: number
-  /** Whether the run left anything. */
+  /** Whether the run wrote or emitted anything. */
   wrote: boolean
 }
 
@@ -37,8 +37,8 @@ const pksOf = (endings: ReadonlyArray<Ending>): ReadonlyArray<number> =>
   endings.filter(({ own }) => own).map(({ job }) => job.held.pk)
 
 /**
- * What the last transaction of a run does: what the action wrote and emitted, that the delivery was handled, and its end.
- * The run writes nothing when a later one has begun, when the delivery is not held any more, or was handled before.
+ * A run's final transaction: stores the action's writes and events, and marks the delivery as handled and succeeded. It
+ * writes nothing if a later run has begun, the lease is lost, or the delivery was already handled.
  */
 const endings: Kind<Ending> = {
   operation: "commit a run",
@@ -70,7 +70,7 @@ const endings: Kind<Ending> = {
   },
   finish: async (session, all) => {
     const { now, job } = all[0]!
-    // With the end of a delivery that is about no match there are no later runs.
+    // A finished delivery without a match has no later runs.
     const over = all.filter(({ own, job }) => own && job.claimed.matchId === null).map(({ job }) => job.run.subject)
     if (over.length > 0) await endNumbers(session, over)
     const pks = pksOf(all)
@@ -80,7 +80,7 @@ const endings: Kind<Ending> = {
   },
 }
 
-/** Commits a run, together with others that have ended by then. */
+/** Commits a run, in a group with other finished runs. */
 export const commitRun = Effect.fnUntraced(function* (
   job: Job,
   written: Store,
@@ -94,7 +94,7 @@ export const commitRun = Effect.fnUntraced(function* (
   if (!own) yield* settleDelivery(job, "end a delivery", (session) => succeed(session, held, now))
 })
 
-/** Lets others have a delivery, as if it had not been claimed. */
+/** Releases a delivery as if it had never been claimed. */
 export const release = Effect.fnUntraced(function* (job: Job): Effect.fn.Return<void, StoreFailed> {
   const now = yield* Clock.currentTimeMillis
   yield* settleDelivery(job, "give a delivery back", (session) => giveBack(session, job.held, now))

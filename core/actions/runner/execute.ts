@@ -14,17 +14,17 @@ import type { Job } from "./job.ts"
 import { currentTraceparent, spanOf } from "./trace.ts"
 import type { Verdict } from "./verdict.ts"
 
-/** A run took longer than its action may take. */
+/** A run exceeded its action's `timeoutMs`. */
 class RunTimedOut extends Schema.TaggedError<RunTimedOut>()("RunTimedOut", { ms: Schema.Int }) {
   override get message() {
     return `the run took longer than the action's timeoutMs, which is ${this.ms}; raise it, or do less in one run`
   }
 }
 
-/** What a run left behind. */
+/** The result of a run, before it is committed. */
 export interface Executed {
   readonly exit: Exit.Exit<unknown, unknown>
-  /** What ends the run, whatever the action made of it. */
+  /** Overrides `exit` if set. */
   readonly verdict: Verdict | null
   readonly staging: Staging
   readonly emitted: ReadonlyArray<NewEvent>
@@ -32,12 +32,12 @@ export interface Executed {
   readonly ms: number
 }
 
-/** What runs have in common. */
+/** The dependencies that all runs share. */
 export interface Environment {
   readonly written: Store
   readonly matches: MatchStates
   readonly subscribers: (type: string) => ReadonlyArray<string>
-  /** What actions require of the program. */
+  /** The services that actions require. */
   readonly services: Context.Context<never>
 }
 
@@ -65,7 +65,7 @@ const emitter = (claimed: Claimed, subscribers: Environment["subscribers"], emit
       type: type.name,
       version: type.version,
       payload: text,
-      // Nobody acts for another tenant.
+      // An action cannot emit for another tenant.
       tenant: claimed.tenant ?? options.tenant ?? null,
       traceparent: yield* currentTraceparent,
       depth: claimed.depth + 1,
@@ -73,7 +73,7 @@ const emitter = (claimed: Claimed, subscribers: Environment["subscribers"], emit
     })
   })
 
-/** Runs an action once, in a scope and a span of its own; nothing of it is written yet but the records of its calls. */
+/** Runs an action once, in its own scope and span. Only its calls are stored at this point. */
 export const execute = Effect.fnUntraced(function* (
   job: Job,
   action: Action,
@@ -96,7 +96,7 @@ export const execute = Effect.fnUntraced(function* (
   }
   const parent = spanOf(claimed.traceparent)
   const began = yield* Clock.currentTimeMillis
-  // What it requires are the services.
+  // `services` provides the action's other requirements.
   const exit = yield* Effect.suspend(() => action.run(context) as Effect.Effect<unknown, unknown, Scope.Scope>).pipe(
     Effect.scoped,
     Effect.timeoutOrElse({
@@ -110,7 +110,7 @@ export const execute = Effect.fnUntraced(function* (
         attributes: { action: action.name, event: event.id },
         ...(parent === undefined ? { root: true } : { parent }),
       },
-      // Where it was run says nothing of the action, and is found out anew each time.
+      // The stack trace would be captured on every run and would only show the runner.
       { captureStackTrace: false },
     ),
     Effect.provideContext(services),

@@ -5,16 +5,16 @@ import type { Store } from "../store/store.ts"
 
 /** A delivery that was claimed and is to be run. */
 export interface Job {
-  /** Where its event stands. */
+  /** The store that holds its event. */
   readonly store: Store
   readonly claimed: Claimed
   readonly held: Held
-  /** Its number is one of the store that actions write. */
+  /** Run numbers are kept in the store that actions write to. */
   readonly run: RunId
-  /** Whether it was dealt with before. */
+  /** Whether an earlier run already handled it. */
   readonly handled: boolean
   readonly calls: ReadonlyArray<RecordedCall>
 }
 
-/** The id by which a delivery is shown. */
+/** The public id of a delivery. */
 export const shownId = (store: string, pk: number): string => `${store}:${pk}`

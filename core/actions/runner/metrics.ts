@@ -1,6 +1,6 @@
 import { type Context, Effect, Metric, type Scope } from "effect"
 
-/** Bounds of the histogram of runs, in seconds: from an insert to an hour's call. */
+/** The histogram's bucket bounds in seconds, up to the longest timeout. */
 const SECONDS = [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600]
 
 /** How a run ended. */
@@ -14,7 +14,7 @@ export type RunOutcome =
   | "overtaken"
   | "given_back"
 
-/** What waits to be run. */
+/** The deliveries that are waiting to run. */
 export interface Backlog {
   readonly waiting: number
   readonly oldestSeconds: number
@@ -28,7 +28,7 @@ const gauges = {
   ],
 } as const
 
-/** What the runner measures. A series is made at its first use and kept, so that an update is one look-up. */
+/** The runner's metrics. Each series is created on first use and cached. */
 export class ActionMetrics {
   readonly #context: Context.Context<never>
   readonly #runs = new Map<string, Metric.Counter<number>>()
@@ -38,7 +38,6 @@ export class ActionMetrics {
     this.#context = context
   }
 
-  /** Counts a run that ended. */
   ended(action: string, outcome: RunOutcome): void {
     const key = `${action} ${outcome}`
     let counter = this.#runs.get(key)
@@ -68,7 +67,7 @@ export class ActionMetrics {
   }
 }
 
-/** Shows what waits, read when it is asked for, until the scope closes. */
+/** Registers the backlog gauges until the scope closes. They call `read` on each scrape. */
 export const exposeBacklog = (read: () => Backlog): Effect.Effect<void, never, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.map(Effect.context<never>(), (context) =>

@@ -14,24 +14,24 @@ import type { ActionMetrics, RunOutcome } from "./metrics.ts"
 /** An event this deep in a chain of events is not run. */
 const CHAIN_LIMIT = 16
 
-/** How often a run that met another one runs again before that counts as a failure. */
+/** How often a run is repeated after conflicts before that counts as a failed attempt. */
 const RERUNS = 30
 const RERUN_MS = { initialBackoffMs: 5, maxBackoffMs: 500, maxAttempts: RERUNS }
 
-/** The most that is kept of what a failure says. */
+/** The maximum length of a stored failure reason. */
 const REASON = 1_000
 
-/** What the runner has for its deliveries. */
+/** The dependencies for processing a delivery. */
 export interface Running extends Environment {
   readonly registry: Registry
   readonly metrics: ActionMetrics
-  /** Told of each delivery whose state changed. */
+  /** Called when a delivery's state changes. */
   readonly changed: (job: Job, state: string, code: Code | null) => Effect.Effect<void>
 }
 
-/** What the runner has for those of its own. */
+/** Adds what the runner itself provides. */
 export interface InRunner extends Running {
-  /** Gives the place of a run to another delivery until its commit is over. */
+  /** Frees the run's concurrency slot while it waits for its commit. */
   readonly withoutSlot: <A, E>(commit: Effect.Effect<A, E>) => Effect.Effect<A, E>
 }
 
@@ -42,10 +42,12 @@ const reasonOf = (cause: Cause.Cause<unknown>): string => {
   return shortened(error instanceof Error ? error.message : String(error))
 }
 
-/** How one run went: over, or to be run again with what is recorded by then. */
+/** A run either has an outcome, or must be repeated for the given reason. */
 type RunResult = { readonly over: RunOutcome } | { readonly again: string }
 
-/** Runs a claimed delivery to an end: handled, failed, parked, to be tried later, or given back when it is interrupted. */
+/**
+ * Runs a claimed delivery until it succeeds, fails, is parked or is scheduled for a retry. An interrupt releases it.
+ */
 export const processJob = (job: Job, running: InRunner): Effect.Effect<void> =>
   Effect.uninterruptibleMask((restore) =>
     decide(job, running, restore).pipe(
@@ -110,7 +112,7 @@ const runUntilOver = Effect.fnUntraced(function* (
     const next = yield* Effect.exit(refreshed(job, action, running))
     if (Exit.isFailure(next)) {
       if (isLost(next.cause)) return "overtaken"
-      // What the database did not take a moment ago it may take the next time.
+      // The database may be available again on the next run.
       continue
     }
     job = next.value
@@ -171,7 +173,7 @@ const notCommitted = Effect.fnUntraced(function* (
   return yield* failedRun(job, action, running, Cause.die(thrown))
 })
 
-/** The delivery as it is now, under a lease from now on. */
+/** Extends the lease and reloads the delivery's records. */
 const refreshed = Effect.fnUntraced(function* (job: Job, action: Action, { written }: Running) {
   const until = (yield* Clock.currentTimeMillis) + action.timeoutMs + LEASE_MARGIN_MS
   yield* job.store.write("extend a lease", (session) => extend(session, job.held, until))
@@ -196,7 +198,7 @@ const failedRun = Effect.fnUntraced(function* (
   return { over: yield* endRetried(job, action, running, reasonOf(cause)) }
 })
 
-/** Tries it later, or not any more. */
+/** Schedules a retry, or fails the delivery after its last attempt. */
 const endRetried = Effect.fnUntraced(function* (job: Job, action: Action, running: Running, reason: string) {
   const attempts = job.claimed.attempts + 1
   if (attempts >= action.retry.maxAttempts) {
@@ -250,7 +252,7 @@ const giveBack = Effect.fnUntraced(function* (job: Job, running: Running, outcom
   return outcome
 })
 
-/** A delivery that is not held any more is someone else's to settle. */
+/** Ignores a lost lease: the new holder settles the delivery. */
 const settled = (write: Effect.Effect<void, StoreFailed>): Effect.Effect<void, StoreFailed> =>
   Effect.catchIf(
     write,

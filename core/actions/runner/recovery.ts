@@ -7,7 +7,7 @@ import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
 import { readUnreadable, tryAgain } from "../store/unreadable.ts"
 
-/** Gives back what nobody works on any more: under leases that ran out, or held by processes that have ended. */
+/** Releases deliveries whose lease has expired or whose holder has exited. */
 export const releaseAbandoned = Effect.fnUntraced(function* (store: Store): Effect.fn.Return<boolean, StoreFailed> {
   const now = yield* Clock.currentTimeMillis
   const gone = (yield* store.read("read holders", holders)).filter(isGone)
@@ -18,10 +18,10 @@ export const releaseAbandoned = Effect.fnUntraced(function* (store: Store): Effe
   return given > 0
 })
 
-/** Rows of unreadable payloads that are looked at in one go. */
+/** Unreadable payloads per query. */
 const PAGE = 200
 
-/** Tries again those parked payloads that this build may read, where the one that parked them did not. */
+/** Requeues parked deliveries whose payload this build may be able to read. */
 export const tryUnreadableAgain = Effect.fnUntraced(function* (
   store: Store,
   registry: Registry,

@@ -12,27 +12,27 @@ import { makeSweep } from "./sweep.ts"
 import { releaseAbandoned, tryUnreadableAgain } from "./recovery.ts"
 
 export interface RunnerOptions extends Running {
-  /** Where events stand. */
+  /** The stores that hold events. */
   readonly stores: ReadonlyArray<Store>
-  /** Names this process, apart from any other. */
+  /** The unique id of this process. */
   readonly holder: string
-  /** How many deliveries run at once; as many more may be held whose runs are over and that are being committed. */
+  /** How many deliveries run at once. The same number again may be waiting for their commit. */
   readonly concurrency: number
-  /** How long a stop lets runs go on, in ms. */
+  /** How long a stop waits for running actions, in ms. */
   readonly drainTimeoutMs: number
-  /** How long events are kept whose deliveries are all over, in ms. */
+  /** How long an event is kept after all its deliveries have finished, in ms. */
   readonly retentionMs: number
 }
 
 export interface Runner {
-  /** Looks for deliveries at once. */
+  /** Checks for due deliveries now. */
   readonly wake: Effect.Effect<void>
 }
 
-/** How long the runner rests when there was nothing to do: others may commit what it is not told of. */
+/** The polling interval while idle. Other processes commit events without waking this runner. */
 const IDLE_MS = { least: 250, most: 1_000 }
 
-/** How long the runner waits for more room while most of it is taken, in ms: runs may take minutes. */
+/** The longest wait for half of the slots to become free, in ms. Runs may take minutes. */
 const GATHER_MS = 50
 
 const RECOVERY_EVERY = "1 second"
@@ -40,12 +40,12 @@ const UNREADABLE_EVERY = "1 minute"
 const BACKLOG_EVERY = "2 seconds"
 const SWEEP_EVERY = "10 seconds"
 
-/** How long what is still held after the drain may take to be given back, in ms. */
+/** How long releasing the remaining deliveries may take after the drain, in ms. */
 const CLOSE_MS = 2_000
 
 /**
- * Runs the deliveries of all stores, until the scope closes: then those that run have the drain time to end, and what is
- * still held is given back.
+ * Runs the deliveries of all stores. When the scope closes, running actions get the drain timeout to finish, and the
+ * remaining deliveries are released.
  */
 export const startRunner = Effect.fnUntraced(function* (
   options: RunnerOptions,
@@ -57,9 +57,9 @@ export const startRunner = Effect.fnUntraced(function* (
   const wanted = Latch.makeUnsafe(true)
   const wake = Effect.sync(() => void wanted.openUnsafe())
 
-  /** Deliveries that are held, and those of them that take a place: a run that waits for its commit takes none. */
+  /** The claimed deliveries, and those that use a concurrency slot. A run that waits for its commit uses none. */
   const taken = { held: 0, places: 0 }
-  // One at a time is what was asked for then.
+  // A concurrency of 1 means strictly one at a time, including the commit.
   const most = concurrency === 1 ? 1 : 2 * concurrency
   const room = (): number => Math.min(concurrency - taken.places, most - taken.held)
   const process = (job: Job): Effect.Effect<void> => {
@@ -85,7 +85,7 @@ export const startRunner = Effect.fnUntraced(function* (
       }),
   }
 
-  /** Claims what there is room for; answers whether there was any. */
+  /** Claims deliveries for the free slots. Returns whether it found any. */
   const claimAll = Effect.gen(function* () {
     let any = false
     for (const store of stores) {
@@ -106,7 +106,7 @@ export const startRunner = Effect.fnUntraced(function* (
     return any
   })
 
-  /** A claim costs as much for one as for many. */
+  /** Claim in batches: one delivery costs as much as many. */
   const untilHalfFree: Effect.Effect<void> = Effect.suspend(() => {
     if (2 * room() >= concurrency) return Effect.void
     wanted.closeUnsafe()
@@ -116,7 +116,7 @@ export const startRunner = Effect.fnUntraced(function* (
   let idle = IDLE_MS.least
   const work = Effect.gen(function* () {
     wanted.closeUnsafe()
-    // Those that end together make room together.
+    // Let the runs that committed together free their slots first.
     yield* Effect.yieldNow
     yield* Effect.timeoutOption(untilHalfFree, GATHER_MS)
     const any = yield* claimAll
@@ -166,7 +166,7 @@ export const startRunner = Effect.fnUntraced(function* (
     Effect.gen(function* () {
       yield* Fiber.interrupt(loops)
       yield* Effect.timeoutOption(FiberSet.awaitEmpty(runs), options.drainTimeoutMs)
-      // Detached, so that what cannot be interrupted does not hold up the end of the program.
+      // Detached, so that an uninterruptible action cannot block the program's exit.
       const closing = yield* Effect.forkDetach(Scope.close(own, exit))
       yield* Effect.timeoutOption(Fiber.await(closing), CLOSE_MS)
     }),

@@ -8,9 +8,8 @@ import { forget, type Settled, readOldEvents, readSucceeded, removeEvents } from
 const STEP = 200
 
 /**
- * Removes from a store what is over for longer than the retention. What was recorded of a delivery that has succeeded goes
- * earlier, after half of it: an event of a match is removed with the journal of its network, and what the records would be
- * found by goes with it.
+ * Removes the events that finished more than `retentionMs` ago. The records of a succeeded delivery are removed after
+ * half that time, because they can only be found through its event, and networks prune the events of matches.
  */
 export const makeSweep = (store: Store, written: Store, retentionMs: number): Effect.Effect<void, StoreFailed> => {
   let seen = 0

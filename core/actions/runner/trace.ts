@@ -2,13 +2,13 @@ import { Effect, Option, type Tracer } from "effect"
 import { Headers, HttpTraceContext } from "effect/http"
 import { traceparentOf } from "../../plugin/tracing.ts"
 
-/** The trace context that this runs in, or null: that of the event also where nobody reads spans. */
+/** The current trace context, or null. The event's context is propagated even if no spans are exported. */
 export const currentTraceparent: Effect.Effect<string | null> = Effect.match(Effect.currentParentSpan, {
   onFailure: () => null,
   onSuccess: traceparentOf,
 })
 
-/** The span that a `traceparent` names, to go on from it. */
+/** The span that a `traceparent` identifies, for use as a parent. */
 export const spanOf = (traceparent: string | null): Tracer.ExternalSpan | undefined =>
   traceparent === null
     ? undefined

@@ -1,15 +1,15 @@
 import type { Code } from "../store/deliveries.ts"
 
 /**
- * What ends a run whatever the action makes of it: the delivery rests with a code, the run was overtaken by a later one, or
- * the database does not take what has to be recorded.
+ * Ends a run regardless of the action's result: the delivery is parked, a later run has begun, or a call could not be
+ * recorded.
  */
 export type Verdict =
   | { readonly kind: "park"; readonly code: Code; readonly reason: string; readonly reader: number | null }
   | { readonly kind: "overtaken" }
   | { readonly kind: "unstored"; readonly reason: string }
 
-/** Stops an action that can do nothing more; what it makes of this does not count. */
+/** Stops an action after a verdict. Catching it does not change the verdict. */
 export class RunStopped extends Error {
   override readonly name = "RunStopped"
 }

@@ -20,10 +20,9 @@ const isCreated = ({ type }: ChangeSet): boolean => type === ChangeSetType.CREAT
 const isRemoved = ({ type }: ChangeSet): boolean => type === ChangeSetType.DELETE || type === ChangeSetType.DELETE_EARLY
 
 /**
- * Checks what is about to be written, in its transaction: that nobody else changed what is changed or removed, and that
- * all of it, and all that it refers to, is the tenant's. New entities get the tenant.
- *
- * @param openReader opens what reads in the same transaction, and sees every tenant
+ * Checks the staged changes inside their transaction. Changed and removed entities must have no concurrent changes.
+ * They and the entities they refer to must belong to the tenant. New entities are assigned the tenant.
+ * @param openReader opens an EntityManager in the same transaction that sees all tenants
  */
 export const checkFlush = async (
   em: EntityManager,
@@ -51,13 +50,13 @@ export const checkFlush = async (
   await own.check(openReader(), limit)
 }
 
-/** MikroORM sees by the version alone that someone else changed an entity since it was read. */
+/** MikroORM needs a version property to detect concurrent changes. */
 const requireVersions = (changes: ReadonlyArray<ChangeSet>): void => {
   for (const change of changes) {
     const { meta, entity } = change
     if (isCreated(change) || isRemoved(change)) continue
     if (meta.versionProperty !== undefined || meta.concurrencyCheckKeys.size > 0) continue
-    // One that was never read is written whatever it was.
+    // An entity that was never loaded is overwritten unconditionally.
     if (!wrap(entity).isInitialized()) continue
     throw new StagingRefused({
       reason:
@@ -67,7 +66,7 @@ const requireVersions = (changes: ReadonlyArray<ChangeSet>): void => {
   }
 }
 
-/** MikroORM removes whatever version is there. */
+/** MikroORM does not check the version when it deletes. */
 const checkRemoved = async (
   removed: ReadonlyArray<ChangeSet>,
   reader: EntityManager,
@@ -112,7 +111,7 @@ interface Target {
   readonly value: any
 }
 
-/** What the changes refer to. */
+/** The entities that the changes refer to. */
 const targets = function* (changes: ReadonlyArray<ChangeSet>, em: EntityManager, uow: UnitOfWork): Generator<Target> {
   const target = (value: AnyEntity): Target => ({ meta: em.getMetadata().get(value.constructor as never), value })
   for (const change of changes) {
@@ -136,7 +135,7 @@ const keyOf = (meta: EntityMetadata<any>, value: AnyEntity): object => {
   )
 }
 
-/** Entities that exist, by their kind, of which each must be the tenant's. */
+/** Existing entities that must belong to the tenant, grouped by type. */
 class Kinds {
   readonly #keys = new Map<EntityMetadata<any>, Map<string, object>>()
 
@@ -155,7 +154,7 @@ class Kinds {
       const all = { $or: [...keys.values()] }
       const own = { $and: [{ [limit.property]: limit.tenant }, all] }
       if ((await reader.count(meta.class, own, { filters: false })) === keys.size) continue
-      // What is there no more was removed by someone else: then the run runs again.
+      // A missing entity was deleted concurrently, so the run is repeated.
       if ((await reader.count(meta.class, all, { filters: false })) < keys.size) {
         throw new OptimisticLockError(`an entity ${meta.className} that was read is there no more`)
       }

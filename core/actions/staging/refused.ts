@@ -1,6 +1,6 @@
 import { Schema } from "effect"
 
-/** An action did with its EntityManager what it cannot do: a mistake of the program. Nothing was written. */
+/** An action used its EntityManager in a forbidden way. This is a programming error. Nothing was written. */
 export class StagingRefused extends Schema.TaggedError<StagingRefused>()("StagingRefused", {
   reason: Schema.String,
 }) {
@@ -9,7 +9,7 @@ export class StagingRefused extends Schema.TaggedError<StagingRefused>()("Stagin
   }
 }
 
-/** An action came upon an entity of another tenant than its event's. Nothing was written. */
+/** An action accessed an entity of another tenant. Nothing was written. */
 export class TenantViolation extends Schema.TaggedError<TenantViolation>()("TenantViolation", {
   entity: Schema.String,
   tenant: Schema.String,

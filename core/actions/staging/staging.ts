@@ -5,20 +5,20 @@ import { checkFlush } from "./check-flush.ts"
 import { StagingRefused } from "./refused.ts"
 import { checkLoaded, limitReads, type TenantLimit } from "./tenant.ts"
 
-/** The writes of one run: gathered while it runs, and written after it. */
+/** Collects the writes of one run, to commit them afterwards. */
 export interface Staging {
-  /** What the action works with. */
+  /** The action's EntityManager. */
   readonly em: EntityManager
   /**
-   * Writes what was gathered, in the session's transaction; answers whether there was anything. Throws when an entity was
-   * changed by someone else, or is not the tenant's. A staging is of no use after that.
+   * Writes the staged changes in the session's transaction and returns whether there were any. Throws if an entity was
+   * changed concurrently or belongs to another tenant. The staging cannot be reused.
    */
   readonly flush: (session: Session) => Promise<boolean>
 }
 
 const AT_THE_END = "what an action persists, changes or removes is written by itself when it has succeeded"
 
-/** What an action may not do with its EntityManager, and why. */
+/** The EntityManager methods that an action must not call, with the error message for each. */
 const refused: Readonly<Record<string, string>> = {
   ...Object.fromEntries(
     ["flush", "transactional", "begin", "commit", "rollback", "setTransactionContext"].map((name) => [
@@ -49,7 +49,7 @@ type Phase = { name: "running" | "writing" }
 
 type Methods = Readonly<Record<string, (...args: ReadonlyArray<any>) => any>>
 
-/** Lets an EntityManager refuse what an action may not do, until it is written. Internal calls go the same way. */
+/** Makes the forbidden methods throw until the write phase. This also affects MikroORM's internal calls. */
 const guard = (em: EntityManager, phase: Phase, limit: TenantLimit | null): void => {
   const original = em as unknown as Methods
   const overrides: { [name: string]: (...args: ReadonlyArray<any>) => unknown } = {}
@@ -71,7 +71,7 @@ const guard = (em: EntityManager, phase: Phase, limit: TenantLimit | null): void
   const withSessionContext = original["withSessionContext"]!.bind(em)
   overrides["withSessionContext"] = (context, work, on) => withSessionContext(context, work, on ?? connection("write"))
   if ("countBy" in em) {
-    // Its query builder is its own.
+    // countBy uses a query builder internally, so it needs an unguarded fork.
     overrides["countBy"] = (...args) => {
       const reader = fork({ keepTransactionContext: true })
       if (limit !== null) limitReads(reader, limit)
@@ -82,7 +82,7 @@ const guard = (em: EntityManager, phase: Phase, limit: TenantLimit | null): void
   Object.assign(em, overrides)
 }
 
-/** Makes the EntityManager of a run, which sees what is the tenant's; everything if there is none. */
+/** Creates a run's EntityManager. It sees only the tenant's entities, or all if there is no tenant. */
 export const stage = (store: Store, tenant: string | null): Staging => {
   const phase: Phase = { name: "running" }
   const limit = tenant === null ? null : { tenant, property: store.tenantProperty }
@@ -93,7 +93,7 @@ export const stage = (store: Store, tenant: string | null): Staging => {
       if (limit !== null) checkLoaded(meta, entity, limit)
     },
     onFlush: async ({ em: flushing, uow }) => {
-      // However it was brought about.
+      // Also catches flushes that bypass em.flush.
       if (phase.name === "running") throw new StagingRefused({ reason: refused["flush"]! })
       changed ||= uow.getChangeSets().length + uow.getCollectionUpdates().length + uow.getExtraUpdates().size > 0
       await checkFlush(flushing, uow, limit, store.database, () => {

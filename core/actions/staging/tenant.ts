@@ -1,10 +1,10 @@
 import { type AnyEntity, type EntityManager, type EntityMetadata, Reference, Utils, wrap } from "@mikro-orm/core"
 import { TenantViolation } from "./refused.ts"
 
-/** To whose entities a run is limited. */
+/** The tenant that a run is restricted to. */
 export interface TenantLimit {
   readonly tenant: string
-  /** The property that names it; an entity without this property belongs to nobody. */
+  /** The entity property that holds the tenant. Entities without it are shared. */
   readonly property: string
 }
 
@@ -12,14 +12,14 @@ export interface TenantLimit {
 export const isOwned = (meta: EntityMetadata<any>, { property }: TenantLimit): boolean =>
   meta.properties[property] !== undefined
 
-/** Whom an entity belongs to, as far as that was read or set. */
+/** An entity's tenant, if it was loaded or set. */
 export const tenantOf = (entity: AnyEntity, { property }: TenantLimit): string | undefined => {
   const value: unknown = Reference.unwrapReference((entity as { readonly [name: string]: any })[property])
   const key: unknown = Utils.isEntity(value, true) ? (wrap(value, true).getPrimaryKey() as unknown) : value
   return key === undefined || key === null ? undefined : String(key)
 }
 
-/** Refuses an entity of another tenant that came in past the conditions of queries. */
+/** Refuses an entity of another tenant that was loaded despite the query filters. */
 export const checkLoaded = (meta: EntityMetadata<any>, entity: AnyEntity, limit: TenantLimit): void => {
   if (!isOwned(meta, limit)) return
   const own = tenantOf(entity, limit)
@@ -36,7 +36,7 @@ interface Filtering {
   applyFilters(entity: any, where: object, options: any, type: any, findOptions?: any): Promise<object | undefined>
 }
 
-/** Puts the tenant into the condition of every query, also when the program switches its filters off. */
+/** Adds the tenant to the condition of every query, even if the program disables filters. */
 export const limitReads = (em: EntityManager, limit: TenantLimit): void => {
   const filtering = em as unknown as Filtering
   const applyFilters = filtering.applyFilters.bind(em)

@@ -1,12 +1,12 @@
 import { places, type Session, type Value } from "./session.ts"
 
-/** Beyond an action's time limit: how long others leave a delivery alone whose runner is not heard of, in ms. */
+/** How much longer than the action's timeout a lease lasts, in ms. */
 export const LEASE_MARGIN_MS = 60_000
 
-/** How many deliveries are looked at for each that is claimed: several may be about one match. */
+/** How many candidates are scanned per claimed delivery. Several may belong to the same match. */
 const LOOK_AT = 4
 
-/** Who claims, and what. */
+/** A request to claim deliveries. */
 export interface Claim {
   readonly holder: string
   /** Each action's time limit, in ms. */
@@ -38,7 +38,7 @@ export interface Claimed {
 
 type Row = { readonly [column: string]: unknown }
 
-/** Any number will do that no other program takes its advisory lock by. */
+/** An arbitrary advisory lock key that other programs are unlikely to use. */
 const CLAIMING = 7_042_651_933
 
 const claimSql = (actions: number): string => `
@@ -67,10 +67,9 @@ const eventSql = (count: number, withMatches: boolean): string => `
 const numberOf = (value: unknown): number | null => (value == null ? null : Number(value))
 
 /**
- * Claims deliveries that are due, in the order of becoming so, of each match the first and none while another about it
- * runs; answers them in that order, with their events.
- *
- * @param withMatches whether the store is the runtime's, where the payloads of matches are
+ * Claims the deliveries that have been due longest, and returns them with their events. At most one delivery per match
+ * runs at a time.
+ * @param withMatches whether this is the runtime's store, which holds the payloads of matches
  */
 export const claim = async (
   session: Session,
@@ -78,7 +77,7 @@ export const claim = async (
   { holder, limits, limit, now }: Claim,
 ): Promise<ReadonlyArray<Claimed>> => {
   const terms: ReadonlyArray<Value> = [...limits].flat()
-  // Two that claim at once would not see that the other one takes a delivery about the same match.
+  // Without the lock, concurrent claims could take two deliveries for the same match.
   if (session.database === "postgres") await session.all("select pg_advisory_xact_lock(?)", [CLAIMING])
   const claimed = await session.all<Row>(claimSql(limits.size), [
     now,
@@ -118,12 +117,12 @@ export const claim = async (
     })
 }
 
-/** Takes the next number of each subject: from then on an earlier run of it writes nothing. Answers them by subject. */
+/** Increments and returns each subject's run number. This fences the writes of its earlier runs. */
 export const takeNumbers = async (
   session: Session,
   subjects: ReadonlyArray<string>,
 ): Promise<ReadonlyMap<string, number>> => {
-  // In one order, so that two that take the same ones wait for each other and do not lock each other out.
+  // A fixed order avoids deadlocks.
   const ordered = subjects.toSorted()
   const rows = await session.all<Row>(
     `insert into blockwatcher_runs (subject, number) values ${ordered.map(() => "(?, 1)").join(", ")}
@@ -133,7 +132,7 @@ export const takeNumbers = async (
   return new Map(rows.map((row) => [row["subject"] as string, Number(row["number"])]))
 }
 
-/** Gives back what is held under leases that ran out; answers how many. */
+/** Releases the deliveries with expired leases and returns their number. */
 export const releaseExpired = (session: Session, now: number): Promise<number> =>
   session.run(
     `update blockwatcher_action_deliveries set state = 'waiting', due = ?, holder = null, lease_until = null
@@ -141,7 +140,6 @@ export const releaseExpired = (session: Session, now: number): Promise<number> =
     [now, now],
   )
 
-/** Who holds deliveries. */
 export const holders = async (session: Session): Promise<ReadonlyArray<string>> => {
   const rows = await session.all<{ readonly holder: string }>(
     `select distinct holder from blockwatcher_action_deliveries where state = 'running' and holder is not null`,
@@ -149,7 +147,7 @@ export const holders = async (session: Session): Promise<ReadonlyArray<string>> 
   return rows.map(({ holder }) => holder)
 }
 
-/** Gives back what some hold; answers how many. */
+/** Releases the deliveries of these holders and returns their number. */
 export const releaseHeldBy = (session: Session, gone: ReadonlyArray<string>, now: number): Promise<number> =>
   session.run(
     `update blockwatcher_action_deliveries set state = 'waiting', due = ?, holder = null, lease_until = null

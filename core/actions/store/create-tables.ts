@@ -18,13 +18,13 @@ export class EventStoreUnusable extends Schema.TaggedError<EventStoreUnusable>()
 
 export type EventTablesError = EventStoreUnusable | StoreFailed
 
-/** What made the tables what they are, in order. An entry is never changed once it was released. */
+/** In order. Never change a released entry. */
 const migrations: ReadonlyArray<{
   readonly name: string
   readonly statements: (dialect: Dialect) => ReadonlyArray<string>
 }> = [{ name: "0001-events", statements: eventTables }]
 
-/** Any number will do that no other program takes its advisory lock by. */
+/** An arbitrary advisory lock key that other programs are unlikely to use. */
 const MIGRATING = 7_042_651_932
 
 class TooNew extends Error {}
@@ -49,7 +49,7 @@ const whileLocked = Schedule.min([Schedule.exponential("5 millis"), Schedule.spa
   Schedule.upTo({ duration: "10 seconds" }),
 )
 
-/** Makes the tables of events in a program's database, or brings them up to date. Processes that start together take turns. */
+/** Creates or migrates the event tables in a program's database. A lock serialises processes that start together. */
 export const createEventTables = Effect.fnUntraced(function* (
   store: string,
   orm: MikroORM,

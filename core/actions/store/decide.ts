@@ -6,7 +6,7 @@ const AGAIN = `update blockwatcher_action_deliveries
 
 const CANCEL = "update blockwatcher_action_deliveries set state = 'cancelled', settled_at = ?"
 
-/** Lets a delivery be run again from the beginning; answers whether it was in one of these states. */
+/** Requeues a delivery with a fresh attempt count. Returns false if its state is not in `from`. */
 export const startAgain = async (
   session: Session,
   pk: number,
@@ -17,7 +17,7 @@ export const startAgain = async (
   return changed > 0
 }
 
-/** Gives a delivery up; answers whether it was in one of these states. */
+/** Returns false if the delivery's state is not in `from`. */
 export const cancelDelivery = async (
   session: Session,
   pk: number,
@@ -43,13 +43,13 @@ const changeMany =
     return new Set(rows.map(({ pk }) => Number(pk)))
   }
 
-/** The same with many; answers which of them were in one of these states. One of unknown outcome is left. */
+/** Requeues many deliveries, except those with an unknown outcome. Returns the changed keys. */
 export const startManyAgain = changeMany(AGAIN, "and (state <> 'parked' or code <> 'outcome_unknown')")
 
-/** The same with many; answers which of them were in one of these states. */
+/** Returns the keys of the cancelled deliveries. */
 export const cancelMany = changeMany(CANCEL, "")
 
-/** Records the result of a call of which only the intent was; answers whether there was one. */
+/** Records the result of a call that only has an intent. Returns false if there is no such call. */
 export const setResult = async (
   session: Session,
   key: string,

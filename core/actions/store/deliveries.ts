@@ -1,6 +1,6 @@
 import { places, type Session } from "./session.ts"
 
-/** Why a delivery is not tried any more by itself. */
+/** Why a delivery is no longer retried automatically. */
 export type Code =
   | "attempts_exhausted"
   | "call_diverged"
@@ -19,7 +19,7 @@ const HELD = "where pk = ? and state = 'running' and holder = ?"
 
 const SUCCEEDED = "state = 'succeeded', code = null, reason = null, settled_at = ?"
 
-/** Another runner has the delivery, or an operator decided about it. */
+/** Another runner has claimed the delivery, or an operator has changed it. */
 export class Lost extends Error {
   override readonly name = "Lost"
 
@@ -41,11 +41,11 @@ const change = async (
   if (changed === 0) throw new Lost()
 }
 
-/** Each throws `Lost` when the delivery is not held. */
+/** Like the other updates of one delivery, this throws `Lost` if it is no longer held. */
 export const succeed = (session: Session, held: Held, now: number): Promise<void> =>
   change(session, held, SUCCEEDED, [now])
 
-/** Keeps deliveries that a holder has from changing until the transaction ends; answers which it still has. */
+/** Locks a holder's deliveries until the transaction ends. Returns those that it still holds. */
 export const holdDeliveries = async (
   session: Session,
   holder: string,
@@ -60,7 +60,7 @@ export const holdDeliveries = async (
   return new Set(rows.map(({ pk }) => Number(pk)))
 }
 
-/** Ends deliveries whose holder keeps them. */
+/** Marks deliveries as succeeded. Lock them with `holdDeliveries` first. */
 export const succeedAll = async (
   session: Session,
   holder: string,
@@ -74,7 +74,7 @@ export const succeedAll = async (
   )
 }
 
-/** It failed for good. */
+/** Fails a delivery permanently. */
 export const fail = (
   session: Session,
   held: Held,
@@ -88,7 +88,7 @@ export const fail = (
     now,
   ])
 
-/** It rests until someone or something decides. */
+/** Parks a delivery until an operator or a newer build resumes it. */
 export const park = (
   session: Session,
   held: Held,
@@ -96,7 +96,7 @@ export const park = (
 ): Promise<void> =>
   change(session, held, "state = 'parked', code = ?, reason = ?, reader = ?", [end.code, end.reason, end.reader])
 
-/** It is tried again. */
+/** Schedules the next attempt. */
 export const retryLater = (
   session: Session,
   held: Held,
@@ -104,11 +104,11 @@ export const retryLater = (
 ): Promise<void> =>
   change(session, held, "state = 'waiting', attempts = ?, due = ?, reason = ?", [next.attempts, next.due, next.reason])
 
-/** As if it had not been claimed. */
+/** Releases a delivery without counting an attempt. */
 export const giveBack = (session: Session, held: Held, now: number): Promise<void> =>
   change(session, held, "state = 'waiting', due = ?", [now])
 
-/** Its lease lasts until then. */
+/** Extends a delivery's lease. */
 export const extend = async (session: Session, { pk, holder }: Held, until: number): Promise<void> => {
   const changed = await session.run(`update blockwatcher_action_deliveries set lease_until = ? ${HELD}`, [
     until,
@@ -118,7 +118,7 @@ export const extend = async (session: Session, { pk, holder }: Held, until: numb
   if (changed === 0) throw new Lost()
 }
 
-/** Fails with `Lost` unless the delivery is held, under a lease that has not run out. */
+/** Throws `Lost` unless the delivery is held under an unexpired lease. */
 export const checkHeld = async (session: Session, { pk, holder }: Held, now: number): Promise<void> => {
   const rows = await session.all(`select pk from blockwatcher_action_deliveries ${HELD} and lease_until > ?`, [
     pk,

@@ -2,12 +2,14 @@ import { OptimisticLockError } from "@mikro-orm/core"
 import { Schema } from "effect"
 
 /**
- * What a failed transaction means. `conflict`: it met another one, and what it rested on is to be read again. `locked`,
- * `away`: nothing was wrong with it, the database did not take it. `refused`: it is wrong, and is so again.
+ * Why a transaction failed.
+ * - `conflict`: it conflicted with another one, and its input must be read again.
+ * - `locked`, `away`: the database was busy or unavailable.
+ * - `refused`: it is invalid and would fail again.
  */
 export type Failure = "conflict" | "locked" | "away" | "refused"
 
-/** A store's database did not do what it was asked for; nothing of it was written. */
+/** An operation on a store's database failed. Nothing was written. */
 export class StoreFailed extends Schema.TaggedError<StoreFailed>()("StoreFailed", {
   store: Schema.String,
   operation: Schema.String,
@@ -20,7 +22,7 @@ export class StoreFailed extends Schema.TaggedError<StoreFailed>()("StoreFailed"
   }
 }
 
-// Serialization failures, deadlocks, a lock that was not to be had in time, a row that another one wrote first.
+// Serialization failures, deadlocks, lock timeouts and unique violations.
 const conflicts = new Set([
   "40001",
   "40P01",
@@ -30,7 +32,7 @@ const conflicts = new Set([
   "SQLITE_CONSTRAINT_PRIMARYKEY",
 ])
 const locks = ["SQLITE_BUSY", "SQLITE_LOCKED"]
-// What may pass by itself: a full or failing disk, a server that is away, shuts down, or has no connection left.
+// A full or failing disk, or a server that is unavailable, shutting down or out of connections.
 const transient = [
   "SQLITE_FULL",
   "SQLITE_IOERR",
@@ -60,11 +62,11 @@ const failureOf = (cause: unknown): Failure => {
   return cause instanceof Error && lostMessage.test(cause.message) ? "away" : "refused"
 }
 
-/** What was thrown in the course of an operation, said in one line. */
+/** Wraps a thrown error, with a one-line reason. */
 export const storeFailed = (store: string, operation: string, cause: unknown): StoreFailed => {
   if (cause instanceof StoreFailed) return cause
   const text = cause instanceof Error ? cause.message : String(cause)
-  // MikroORM puts the statement, with its values, in front of what the database said.
+  // MikroORM prefixes the database's message with the statement and its values.
   const reason = cause instanceof Error && "query" in cause ? text.slice(text.lastIndexOf(" - ") + 1) : text
   return new StoreFailed({ store, operation, failure: failureOf(cause), reason: reason.trim(), cause })
 }

@@ -1,7 +1,6 @@
 import { ENCODING } from "../../storage/events.ts"
 import { places, type Session } from "./session.ts"
 
-/** An event that is to be written. */
 export interface NewEvent {
   readonly id: string
   readonly type: string
@@ -12,11 +11,11 @@ export interface NewEvent {
   readonly traceparent: string | null
   /** How many events led to it. */
   readonly depth: number
-  /** The actions that get a delivery of it. */
+  /** The actions to deliver it to. */
   readonly actions: ReadonlyArray<string>
 }
 
-/** Rows of one statement: a database takes some tens of thousands of values in each. */
+/** Rows per statement. Databases allow a few tens of thousands of parameters. */
 const ROWS = 1_000
 
 const inPieces = <A>(items: ReadonlyArray<A>): ReadonlyArray<ReadonlyArray<A>> =>

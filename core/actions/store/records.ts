@@ -1,15 +1,15 @@
 import { places, type Session } from "./session.ts"
 
-/** A run of a delivery, as the tables know it. */
+/** Identifies a run of a delivery. */
 export interface RunId {
   /** The delivery's key. */
   readonly key: string
-  /** What its number counts the runs of: a match, or the delivery. */
+  /** The key of its run counter: the match id, or the delivery's key. */
   readonly subject: string
   readonly number: number
 }
 
-/** A later run has begun: this one writes nothing any more. */
+/** A later run has begun, so this one may no longer write. */
 export class Overtaken extends Error {
   override readonly name = "Overtaken"
 
@@ -18,7 +18,7 @@ export class Overtaken extends Error {
   }
 }
 
-/** The delivery was dealt with before. */
+/** An earlier run already handled the delivery. */
 export class AlreadyHandled extends Error {
   override readonly name = "AlreadyHandled"
 
@@ -27,7 +27,7 @@ export class AlreadyHandled extends Error {
   }
 }
 
-/** A provider call as it is recorded: its intent before it is sent, if it may never be repeated, and its result. */
+/** A recorded provider call. A `never` call is also recorded as an intent before it is sent. */
 export interface RecordedCall {
   readonly place: number
   readonly operation: string
@@ -37,13 +37,13 @@ export interface RecordedCall {
   readonly result: string | null
 }
 
-/** What is recorded of some deliveries. */
+/** The records of several deliveries, by key. */
 export interface Records {
   readonly handled: ReadonlySet<string>
   readonly calls: ReadonlyMap<string, ReadonlyArray<RecordedCall>>
 }
 
-/** Which of some deliveries were dealt with, by their keys. */
+/** Returns the keys that are already handled. */
 export const readHandled = async (session: Session, keys: ReadonlyArray<string>): Promise<ReadonlySet<string>> => {
   const rows = await session.all<{ readonly delivery: string }>(
     `select delivery from blockwatcher_handled_deliveries where delivery in ${places(1, keys.length)}`,
@@ -77,7 +77,7 @@ export const readRecords = async (session: Session, keys: ReadonlyArray<string>)
   }
 }
 
-/** Keeps later runs from beginning until the transaction ends; answers the numbers of the latest that have begun. */
+/** Returns the latest run numbers, and blocks new runs until the transaction ends. */
 export const holdNumbers = async (
   session: Session,
   subjects: ReadonlyArray<string>,
@@ -90,17 +90,16 @@ export const holdNumbers = async (
   return new Map(rows.map(({ subject, number }) => [subject, Number(number)]))
 }
 
-/** The same of one run; throws `Overtaken` when a later one has begun. */
+/** Like `holdNumbers` for one run. Throws `Overtaken` if a later run has begun. */
 export const holdNumber = async (session: Session, { subject, number }: RunId): Promise<void> => {
   if ((await holdNumbers(session, [subject])).get(subject) !== number) throw new Overtaken()
 }
 
-/** Ends the counting of subjects that have no later runs. */
+/** Deletes the run counters of subjects that will have no more runs. */
 export const endNumbers = async (session: Session, subjects: ReadonlyArray<string>): Promise<void> => {
   await session.run(`delete from blockwatcher_runs where subject in ${places(1, subjects.length)}`, subjects)
 }
 
-/** Records that deliveries were dealt with. */
 export const recordHandled = async (session: Session, keys: ReadonlyArray<string>, now: number): Promise<void> => {
   await session.run(
     `insert into blockwatcher_handled_deliveries (delivery, handled_at) values ${places(keys.length, 2)}`,
@@ -108,7 +107,7 @@ export const recordHandled = async (session: Session, keys: ReadonlyArray<string
   )
 }
 
-/** Records a call, or replaces what is recorded at its place. */
+/** Records a call, or updates the record with the same index. */
 export const recordCall = async (session: Session, key: string, call: RecordedCall, now: number): Promise<void> => {
   await session.run(
     `insert into blockwatcher_provider_calls (delivery, place, operation, arguments_hash, state, result, sent_at)
@@ -118,6 +117,6 @@ export const recordCall = async (session: Session, key: string, call: RecordedCa
   )
 }
 
-/** Forgets the intent of a call that did nothing; answers how many there were. */
+/** Deletes the intent of a call that had no effect. Returns the number of deleted rows. */
 export const forgetIntent = (session: Session, key: string): Promise<number> =>
   session.run(`delete from blockwatcher_provider_calls where delivery = ? and state = 'intent'`, [key])

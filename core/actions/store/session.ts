@@ -5,7 +5,7 @@ export type Database = "sqlite" | "postgres"
 /** A value that can be bound. */
 export type Value = string | number | null
 
-/** A statement as Kysely takes it. */
+/** A compiled Kysely query. */
 interface Query {
   readonly sql: string
   readonly parameters: ReadonlyArray<Value>
@@ -17,7 +17,7 @@ interface Executor {
   executeQuery(query: Query): Promise<{ readonly rows: ReadonlyArray<any>; readonly numAffectedRows?: bigint }>
 }
 
-/** A transaction of Kysely, as MikroORM takes it. */
+/** A Kysely transaction, which MikroORM accepts as a transaction context. */
 export type Transaction = Executor
 
 /** The part of Kysely that is used. */
@@ -37,20 +37,20 @@ export interface Session {
   readonly database: Database
   readonly on: Transaction | undefined
   readonly all: <Row>(sql: string, values?: ReadonlyArray<Value>) => Promise<ReadonlyArray<Row>>
-  /** Answers how many rows were changed. */
+  /** Returns the number of changed rows. */
   readonly run: (sql: string, values?: ReadonlyArray<Value>) => Promise<number>
 }
 
 /** Statements over the connections of a MikroORM. */
 export interface Sessions {
   readonly any: Session
-  /** Commits what `work` did, or takes it back when it throws. */
+  /** Runs `work` in a transaction, and rolls back if it throws. */
   readonly begin: <A>(work: (session: Session) => Promise<A>) => Promise<A>
-  /** The same, with the lock for writing from the start on. */
+  /** Like `begin`, but on SQLite takes the write lock first. */
   readonly transaction: <A>(work: (session: Session) => Promise<A>) => Promise<A>
 }
 
-/** A transaction of SQLite that reads first cannot write any more if someone else wrote meanwhile: this one writes first. */
+/** A no-op write. An SQLite transaction that reads first cannot write if another connection wrote meanwhile. */
 const TAKE_LOCK = "update blockwatcher_runs set number = number where subject = ''"
 
 const QUERY_ID = { queryId: "blockwatcher" }
@@ -61,8 +61,7 @@ const numbered = (sql: string): string => {
 }
 
 /**
- * Statements with their values beside them, past MikroORM: it writes values into the text, which the database would have to
- * read anew each time.
+ * Runs parameterised statements directly. MikroORM inlines values, so the database would parse each statement again.
  */
 const sessionOn = (
   database: Database,
@@ -117,6 +116,6 @@ export const sessionsOf = (orm: MikroORM, database: Database): Sessions => {
 export const sessionIn = (em: EntityManager, database: Database): Session =>
   inside(database, em.getTransactionContext() as unknown as Transaction)
 
-/** `(?, ?), (?, ?)`: places for rows of values. */
+/** Placeholders for rows of values: `(?, ?), (?, ?)`. */
 export const places = (rows: number, columns: number): string =>
   Array.from({ length: rows }, () => `(${Array.from({ length: columns }, () => "?").join(", ")})`).join(", ")

@@ -6,18 +6,18 @@ import { makeTransactions, type Transactions } from "./transactions.ts"
 /** The name of the runtime's own database among the stores. */
 export const RUNTIME = "runtime"
 
-/** A database that holds events, deliveries, and what came of them. */
+/** A database that holds events, deliveries and their outcomes. */
 export interface Store extends Transactions {
   readonly name: string
   readonly orm: MikroORM
   readonly database: "sqlite" | "postgres"
-  /** The property that names whom an entity belongs to. */
+  /** The entity property that holds the tenant. */
   readonly tenantProperty: string
-  /** As `write`, but apart from what is written there, where the database has more than one writer. */
+  /** Like `write`, but uses a second queue if the database supports concurrent writers. */
   readonly writeInParallel: Transactions["write"]
 }
 
-/** Starts the writing of a store, until the scope closes. */
+/** Starts a store's writers, until the scope closes. */
 export const makeStore = (parts: {
   readonly name: string
   readonly orm: MikroORM

@@ -1,7 +1,7 @@
 import type { DeliveryName } from "../keys.ts"
 import { places, type Session } from "./session.ts"
 
-/** A delivery that is over. */
+/** A finished delivery. */
 export interface Settled extends DeliveryName {
   readonly matchId: string | null
 }
@@ -9,8 +9,8 @@ export interface Settled extends DeliveryName {
 type Row = { readonly [column: string]: unknown }
 
 /**
- * Deliveries in the order of their keys, behind one, that came before a time: those that have succeeded before it, and the
- * last key. Others may be run again: their calls must not be sent again.
+ * Scans a page of the deliveries created before `before`, in key order. Returns those that succeeded before that time,
+ * and the last key. The others may still be retried and need their recorded calls.
  */
 export const readSucceeded = async (
   session: Session,
@@ -39,7 +39,7 @@ export const readSucceeded = async (
   }
 }
 
-/** Forgets what was recorded of deliveries, by their keys, and the numbers of runs about subjects. */
+/** Deletes the records of deliveries and the run counters of subjects. */
 export const forget = async (
   session: Session,
   keys: ReadonlyArray<string>,
@@ -51,7 +51,7 @@ export const forget = async (
   await session.run(`delete from blockwatcher_runs where subject in ${places(1, subjects.length)}`, subjects)
 }
 
-/** Events that are of no network, of which all deliveries were over before a time, with these deliveries. */
+/** The events without a network whose deliveries all finished before `before`, with those deliveries. */
 export const readOldEvents = async (
   session: Session,
   before: number,
@@ -79,7 +79,6 @@ export const readOldEvents = async (
   return { seqs: [...ids.keys()], over }
 }
 
-/** Removes events with their deliveries. */
 export const removeEvents = async (session: Session, seqs: ReadonlyArray<number>): Promise<void> => {
   await session.run(`delete from blockwatcher_action_deliveries where event_seq in ${places(1, seqs.length)}`, seqs)
   await session.run(`delete from blockwatcher_events where seq in ${places(1, seqs.length)}`, seqs)

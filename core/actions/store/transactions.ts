@@ -3,45 +3,43 @@ import { makeGroupCommit, type Queued } from "../../storage/group-commit.ts"
 import { type StoreFailed, storeFailed } from "./error.ts"
 import type { Session, Sessions } from "./session.ts"
 
-/** The most works of one transaction. */
+/** The most writes per transaction. */
 const GROUP = 32
 
-/** How long a transaction takes more works, in ms: SQLite has one writer, for whom all others wait. */
+/** How long a transaction accepts more writes, in ms. It is short on SQLite, where a writer blocks all others. */
 const GROUP_MS = { sqlite: 10, postgres: 50 }
 
-/** Works that share statements with the others of their kind in a transaction. */
+/** A kind of write whose items share statements within a transaction. */
 export interface Kind<Item> {
   readonly operation: string
-  /** Is asked first: those that are not to be done, and why. What it looked at must stay so until the end. */
+  /** Runs first. Returns the items to refuse, with their errors. It must lock the rows that it checks. */
   readonly check: (session: Session, items: ReadonlyArray<Item>) => Promise<ReadonlyMap<Item, unknown>>
   readonly each: (session: Session, item: Item) => Promise<void>
-  /** Gets those that were done; what it throws takes back all of them. */
+  /** Runs last, with the successful items. If it throws, the whole transaction rolls back. */
   readonly finish: (session: Session, items: ReadonlyArray<Item>) => Promise<void>
 }
 
-/** The transactions of a store. */
 export interface Transactions {
-  /** Runs reading statements, each by itself. */
+  /** Runs reads outside a transaction. */
   readonly read: <A>(operation: string, work: (session: Session) => Promise<A>) => Effect.Effect<A, StoreFailed>
   /**
-   * Runs `work` once, in the next transaction, which several works share, each in a savepoint: what one throws takes back
-   * its own writes alone. Answers when it is committed.
+   * Runs `work` once in the next shared transaction, and returns after the commit. Each write has a savepoint, so a
+   * failure rolls back only its own changes.
    */
   readonly write: <A>(operation: string, work: (session: Session) => Promise<A>) => Effect.Effect<A, StoreFailed>
-  /** The same, with what a kind of works has in common. */
+  /** Like `write`, for an item of a `Kind`. */
   readonly writeOf: <Item>(kind: Kind<Item>, item: Item) => Effect.Effect<void, StoreFailed>
 }
 
-/** A work on its way into a transaction. */
 interface Write {
   readonly operation: string
   readonly work: (session: Session) => Promise<unknown>
-  /** What it shares statements with, and what it is there; null if nothing. */
+  /** Null for a plain write, which has no `item` either. */
   readonly kind: Kind<any> | null
   readonly item: unknown
 }
 
-/** What came of a group: an exit for each of the first works, or the error that took all of them back. */
+/** The results of the first writes, or the error that rolled them all back. */
 type Attempt =
   | { readonly committed: true; readonly exits: ReadonlyArray<Exit.Exit<unknown, StoreFailed>> }
   | { readonly committed: false; readonly tried: number; readonly cause: unknown }
@@ -51,10 +49,7 @@ const whileLocked = Schedule.min([Schedule.exponential("1 millis"), Schedule.spa
   Schedule.upTo({ duration: "5 seconds" }),
 )
 
-/**
- * Starts the writing of a store: a fiber that commits the works that wait together. When the scope closes, what is queued
- * is written first.
- */
+/** Starts a group-commit queue for a store, until the scope closes. */
 export const makeTransactions = Effect.fnUntraced(function* (
   store: string,
   database: "sqlite" | "postgres",
@@ -64,7 +59,7 @@ export const makeTransactions = Effect.fnUntraced(function* (
 
   const inSavepoint = async (session: Session, write: Write, name: string) => {
     try {
-      // While it is on its way the work finds out what it writes: statements are run in the order of their asking.
+      // Statements run in the order they are sent, so the work can start while the savepoint is in flight.
       const [, answer] = await Promise.all([session.run(`savepoint ${name}`), write.work(session)])
       return Exit.succeed(answer)
     } catch (cause) {
@@ -95,7 +90,7 @@ export const makeTransactions = Effect.fnUntraced(function* (
       if (abandoned) exits.push(Exit.void)
       else if (refused.has(write.item)) exits.push(failed(write, refused.get(write.item)))
       else {
-        // The transaction is taken back with its only work.
+        // A single write needs no savepoint.
         const alone = writes.length === 1
         const exit = alone
           ? Exit.succeed(await write.work(session))
@@ -105,7 +100,8 @@ export const makeTransactions = Effect.fnUntraced(function* (
       }
       if (performance.now() >= until) break
     }
-    // With the first go those inside it. Else the rows that were locked before it would be changed from within it.
+    // Releasing the first savepoint also releases the nested ones. Otherwise `finish` would update rows in a
+    // subtransaction that the outer transaction has locked.
     if (database === "postgres" && savepoints > 0) await session.run("release savepoint work_0")
     for (const [kind, own] of kinds) {
       const items = own.filter((write) => done.has(write)).map(({ item }) => item)
@@ -127,7 +123,7 @@ export const makeTransactions = Effect.fnUntraced(function* (
   const commit = Effect.fnUntraced(function* (queued: ReadonlyArray<Queued<Write>>) {
     const group = queued.slice(0, GROUP)
     const outcome = yield* Effect.promise(() => attempt(group)).pipe(
-      // Left half way, the transaction would stay open on its connection.
+      // An interrupt would leave the transaction open.
       Effect.uninterruptible,
       Effect.flatMap((done) => {
         if (done.committed || done.tried > 0) return Effect.succeed(done)
@@ -151,7 +147,7 @@ export const makeTransactions = Effect.fnUntraced(function* (
   return {
     read: (operation, work) =>
       Effect.tryPromise({ try: () => work(sessions.any), catch: (cause) => storeFailed(store, operation, cause) }).pipe(
-        // Left half way, a statement would be under way when the connections are closed.
+        // After an interrupt, a statement could still be running when the connections close.
         Effect.uninterruptible,
       ),
     write: (operation, work) => enqueue({ operation, work, kind: null, item: null }) as Effect.Effect<any, StoreFailed>,

@@ -1,15 +1,15 @@
 import { places, type Session } from "./session.ts"
 
-/** A delivery that is parked because its payload was not read. */
+/** A delivery that is parked because its payload could not be read. */
 export interface UnreadableRow {
   readonly pk: number
   readonly type: string
   readonly encoding: number | null
-  /** The version of the type that did not read it; null when it was not for the version. */
+  /** The type version that failed to read it. Null if the encoding was the problem. */
   readonly reader: number | null
 }
 
-/** Those of an action, in the order of their keys, behind one. */
+/** A page of an action's unreadable deliveries, in key order. */
 export const readUnreadable = async (
   session: Session,
   action: string,
@@ -30,7 +30,7 @@ export const readUnreadable = async (
   }))
 }
 
-/** Lets them be run. */
+/** Requeues unreadable deliveries. */
 export const tryAgain = async (session: Session, pks: ReadonlyArray<number>, now: number): Promise<void> => {
   await session.run(
     `update blockwatcher_action_deliveries set state = 'waiting', due = ?, code = null, reason = null, reader = null

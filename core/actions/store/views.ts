@@ -1,6 +1,5 @@
 import { places, type Session, type Value } from "./session.ts"
 
-/** Where a delivery stands. */
 export const deliveryStates = ["waiting", "running", "succeeded", "failed", "parked", "cancelled"] as const
 export type DeliveryState = (typeof deliveryStates)[number]
 
@@ -9,13 +8,13 @@ export interface DeliveryRow {
   readonly pk: number
   readonly action: string
   readonly state: DeliveryState
-  /** Runs that failed. */
+  /** The number of failed runs. */
   readonly attempts: number
   /** When it may be run, in ms since 1970. */
   readonly due: number
   /** Why it is failed or parked: `attempts_exhausted`, `outcome_unknown`, `call_diverged`, `payload_unreadable`, … */
   readonly code: string | null
-  /** The same in words; of one that waits, why its last run failed. */
+  /** A description of `code`. For a waiting delivery, the reason why its last run failed. */
   readonly reason: string | null
   readonly createdAt: number
   readonly settledAt: number | null
@@ -27,7 +26,7 @@ export interface DeliveryRow {
   readonly tenant: string | null
   /** When the event was emitted, in ms since 1970. */
   readonly emittedAt: number
-  /** Of a monitor's event: the match, which of its lives, whether it was taken back, and its network. Null of others. */
+  /** This and the following fields are null unless the event is a match or retraction. */
   readonly matchId: string | null
   readonly life: number | null
   readonly kind: "match" | "retracted" | null
@@ -35,9 +34,9 @@ export interface DeliveryRow {
 }
 
 export interface DeliveryFilter {
-  /** All unless set. */
+  /** Default: all. */
   readonly states?: ReadonlyArray<DeliveryState>
-  /** All unless set. */
+  /** Default: all. */
   readonly actions?: ReadonlyArray<string>
 }
 
@@ -70,11 +69,11 @@ const rowOf = (row: Row): DeliveryRow => ({
   emittedAt: Number(row["emitted_at"]),
 })
 
-/** The first of one action in one state, which is a look-up however many there are. */
+/** One page for one action and state. This is an index lookup, whatever the table's size. */
 const OF_PAIR = `select pk from (select pk from blockwatcher_action_deliveries
   where action = ? and state = ? and pk > ? order by pk limit ?) pair`
 
-/** The most of them in one statement: SQLite joins no more than 500 selects, and each count takes up to 5 ms of its thread. */
+/** Action-state pairs per statement. SQLite allows 500 selects in a union, and each count blocks it for up to 5 ms. */
 const PAIRS = { read: 250, counted: 6 }
 
 const inChunks = <A>(all: ReadonlyArray<A>, size: number): ReadonlyArray<ReadonlyArray<A>> =>
@@ -83,7 +82,7 @@ const inChunks = <A>(all: ReadonlyArray<A>, size: number): ReadonlyArray<Readonl
 const pairsOf = ({ states = deliveryStates, actions = [] }: DeliveryFilter) =>
   actions.flatMap((action) => states.map((state) => [action, state] as const))
 
-/** Deliveries in the order of their keys, behind one. A filter by states names the actions, too. */
+/** A page of deliveries in key order. A filter with `states` must also have `actions`. */
 export const readDeliveries = async (
   session: Session,
   filter: DeliveryFilter,
@@ -111,7 +110,7 @@ export const readDelivery = async (session: Session, pk: number): Promise<Delive
   return row === undefined ? null : rowOf(row)
 }
 
-/** The actions that have deliveries, also those that the program does not have any more. */
+/** The actions that have deliveries, including those that the program no longer declares. */
 export const readActions = async (session: Session): Promise<ReadonlyArray<string>> => {
   const rows = await session.all<Row>(
     `with recursive names (action) as (
@@ -128,16 +127,16 @@ export const readActions = async (session: Session): Promise<ReadonlyArray<strin
 export interface DeliveryCount {
   readonly action: string
   readonly state: DeliveryState
-  /** Counted no further than `COUNTED`. */
+  /** At most `COUNTED`. */
   readonly deliveries: number
-  /** When the oldest of them came, in ms since 1970. */
+  /** When the oldest was created, in ms since 1970. */
   readonly oldest: number
 }
 
-/** Counts end here: those that have succeeded are kept for long, and reading them all takes its time. */
+/** The cap on counts. Succeeded deliveries are kept for a long time, and counting all of them is slow. */
 const COUNTED = 10_000
 
-/** Counts deliveries by action and state; leaves out where there are none. */
+/** Counts deliveries by action and state, omitting zero counts. */
 export const countDeliveries = async (
   session: Session,
   filter: Required<DeliveryFilter>,
@@ -160,7 +159,7 @@ export const countDeliveries = async (
   return found
 }
 
-/** How many wait, and since when the oldest has been due. */
+/** The number of waiting deliveries and their earliest due time. */
 export const readBacklog = async (
   session: Session,
 ): Promise<{ readonly waiting: number; readonly oldest: number | null }> => {
@@ -170,7 +169,7 @@ export const readBacklog = async (
   return { waiting: Number(row!["waiting"]), oldest: numberOf(row!["oldest"]) }
 }
 
-/** A recorded call, without what it was sent and answered. */
+/** A recorded call, without its arguments and result. */
 export interface CallRow {
   readonly delivery: string
   readonly place: number
@@ -179,7 +178,7 @@ export interface CallRow {
   readonly sentAt: number
 }
 
-/** The recorded calls of deliveries, in the order of their making. */
+/** The recorded calls of deliveries, in call order. */
 export const readCalls = async (session: Session, keys: ReadonlyArray<string>): Promise<ReadonlyArray<CallRow>> => {
   if (keys.length === 0) return []
   const rows = await session.all<Row>(

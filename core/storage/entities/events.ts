@@ -1,6 +1,6 @@
 import { defineEntity, p } from "@mikro-orm/core"
 
-/** What happened: a match, its retraction, or what a program or an action emitted. */
+/** A match, a retraction, or an event that a program or an action emitted. */
 export const EventEntity = defineEntity({
   name: "Event",
   tableName: "blockwatcher_events",
@@ -47,14 +47,14 @@ export const ActionDeliveryEntity = defineEntity({
   },
 })
 
-/** That a delivery, known by its key, was dealt with. */
+/** Marks a delivery key as handled. */
 export const HandledDeliveryEntity = defineEntity({
   name: "HandledDelivery",
   tableName: "blockwatcher_handled_deliveries",
   properties: { delivery: p.text().primary(), handledAt: p.bigint("number").fieldName("handled_at") },
 })
 
-/** A provider call of a delivery, in the order of its calls: intended, or done with its result. */
+/** A delivery's provider call: the intent to send it, or its result. `place` is its index in the run. */
 export const ProviderCallEntity = defineEntity({
   name: "ProviderCall",
   tableName: "blockwatcher_provider_calls",
@@ -69,7 +69,7 @@ export const ProviderCallEntity = defineEntity({
   },
 })
 
-/** The number of the newest run about a match, or of a delivery about none. */
+/** The number of the newest run for a match, or for a delivery that has no match. */
 export const RunEntity = defineEntity({
   name: "Run",
   tableName: "blockwatcher_runs",

@@ -7,7 +7,7 @@ export const NetworkEntity = defineEntity({
   properties: { id: p.text().primary(), definition: p.text(), revision: p.text() },
 })
 
-/** A monitor resource. Its effective position is where its present `matchRevision` began, null before its first batch. */
+/** A monitor resource. `effective…` is where its current `matchRevision` began; null before its first batch. */
 export const MonitorEntity = defineEntity({
   name: "Monitor",
   tableName: "monitors",
@@ -22,7 +22,7 @@ export const MonitorEntity = defineEntity({
   },
 })
 
-/** A sink resource; `definition` is its JSON, `paused` why it rests. */
+/** A sink resource. `definition` is its JSON, and `paused` is the reason for a pause. */
 export const SinkEntity = defineEntity({
   name: "Sink",
   tableName: "sinks",

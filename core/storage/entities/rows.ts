@@ -27,8 +27,8 @@ export const PipelineEntity = defineEntity({
 })
 
 /**
- * One life of a match. `position` is null when the feed does not (or no longer) hold it. `kept_…` is the cursor of the
- * newest member of its emission.
+ * One life of a match. `position` is null when the match is not in the feed. `kept…` is the cursor of the newest member
+ * of its emission.
  */
 export const MatchEntity = defineEntity({
   name: "Match",
@@ -54,7 +54,7 @@ export const MatchEntity = defineEntity({
   },
 })
 
-/** A delivery of a match, or of its retraction, to one sink. It is owed while `settled_at` is null. */
+/** A delivery of a match or retraction to one sink. It is undelivered while `settled_at` is null. */
 export const DeliveryEntity = defineEntity({
   name: "Delivery",
   tableName: "deliveries",
@@ -102,7 +102,7 @@ export const GateHitEntity = defineEntity({
   },
 })
 
-/** How many dead letters there are, kept by triggers. */
+/** The number of dead letters, maintained by triggers. */
 export const DeadLetterCountEntity = defineEntity({
   name: "DeadLetterCount",
   tableName: "dead_letter_counts",
@@ -115,7 +115,7 @@ export const DeadLetterCountEntity = defineEntity({
   },
 })
 
-/** What a network is taking back; there is at most one. */
+/** A network's pending invalidation. There is at most one. */
 export const InvalidationEntity = defineEntity({
   name: "Invalidation",
   tableName: "invalidations",
@@ -128,7 +128,7 @@ export const InvalidationEntity = defineEntity({
   },
 })
 
-/** What a source needs to verify a resume: the hash of a primary. */
+/** The hash of a primary, which a source verifies when it resumes. */
 export const AnchorEntity = defineEntity({
   name: "Anchor",
   tableName: "anchors",
@@ -139,7 +139,7 @@ export const AnchorEntity = defineEntity({
   },
 })
 
-/** What a source must know after a restart, and where it found it. */
+/** A value that a source needs after a restart, with the cursor where it was found. */
 export const SourceRecordEntity = defineEntity({
   name: "SourceRecord",
   tableName: "source_records",
@@ -165,8 +165,8 @@ export const FeedTrimEntity = defineEntity({
 })
 
 /**
- * The last value taken of `match` (keys of matches), `delivery` (their `seq`) and `died`; never given out twice. And
- * `resources`, the version of all resources.
+ * Counters. `match`, `delivery`, `died` and `hit` hold the last number used, and numbers are never reused. `resources`
+ * holds the version of all resources.
  */
 export const CounterEntity = defineEntity({
   name: "Counter",

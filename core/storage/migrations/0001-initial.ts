@@ -53,14 +53,14 @@ const progress = ({ text }: Dialect) => [
   `insert into counters (name, value) values ('match', 0), ('delivery', 0), ('died', 0)`,
 ]
 
-// Each number is the first of a block that one process gives out.
+// Each value starts a block of numbers that one process allocates from.
 const numbers = ({ sequences }: Dialect) =>
   sequences
     ? ["match", "delivery", "died"].map((name) => `create sequence numbers_${name} as bigint increment by 10000`)
     : []
 
-// An id hashes its cursor, so equal ids have equal cursors: with the cursor in front, new entries go to the right edge
-// of the index instead of to a random page each. The payload comes last, so that other columns are read without it.
+// An id hashes its cursor, so equal ids have equal cursors. With the cursor first, new index entries are appended
+// instead of going to random pages. The payload is the last column, so that reads of other columns can skip it.
 const matches = ({ rowKey, text }: Dialect) => [
   `create table matches (
     pk ${rowKey} not null primary key,

@@ -1,7 +1,7 @@
 import { Migration } from "@mikro-orm/migrations"
 import { dialectOf } from "./dialect.ts"
 
-/** What taking back needs: where a network started, how far rows were lost, what is under way; a version of the resources. */
+/** Adds what rollbacks need (start cursor, pruning bounds, invalidations) and the version of the resources. */
 export class TakenBack extends Migration {
   override up(): void {
     const { text } = dialectOf(this.driver)

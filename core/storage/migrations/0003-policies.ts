@@ -1,7 +1,7 @@
 import { Migration } from "@mikro-orm/migrations"
 import { type Dialect, dialectOf } from "./dialect.ts"
 
-/** What gates, paused sinks and the operations of dead letters need. */
+/** Adds gates, paused sinks and dead-letter operations. */
 export class Policies extends Migration {
   override up(): void {
     const dialect = dialectOf(this.driver)
@@ -13,7 +13,7 @@ export class Policies extends Migration {
 
 const sinks = ({ text }: Dialect) => [`alter table sinks add column paused ${text}`]
 
-// A member of an emission ends, and is pruned, with the newest member: its rows lie where that one lies.
+// The deliveries of an emission are stored under its newest member's cursor, and are retracted and pruned together.
 const emissions = () => [
   `alter table matches add column kept_primary bigint`,
   `alter table matches add column kept_secondary bigint`,
@@ -54,8 +54,8 @@ const deadLetters = ({ text }: Dialect) => [
     where kind = 'retracted' and died is not null`,
 ]
 
-// Kept by triggers: whatever lets a delivery die or takes a letter away, the count is right. Counting 100,000 rows for
-// every page would cost more than the page.
+// Triggers keep the counts correct for every statement that adds or removes a dead letter. Counting 100,000 rows for
+// each page would cost more than reading the page.
 const counts = ({ text, database }: Dialect) => [
   `create table dead_letter_counts (
     network ${text} not null, sink ${text} not null, monitor ${text} not null, letters bigint not null,
@@ -87,8 +87,8 @@ const sqliteTriggers = (
 const dead = (rows: "new_rows" | "old_rows", by: 1 | -1) =>
   `select network, sink, dead_monitor, ${by} as letters from ${rows} where died is not null`
 
-// Once a statement: a row that is updated again and again in one transaction costs more each time. The rows of a network
-// are written by whoever holds the row of its pipeline, so that no one waits for these counts.
+// These triggers run once per statement, because repeated updates of one row in a transaction get slower each time.
+// Writers already hold the network's row lock, so the counts add no contention.
 const postgresTriggers = (
   [
     ["inserted", "insert", "new table as new_rows", dead("new_rows", 1)],

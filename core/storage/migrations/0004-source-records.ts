@@ -1,7 +1,7 @@
 import { Migration } from "@mikro-orm/migrations"
 import { dialectOf } from "./dialect.ts"
 
-/** What sources record to know after a restart. */
+/** Adds the records that sources need after a restart. */
 export class SourceRecords extends Migration {
   override up(): void {
     const { text } = dialectOf(this.driver)

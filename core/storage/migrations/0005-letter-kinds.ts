@@ -1,7 +1,7 @@
 import { Migration } from "@mikro-orm/migrations"
 import { type Dialect, dialectOf } from "./dialect.ts"
 
-/** What a dead letter is, so that those of a kind are found and counted without a look at the others. */
+/** Adds the kind of a dead letter, so that one kind can be listed and counted without scanning the others. */
 export class LetterKinds extends Migration {
   override up(): void {
     const dialect = dialectOf(this.driver)
@@ -22,7 +22,7 @@ const kinds = ({ text, database }: Dialect) => [
     end where died is not null`,
 ]
 
-/** The order of dying within each kind: a list of several merges them. */
+/** Each kind is ordered by `died`. A list of several kinds merges them. */
 const indexes = () => [
   ...["", "_sink", "_monitor", "_sink_monitor"].map((by) => `drop index deliveries_dead${by}`),
   `create index deliveries_letters on deliveries (network, dead_kind, died) where died is not null`,
@@ -64,8 +64,8 @@ const sqliteTriggers = (
 const letters = (rows: "new_rows" | "old_rows", by: 1 | -1) =>
   `select network, sink, dead_monitor, dead_kind, ${by} as letters from ${rows} where dead_kind is not null`
 
-// Once a statement: a row that is updated again and again in one transaction costs more each time. The rows of a network
-// are written by whoever holds the row of its pipeline, so that no one waits for these counts.
+// These triggers run once per statement, because repeated updates of one row in a transaction get slower each time.
+// Writers already hold the network's row lock, so the counts add no contention.
 const postgresTriggers = (
   [
     ["inserted", "insert", "new table as new_rows", letters("new_rows", 1)],

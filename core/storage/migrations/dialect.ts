@@ -1,21 +1,21 @@
 import type { Migration } from "@mikro-orm/migrations"
 
-/** What a migration writes differently for each database. */
+/** The parts of a migration that differ between the databases. */
 export interface Dialect {
   readonly database: "sqlite" | "postgres"
-  /** The type of a key that numbers rows: SQLite makes only an `integer` the row's own number. */
+  /** The type of a numeric primary key. In SQLite, only `integer` is an alias for the rowid. */
   readonly rowKey: string
-  /** A key that the database numbers rows by; no number is given out twice, also when its row is gone. */
+  /** An auto-incremented key that is never reused, even after its row is deleted. */
   readonly numbered: string
-  /** The type of text: in the order of its bytes on every database, whatever the locale. */
+  /** The text type. It sorts by bytes on every database, whatever the locale. */
   readonly text: string
-  /** Whether rows are numbered by sequences, for which concurrent transactions need not wait. */
+  /** Whether row numbers come from sequences, which never block concurrent transactions. */
   readonly sequences: boolean
-  /** Further columns of an index that SQLite adds by itself, because its entries end in the row's key. */
+  /** Appends the primary key to an index. SQLite does this implicitly. */
   readonly entryKey: (column: string) => string
-  /** What a table is made with whose rows are found by their key alone. */
+  /** Options for a table that is only accessed by its key. */
   readonly keyed: string
-  /** What a table of rows that are updated soon after they came is made with: room for their next version beside them. */
+  /** Options for a table whose rows are updated soon after insertion: leave space for the new row version. */
   readonly updated: string
 }
 

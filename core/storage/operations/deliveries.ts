@@ -5,7 +5,7 @@ import type { Owner } from "./networks.ts"
 
 /** A delivery row as its worker sees it. */
 export interface DeliveryRow {
-  /** Order in its sink, over all networks; also the row's key. */
+  /** The row's key. It orders the deliveries of a sink across all networks. */
   readonly seq: number
   readonly network: string
   readonly sink: string
@@ -13,23 +13,23 @@ export interface DeliveryRow {
   readonly matchId: string
   readonly life: number
   readonly kind: "match" | "retracted"
-  /** Of the match; of a gate's emission, that of its newest member: what invalidates this one invalidates the row. */
+  /** The match's cursor, or for an emission that of its newest member. Invalidating it invalidates the row. */
   readonly cursor: Cursor
   readonly state: "pending" | "offered"
-  /** Rows of one sink with the same digest are delivered together: offered so, or emitted so by a gate. */
+  /** Rows of one sink with the same digest are delivered together. Set by an offer or by a gate's emission. */
   readonly digest: string | null
   readonly attempts: number
-  /** Whether its cursor's slot of the checkpoint waits for it. */
+  /** Whether the checkpoint waits for this delivery. */
   readonly slot: boolean
   /** The match's stored payload; empty for a retraction, which is sent without it. */
   readonly payload: string
-  /** The payload's event, if it is at hand. */
+  /** The payload's event, if it is already parsed. */
   readonly event?: JsonObject
-  /** The event's time in ms since 1970, if it has one and it is at hand. */
+  /** The event's time in ms since 1970, if known. */
   readonly time?: number
 }
 
-/** Failed attempts at a row that is still owed, all of them counted. */
+/** The total number of failed attempts of an undelivered row. */
 export interface Tried {
   readonly seq: number
   readonly attempts: number
@@ -41,7 +41,7 @@ export interface Digest {
   readonly seqs: ReadonlyArray<number>
 }
 
-/** How a delivery ended. `attempts` counts all of them. */
+/** How a delivery ended. `attempts` is the total. */
 export interface Outcome {
   readonly seq: number
   readonly state: "delivered" | "dead"
@@ -53,35 +53,35 @@ export interface SettleInput {
   readonly outcomes: ReadonlyArray<Outcome>
   readonly offered: ReadonlyArray<number>
   readonly digests?: ReadonlyArray<Digest>
-  /** Attempts that the next run counts on from. */
+  /** Attempt counts for the next run to continue from. */
   readonly tried?: ReadonlyArray<Tried>
 }
 
 export interface DeliveryOperations {
   /**
-   * Writes outcomes and marks rows offered, alone or as digests, in one transaction. An outcome of a row that is not owed
-   * changes nothing. A row that is offered already goes over to another digest.
+   * Stores outcomes and marks rows as offered, singly or in digests, in one transaction. An outcome for a settled row
+   * is ignored. An offered row can move to another digest.
    */
   readonly settle: (owner: Owner, input: SettleInput) => Write<void>
-  /** Owed rows of a network's sink, of one kind or both, in `seq` order behind `afterSeq`. */
+  /** A network's undelivered rows for a sink, in `seq` order after `afterSeq`. */
   readonly owed: (
     network: string,
     sink: string,
     page: { readonly kind?: "match" | "retracted"; readonly afterSeq: number; readonly limit: number },
   ) => Read<ReadonlyArray<DeliveryRow>>
-  /** The cursors of owed rows that hold a slot, with how many rows each, in cursor order. */
+  /** The cursors of the undelivered rows that the checkpoint waits for, in order, with their row counts. */
   readonly openSlots: (network: string) => Read<ReadonlyArray<{ readonly cursor: Cursor; readonly rows: number }>>
-  /** Sinks that a network owes rows to. */
+  /** The sinks for which a network has undelivered rows. */
   readonly owedSinks: (network: string) => Read<ReadonlyArray<string>>
-  /** When the oldest row that a network owes a sink was written, in ms; null when it owes none. */
+  /** When the network's oldest undelivered row for a sink was written, in ms. Null if there is none. */
   readonly oldestOwed: (network: string, sink: string) => Read<number | null>
-  /** How many of the next rows in `seq` order are owed, up to `limit`, and the last of them: read from an index alone. */
+  /** Counts up to `limit` undelivered rows after `afterSeq`, and returns the last `seq`. Reads only an index. */
   readonly countOwed: (
     network: string,
     sink: string,
     page: { readonly afterSeq: number; readonly limit: number },
   ) => Read<{ readonly rows: number; readonly lastSeq: number }>
-  /** Owed and dead rows, and deliveries to actions that are not over, that a deletion would take away. */
+  /** Counts what a deletion would drop: undelivered rows, dead letters and unfinished deliveries to actions. */
   readonly debts: (by: { readonly network?: string; readonly monitor?: string; readonly sink?: string }) => Read<{
     readonly owed: number
     readonly dead: number

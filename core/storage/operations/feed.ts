@@ -3,10 +3,10 @@ import type { FeedPage, FeedState, StoredFeedItem } from "../feed-item.ts"
 import type { Read } from "./effects.ts"
 
 export interface FeedOperations {
-  /** Items of one network behind `after` (and at or before `upTo`), in position order. */
+  /** A page of one network's feed, in position order. */
   readonly feedPage: (page: FeedPage) => Read<ReadonlyArray<StoredFeedItem>>
-  /** The newest position after commits of any process that wrote feed items, where the database tells; it may leave some out. */
+  /** Emits the newest position after any process commits feed items. Best effort, and only on PostgreSQL. */
   readonly feedGrowth: Stream.Stream<{ readonly network: string; readonly position: number }>
-  /** Every network that the feed has ever known, deleted ones left out. */
+  /** The feed state of one network or of all, without deleted ones. */
   readonly feedStates: (network?: string) => Read<ReadonlyArray<FeedState>>
 }

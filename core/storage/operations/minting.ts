@@ -7,7 +7,7 @@ import type { DeliveryRow } from "./deliveries.ts"
 import type { Read, Write } from "./effects.ts"
 import type { Owner } from "./networks.ts"
 
-/** A match to be minted, with the sinks that shall have a delivery row of it. */
+/** A match to mint, with the sinks to deliver it to. */
 export interface NewMatch {
   readonly id: string
   readonly monitor: string
@@ -15,9 +15,9 @@ export interface NewMatch {
   readonly revision: string
   readonly cursor: Cursor
   readonly time: number | null
-  /** As `encodePayload` made it. */
+  /** The result of `encodePayload`. */
   readonly payload: string
-  /** What the payload says, as it was rendered: handed on to the rows so that it need not be parsed again. */
+  /** The payload's event. It is passed on to the deliveries, so that they need not parse the payload. */
   readonly event?: JsonObject
   readonly sinks: ReadonlyArray<string>
   /**
@@ -25,61 +25,63 @@ export interface NewMatch {
    * in the feed.
    */
   readonly failure?: string
-  /** Set when it is a hit of a gated monitor: the gate decides in the same transaction what of it becomes a match. */
+  /** Set for a hit of a gated monitor. The gate decides in the same transaction whether it becomes a match. */
   readonly gate?: { readonly gate: Gate; readonly key: string }
 }
 
 export interface MintInput extends Partial<EventTerms> {
   /** The end of the batch. */
   readonly upTo: Cursor
-  /** The new checkpoint, when the batch leaves nothing open before it; at most `upTo`. */
+  /** The new checkpoint, if nothing before it is undelivered. At most `upTo`. */
   readonly checkpoint: Cursor | null
   readonly anchors: ReadonlyArray<Anchor>
   /** In cursor order. */
   readonly matches: ReadonlyArray<NewMatch>
-  /** How many rows a sink's idle worker takes at once: so many of its first rows are minted `offered`. */
+  /** How many rows each sink's idle worker can take now. That many are minted as `offered`. */
   readonly offer: ReadonlyMap<string, number>
-  /** Sinks with a durable buffer: their rows hold no slot. */
+  /** Sinks with a durable buffer. The checkpoint does not wait for their deliveries. */
   readonly durable: ReadonlySet<string>
-  /** Monitors whose present revision saw its first batch, with their `effectiveFrom`. */
+  /** Monitors whose current revision takes effect in this batch, with their `effectiveFrom`. */
   readonly effective: ReadonlyArray<{ readonly monitor: string; readonly matchRevision: string; readonly from: Cursor }>
-  /** What the source keeps from now on; one of a key and value that is kept already moves to its cursor. */
+  /** Source records to store. An existing record with the same key and value moves to the new cursor. */
   readonly records?: ReadonlyArray<SourceRecord>
-  /** What the source keeps no longer, unless `records` holds it. */
+  /** Source records to remove, unless they are also in `records`. */
   readonly forget?: ReadonlyArray<RecordId>
 }
 
 export interface LateMintInput extends Partial<EventTerms> {
-  /** Anchors that came with the find; a height that has none recorded gets this one. */
+  /** The anchors of the late matches. They are stored only for heights that have none. */
   readonly anchors: ReadonlyArray<Anchor>
   readonly matches: ReadonlyArray<NewMatch & { readonly hash: string }>
-  /** What the source keeps from now on, as far as its hash is the recorded one. */
+  /** Source records to store if their hash equals the stored anchor. */
   readonly records?: ReadonlyArray<SourceRecord & { readonly hash: string }>
 }
 
 export interface Minted {
-  /** The delivery rows that were written and are owed, in `seq` order. */
+  /** The new undelivered rows, in `seq` order. */
   readonly rows: ReadonlyArray<DeliveryRow>
-  /** Feed items that were written: position after the group, and how many. */
+  /** The feed position after the mint. `shown` is the number of new feed items. */
   readonly feedPosition: number
   readonly shown: number
 }
 
 export interface MintOperations {
   /**
-   * Mints a batch in one transaction. A match whose newest life has not ended is left out; one whose newest life has
-   * ended opens the next; one that has no row where a journal gap may have left none opens life 1 + the number of
-   * invalidations. Feed positions are taken for all shown matches at once.
-   * Hits of gated monitors are recorded and folded here (semantics, 'Gates'); one that is recorded already is ignored.
-   * Those of another revision than their monitor has now are folded among themselves and not recorded.
-   * Rows of the sink `actions` are stored as delivered where `actions` is given, each with the event of its match and a
-   * delivery to each action that is subscribed to its monitor.
-   * What a gate emits is minted with them: rows without a slot; several members share an `emission`, which is also the
-   * `digest` of their rows, and each sink has them one behind another.
+   * Mints a batch in one transaction.
+   *
+   * Lives: a match that is already canonical is skipped. A retracted match starts its next life. A match without a row
+   * in a journal gap starts life 1 + the number of invalidations.
+   *
+   * Gates: hits are stored and evaluated here, and a hit that is already stored is ignored. Hits of an outdated monitor
+   * revision are only counted with each other and are not stored. The members of an emission get consecutive deliveries
+   * per sink, with the emission's id as their `digest`. The checkpoint does not wait for them.
+   *
+   * Outbox: with `actions`, deliveries to the outbox sink are stored as delivered, each with an event for the actions
+   * that subscribe to the monitor.
    */
   readonly mint: (owner: Owner, input: MintInput) => Write<Minted>
-  /** Mints late finds: no slot, no move of `minted`; what has another hash than the recorded one is left out. */
+  /** Mints the late matches whose hash equals the stored anchor. They do not move `minted` or delay the checkpoint. */
   readonly mintLate: (owner: Owner, input: LateMintInput) => Write<Minted>
-  /** The payloads of the matches and gate hits of these primaries, without retracted ones. One may come twice. */
+  /** The payloads of the canonical matches and gate hits in a range of primaries. May contain duplicates. */
   readonly payloads: (network: string, from: number, to: number) => Read<ReadonlyArray<string>>
 }

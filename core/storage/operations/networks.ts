@@ -4,17 +4,17 @@ import type { Anchor, RecordId, SourceRecord } from "../../plugin/source.ts"
 import type { Held, StorageError } from "../error.ts"
 import type { Read, Write } from "./effects.ts"
 
-/** How a process holds a network. */
+/** The lease that a process requests for a network. */
 export interface Lease {
-  /** Names this runtime, apart from any other that ever used the database. */
+  /** Identifies this runtime among all that ever used the database. */
   readonly holder: string
-  /** How long it may go on without renewing it, in ms. */
+  /** How long the lease lasts without renewal, in ms. */
   readonly ms: number
-  /** Whether the process of another holder is known to have ended, so that its lease need not be waited for. */
+  /** Whether another holder's process is known to have exited, so that its lease can be taken at once. */
   readonly isGone: (holder: string) => boolean
 }
 
-/** A claim on a network's pipeline; each hot write carries it and is refused when its epoch is no longer the newest. */
+/** A claim on a network. Each write carries it and is refused if a later epoch exists. */
 export interface Owner {
   readonly network: string
   readonly epoch: number
@@ -22,16 +22,16 @@ export interface Owner {
 
 export interface Pipeline {
   readonly network: string
-  /** The end of what was matched and stands in rows; null before the start was resolved. */
+  /** The cursor of the last stored batch. Null until the start is resolved. */
   readonly minted: Cursor | null
-  /** Everything at or before it is finished. Never behind `minted`. */
+  /** Everything at or before it is finished. Never after `minted`. */
   readonly checkpoint: Cursor | null
   /** When the checkpoint was written, in ms. */
   readonly checkpointAt: number
   readonly feedPosition: number
-  /** The resolved start: nothing is read again from before it. */
+  /** The resolved start. A rollback never goes back further. */
   readonly start: Cursor | null
-  /** Whether an operator lets it rest. */
+  /** Whether an operator has paused the network. */
   readonly paused: boolean
 }
 
@@ -53,7 +53,7 @@ export interface StartChange {
 export interface PruneInput {
   /** In primaries. */
   readonly journalDepth: number
-  /** How long events of matches are kept when their deliveries to actions are over, in ms. */
+  /** How long the events of matches are kept after their deliveries to actions finish, in ms. */
   readonly actionRetention: number
   /** In feed items. */
   readonly feedRetention: number
@@ -63,32 +63,32 @@ export interface PruneInput {
 
 export interface NetworkOperations {
   /**
-   * Takes the network over: the next epoch, and a lease from now on. Only where the lease ran out or was given back,
-   * is this holder's own, or its holder is gone. Makes the pipeline row if there is none.
+   * Takes over the network with the next epoch and a new lease. The old lease must be expired or released, belong to
+   * the same holder, or belong to a process that has exited. Creates the network's row if it is missing.
    */
   readonly claim: (network: string, lease: Lease) => Effect.Effect<Owner, StorageError | Held>
-  /** The lease begins anew, `ms` from now on. */
+  /** Extends the lease to `ms` from now. */
   readonly renew: (owner: Owner, ms: number) => Write<void>
-  /** Gives the lease back: another process may claim at once. */
+  /** Releases the lease, so that another process can claim the network at once. */
   readonly release: (owner: Owner) => Write<void>
   readonly pipeline: (network: string) => Read<Pipeline | null>
   /** Stores the resolved start as the first `minted` and checkpoint, unless there is one. */
   readonly begin: (owner: Owner, start: Cursor) => Write<void>
   /** Moves start, `minted` and checkpoint. Changes nothing if a network that has advanced would have to move. */
   readonly changeStart: (owner: Owner, change: StartChange) => Write<void>
-  /** Takes its turn among the writes, so that it sees a pruning that was under way. */
+  /** Is queued with the writes, so that it sees the result of any pruning in progress. */
   readonly history: (owner: Owner, journalDepth: number) => Write<History>
   /** Moves the checkpoint forward; at most to `minted`, never back. */
   readonly checkpoint: (owner: Owner, cursor: Cursor) => Write<void>
-  /** Lets the network rest, or go on, also over restarts. */
+  /** Pauses or resumes the network. The state survives restarts. */
   readonly pause: (owner: Owner, paused: boolean) => Write<void>
   /** Recorded hashes at or before a primary, newest first. */
   readonly anchors: (network: string, atOrBefore: number, limit: number) => Read<ReadonlyArray<Anchor>>
-  /** What a network's source keeps, in the order of key and value, behind one of them. */
+  /** A page of a network's source records, ordered by key and value. */
   readonly records: (
     network: string,
     page: { readonly after: RecordId | null; readonly limit: number },
   ) => Read<ReadonlyArray<SourceRecord>>
-  /** Removes what no one needs any more, in a bounded transaction; false when nothing was left to remove. */
+  /** Removes expired rows in a bounded transaction. Returns false when nothing was left to remove. */
   readonly prune: (owner: Owner, input: PruneInput) => Write<boolean>
 }

@@ -17,12 +17,12 @@ export interface OutboxOperations {
   /** Set by the layer of a program that has actions. */
   readonly outbox?: Outbox
   /**
-   * Makes events of rows that are owed to the sink `actions`: they were stored while no program with actions ran. Up to
-   * `limit`; answers how many there were.
+   * Turns up to `limit` undelivered rows of the outbox sink into events, and returns their number. Such rows are stored
+   * while no program with actions runs.
    */
   readonly emitOwed: (owner: Owner, terms: EventTerms, limit: number) => Write<number>
-  /** Tells after commits of this process that wrote events of matches. */
+  /** Emits after each commit of this process that wrote events of matches. */
   readonly newEvents: Stream.Stream<void>
-  /** The state of a match that an event was made of; null if there is none, or none any more. */
+  /** Null if the match has no event, or its events were pruned. */
   readonly matchState: (matchId: string) => Read<MatchState | null>
 }

@@ -5,9 +5,9 @@ import type { Read } from "./effects.ts"
 
 export interface ResourceOperations {
   readonly resources: Read<StoredResources>
-  /** The version of what is stored now. */
+  /** The current version of the stored resources. */
   readonly resourcesVersion: Read<number>
-  /** Answers the new version. */
+  /** Returns the new version. */
   readonly change: (changes: ResourceChanges) => Effect.Effect<number, StorageError | StaleResources>
   readonly seeds: Read<ReadonlyArray<SeedRecord>>
 }

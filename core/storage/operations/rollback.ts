@@ -3,12 +3,12 @@ import type { EventTerms } from "../events.ts"
 import type { Read, Write } from "./effects.ts"
 import type { Owner } from "./networks.ts"
 
-/** What a network takes back, from its first durable step to its last. */
+/** A pending invalidation. It is stored from the first step of the rollback to the last. */
 export interface Invalidation {
-  /** The proven point: everything behind it is taken back. */
+  /** The last valid cursor. Everything after it is rolled back. */
   readonly from: Cursor
   readonly cause: string
-  /** Whether every match behind `from` has ended and its retractions stand in rows. */
+  /** Whether the retractions of all matches after `from` are stored. */
   readonly retracted: boolean
 }
 
@@ -17,52 +17,57 @@ export interface NewInvalidation extends Pick<Invalidation, "from" | "cause"> {
   readonly moveStart?: boolean
 }
 
-/** What one step of taking back wrote. */
+/** The result of one retraction step. */
 export interface Retracted {
-  /** Matches that ended in this step. */
+  /** The number of matches that this step retracted. */
   readonly matches: number
-  /** Whether no match behind `from` is left; until then the step is to be repeated. */
+  /** Whether no match after `from` is left. Repeat the step until it is true. */
   readonly done: boolean
-  /** Feed items that were written: position after the step, and how many. */
+  /** The feed position after the step. `shown` is the number of new feed items. */
   readonly feedPosition: number
   readonly shown: number
 }
 
-/** How an invalidation ended. */
+/** The result of a rollback. */
 export interface Rewound {
-  /** Where the pipeline goes on from. */
+  /** Where the network resumes. */
   readonly to: Cursor | null
-  /** False when `from` was not behind the checkpoint: all else was done, the checkpoint stayed. */
+  /** Whether the checkpoint moved. False if it was already at or before `from`. */
   readonly moved: boolean
   /**
-   * Set when the journal does not reach back to `from`, so that matches may have been delivered of which no row was
-   * left to retract: the highest primary that the checkpoint ever had, which it reaches back from.
+   * Set if the journal does not reach back to `from`, so that some delivered matches may not have been retracted. The
+   * value is the highest primary that the checkpoint ever reached, from which the journal depth counts.
    */
   readonly gap: number | null
 }
 
 export interface RollbackOperations {
   /**
-   * The first step of taking back: records what is to be done, so that every later process finishes it. Where one is
-   * recorded already, the lower `from` (with its cause) wins, and its retracting starts anew.
+   * Rollback step 1: stores the invalidation, so that any later owner finishes it. If one is already stored, the lower
+   * `from` and its cause win. A lower `from` restarts the retraction steps.
    */
   readonly invalidate: (owner: Owner, what: NewInvalidation) => Write<void>
-  /** What is being taken back, or null. */
+  /** The pending invalidation, or null. */
   readonly invalidation: (network: string) => Read<Invalidation | null>
   /**
-   * The next step: ends up to `limit` matches behind `from`, in cursor order, in one transaction. Their rows that were
-   * never attempted are cancelled, those offered are discarded, and each that may have been heard of (offered,
-   * delivered, dead or discarded) gets a row of kind `retracted`, pending, without a slot; what the feed showed gets
-   * its retraction there. Members of an emission lie where its newest member lies, and end together. Dead retractions behind `from` are owed again. Then,
-   * within the same limit, hits of gates behind `from` are removed, and survivors of emissions that ended are held again if
-   * they are of the monitor's present revision. To be repeated until `done`. With `terms` the retractions for the sink `actions`
-   * are stored as delivered, each with an event for the actions that got that of the match.
+   * Rollback step 2: retracts up to `limit` matches after `from`, in cursor order, in one transaction. Repeat it until
+   * `done`.
+   *
+   * Pending deliveries are cancelled and offered ones are discarded. Each sink that may have received the match
+   * (offered, delivered, dead or discarded) gets a pending retraction, which does not delay the checkpoint. A match in
+   * the feed gets a retraction there. An emission is retracted as a whole if its newest member is after `from`.
+   *
+   * Within the same limit, dead retractions after `from` are requeued and gate hits after `from` are removed. The
+   * remaining hits of retracted emissions are held again if they belong to the monitor's current revision.
+   *
+   * With `terms`, retractions for the outbox sink are stored as delivered, each with an event for the actions that
+   * received the match.
    */
   readonly retract: (owner: Owner, limit: number, terms?: EventTerms) => Write<Retracted>
   /**
-   * The last step: `minted` and checkpoint back to `from`, hashes and records behind it removed, `effectiveFrom` of monitors lowered
-   * to it, the record removed; and what gates recorded since the steps is treated like what they found.
-   * @param journalDepth how far behind the checkpoint rows are kept, in primaries
+   * Rollback step 3: moves `minted`, the checkpoint and the monitors' `effectiveFrom` back to `from`. Removes the
+   * anchors and records after it, rolls back gate hits that were stored since step 2, and deletes the invalidation.
+   * @param journalDepth how many primaries before the checkpoint rows are kept
    */
   readonly rewind: (owner: Owner, journalDepth: number) => Write<Rewound>
 }

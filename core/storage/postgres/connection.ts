@@ -7,39 +7,39 @@ import type { Opened } from "./open.ts"
 
 const CONFLICTS = 5
 
-/** Statements over one connection, in turn. */
+/** Runs statements in order on one connection. */
 export interface Session {
   /** Rows as arrays in the order of the columns. */
   readonly all: <Row extends ReadonlyArray<unknown>>(
     text: string,
     values: ReadonlyArray<Value>,
   ) => Effect.Effect<ReadonlyArray<Row>, QueryFailed>
-  /** How many rows were changed. */
+  /** Returns the number of changed rows. */
   readonly run: (text: string, values: ReadonlyArray<Value>) => Effect.Effect<number, QueryFailed>
-  /** Statements without parameters, in one message; answers the rows of the last one. */
+  /** Sends statements without parameters in one message. Returns the rows of the last one. */
   readonly say: <Row extends ReadonlyArray<unknown>>(
     ...statements: ReadonlyArray<string>
   ) => Effect.Effect<ReadonlyArray<Row>, QueryFailed>
 }
 
-/** The connections to the database. One that broke is replaced by the next that is asked for. */
+/** The connection pool. A broken connection is replaced on the next request. */
 export interface Connection {
-  /** A session that ends with the scope; broken or left half way in a transaction it is closed for good. */
+  /** A session for the scope. If the scope fails or is interrupted, the connection is closed instead of reused. */
   readonly session: Effect.Effect<Session, QueryFailed, Scope.Scope>
-  /** Runs one reading statement. */
+  /** Runs a read on a pooled connection. */
   readonly read: <A>(
     operation: string,
     work: (session: Session) => Effect.Effect<A, QueryFailed>,
   ) => Effect.Effect<A, StorageError>
-  /** Runs one transaction of MikroORM. */
+  /** Runs a MikroORM transaction. */
   readonly unit: <A>(operation: string, work: (em: EntityManager) => Promise<A>) => Effect.Effect<A, StorageError>
-  /** The same, of reads alone that all see one moment. */
+  /** Runs a read-only MikroORM transaction on a consistent snapshot. */
   readonly snapshot: <A>(operation: string, work: (em: EntityManager) => Promise<A>) => Effect.Effect<A, StorageError>
 }
 
 const names = new Map<string, string>()
 
-/** A statement's name on every connection. */
+/** The name of a prepared statement, the same on every connection. */
 const nameOf = (text: string): string => {
   const known = names.get(text)
   if (known !== undefined) return known
@@ -48,7 +48,7 @@ const nameOf = (text: string): string => {
   return name
 }
 
-/** Statements over a connection of the driver. */
+/** Wraps a driver connection. */
 export const sessionOn = (client: NativeClient): Session => {
   const prepared = (text: string, values: ReadonlyArray<Value>): Effect.Effect<NativeResult, QueryFailed> =>
     Effect.tryPromise({
@@ -72,9 +72,8 @@ export const sessionOn = (client: NativeClient): Session => {
   }
 }
 
-/** The connections of an opened database. */
 export const connection = ({ orm, pool }: Opened): Connection => {
-  // Left half way, a connection would be handed on with a statement on it that no one waits for.
+  // After a failure or interrupt, the connection may still be running a statement, so it must not be reused.
   const client: Effect.Effect<PooledClient, QueryFailed, Scope.Scope> = Effect.acquireRelease(
     Effect.tryPromise({ try: () => pool.connect(), catch: queryFailed }),
     (acquired, exit) => Effect.sync(() => acquired.release(Exit.isFailure(exit))),

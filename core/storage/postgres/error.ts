@@ -1,9 +1,9 @@
 import { Schema } from "effect"
 import { StorageError } from "../error.ts"
 
-/** A statement, or a connection, failed. */
+/** A statement or a connection failed. */
 export class QueryFailed extends Schema.TaggedError<QueryFailed>()("QueryFailed", {
-  /** SQLSTATE, the system's code of a connection that failed, or an empty string. */
+  /** The SQLSTATE, the system error code of a failed connection, or an empty string. */
   code: Schema.String,
   reason: Schema.String,
   cause: Schema.optionalKey(Schema.Defect()),
@@ -12,7 +12,7 @@ export class QueryFailed extends Schema.TaggedError<QueryFailed>()("QueryFailed"
     return this.reason
   }
 
-  /** The connection is gone: what it was to do may or may not have been done. */
+  /** The connection was lost, so the statement may or may not have run. */
   get lost(): boolean {
     return isLoss(this)
   }
@@ -22,12 +22,11 @@ const codeOf = (cause: unknown): string =>
   typeof cause === "object" && cause !== null && "code" in cause && typeof cause.code === "string" ? cause.code : ""
 
 const textOf = (cause: unknown): string => {
-  // A name with several addresses fails once for each, and the error of all of them says nothing.
+  // A host with several addresses fails once per address, and the aggregate error has no message.
   if (cause instanceof AggregateError && cause.message === "") return cause.errors.map(textOf).join("; ")
   return cause instanceof Error ? cause.message : String(cause)
 }
 
-/** What a rejection of the driver, or of MikroORM, says. */
 export const queryFailed = (cause: unknown): QueryFailed => {
   const code = codeOf(cause)
   const text = textOf(cause)
@@ -37,10 +36,10 @@ export const queryFailed = (cause: unknown): QueryFailed => {
 const isSqlState = (code: string): boolean => /^[0-9A-Z]{5}$/.test(code) && /\d/.test(code)
 const isOneOf = (code: string, prefixes: ReadonlyArray<string>): boolean => prefixes.some((p) => code.startsWith(p))
 
-// Connection exceptions; the server shuts down, crashed or starts up; it ended a transaction that rested for too long.
+// Connection exceptions; server shutdown, crash or start-up; session and transaction timeouts.
 const losses = ["0800", "57P01", "57P02", "57P03", "57P05", "25P03", "25P04"]
-// What may pass without a change of ours: no room (disk, memory, connections), a lock that was not to be had, a statement
-// that was cancelled, a standby that is not promoted yet, a failing disk.
+// Also transient: no disk space, memory or connections; a lock timeout; a cancelled statement; a standby that is not
+// promoted yet; a transaction conflict; an I/O error.
 const transient = [...losses, "53", "55P03", "57014", "25006", "40", "58030"]
 // The driver has no codes for these.
 const driverLoss =
@@ -52,11 +51,10 @@ const isLoss = ({ code, reason }: QueryFailed): boolean =>
 export const SERIALIZATION_FAILURE = "40001"
 const DEADLOCK_DETECTED = "40P01"
 
-/** Two transactions met; one that is run again finds its way. */
+/** Whether the transaction conflicted with another one and can be retried. */
 export const isConflict = ({ code }: QueryFailed): boolean =>
   code === SERIALIZATION_FAILURE || code === DEADLOCK_DETECTED
 
-/** What a failed statement means to the caller of an operation. */
 export const classify = (operation: string, failed: QueryFailed): StorageError =>
   new StorageError({
     operation,

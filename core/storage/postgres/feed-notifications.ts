@@ -6,9 +6,9 @@ import { clientOptions, startSession } from "./session.ts"
 
 const CHANNEL = "blockwatcher_feed"
 const KEPT = 1024
-/** What grows meanwhile is told at once. */
+/** Positions published within this time are sent together. */
 const GATHER = "20 millis"
-/** Also tells whether the connection is alive. */
+/** How often an idle connection is checked. */
 const PING = "3 seconds"
 
 const notify = `SELECT pg_notify($1, $2)`
@@ -19,9 +19,9 @@ interface FeedPosition {
   readonly position: number
 }
 
-/** What commits of any process add to the feeds, told over a connection of its own. It may leave some out. */
+/** Announces new feed positions between processes, over a dedicated connection. Notifications may be lost. */
 export interface FeedNotifications {
-  /** Tells everyone, this process too, how far the feed of a network grew. */
+  /** Notifies all processes, including this one. */
   readonly publish: (grown: FeedPosition) => void
   readonly positions: Stream.Stream<FeedPosition>
 }
@@ -34,8 +34,8 @@ const read = (payload: string): FeedPosition => {
 }
 
 /**
- * Starts to listen, for the life of the scope. What is told is sent after the commit and not by it: a transaction that
- * notifies holds back every other that does until it is on disk.
+ * Listens until the scope closes. Notifications are sent after the commit, because a transaction that notifies blocks
+ * every other notifying transaction until it is on disk.
  */
 export const makeFeedNotifications = Effect.fn("Storage.growth")(function* ({
   pool,
@@ -66,7 +66,7 @@ export const makeFeedNotifications = Effect.fn("Storage.growth")(function* ({
     return { session: sessionOn(client), lost: Deferred.await(lost) }
   })
 
-  /** Sends what is waiting, the newest of each network. */
+  /** Sends the newest queued position of each network. */
   const send = Effect.fnUntraced(function* (session: Session) {
     const first = yield* Queue.take(grown).pipe(Effect.timeoutOption(PING))
     if (Option.isNone(first)) {

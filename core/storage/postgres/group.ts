@@ -5,15 +5,15 @@ import type { QueryFailed } from "./error.ts"
 import type { NumberName, Numbers } from "./queries/numbers.ts"
 import { networkColumns, sql } from "./queries/sql.ts"
 
-/** What the writes of one transaction share: the network's row, locked and written back once, and its session. */
+/** The state that the writes of one transaction share. The network's row is locked and written back once. */
 export interface Group {
   readonly session: Session
   readonly network: NetworkRow
-  /** Whether events of actions are among what was written. */
+  /** Whether the transaction wrote events for actions. */
   wroteEvents: boolean
-  /** Takes `count` numbers, which grow. */
+  /** Allocates `count` increasing numbers. */
   readonly take: (name: NumberName, count: number) => Effect.Effect<ReadonlyArray<number>, QueryFailed>
-  /** Lets go of numbers that are not beyond those of another process. */
+  /** Drops the reserved numbers, which may be lower than those that another process has used. */
   readonly forgetNumbers: Effect.Effect<void>
 }
 
@@ -23,7 +23,7 @@ const literal = (value: string | number | null): string => {
   return ` E'${value.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`
 }
 
-// Both ends of a transaction are written out, without parameters: several statements then go in one message.
+// These statements use literals instead of parameters, so that they can share a message with BEGIN and COMMIT.
 
 const lockSql = (id: string): string =>
   `SELECT ${networkColumns}
@@ -34,8 +34,8 @@ const updateSql = (network: NetworkRow): string =>
     WHERE network = ${literal(network.id)}`
 
 /**
- * Begins a transaction and locks a network's row until its end; undefined when there is none and none is to be made.
- * Whoever waited for the lock sees what was committed meanwhile.
+ * Begins a transaction and locks the network's row. Returns undefined if the row is missing and `make` is false. After
+ * waiting for the lock, the transaction sees what was committed meanwhile.
  */
 export const beginGroup = Effect.fnUntraced(function* (
   session: Session,
@@ -58,6 +58,5 @@ export const beginGroup = Effect.fnUntraced(function* (
   }
 })
 
-/** Writes the network's row back and commits. */
 export const commitGroup = (session: Session, network: NetworkRow | undefined): Effect.Effect<void, QueryFailed> =>
   Effect.asVoid(network?.dirty === true ? session.say(updateSql(network), "COMMIT") : session.say("COMMIT"))

@@ -48,12 +48,12 @@ import { makeWriter } from "./writer.ts"
 
 const at = <A, E>(f: (now: number) => Effect.Effect<A, E>) => Effect.flatMap(Clock.currentTimeMillis, f)
 
-/** Changes take turns: whoever comes second sees the version of the first. */
+/** Serialises changes: the second one sees the version that the first one wrote. */
 const lockVersion = (em: EntityManager): Promise<number> => versionIn(em, { lockMode: LockMode.PESSIMISTIC_WRITE })
 
 /**
- * The writers wait whose rows the changes go by: monitors take effect by a batch, what their gates hold goes with them, and
- * rows are let go. No other change moves a monitor meanwhile.
+ * Locks the networks that the changes affect, then discards rows. Their writers must wait, because they also write
+ * `effectiveFrom`, gate hits and deliveries. The version lock keeps monitors from moving to another network meanwhile.
  */
 const release = async (em: EntityManager, changes: ResourceChanges, now: number): Promise<void> => {
   const { discard = [], putMonitors = [], deleteMonitors = [], deleteNetworks = [] } = changes
@@ -68,7 +68,10 @@ const release = async (em: EntityManager, changes: ResourceChanges, now: number)
   for (const by of discard) await releaseRows(em, locked, by, now)
 }
 
-/** Its rows would be sent by no one: whoever repeats it finds them there and leaves them out. */
+/**
+ * For writes that must not be retried after an unknown outcome: a retry would skip the stored rows, leaving them
+ * unsent.
+ */
 const once = { repeatable: false }
 
 const make = Effect.fnUntraced(function* (
@@ -163,6 +166,5 @@ const make = Effect.fnUntraced(function* (
   })
 })
 
-/** Storage in the PostgreSQL database of an address. */
 export const layer = (url: string | Redacted.Redacted): Layer.Layer<Storage, OpenError> =>
   Layer.effect(Storage, make(typeof url === "string" ? Redacted.make(url) : url))

@@ -3,7 +3,7 @@ import type { Socket } from "node:net"
 /** A value that can be bound. */
 export type Value = string | number | null | ReadonlyArray<string | number | null>
 
-/** Turns what the server sent into values: every integer, also one of 64 bits, is a number. */
+/** Parses the server's values. Every integer becomes a number, including 64-bit ones. */
 export interface TypeParsers {
   readonly getTypeParser: (oid: number) => (text: string) => unknown
 }
@@ -11,7 +11,7 @@ export interface TypeParsers {
 export interface NativeQuery {
   readonly text: string
   readonly values?: Array<Value>
-  /** Prepares the statement under this name, once a connection. */
+  /** Prepares the statement under this name, once per connection. */
   readonly name?: string
   readonly rowMode?: "array"
   readonly types?: TypeParsers
@@ -25,18 +25,18 @@ export interface NativeResult {
 /** The part of the driver's connections that is used. */
 export interface NativeClient {
   readonly connection: { readonly stream: Socket }
-  /** Answers a result for each statement when there are several. */
+  /** Returns one result per statement when there are several. */
   query(query: NativeQuery): Promise<NativeResult | ReadonlyArray<NativeResult>>
   on(event: "error" | "end", listener: (error?: Error) => void): unknown
   on(event: "notification", listener: (message: { readonly payload?: string }) => void): unknown
 }
 
 export interface PooledClient extends NativeClient {
-  /** Hands it back, or closes it for good. */
+  /** Returns the connection to the pool, or closes it. */
   release(destroy?: boolean): void
 }
 
-/** A connection of its own. */
+/** A connection outside the pool. */
 export interface OwnClient extends NativeClient {
   connect(): Promise<unknown>
   end(): Promise<void>

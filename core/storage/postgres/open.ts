@@ -16,10 +16,9 @@ export interface Opened {
   readonly url: Redacted.Redacted
 }
 
-/** Takes note of each connection that is made. */
 type OnConnect = (client: NativeClient) => void
 
-/** Any number will do that no other program takes its advisory lock by. */
+/** An arbitrary advisory lock key that other programs are unlikely to use. */
 const MIGRATING = 7_042_651_931
 
 const advise = (code: string): string => {
@@ -65,7 +64,7 @@ const connect = (
     { interruptible: true },
   )
 
-/** Brings the tables up to date. Processes that start together take turns. */
+/** Migrates the tables. A lock serialises processes that start together. */
 const migrate = async ({ orm, pool, url }: Opened): Promise<void> => {
   const turn = await pool.connect()
   try {
@@ -78,14 +77,14 @@ const migrate = async ({ orm, pool, url }: Opened): Promise<void> => {
     }
     await orm.migrator.up()
   } finally {
-    // The lock goes with its connection.
+    // Closing the connection releases the lock.
     turn.release(true)
   }
 }
 
 /**
- * The same over connections of its own, since a change of large tables may take as long as it likes. Whoever gives it up
- * breaks them, whatever they wait for: a server that is silent would keep the program from ending.
+ * Migrates over separate connections without timeouts, because altering large tables can take long. An interrupt
+ * destroys them, so that an unresponsive server cannot keep the program from exiting.
  */
 const migrated = Effect.fnUntraced(function* (url: Redacted.Redacted) {
   const clients = new Set<NativeClient>()
@@ -110,7 +109,7 @@ const migrated = Effect.fnUntraced(function* (url: Redacted.Redacted) {
   )
 }, Effect.scoped)
 
-/** Connects, creates the tables or brings them up to date, and answers a pool of connections. */
+/** Connects, creates or migrates the tables, and returns a connection pool. */
 export const open = Effect.fn("Storage.open")(function* (
   url: Redacted.Redacted,
 ): Effect.fn.Return<Opened, OpenError, Scope.Scope> {

@@ -9,7 +9,7 @@ import { classify, queryFailed } from "./error.ts"
 import type { Opened } from "./open.ts"
 import { clientOptions } from "./session.ts"
 
-/** A MikroORM with the entities of a program, over connections of its own. */
+/** A MikroORM for a program's entities, with its own connections. */
 export const openOrm = ({ url }: Opened, options: OrmOptions): Effect.Effect<MikroORM, StorageError, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.tryPromise({

@@ -1,36 +1,33 @@
 import type { NativeClient } from "./native.ts"
 
-/**
- * What connections are for: changes of tables, which may take long, rows, where each statement is short, or the statements of
- * a program, which are its own.
- */
+/** The purpose of a connection: long migrations, the runtime's short statements, or a program's own statements. */
 export type ClientUse = "migrations" | "rows" | "program"
 
 const CONNECT_MS = 5_000
-/** A peer that said nothing for so long is taken for gone, though its connection may look alive for hours. */
+/** A peer that is silent for this long counts as gone. Its connection could look alive for hours. */
 const SILENCE_MS = 10_000
 const LOCK_MS = 5_000
 const IDLE_MS = 8_000
 const CONNECTIONS = 12
 
 /**
- * The planner knows nothing of tables that fill faster than their statistics are gathered. Every statement is written for
- * an index, read in loops, and is planned once: a plan that looks good while a table is empty must hold when it is large.
+ * Tables fill faster than their statistics are updated. Every statement is written for index scans and nested loops,
+ * and is planned once. A plan made for an empty table must still be fast when the table is large.
  */
 const planner = [
   "SET plan_cache_mode = force_generic_plan",
   ...["seqscan", "bitmapscan", "hashjoin", "mergejoin"].map((way) => `SET enable_${way} = off`),
-  // Rows that are hot are in memory: an index that is passed over for being scattered costs far more.
+  // Hot rows are cached, so the planner must not avoid an index because of random reads.
   "SET random_page_cost = 1",
   "SET max_parallel_workers_per_gather = 0",
   "SET jit = off",
 ].join("; ")
 
 const settings = [
-  // A transaction whose process stands still, or is gone, must not hold its network's row for longer.
+  // A frozen or dead process must not keep its network's row locked.
   `SET idle_in_transaction_session_timeout = ${SILENCE_MS}`,
   `SET lock_timeout = ${LOCK_MS}`,
-  // What was acknowledged is on disk, whatever the server does by default.
+  // A commit must be on disk, whatever the server's default is.
   "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'",
 ].join("; ")
 
@@ -40,7 +37,7 @@ const prepare = async (client: NativeClient, text: string): Promise<void> => {
   await client.query({ text })
 }
 
-/** Prepares a connection for rows. */
+/** Configures a connection for the runtime's statements. */
 export const startSession = (client: NativeClient): Promise<void> => prepare(client, `${planner}; ${settings}`)
 
 /** Prepares a connection for a program, whose statements are planned as usual. */
@@ -52,7 +49,6 @@ const onConnect: Readonly<Record<ClientUse, object>> = {
   program: { onConnect: startProgramSession },
 }
 
-/** Options of the driver. */
 export const clientOptions = (url: string, use: ClientUse) => ({
   connectionString: url,
   application_name: "blockwatcher",

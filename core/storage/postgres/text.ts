@@ -1,2 +1,2 @@
-/** Text as PostgreSQL can store it: it has no zero character, which an answer of a receiver may well hold. */
+/** Replaces NUL characters. PostgreSQL cannot store them, and a receiver's response may contain them. */
 export const storable = (text: string): string => text.replaceAll("\0", "\uFFFD")

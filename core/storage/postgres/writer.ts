@@ -15,39 +15,38 @@ const CONFLICTS = 5
 type Refused = NotOwner | Held
 type Work<A> = (group: Group) => Effect.Effect<A, QueryFailed>
 
-/** A write on its way to a group. */
 interface Command {
   readonly operation: string
-  /** Makes the network's row if there is none. */
+  /** Whether to create the network's row if it is missing. */
   readonly createsRow: boolean
-  /** Whether the caller may simply repeat it when it is not known whether it was stored. */
+  /** Whether the caller may retry when it is unknown whether the write was stored. */
   readonly repeatable: boolean
   readonly run: (group: Group | undefined) => Effect.Effect<Exit.Exit<any, Refused>, QueryFailed>
 }
 
-/** A group failed before or while it did something. */
+/** A group's transaction failed. */
 class GroupFailed extends Schema.TaggedError<GroupFailed>()("GroupFailed", {
   while: Schema.Literals(["connecting", "locking", "writing", "committing"]),
-  /** How many of the first commands had a part in it. */
+  /** How many commands, counted from the first, were involved. */
   tried: Schema.Int,
   cause: QueryFailed,
 }) {}
 
-/** Says what a step that fails was a part of. */
+/** Tags a failure with the phase of the transaction. */
 const failing =
   (during: GroupFailed["while"], tried: number) =>
   <A, R>(step: Effect.Effect<A, QueryFailed, R>): Effect.Effect<A, GroupFailed, R> =>
     Effect.mapError(step, (cause) => new GroupFailed({ while: during, tried, cause }))
 
 export interface Writer {
-  /** Runs `work` for the present owner of a network in its next group, and answers when that is committed. */
+  /** Runs `work` in the network's next group, if `owner` still owns it. Returns after the commit. */
   readonly writeAs: <A>(
     operation: string,
     owner: Owner,
     work: Work<A>,
     options?: { readonly repeatable: boolean },
   ) => Effect.Effect<A, StorageError | NotOwner>
-  /** Runs `work` on a network's row whoever owns it; the row is made if there is none. */
+  /** Runs `work` without checking the owner. Creates the network's row if it is missing. */
   readonly write: <A, E extends Refused>(
     operation: string,
     network: string,
@@ -56,12 +55,11 @@ export interface Writer {
 }
 
 /**
- * Starts the writing: the commands that wait for a network are committed together, in a transaction of about 20 ms that
- * holds the network's row. Networks do not wait for one another, nor for another process that holds the row of one.
- * When the scope closes, what is queued is written first.
+ * Starts the writer. The queued commands of a network share a transaction of up to about 20 ms, which locks the
+ * network's row. A lock on one network does not block the others.
  *
- * @param onEvents is called after a commit that wrote events of actions
- * @param grew is told each network whose feed grew by a commit, and its newest position
+ * @param grew is called with the newest position after a commit that wrote feed items
+ * @param onEvents is called after a commit that wrote events for actions
  */
 export const makeWriter = Effect.fn("Storage.writer")(function* (
   connection: Connection,
@@ -81,7 +79,7 @@ export const makeWriter = Effect.fn("Storage.writer")(function* (
     const before = group?.network.feedPosition
     const exits: Array<Exit.Exit<any, Refused>> = []
     const until = performance.now() + GROUP_MS
-    // Those that came meanwhile join, but for one that needs a row where none was to be made.
+    // Commands that arrive meanwhile join the group, unless they need a row that this transaction did not create.
     for (const command of commands) {
       if (command.write.createsRow && group === undefined) break
       if (command.abandoned && !command.begun) {

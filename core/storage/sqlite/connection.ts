@@ -6,22 +6,21 @@ import type { Native } from "./native.ts"
 import type { Opened } from "./open.ts"
 
 /**
- * The one connection. Transactions with MikroORM span turns of the event loop, so whoever uses the connection takes its
- * turn: no statement runs inside a transaction that is not its own.
+ * The single connection. MikroORM transactions are asynchronous, so every user must hold the `turn` lock. Otherwise a
+ * statement could run inside another user's transaction.
  */
 export interface Connection {
   readonly native: Native
   readonly turn: Semaphore.Semaphore
-  /** Runs a synchronous piece of work in its turn. */
+  /** Runs synchronous work under the lock. */
   readonly run: <A>(operation: string, work: () => A) => Effect.Effect<A, StorageError>
-  /** Runs statements of MikroORM in its turn, as one transaction. Nothing is flushed: entities are read only. */
+  /** Runs MikroORM statements under the lock, in one transaction. Changes to loaded entities are not flushed. */
   readonly unit: <A>(operation: string, work: (em: EntityManager) => Promise<A>) => Effect.Effect<A, StorageError>
 }
 
-/** Wraps an opened database. */
 export const connection = ({ native, orm }: Opened): Connection => {
   const turn = Semaphore.makeUnsafe(1)
-  // By hand: after a COMMIT that fails, as on a full disk, MikroORM's own transaction never lets go of the connection.
+  // MikroORM's own transaction never releases the connection after a failed COMMIT, for example on a full disk.
   const transaction = async <A>(work: (em: EntityManager) => Promise<A>): Promise<A> => {
     native.exec("BEGIN")
     try {
@@ -51,7 +50,7 @@ export const connection = ({ native, orm }: Opened): Connection => {
     unit: (operation, work) =>
       turn
         .withPermits(1)(
-          // Left half way, its transaction would stay open on the connection.
+          // An interrupt would leave the transaction open.
           Effect.uninterruptible(
             Effect.tryPromise({
               try: () => transaction(work),

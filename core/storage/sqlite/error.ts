@@ -14,7 +14,7 @@ export const reasonOf = (cause: unknown): string => {
   return code === "" ? text : `${text} (${code})`
 }
 
-// What may pass without a change of ours: no space, a failing or absent disk, no memory.
+// Errors that may clear by themselves: a full, failing or missing disk, or no memory.
 const transient = [
   "SQLITE_FULL",
   "SQLITE_IOERR",
@@ -29,7 +29,6 @@ const isOneOf = (code: string, prefixes: ReadonlyArray<string>): boolean => pref
 
 export const isLock = (cause: unknown): boolean => isOneOf(codeOf(cause), locks)
 
-/** What a thrown database error means. */
 export const classify = (operation: string, cause: unknown): StorageError | Locked =>
   isLock(cause)
     ? new Locked({ reason: reasonOf(cause) })
@@ -40,11 +39,11 @@ const backoff = Schedule.min([Schedule.exponential("1 millis"), Schedule.spaced(
   Schedule.upTo({ duration: "5 seconds" }),
 )
 
-/** Tries again for about five seconds while another connection holds the lock; then, as at any other error, fails with it. */
+/** Retries for about five seconds while another connection holds the lock. Fails with the driver's error. */
 export const whileLockHeld = <A, R>(attempt: Effect.Effect<A, unknown, R>): Effect.Effect<A, unknown, R> =>
   Effect.retry(attempt, { while: isLock, schedule: backoff })
 
-/** Tries again for about five seconds while another connection holds the lock; the event loop stays free meanwhile. */
+/** Retries for about five seconds while another connection holds the lock, without blocking the event loop. */
 export const whileLocked =
   (operation: string) =>
   <A, E, R>(attempt: Effect.Effect<A, E | Locked, R>): Effect.Effect<A, Exclude<E, Locked> | StorageError, R> =>

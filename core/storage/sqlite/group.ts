@@ -4,20 +4,20 @@ import { sql } from "./queries/sql.ts"
 
 export type CounterName = "match" | "delivery" | "died" | "hit"
 
-/** What the commands of one transaction share: each network's row and the counters, read and written once. */
+/** The state that the commands of one transaction share. Network rows and counters are read and written once. */
 export interface Group {
   readonly network: (id: string) => NetworkRow | undefined
-  /** The network's row, made if there is none. */
+  /** Creates the network's row if it is missing. */
   readonly networkOrNew: (id: string) => NetworkRow
-  /** Takes `count` numbers; answers the first. */
+  /** Allocates `count` numbers and returns the first. */
   readonly take: (name: CounterName, count: number) => number
-  /** Writes what changed; the last thing before COMMIT. */
+  /** Writes the changed rows. Call it right before COMMIT. */
   readonly flush: () => void
-  /** Whether events of actions are among what was written. */
+  /** Whether the transaction wrote events for actions. */
   wroteEvents: boolean
 }
 
-/** Prepares the statements and answers a maker of groups. */
+/** Prepares the statements and returns a factory for groups. */
 export const makeGroups = (native: Native): (() => Group) => {
   const read = rows<NetworkTuple>(native, sql.network)
   const insert = native.prepare(sql.insertNetwork)

@@ -27,7 +27,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
   const newEvents = yield* PubSub.sliding<void>(1)
   const { write, writeAs } = yield* makeWriter(connection, () => void PubSub.publishUnsafe(newEvents, undefined))
   const resources = makeResources(
-    // One connection sees one moment as long as nobody else has a turn.
+    // Every transaction holds the connection's lock, so it reads a consistent snapshot.
     { snapshot: connection.unit, unit: connection.unit },
     {
       lockVersion: versionIn,
@@ -107,7 +107,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     matchState: (matchId) => run("matchState", () => reads.matchState(matchId)),
 
     feedPage: (page) => run("feedPage", () => feed.page(page)),
-    // SQLite does not tell of commits; readers look by themselves.
+    // SQLite has no notifications, so readers poll.
     feedGrowth: Stream.never,
     feedStates: (network) => run("feedStates", () => feed.states(network)),
 
@@ -131,8 +131,8 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
 })
 
 /**
- * Storage in an SQLite file, or in memory with `":memory:"` (gone when the layer closes). Makes the file and its folder,
- * and brings an older database up to date.
+ * Storage in an SQLite file, or in memory with `":memory:"` (lost when the layer closes). Creates the file and its
+ * folder, and migrates an older database.
  */
 export const layerSqlite = (options: { readonly path: string }): Layer.Layer<Storage, OpenError> =>
   Layer.effect(Storage, make(options.path))

@@ -3,7 +3,7 @@ export type Value = string | number | null
 
 /** The part of better-sqlite3's statements that is used. */
 export interface Statement<Row = unknown> {
-  /** Whether it answers rows. */
+  /** Whether it returns rows. */
   readonly reader: boolean
   run(...values: ReadonlyArray<Value>): { readonly changes: number; readonly lastInsertRowid: number | bigint }
   get(...values: ReadonlyArray<Value>): Row | undefined

@@ -48,10 +48,10 @@ const connect = (path: string): Effect.Effect<Opened, DatabaseUnusable, Scope.Sc
         const orm = await MikroORM.init({
           entities,
           dbName: path,
-          // A lock is waited for in Effect; the driver itself would stop the event loop.
+          // Wait for locks in Effect. The driver's own wait would block the event loop.
           driverOptions: { timeout: 0 },
           extensions: [Migrator],
-          // One transaction of our own around all of them takes the lock first: two processes migrate in turn.
+          // `migrate` wraps all migrations in one transaction that takes the lock first, which serialises processes.
           migrations: {
             migrationsList: migrations,
             snapshot: false,

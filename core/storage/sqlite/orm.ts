@@ -7,7 +7,7 @@ import type { Connection } from "./connection.ts"
 import { reasonOf } from "./error.ts"
 import { SharedDialect } from "./shared-dialect.ts"
 
-/** A MikroORM with the entities of a program, over the one connection. */
+/** A MikroORM for a program's entities, on the shared connection. */
 export const openOrm = (
   { native, turn }: Connection,
   path: string,

@@ -15,19 +15,19 @@ interface Result<R> {
 
 const valuesOf = ({ parameters }: CompiledQuery) => parameters as ReadonlyArray<Value>
 
-/** How many statements are kept prepared, those that were run last: the runtime's own are about half as many. */
+/** The size of the LRU cache of prepared statements. The runtime uses about half of it. */
 const PREPARED = 400
 
 /**
- * Kysely's way to the one connection, for a MikroORM of its own: whatever it runs, a statement or a transaction, takes its turn.
- * A transaction takes the lock at its start, since one that has read before could not take it any more.
+ * A Kysely dialect that lets another MikroORM share the single connection. Every statement and transaction holds the
+ * `turn` lock. Transactions use BEGIN IMMEDIATE, because one that reads first may be unable to get the write lock.
  */
 export class SharedDialect extends NodeSqliteDialect {
   readonly #native: Native
   readonly #turn: Semaphore.Semaphore
 
   constructor(native: Native, turn: Semaphore.Semaphore) {
-    // Opened by its own driver alone, which is not used.
+    // Never opened: only the base class's driver would open it.
     super(":memory:")
     this.#native = native
     this.#turn = turn
@@ -39,7 +39,7 @@ export class SharedDialect extends NodeSqliteDialect {
     const shared = new SharedConnection(native)
     const run = (statement: string) => async () => void native.exec(statement)
 
-    /** Others have their turn while another connection holds the lock. */
+    /** Release `turn` while waiting for another connection's lock. */
     const begin = Effect.suspend(() => {
       let waits = false
       return Effect.suspend(() => (waits ? turn.take(1) : Effect.void)).pipe(
@@ -59,14 +59,14 @@ export class SharedDialect extends NodeSqliteDialect {
       releaseConnection: async () => void (await Effect.runPromise(turn.release(1))),
       beginTransaction: async () => void (await Effect.runPromise(begin)),
       commitTransaction: run("COMMIT"),
-      // SQLite has taken back by itself what it could not commit.
+      // SQLite may already have rolled back after a failed commit.
       rollbackTransaction: async () => {
         if (native.inTransaction) native.exec("ROLLBACK")
       },
       savepoint: (_, name) => run(`SAVEPOINT "${name}"`)(),
       rollbackToSavepoint: (_, name) => run(`ROLLBACK TO "${name}"`)(),
       releaseSavepoint: (_, name) => run(`RELEASE "${name}"`)(),
-      // The connection is the runtime's.
+      // The runtime closes the connection.
       destroy: async () => {},
     }
   }
@@ -101,7 +101,7 @@ class SharedConnection implements DatabaseConnection {
   }
 
   #prepare({ sql, parameters }: CompiledQuery): Statement {
-    // MikroORM has written the values into its statements: none of them comes again.
+    // MikroORM inlines values into its statements, so they are not worth caching.
     if (parameters.length === 0) return this.#native.prepare(sql)
     const statement = this.#prepared.get(sql) ?? this.#native.prepare(sql)
     this.#prepared.delete(sql)

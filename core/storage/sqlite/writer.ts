@@ -9,16 +9,15 @@ import { type Group, makeGroups } from "./group.ts"
 
 const GROUP_MS = 5
 
-/** A write on its way to a group. */
 interface Command {
   readonly operation: string
   readonly run: (group: Group) => Exit.Exit<any, NotOwner>
 }
 
 export interface Writer {
-  /** Runs `work` in the next group and answers when it is committed. Work may be run again, so it changes rows only. */
+  /** Runs `work` in the next group and returns after the commit. It may be retried, so it must only change rows. */
   readonly write: <A>(operation: string, work: (group: Group) => A) => Effect.Effect<A, StorageError>
-  /** The same, for the present owner of a network only. */
+  /** Like `write`, but fails unless `owner` still owns the network. */
   readonly writeAs: <A>(
     operation: string,
     owner: Owner,
@@ -27,10 +26,9 @@ export interface Writer {
 }
 
 /**
- * Starts the one writer: a fiber that commits as many waiting commands in one transaction as fit in about 5 ms.
- * When the scope closes, what is queued is written first.
+ * Starts the writer. Each transaction commits as many queued commands as fit in about 5 ms.
  *
- * @param onEvents is called after a commit that wrote events of actions
+ * @param onEvents is called after a commit that wrote events for actions
  */
 export const makeWriter = Effect.fn("Storage.writer")(function* (
   connection: Connection,

@@ -1,6 +1,6 @@
 import type { NewEvent } from "../events.ts"
 
-/** A row of the sink `actions` with what its event says, in the order of the columns that both databases select. */
+/** A delivery to the outbox sink with the fields of its event, in the column order of both databases. */
 export type ActionRowTuple = readonly [
   seq: number,
   kind: "match" | "retracted",

@@ -40,10 +40,9 @@ export const toDeadLetterRow = (tuple: DeadLetterTuple): DeadLetterRow => {
   }
 }
 
-/** What a dead letter is: of a match that stands, of one that was taken back, or a retraction. */
+/** The kind of a dead letter: a canonical match, a retracted match (`ended`), or a retraction. */
 export type LetterKind = "match" | "ended" | "retracted"
 
-/** Every kind. */
 export const letterKinds: ReadonlyArray<LetterKind> = ["match", "ended", "retracted"]
 
 /** Which parts of the filter the statement has. */
@@ -63,7 +62,6 @@ export const filterParts = ({ sink, monitor, kind, ended }: LetterFilter): Lette
   ),
 })
 
-/** The parameters that the statement's filter takes. */
 export const filterValues = ({ network, sink, monitor }: DeadLetterFilter): ReadonlyArray<string> =>
   [network, sink, monitor].filter((value) => value !== undefined)
 

@@ -14,7 +14,7 @@ export type MatchTuple = readonly [
   payload: string,
 ]
 
-/** A retraction in the feed, likewise. */
+/** A retraction in the feed, in the order of the columns that both databases select. */
 export type RetractedTuple = readonly [
   position: number,
   life: number,

@@ -1,6 +1,6 @@
 import type { SourceRecord } from "../../plugin/source.ts"
 
-/** A record of a source as its columns are read. */
+/** A source record, in column order. */
 export type RecordTuple = readonly [key: string, value: string, primary: number, secondary: number]
 
 export const toRecord = ([key, value, primary, secondary]: RecordTuple): SourceRecord => ({

@@ -86,7 +86,7 @@ export const readDeadLetterCounts = (
     (found) => found.map(([sink, monitor, letters]) => ({ sink, monitor, letters })),
   )
 
-/** Writes how the replay of a dead letter ended, with its event where `terms` are given; false if it was a letter no more. */
+/** Stores the outcome of a replay, and its event if `terms` is given. False if the row is no longer a dead letter. */
 export const replayed = Effect.fnUntraced(function* (
   group: Group,
   { seq, state, attempts, reason }: Outcome,
@@ -102,14 +102,14 @@ export const replayed = Effect.fnUntraced(function* (
   return rows > 0
 })
 
-/** Gives dead letters up; how many there were. */
+/** Returns the number of discarded dead letters. */
 export const discard = (
   { session, network }: Group,
   seqs: ReadonlyArray<number>,
   now: number,
 ): Effect.Effect<number, QueryFailed> => session.run(sql.discard, [now, seqs, network.id])
 
-/** Owes retractions again that died at a sink, in the order of dying; answers them. */
+/** Makes a sink's dead retractions pending again, oldest first, and returns them. */
 export const requeueDeadRetractions = Effect.fnUntraced(function* (
   { session, network }: Group,
   sink: string,

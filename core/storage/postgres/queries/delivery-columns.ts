@@ -2,7 +2,7 @@ import type { NewDelivery } from "../../minted-rows.ts"
 import type { Value } from "../native.ts"
 import { storable } from "../text.ts"
 
-/** Deliveries on their way in, a column an array, in the order of the statements' parameters. */
+/** Converts deliveries to one array per column, in the order of the statement's parameters. */
 export const deliveryValues = (rows: ReadonlyArray<NewDelivery>): ReadonlyArray<Value> => [
   rows.map(({ seq }) => seq),
   rows.map(({ sink }) => sink),

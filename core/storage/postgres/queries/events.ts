@@ -6,7 +6,7 @@ import type { QueryFailed } from "../error.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
 
-/** Writes events of matches; each goes to the actions that are subscribed to its monitor. */
+/** Writes the events of matches, with a delivery for each action that subscribes to the monitor. */
 export const addEvents = Effect.fnUntraced(function* (
   group: Group,
   events: ReadonlyArray<NewEvent>,
@@ -36,7 +36,7 @@ export const addEvents = Effect.fnUntraced(function* (
   ])
 })
 
-/** Takes back the events of matches that ended: whoever got one hears of it. Matches that none was made of are left out. */
+/** Writes retraction events for the actions that received each match. Skips matches without an event. */
 export const retractEvents = Effect.fnUntraced(function* (
   group: Group,
   pks: ReadonlyArray<number>,
@@ -48,7 +48,7 @@ export const retractEvents = Effect.fnUntraced(function* (
   yield* group.session.run(sql.retractEvents, [now, traceparent, pks])
 })
 
-/** Makes events of rows that are owed to the sink `actions`, up to `limit`; answers how many there were. */
+/** Turns up to `limit` undelivered rows of the outbox sink into events. Returns their number. */
 export const emitOwed = Effect.fnUntraced(function* (
   group: Group,
   terms: EventTerms,
@@ -65,7 +65,7 @@ export const emitOwed = Effect.fnUntraced(function* (
   return found.length
 })
 
-/** Makes an event of a dead letter of the sink `actions` whose match stands; false if it is none. */
+/** Turns a dead letter of the outbox sink into an event. False if it is gone or its match was retracted. */
 export const emitDeadLetter = Effect.fnUntraced(function* (
   group: Group,
   seq: number,

@@ -17,14 +17,14 @@ import { sql } from "./sql.ts"
 
 type SessionTuple = readonly [place: number, pk: number, id: string, primary: number, secondary: number, time: number]
 
-/** A hit on its way in; `kept` is the cursor of the newest member of the emission that consumed it. */
+/** A hit to store. `kept` is the cursor of the newest member of the emission that consumed it. */
 interface RecordedHit {
   readonly pk: number
   readonly match: GatedMatch
   kept: Cursor | null
 }
 
-/** Hits that are not recorded yet, of matches that would open a life. */
+/** Keeps the hits that are not stored yet. */
 const unrecorded = Effect.fnUntraced(function* (
   { session, network }: Group,
   gated: ReadonlyArray<GatedMatch>,
@@ -41,7 +41,7 @@ const unrecorded = Effect.fnUntraced(function* (
   return gated.filter((_, i) => !places.has(i))
 })
 
-/** The revisions that the monitors of hits have now; none of one that is gone. */
+/** The current revisions of the hits' monitors. Deleted monitors are absent. */
 const revisionsOf = ({ session, network }: Group, hits: ReadonlyArray<GatedMatch>) =>
   Effect.map(
     session.all<readonly [monitor: string, revision: string]>(sql.revisions, [
@@ -52,9 +52,8 @@ const revisionsOf = ({ session, network }: Group, hits: ReadonlyArray<GatedMatch
   )
 
 /**
- * The sessions that the hits belong to, with the recorded hits that these may meet.
- *
- * @param isPresent hits of another revision meet nothing that is recorded
+ * Opens the sessions of the hits, with the stored hits that can affect them.
+ * @param isPresent whether a hit belongs to its monitor's current revision; other hits ignore the stored ones
  */
 const openSessions = Effect.fnUntraced(function* (
   { session, network }: Group,
@@ -120,8 +119,8 @@ const addHits = (
 }
 
 /**
- * Marks hits of earlier batches as consumed; answers their payloads. A monitor that just left the network may take its hits
- * with it: then the transaction is run again.
+ * Marks hits of earlier batches as consumed and returns their payloads. If their monitor has just left the network, the
+ * hits may be gone, and the transaction is retried.
  */
 const consume = Effect.fnUntraced(function* (
   { session }: Group,
@@ -142,11 +141,10 @@ const consume = Effect.fnUntraced(function* (
 })
 
 /**
- * Records the hits among the matches and puts in the place of each what it makes its gate emit: the members, in cursor
- * order. Other matches stay, each alone. Hits of another revision than the monitor has now are folded among themselves and
- * leave no rows, which nobody would drop.
- *
- * @param isNew whether a match would open a life: what stands is no hit
+ * Stores the gated hits and replaces each with the emission that it completes, if any, in cursor order. Every other
+ * match becomes a unit of its own. Hits of an outdated monitor revision are only counted with each other. They are not
+ * stored, because nothing would remove them.
+ * @param isNew whether a match would start a new life; a match that is already canonical is not a hit
  */
 export const passGates = Effect.fnUntraced(function* (
   group: Group,
@@ -183,7 +181,7 @@ export const passGates = Effect.fnUntraced(function* (
   if (recording.length > 0) yield* addHits(group, recording)
   const payloads = yield* consume(group, consumed)
 
-  /** The member as a match: what it was when it was recorded, for the sinks of now. */
+  /** Rebuilds a match from a stored hit, with the monitor's current sinks. */
   const member = ({ pk, id, cursor, time }: GateHit, { monitor, revision, sinks }: NewMatch): NewMatch =>
     arrived.get(pk)?.match ?? { id, monitor, revision, cursor, time, payload: payloads.get(pk)!, sinks }
 

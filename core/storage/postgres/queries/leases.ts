@@ -5,7 +5,7 @@ import type { QueryFailed } from "../error.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
 
-/** The database's clock, in ms, now that the row is locked: processes on other machines go by it too. */
+/** The database's time in ms, read after the row is locked. Processes on all machines share this clock. */
 const clockOf = ({ session }: Group): Effect.Effect<number, QueryFailed> =>
   Effect.map(session.all<readonly [number]>(sql.clock, []), ([row]) => row![0])
 
@@ -22,6 +22,5 @@ export const claim = Effect.fnUntraced(function* (
   return Exit.succeed(claimed.success)
 })
 
-/** The lease begins anew. */
 export const renew = (group: Group, ms: number): Effect.Effect<void, QueryFailed> =>
   Effect.map(clockOf(group), (clock) => group.network.renew(ms, clock))

@@ -10,7 +10,7 @@ import { passGates } from "./gates.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
 
-/** Whether any match is stored that lies where these do, so that each must be looked up. */
+/** Whether any match is stored in the range of these. If so, each must be looked up. */
 const anyStored = (
   { session, network }: Group,
   matches: ReadonlyArray<NewMatch>,
@@ -24,7 +24,7 @@ const anyStored = (
   )
 }
 
-/** The lives that matches open; those that stand are left out. */
+/** The life that each match starts. Matches that are already canonical are left out. */
 const lives = Effect.fnUntraced(function* (
   { session, network }: Group,
   matches: ReadonlyArray<NewMatch>,
@@ -47,14 +47,14 @@ const lives = Effect.fnUntraced(function* (
   )
 })
 
-/** How a batch is minted: late finds hold no slot and are never offered at once. */
+/** The checkpoint does not wait for late matches, and they are never minted as offered. */
 interface Terms extends RowTerms {
   readonly late: boolean
   /** Whether matches may be stored already, so that each must be looked up. */
   readonly mayExist: boolean
 }
 
-/** What is minted of a batch: of each match once, those that open a life and pass their gate. */
+/** Selects the distinct matches that start a new life and pass their gate. */
 const toMint = Effect.fnUntraced(function* (
   group: Group,
   matches: ReadonlyArray<NewMatch>,
@@ -126,7 +126,7 @@ const insert = Effect.fnUntraced(function* (
   return { rows: owed, feedPosition: network.feedPosition, shown: counts.shown }
 })
 
-/** Writes what the source keeps from now on, and removes what it keeps no longer. */
+/** Stores and removes source records. */
 const keepRecords = Effect.fnUntraced(function* (
   { session, network }: Group,
   { records = [], forget = [] }: Pick<MintInput, "records" | "forget">,
@@ -135,7 +135,7 @@ const keepRecords = Effect.fnUntraced(function* (
     yield* session.run(sql.forgetRecords, [network.id, forget.map(({ key }) => key), forget.map(({ value }) => value)])
   }
   if (records.length === 0) return
-  // Of two that are one the last one counts; a statement may touch a row but once.
+  // A statement may change a row only once, so the last duplicate wins.
   const distinct = [...new Map(records.map((record) => [JSON.stringify([record.key, record.value]), record])).values()]
   yield* session.run(sql.putRecords, [
     network.id,
@@ -146,14 +146,14 @@ const keepRecords = Effect.fnUntraced(function* (
   ])
 })
 
-/** Mints a batch, with what its source verifies by and the monitors that take effect with it. */
+/** Mints a batch, with its anchors, its records and the monitors that take effect in it. */
 export const mint = Effect.fnUntraced(function* (
   group: Group,
   input: MintInput,
   now: number,
 ): Effect.fn.Return<Minted, QueryFailed> {
   const { session, network } = group
-  // Of two for one height the last one counts; a statement may touch a row but once.
+  // A statement may change a row only once, so the last anchor for a height wins.
   const anchors = [...new Map(input.anchors.map(({ primary, hash }) => [primary, hash]))]
   if (anchors.length > 0) {
     yield* session.run(sql.putAnchors, [
@@ -179,13 +179,13 @@ export const mint = Effect.fnUntraced(function* (
   return minted
 })
 
-/** Writes the records of a start, unless it comes too late to move the network. */
+/** Changes the start and its records. Does nothing if a network that has advanced would have to move. */
 export const changeStart = (group: Group, change: StartChange, now: number): Effect.Effect<void, QueryFailed> =>
   Effect.suspend(() =>
     change.moveTo === null || group.network.replaceStart(change.moveTo, now) ? keepRecords(group, change) : Effect.void,
   )
 
-/** Mints late finds that are proven by the recorded hashes. */
+/** Mints the late matches whose hash equals the stored anchor. */
 export const mintLate = Effect.fnUntraced(function* (
   group: Group,
   input: LateMintInput,

@@ -3,15 +3,15 @@ import type { Session } from "../connection.ts"
 import type { QueryFailed } from "../error.ts"
 import { sql } from "./sql.ts"
 
-/** Keys of matches, keys of deliveries (their order in a sink), the order of dying, and keys of gates' hits. */
+/** The sequences: match keys, delivery `seq`, dead-letter order and gate hit keys. */
 export type NumberName = "match" | "delivery" | "died" | "hit"
 
-/** As the migration set the steps of the sequences. */
+/** Must equal the increment of the sequences in the migrations. */
 const BLOCK = 10_000
 
 /**
- * Gives out numbers that grow within a network, in blocks that come from the database's sequences. Sequences never wait
- * for other transactions, and what a transaction that was rolled back took is not given out again.
+ * Allocates numbers that increase within a network, from blocks reserved in the database's sequences. Sequences never
+ * wait for other transactions. The numbers of a rolled-back transaction are not reused.
  */
 export interface Numbers {
   readonly take: (
@@ -19,10 +19,7 @@ export interface Numbers {
     name: NumberName,
     count: number,
   ) => Effect.Effect<ReadonlyArray<number>, QueryFailed>
-  /**
-   * Lets go of the present blocks: to be called when a network was taken over, whose last owner may have used numbers
-   * from beyond them.
-   */
+  /** Drops the reserved blocks. Call it after taking over a network, whose last owner may have used higher numbers. */
   readonly forget: Effect.Effect<void>
 }
 
@@ -33,7 +30,7 @@ interface Block {
 
 export const makeNumbers = (): Numbers => {
   const blocks = new Map<NumberName, Array<Block>>()
-  // One at a time, or a block could come to stand before a lower one.
+  // Reserve one block at a time, so that the blocks stay in order.
   const turn = Semaphore.makeUnsafe(1)
 
   const blocksOf = (name: NumberName): Array<Block> => {

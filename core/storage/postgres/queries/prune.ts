@@ -13,9 +13,8 @@ const feed = [
 ] as const
 
 /**
- * Trims the oldest items of one kind, up to the first that must stay. Answers how many.
- *
- * @param upTo the newest position that may go
+ * Trims the oldest feed items of one kind, up to the first that must stay. Returns their number.
+ * @param upTo the newest position that may be trimmed
  */
 const trimFeed = Effect.fnUntraced(function* (
   { session, network }: Group,
@@ -50,13 +49,13 @@ const removeAnchors = Effect.fnUntraced(function* (
   return keep === undefined ? 0 : yield* session.run(sql.deleteAnchors, [network.id, keep[0], limit])
 })
 
-/** Prepares the removal of what no one needs any more. */
+/** Prepares one bounded step of pruning. */
 export const makePrune = () => {
   const deliveries = makeSweep(sql.sweep)
   const hits = makeSweep(sql.sweepHits)
   const events = makeSweep(sql.sweepEvents)
 
-  /** Removes deliveries that are over, and the matches that were kept for them alone. */
+  /** Removes finished deliveries, and the matches that nothing else refers to. */
   const sweepDeliveries = Effect.fnUntraced(function* (group: Group, bound: number, limit: number, now: number) {
     const swept = yield* deliveries(group, bound, limit, now)
     if (swept.over.length > 0) {
@@ -67,7 +66,7 @@ export const makePrune = () => {
     return swept
   })
 
-  /** Removes hits whose window is past, as the newest hit tells the time. */
+  /** Removes hits whose window has passed, measured by the time of the newest hit. */
   const sweepHits = Effect.fnUntraced(function* (group: Group, bound: number, limit: number, now: number) {
     const { session, network } = group
     const [newest] = yield* session.all<readonly [number]>(sql.newestHit, [network.id])
@@ -77,7 +76,7 @@ export const makePrune = () => {
     return swept
   })
 
-  /** Removes events whose deliveries have been over for as long as they are kept, and the matches that were kept for them alone. */
+  /** Removes events whose deliveries finished before `before`, and the matches that nothing else refers to. */
   const sweepEvents = Effect.fnUntraced(function* (
     group: Group,
     bound: number,

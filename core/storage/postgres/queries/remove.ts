@@ -7,7 +7,7 @@ type Bound = string | number
 
 const CHUNK = 10_000
 
-/** Runs a statement; answers how many rows it changed. */
+/** Returns the number of changed rows. */
 const run = async (em: EntityManager, statement: string, values: ReadonlyArray<Bound>): Promise<number> => {
   const done = await em.getConnection().execute<QueryResult>(statement, [...values], "run", em.getTransactionContext())
   return done.affectedRows
@@ -16,10 +16,7 @@ const run = async (em: EntityManager, statement: string, values: ReadonlyArray<B
 const all = (em: EntityManager, statement: string, values: ReadonlyArray<Bound>): Promise<Array<Record<string, any>>> =>
   em.getConnection().execute(statement, [...values], "all", em.getTransactionContext())
 
-/**
- * Locks the rows of pipelines, so that their writers wait: those named, or all. In the order of their names, as everyone
- * does who locks several.
- */
+/** Locks the rows of networks, so that their writers wait. Locking in name order avoids deadlocks. */
 export const lockNetworks = async (
   em: EntityManager,
   networks: ReadonlySet<string> | "all",
@@ -36,7 +33,7 @@ export const lockNetworks = async (
   return rows.map(({ network }) => network)
 }
 
-/** The networks that monitors belong to at present. */
+/** The current networks of these monitors. */
 export const networksOf = async (
   em: EntityManager,
   monitors: ReadonlyArray<string>,
@@ -46,7 +43,7 @@ export const networksOf = async (
   return rows.map(({ network }) => network)
 }
 
-/** Deletes a network's rows from the lowest primary on, in statements that are never long. */
+/** Deletes a network's rows in chunks, starting at the lowest primary. */
 const deleteRows = async (
   em: EntityManager,
   table: "deliveries" | "matches" | "gate_hits" | "source_records",
@@ -68,7 +65,7 @@ const deleteRows = async (
   }
 }
 
-/** Removes the events of a network's matches with their deliveries, some at a time. */
+/** Removes the events of a network's matches and their deliveries, in chunks. */
 const removeEvents = async (em: EntityManager, network: string): Promise<void> => {
   const next = `ANY(ARRAY(SELECT seq FROM blockwatcher_events WHERE network = ? ORDER BY created_at, seq LIMIT ${CHUNK}))`
   while (true) {
@@ -77,7 +74,7 @@ const removeEvents = async (em: EntityManager, network: string): Promise<void> =
   }
 }
 
-/** Removes every row keyed by a network, in the present transaction, but for its pipeline row, which begins anew. */
+/** Removes all rows of a network in the current transaction. Its row in `pipelines` is only reset. */
 export const removeNetwork = async (em: EntityManager, network: string): Promise<void> => {
   await deleteRows(em, "deliveries", network)
   await removeEvents(em, network)
@@ -93,7 +90,7 @@ export const removeNetwork = async (em: EntityManager, network: string): Promise
 
 type DeletedResource = { readonly sink: string } | { readonly monitor: string }
 
-/** Lets go of rows in the order of a column that they all have, some at a time. */
+/** Works in chunks, ordered by the column `order`. */
 const cancelOrDiscard = async (
   em: EntityManager,
   order: "seq" | "died",
@@ -134,11 +131,10 @@ const owedSinks = async (em: EntityManager, network: string): Promise<ReadonlyAr
 }
 
 /**
- * Lets go of what a deleted sink or monitor owes or keeps as dead letters: rows that were never attempted are cancelled,
- * the others discarded, so that an invalidation still finds what a receiver may have heard of. Retractions of a deleted
- * monitor's matches are still owed to those who heard of these. So it is with deliveries to actions that do not run.
- *
- * @param networks all of them, locked
+ * Drops the backlog and dead letters of a deleted sink or monitor. Rows that were never attempted are cancelled. The
+ * others are discarded, so that a rollback can still retract them. Pending retractions of a deleted monitor stay.
+ * Waiting and parked deliveries to actions are cancelled by the same rules.
+ * @param networks all networks, already locked
  */
 export const releaseRows = async (
   em: EntityManager,
@@ -162,7 +158,7 @@ export const releaseRows = async (
   await cancelDeliveries(em, by, now)
 }
 
-/** Cancels deliveries to actions, some at a time. One that has begun to run meanwhile is left. */
+/** Cancels deliveries to actions in chunks. Skips any that have started to run meanwhile. */
 const cancelDeliveries = async (em: EntityManager, by: DeletedResource, now: number): Promise<void> => {
   const toCancel = openEvents(by)
   if (toCancel === null) return

@@ -23,11 +23,9 @@ import { storable } from "../text.ts"
 
 type DeliveryTuple = readonly [place: number, seq: number, sink: string, state: string]
 
-/** What a network takes back. */
 export const readInvalidation = (session: Session, network: string): Effect.Effect<Invalidation | null, QueryFailed> =>
   Effect.map(session.all<InvalidationTuple>(sql.invalidation, [network]), ([tuple]) => toInvalidation(tuple))
 
-/** Records what is to be taken back. */
 export const invalidate = (
   { session, network }: Group,
   { from, cause, moveStart }: NewInvalidation,
@@ -36,7 +34,7 @@ export const invalidate = (
     if (moveStart === true) network.lowerStart(from)
   })
 
-/** Ends matches: lets go of what they owe, and owes their retractions to whoever may have heard of them. */
+/** Retracts matches: drops their undelivered rows and adds a retraction for each sink that may have received them. */
 const end = Effect.fnUntraced(function* (
   group: Group,
   matches: ReadonlyArray<CanonicalTuple>,
@@ -49,7 +47,7 @@ const end = Effect.fnUntraced(function* (
   let position = shown === 0 ? 0 : network.takePositions(shown)
   const pks = matches.map(([pk]) => pk)
   yield* session.run(sql.endMatches, [pks, matches.map(([, , , shownAt]) => (shownAt === null ? null : position++))])
-  // Rows of an emission's members lie where the newest of them lies.
+  // The deliveries of an emission are stored under the cursor of its newest member.
   const places = matches.map(([, primary, secondary, , keptPrimary, keptSecondary]) => ({
     primary: keptPrimary ?? primary,
     secondary: keptSecondary ?? secondary,
@@ -84,11 +82,11 @@ const end = Effect.fnUntraced(function* (
   return shown
 })
 
-/** Matches from a cursor on that have not ended. */
+/** The canonical matches at or after a cursor. */
 const findCanonical = ({ session, network }: Group, { primary, secondary }: Cursor, limit: number) =>
   session.all<CanonicalTuple>(sql.standing, [network.id, primary, secondary, limit])
 
-/** Prepares the steps that end matches; a process that goes on with them need not begin at the proven point each time. */
+/** Prepares the retraction steps. Each step resumes where the previous one stopped. */
 export const makeRetract = () => {
   const progress = new RetractProgress()
 
@@ -105,7 +103,8 @@ export const makeRetract = () => {
       const { from } = recorded
       const first = nextCursor(from)
       const start = progress.next(network, from)
-      // Members of an emission that is cut lie before the point; the others of it keep it standing until these have ended.
+      // An emission may span the invalidated cursor. Retract its earlier members first, while the later ones are still
+      // canonical.
       const members = yield* session.all<CanonicalTuple>(sql.standingMembers, [
         network.id,
         first.primary,
@@ -125,7 +124,7 @@ export const makeRetract = () => {
         const next = last === undefined ? start : { primary: last[1], secondary: last[2] }
         return { retracted: { ...step, done: false }, reached: { epoch: network.epoch, from, next } }
       }
-      // A late find may have been minted before the point that was reached.
+      // A late match may have been minted before the cursor that the steps have reached.
       const done = (yield* findCanonical(group, first, 1)).length === 0
       if (done) yield* session.run(sql.retracted, [network.id])
       return { retracted: { ...step, done }, reached: null }

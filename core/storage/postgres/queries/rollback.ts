@@ -8,7 +8,7 @@ import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
 import { readInvalidation } from "./retract.ts"
 
-/** The last step of taking back. */
+/** The last step of a rollback. */
 export const finishRollback = Effect.fnUntraced(function* (
   group: Group,
   journalDepth: number,
@@ -23,7 +23,7 @@ export const finishRollback = Effect.fnUntraced(function* (
   yield* session.run(sql.deleteAnchorsAfter, [network.id, from.primary])
   yield* session.run(sql.deleteRecordsAfter, [network.id, from.primary, from.secondary])
   yield* session.run(sql.lowerEffective, [network.id, target.primary, target.secondary])
-  // The steps left but what was found late since.
+  // Only hits that were found late, after the retraction steps, remain.
   yield* cutGates(group, from, Number.MAX_SAFE_INTEGER)
   yield* session.run(sql.deleteInvalidation, [network.id])
   return Exit.succeed(result)

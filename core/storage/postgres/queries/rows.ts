@@ -40,7 +40,7 @@ export const readBacklogSinks = Effect.fnUntraced(function* (
   network: string,
 ): Effect.fn.Return<ReadonlyArray<string>, QueryFailed> {
   const sinks: Array<string> = []
-  // One lookup a sink: the index is in the order of sinks.
+  // One lookup per sink: the index is ordered by sink.
   while (true) {
     const [next] = yield* session.all<readonly [string]>(sql.nextOwedSink, [network, sinks.at(-1) ?? ""])
     if (next === undefined) return sinks

@@ -7,7 +7,9 @@ import { storable } from "../text.ts"
 
 const none = (some: ReadonlyArray<unknown>) => some.map(() => null)
 
-/** Writes outcomes and offers. A statement may touch a row but once: of each the first outcome counts, or else its last offer. */
+/**
+ * Stores outcomes and offers. A statement may change a row only once: its first outcome wins, or else its last offer.
+ */
 export const settle = Effect.fnUntraced(function* (
   group: Group,
   input: SettleInput,

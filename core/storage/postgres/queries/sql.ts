@@ -2,9 +2,9 @@ import { OUTBOX_SINK, ENCODING } from "../../events.ts"
 import { letterKinds, type LetterParts } from "../../tuples/dead-letter.ts"
 
 /**
- * Every statement of the hot path, planned once for a connection and without statistics (see session.ts). What looks up
- * rows by the items of an array does so in a LATERAL part, or by the key alone: the planner then has no way to go through
- * the rows of a network instead. `coalesce` keeps it from an index that it must not take. A test asks the planner.
+ * The statements of the hot path. Each is planned once per connection, without statistics (see session.ts). Lookups by
+ * the items of an array use LATERAL or only the key, so that the planner cannot scan a network's rows instead.
+ * `coalesce` hides a column from an unsuitable index. A test checks the plans.
  */
 
 const owed = `d.settled_at IS NULL AND (d.kind = 'retracted' OR m.ended = 0)`
@@ -18,21 +18,23 @@ const canonicalMatch = `pk, primary_pos, secondary_pos, position, kept_primary, 
 const retractedItem = `ended_position, life, id, monitor, primary_pos, secondary_pos`
 const deadLetter = `d.seq, d.died, d.network, d.sink, m.monitor, m.id, m.life, m.primary_pos, m.secondary_pos, d.kind, d.attempts, d.reason, d.settled_at, m.payload, m.ended`
 
-/** Columns of a pipeline, in the order of its tuple. */
+/** In the order of `NetworkTuple`. */
 export const networkColumns = `epoch, deleted, lease_owner, lease_until, minted_primary, minted_secondary,
   checkpoint_primary, checkpoint_secondary, checkpoint_at, feed_position,
   start_primary, start_secondary, high_primary, swept_primary, pruned_primary, paused, invalidations`
 
-/** What a retraction that died becomes when it is owed again. */
+/** Makes a dead retraction pending again. */
 const requeued = `state = 'pending', attempts = 0, reason = NULL, settled_at = NULL, died = NULL, dead_monitor = NULL, dead_kind = NULL`
 
-/** That no later life of a match stands, for which the receiver would take its retraction. */
+/** The match has no canonical later life, to which the receiver would wrongly apply the retraction. */
 const noLaterLife = `NOT EXISTS (SELECT 1 FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
       AND later.secondary_pos = m.secondary_pos AND later.id = m.id AND later.life > m.life AND later.ended = 0)`
 
 const deliveryColumns = `seq, network, sink, match_pk, kind, primary_pos, secondary_pos, state, attempts, slot, digest, created_at, settled_at, died, dead_monitor, dead_kind, reason`
 
-/** The rows of deliveries from arrays, behind `first` parameters of which $1 is the network, $2 the time and $3 the kind. */
+/**
+ * Inserts deliveries from the array parameters after parameter `first`. $1 is the network, $2 the time, $3 the kind.
+ */
 const deliveriesFrom = (first: number): string => {
   const types = "bigint text bigint bigint bigint text integer text bigint text text".split(" ")
   const arrays = types.map((type, i) => `$${first + 1 + i}::${type}[]`)
@@ -44,8 +46,8 @@ const deliveriesFrom = (first: number): string => {
 }
 
 /**
- * The next letters in the order of dying: of each kind a page is read in the order of its index, and no more are sorted.
- * Parameters: limit, after, and those of the filter.
+ * The next dead letters, oldest first. Reads one page per kind in index order and sorts only those. Parameters: limit,
+ * after, filter values.
  */
 const lettersSql = ({ sink, monitor, kinds }: LetterParts, columns: string, joined = "", upTo = ""): string => {
   let last = 2
@@ -65,11 +67,11 @@ const lettersSql = ({ sink, monitor, kinds }: LetterParts, columns: string, join
   return `(${[first, ...others].join(") UNION ALL (")}) ORDER BY died LIMIT $1`
 }
 
-/** Where events are put, but for what their deliveries go by. */
+/** The columns of a new event, without the generated `seq`. */
 const eventColumns = `id, type, version, encoding, tenant, traceparent, depth, created_at, match_pk, match_id, life, kind, network, primary_pos, emission`
 const actionDeliveryColumns = `event_seq, action, match_id, state, attempts, due, created_at`
 
-/** A row of the sink `actions` with what its event says. */
+/** A delivery to the outbox sink, with the fields of its event. */
 const actionRow = `d.seq, d.kind, m.monitor, m.pk, m.id, m.life, d.primary_pos, m.emission`
 
 export const sql = {
@@ -137,7 +139,7 @@ export const sql = {
   consumeHits: `UPDATE gate_hits h SET consumed = 1, kept_primary = u.p, kept_secondary = u.s
     FROM unnest($1::bigint[], $2::bigint[], $3::bigint[]) u(pk, p, s) WHERE h.pk = u.pk RETURNING h.pk, h.payload`,
 
-  // Whatever ends a match lets go of its rows in the same transaction: what is open is owed.
+  // Retracting a match settles its deliveries in the same transaction, so this need not check `ended`.
   settle: `UPDATE deliveries d SET state = u.state,
       attempts = CASE u.state WHEN 'offered' THEN d.attempts ELSE u.attempts END,
       reason = CASE u.state WHEN 'offered' THEN d.reason ELSE u.reason END,
@@ -329,15 +331,15 @@ export const sql = {
     SELECT primary_pos FROM anchors WHERE network = $1 AND primary_pos < $2 ORDER BY primary_pos LIMIT $3))`,
 } as const
 
-/** Dead letters behind one in the order of dying. Parameters: limit, after, and those of the filter. */
+/** A page of dead letters, oldest first. Parameters: limit, after, filter values. */
 export const deadLettersSql = (parts: LetterParts): string => lettersSql(parts, deadLetter, matchOf)
 
-/** How many of the next letters there are, and the place of the last. Parameters: limit, after, those of the filter, up to. */
+/** Counts the next dead letters and returns the last `died`. Parameters: limit, after, filter values, upTo. */
 export const lettersBetweenSql = (parts: LetterParts): string =>
   `SELECT count(*), coalesce(max(n.died), 0)
     FROM (${lettersSql(parts, "d.died", "", "up to")}) n`
 
-/** How many dead letters there are, as the triggers count them: any of network, sink and monitor, in this order. */
+/** Reads the dead-letter counts that the triggers maintain. Optional parameters, in order: network, sink, monitor. */
 export const deadLetterCountSql = (
   by: { readonly network: boolean; readonly sink: boolean; readonly monitor: boolean },
   kinds = letterKinds,
@@ -349,7 +351,7 @@ export const deadLetterCountSql = (
     WHERE kind = ANY('{${kinds.join(",")}}')${where.join("")}`
 }
 
-/** How many rows are owed, by any of network, sink and monitor, in this order of parameters. */
+/** Counts undelivered rows. Optional parameters, in order: network, sink, monitor. */
 export const owedCountSql = (by: {
   readonly network: boolean
   readonly sink: boolean
@@ -365,7 +367,7 @@ export const owedCountSql = (by: {
       WHERE d.network = p.network AND ${owed} ${sink} ${monitor}) n ${network}`
 }
 
-/** How many deliveries of matches to actions are not over, by network or the type of their event, in this order of parameters. */
+/** Counts unfinished deliveries of matches to actions. Optional parameters, in order: network, event type. */
 export const openActionsSql = (by: { readonly network: boolean; readonly type: boolean }): string =>
   `SELECT count(*) FROM (SELECT event_seq FROM blockwatcher_action_deliveries
       WHERE state IN ('waiting', 'running', 'parked') OFFSET 0) d

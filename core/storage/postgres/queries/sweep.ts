@@ -4,9 +4,9 @@ import type { QueryFailed } from "../error.ts"
 import type { Group } from "../group.ts"
 import type { Value } from "../native.ts"
 
-/** Looks for rows to remove, from where the last look ended. */
+/** Scans for rows to remove, resuming where the last scan stopped. */
 export const makeSweep = (
-  /** Takes the network, the bound, the place, the limit and what else it needs, and answers `SweptTuple`s. */
+  /** Parameters: network, bound, place, limit, then any others. Returns `SweptTuple`s. */
   statement: string,
 ) => {
   const sweeps = new Sweeps()

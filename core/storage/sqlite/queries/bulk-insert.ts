@@ -2,13 +2,13 @@ import type { Native, Value } from "../native.ts"
 
 const ROWS = 8
 
-/** The rows of one command on their way in; `flush` belongs behind the last `add`. */
+/** Buffers the rows of one command. Call `flush` after the last `add`. */
 export interface RowBuffer {
   readonly add: (...row: ReadonlyArray<Value>) => void
   readonly flush: () => void
 }
 
-/** Prepares inserts of several rows to a statement, which cost much less than one by one. */
+/** Prepares multi-row inserts, which are much faster than single-row ones. */
 export const bulkInsert = (native: Native, table: string, columns: string): (() => RowBuffer) => {
   const width = columns.split(",").length
   const one = `(${Array.from({ length: width }, () => "?").join(", ")})`

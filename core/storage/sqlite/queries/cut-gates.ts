@@ -3,8 +3,8 @@ import { type Native, rows } from "../native.ts"
 import { sql } from "./sql.ts"
 
 /**
- * Prepares what taking back does to gates: hits behind a point are removed, and survivors of emissions that it cut are held
- * again, if they are of their monitor's present revision. Touches up to `limit` rows; answers how many.
+ * Rolls back gates: removes the hits after a cursor. The remaining hits of retracted emissions are held again if they
+ * belong to their monitor's current revision. Changes up to `limit` rows and returns their number.
  */
 export const makeCutGates = (native: Native) => {
   const deleteAfter = native.prepare(sql.deleteHitsAfter)

@@ -10,7 +10,6 @@ import { type Native, rows } from "../native.ts"
 import { makeOutboxBacklog } from "./outbox-backlog.ts"
 import { deadLetterCountSql, deadLettersSql, lettersBetweenSql, sql } from "./sql.ts"
 
-/** The reads of dead letters. */
 export const makeDeadLetterReads = (native: Native) => {
   const one = rows<DeadLetterTuple>(native, sql.deadLetter)
   const retractionOwed = rows<readonly [number]>(native, sql.retractionOwed)
@@ -73,7 +72,6 @@ export const makeDeadLetterReads = (native: Native) => {
   }
 }
 
-/** Prepares what takes dead letters away. */
 export const makeDeadLetterWrites = (native: Native) => {
   const delivered = native.prepare(sql.replayDelivered)
   const failed = native.prepare(sql.replayFailed)

@@ -5,7 +5,7 @@ import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
 import { actionDeliveryColumns, eventColumns, sql } from "./sql.ts"
 
-/** Prepares what writes the events of matches, with their deliveries to actions. */
+/** Prepares the writes of match events and their deliveries to actions. */
 export const makeEvents = (native: Native) => {
   const last = rows<readonly [seq: number]>(native, sql.lastEvent)
   const eventOf = rows<readonly [seq: number]>(native, sql.eventOf)
@@ -14,11 +14,10 @@ export const makeEvents = (native: Native) => {
   const retractEvent = native.prepare(sql.retractEvent)
   const retractTo = native.prepare(sql.retractTo)
 
-  /** The number of the next event. */
   const next = (): number => (last.get()?.[0] ?? 0) + 1
 
   return {
-    /** Writes events of matches; each goes to the actions that are subscribed to its monitor. */
+    /** Writes the events of matches, with a delivery for each action that subscribes to the monitor. */
     add: (
       group: Group,
       network: string,
@@ -58,7 +57,7 @@ export const makeEvents = (native: Native) => {
       insertDelivery.flush()
     },
 
-    /** Takes back the events of matches that ended: whoever got one hears of it. Matches that none was made of are left out. */
+    /** Writes retraction events for the actions that received each match. Skips matches without an event. */
     retract: (group: Group, pks: ReadonlyArray<number>, { traceparent = null }: EventTerms, now: number): void => {
       let seq: number | null = null
       for (const pk of pks) {

@@ -9,7 +9,6 @@ import {
 import { type Native, rows } from "../native.ts"
 import { sql } from "./sql.ts"
 
-/** Prepares the reads of the feed. */
 export const makeFeedReads = (native: Native) => {
   const matches = rows<MatchTuple>(native, sql.feedMatches)
   const matchesOf = rows<MatchTuple>(native, sql.feedMatchesOf)

@@ -17,7 +17,7 @@ import { hitColumns, sql } from "./sql.ts"
 
 type SessionTuple = readonly [pk: number, id: string, primary: number, secondary: number, time: number]
 
-/** Prepares the folding of gates in the transaction that mints. */
+/** Prepares the evaluation of gates, which runs in the minting transaction. */
 export const makeGates = (native: Native) => {
   const hasRevision = rows<readonly [number]>(native, sql.hasRevision)
   const inRange = rows<readonly [number]>(native, sql.hitsInRange)
@@ -27,7 +27,7 @@ export const makeGates = (native: Native) => {
   const consume = native.prepare(sql.consumeHit)
   const hitRows = bulkInsert(native, "gate_hits", hitColumns)
 
-  /** Those whose monitor has another revision by now, or is gone, meet nothing that is recorded. */
+  /** Hits of an outdated or deleted monitor ignore the stored hits. */
   const open = (hits: ReadonlyArray<GatedMatch>, isPresent: boolean): GateSession => {
     const { monitor, revision, gate } = hits[0]!
     if (!isPresent) return gateSession(gate.gate, [])
@@ -45,11 +45,10 @@ export const makeGates = (native: Native) => {
   }
 
   /**
-   * Records the hits among the matches and puts in the place of each what it makes its gate emit: the members, in cursor
-   * order. Other matches stay, each alone. Hits of another revision than the monitor has now are folded among themselves
-   * and leave no rows, which nobody would drop.
-   *
-   * @param isNew whether a match would open a life: what stands is no hit
+   * Stores the gated hits and replaces each with the emission that it completes, if any, in cursor order. Every other
+   * match becomes a unit of its own. Hits of an outdated monitor revision are only counted with each other. They are
+   * not stored, because nothing would remove them.
+   * @param isNew whether a match would start a new life; a match that is already canonical is not a hit
    */
   return (
     group: Group,
@@ -78,7 +77,7 @@ export const makeGates = (native: Native) => {
     const insert = hitRows()
     const arrived = new Map<number, GatedMatch>()
 
-    /** The member as a match: what it was when it was recorded, for the sinks of now. */
+    /** Rebuilds a match from a stored hit, with the monitor's current sinks. */
     const member = (hit: GateHit, completing: GatedMatch): NewMatch =>
       arrived.get(hit.pk) ?? {
         id: hit.id,
@@ -114,7 +113,7 @@ export const makeGates = (native: Native) => {
         match.payload,
       )
       if (end === "held") return []
-      // What is consumed must be there.
+      // The hits must be inserted before they are marked as consumed.
       insert.flush()
       const kept = newestOf(end)
       for (const consumed of end) consume.run(kept.primary, kept.secondary, consumed.pk)

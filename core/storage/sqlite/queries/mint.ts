@@ -11,14 +11,13 @@ import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
 import { deliveryColumns, matchColumns, sql } from "./sql.ts"
 
-/** How a batch is minted: late finds hold no slot and are never offered at once. */
+/** The checkpoint does not wait for late matches, and they are never minted as offered. */
 interface Terms extends RowTerms {
   readonly late: boolean
   /** No match of the batch's range is stored yet, so that none need be looked up. */
   readonly fresh: boolean
 }
 
-/** Prepares the two ways to mint. */
 export const makeMint = (native: Native) => {
   const anyInRange = rows<readonly [number]>(native, sql.anyInRange)
   const newestLife = rows<readonly [life: number, ended: number]>(native, sql.newestLife)
@@ -33,7 +32,7 @@ export const makeMint = (native: Native) => {
   const passGates = makeGates(native)
   const events = makeEvents(native)
 
-  /** The life in which a match would be minted, or null when its newest life has not ended. */
+  /** The life that a match would start, or null if it is already canonical. */
   const nextLife = (network: NetworkRow, match: NewMatch): number | null => {
     const { cursor, id } = match
     const newest = newestLife.get(network.id, cursor.primary, cursor.secondary, id)
@@ -41,7 +40,7 @@ export const makeMint = (native: Native) => {
     return newest[1] === 1 ? newest[0] + 1 : null
   }
 
-  /** What is minted of a batch: of each match once, those that open a life and pass their gate. */
+  /** Selects the distinct matches that start a new life and pass their gate. */
   const toMint = (
     group: Group,
     network: NetworkRow,
@@ -51,7 +50,7 @@ export const makeMint = (native: Native) => {
     const units = passGates(group, network, distinct(matches), (match) => fresh || nextLife(network, match) !== null)
     return units.flatMap((unit) => {
       const members = unit.flatMap((match) => {
-        // What a gate held lies elsewhere than the batch.
+        // Hits that a gate held may be outside the batch's range.
         const life = fresh && unit.length === 1 ? network.firstLife(match.cursor) : nextLife(network, match)
         return life === null ? [] : [{ match, life }]
       })

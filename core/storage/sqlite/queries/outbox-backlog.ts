@@ -6,7 +6,7 @@ import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
 import { sql } from "./sql.ts"
 
-/** Prepares what makes events of rows of the sink `actions` that were stored without them. */
+/** Prepares the writes that add events to deliveries of the outbox sink that were stored without them. */
 export const makeOutboxBacklog = (native: Native) => {
   const events = makeEvents(native)
   const owed = rows<ActionRowTuple>(native, sql.owedToActions)
@@ -14,7 +14,7 @@ export const makeOutboxBacklog = (native: Native) => {
   const emitted = native.prepare(sql.emitted)
 
   return {
-    /** Up to `limit` owed rows; answers how many there were. */
+    /** Converts up to `limit` undelivered rows and returns their number. */
     emitOwed: (group: Group, network: NetworkRow, terms: EventTerms, limit: number, now: number): number => {
       const found = owed.all(network.id, limit)
       events.add(group, network.id, found.filter(([, kind]) => kind === "match").map(toNewEvent), terms, now)
@@ -24,7 +24,7 @@ export const makeOutboxBacklog = (native: Native) => {
       return found.length
     },
 
-    /** The dead letter of a match that stands; false if it is none. */
+    /** Turns a dead letter of the outbox sink into an event. False if it is gone or its match was retracted. */
     emitDeadLetter: (group: Group, network: NetworkRow, seq: number, terms: EventTerms, now: number): boolean => {
       const found = letter.get(seq, network.id)
       if (found !== undefined) events.add(group, network.id, [toNewEvent(found)], terms, now)

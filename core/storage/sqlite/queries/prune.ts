@@ -6,7 +6,7 @@ import { sql } from "./sql.ts"
 
 type ItemTuple = readonly [pk: number, position: number, monitor: string, primary: number]
 
-/** Prepares the removal of what no one needs any more. */
+/** Prepares one bounded step of pruning. */
 export const makePrune = (native: Native) => {
   const deliveries = new Sweeps()
   const hits = new Sweeps()
@@ -32,7 +32,7 @@ export const makePrune = (native: Native) => {
   const deleteAnchors = native.prepare(sql.deleteAnchors)
   const newestHit = rows<readonly [number]>(native, sql.newestHit)
 
-  /** Removes deliveries that are over, and the matches that were kept for them alone. */
+  /** Removes finished deliveries, and the matches that nothing else refers to. */
   const sweepDeliveries = (network: string, bound: number, limit: number, now: number) => {
     const found = sweepRows.all(network, bound, ...deliveries.place(network), limit)
     const swept = deliveries.take(network, found, limit, now)
@@ -41,7 +41,7 @@ export const makePrune = (native: Native) => {
     return swept
   }
 
-  /** Trims the oldest items of one kind, up to the first that must stay. Answers how many. */
+  /** Trims the oldest feed items of one kind, up to the first that must stay. Returns their number. */
   const trimFeed = (
     { kind, oldest, trim }: (typeof feed)[number],
     network: string,
@@ -67,7 +67,7 @@ export const makePrune = (native: Native) => {
     return keep === undefined ? 0 : deleteAnchors.run(network, network, keep[0], limit).changes
   }
 
-  /** Removes hits whose window is past, as the newest hit tells the time. */
+  /** Removes hits whose window has passed, measured by the time of the newest hit. */
   const sweepHits = (network: string, bound: number, limit: number, now: number) => {
     const newest = newestHit.get(network)
     if (newest === undefined) return { over: [], atEnd: true }
@@ -77,7 +77,7 @@ export const makePrune = (native: Native) => {
     return swept
   }
 
-  /** Removes events whose deliveries have been over for as long as they are kept, and the matches that were kept for them alone. */
+  /** Removes events whose deliveries finished before `before`, and the matches that nothing else refers to. */
   const sweepEvents = (network: string, bound: number, before: number, limit: number, now: number) => {
     const found = eventRows.all(bound, before, before, network, before, ...events.place(network), limit)
     const swept = events.take(network, found, limit, now)

@@ -6,7 +6,7 @@ import type { Value } from "../native.ts"
 
 const CHUNK = 1000
 
-/** Runs a statement; answers how many rows it changed. */
+/** Returns the number of changed rows. */
 const run = async (em: EntityManager, statement: string, values: ReadonlyArray<Value>): Promise<number> => {
   const done = await em.getConnection().execute<QueryResult>(statement, [...values], "run", em.getTransactionContext())
   return done.affectedRows
@@ -27,7 +27,7 @@ const removeEvents = async (em: EntityManager, network: string): Promise<void> =
   }
 }
 
-/** Removes every row keyed by a network, in the present transaction, but for its pipeline row, which begins anew. */
+/** Removes all rows of a network in the current transaction. Its row in `pipelines` is only reset. */
 export const removeNetwork = async (em: EntityManager, network: string): Promise<void> => {
   await inChunks(
     em,
@@ -55,9 +55,9 @@ export const removeNetwork = async (em: EntityManager, network: string): Promise
 }
 
 /**
- * Lets go of what a deleted sink or monitor owes or keeps as dead letters: rows that were never attempted are cancelled,
- * the others discarded, so that an invalidation still finds what a receiver may have heard of. Retractions of a deleted
- * monitor's matches are still owed to those who heard of these. So it is with deliveries to actions that do not run.
+ * Drops the backlog and dead letters of a deleted sink or monitor. Rows that were never attempted are cancelled. The
+ * others are discarded, so that a rollback can still retract them. Pending retractions of a deleted monitor stay.
+ * Waiting and parked deliveries to actions are cancelled by the same rules.
  */
 export const releaseRows = async (
   em: EntityManager,

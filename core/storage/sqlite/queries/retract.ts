@@ -20,13 +20,11 @@ import { deliveryColumns, sql } from "./sql.ts"
 
 type SinkTuple = readonly [sink: string]
 
-/** Prepares the read of what a network takes back. */
 export const makeInvalidationRead = (native: Native): ((network: string) => Invalidation | null) => {
   const read = rows<InvalidationTuple>(native, sql.invalidation)
   return (network) => toInvalidation(read.get(network))
 }
 
-/** Prepares the steps that end matches. */
 export const makeRetract = (native: Native) => {
   const invalidation = makeInvalidationRead(native)
   const put = native.prepare(sql.putInvalidation)
@@ -46,7 +44,7 @@ export const makeRetract = (native: Native) => {
   const findCanonical = (network: NetworkRow, { primary, secondary }: Cursor, limit: number) =>
     standing.all(network.id, primary, secondary, limit)
 
-  /** Ends matches: lets go of what they owe, and owes their retractions to whoever may have heard of them. */
+  /** Retracts matches: drops their undelivered rows and adds a retraction for each sink that may have received them. */
   const end = (
     group: Group,
     network: NetworkRow,
@@ -106,7 +104,8 @@ export const makeRetract = (native: Native) => {
       const { from } = recorded
       const first = nextCursor(from)
       const start = progress.next(network, from)
-      // Members of an emission that is cut lie before the point; the others of it keep it standing until these have ended.
+      // An emission may span the invalidated cursor. Retract its earlier members first, while the later ones are still
+      // canonical.
       const members = standingMembers.all(
         network.id,
         first.primary,
@@ -127,7 +126,7 @@ export const makeRetract = (native: Native) => {
         const next = last === undefined ? start : { primary: last[1], secondary: last[2] }
         return { retracted: { ...step, done: false }, reached: { epoch: network.epoch, from, next } }
       }
-      // A late find may have been minted before the point that was reached.
+      // A late match may have been minted before the cursor that the steps have reached.
       const done = findCanonical(network, first, 1).length === 0
       if (done) retracted.run(network.id)
       return { retracted: { ...step, done }, reached: null }

@@ -8,7 +8,7 @@ import type { Native } from "../native.ts"
 import { sql } from "./sql.ts"
 import { makeInvalidationRead } from "./retract.ts"
 
-/** Prepares the last step of taking back. */
+/** Prepares the last step of a rollback. */
 export const makeFinishRollback = (native: Native) => {
   const invalidation = makeInvalidationRead(native)
   const deleteAnchorsAfter = native.prepare(sql.deleteAnchorsAfter)
@@ -26,7 +26,7 @@ export const makeFinishRollback = (native: Native) => {
     deleteAnchorsAfter.run(network.id, from.primary)
     deleteRecordsAfter.run(network.id, from.primary, from.secondary)
     lowerEffective.run(target.primary, target.secondary, network.id, target.primary, target.secondary)
-    // The steps left but what was found late since.
+    // Only hits that were found late, after the retraction steps, remain.
     cutGates(network.id, from, Number.MAX_SAFE_INTEGER)
     deleteInvalidation.run(network.id)
     return Result.succeed(result)

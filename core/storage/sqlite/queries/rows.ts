@@ -7,7 +7,7 @@ import { type RecordTuple, toRecord } from "../../tuples/record.ts"
 import { type Native, rows, type Value } from "../native.ts"
 import { deadLetterCountSql, openActionsSql, owedCountSql, sql } from "./sql.ts"
 
-/** Prepares the reads that a pipeline starts and runs from. */
+/** Prepares the reads of a network's progress, backlog and source state. */
 export const makeRowReads = (native: Native) => {
   const progress = rows<NetworkTuple>(native, sql.network)
   const owed = rows<DeliveryTuple>(native, sql.owed)
@@ -45,7 +45,7 @@ export const makeRowReads = (native: Native) => {
 
     owedSinks: (network: string): ReadonlyArray<string> => {
       const sinks: Array<string> = []
-      // One lookup a sink: the index is in the order of sinks.
+      // One lookup per sink: the index is ordered by sink.
       for (let next = nextOwedSink.get(network, ""); next !== undefined; next = nextOwedSink.get(network, next[0])) {
         sinks.push(next[0])
       }

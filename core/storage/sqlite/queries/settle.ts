@@ -4,7 +4,6 @@ import type { Group } from "../group.ts"
 import type { Native } from "../native.ts"
 import { sql } from "./sql.ts"
 
-/** Prepares the writing of outcomes and offers. */
 export const makeSettle = (native: Native) => {
   const delivered = native.prepare(sql.delivered)
   const dead = native.prepare(sql.dead)

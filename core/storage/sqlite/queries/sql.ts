@@ -2,8 +2,8 @@ import { OUTBOX_SINK } from "../../events.ts"
 import { letterKinds, type LetterParts } from "../../tuples/dead-letter.ts"
 
 /**
- * Every statement of the hot path. Each is a lookup in an index, also at millions of rows; a test asks the planner.
- * CROSS JOIN fixes the order of a join, INDEXED BY the index where the planner, which has no statistics, prefers another.
+ * The statements of the hot path. Each is an index lookup, and a test checks the plans. The planner has no statistics,
+ * so CROSS JOIN fixes the join order and INDEXED BY fixes the index.
  */
 
 const owed = `d.settled_at IS NULL AND (d.kind = 'retracted' OR m.ended = 0)`
@@ -19,15 +19,15 @@ const deadLetter = `d.seq, d.died, d.network, d.sink, m.monitor, m.id, m.life, m
 const stillUndelivered = `settled_at IS NULL
   AND (kind = 'retracted' OR NOT EXISTS (SELECT 1 FROM matches m WHERE m.pk = match_pk AND m.ended = 1))`
 
-/** That no later life of a match stands, for which the receiver would take its retraction. */
+/** The match has no canonical later life, to which the receiver would wrongly apply the retraction. */
 const noLaterLife = `NOT EXISTS (SELECT 1 FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
       AND later.secondary_pos = m.secondary_pos AND later.id = m.id AND later.life > m.life AND later.ended = 0)`
 
-/** What a retraction that died becomes when it is owed again. */
+/** Makes a dead retraction pending again. */
 const requeued = `state = 'pending', attempts = 0, reason = NULL, settled_at = NULL, died = NULL, dead_monitor = NULL, dead_kind = NULL`
 const discarded = `state = 'discarded', settled_at = ?, died = NULL, dead_monitor = NULL, dead_kind = NULL`
 
-/** Letters of each kind, in the order of dying over all of them. Parameters: for each kind those of `where` behind its filter. */
+/** A union of the dead letters of each kind. Parameters per kind: filter values, then those of `where`. */
 const lettersSql = ({ sink, monitor, kinds }: LetterParts, columns: string, joined: string, where: string): string =>
   kinds
     .map(
@@ -49,7 +49,7 @@ export const eventColumns =
   "seq, id, type, version, encoding, traceparent, depth, created_at, match_pk, match_id, life, kind, network, primary_pos, emission"
 export const actionDeliveryColumns = "event_seq, action, match_id, state, attempts, due, created_at"
 
-/** A row of the sink `actions` with what its event says. */
+/** A delivery to the outbox sink, with the fields of its event. */
 const actionRow = `d.seq, d.kind, m.monitor, m.pk, m.id, m.life, d.primary_pos, m.emission`
 
 export const sql = {
@@ -242,11 +242,14 @@ export const sql = {
     SELECT primary_pos FROM anchors WHERE network = ? AND primary_pos < ? ORDER BY primary_pos LIMIT ?)`,
 } as const
 
-/** Dead letters behind one in the order of dying. Parameters: filter and died for each kind, limit. */
+/** A page of dead letters, oldest first. Parameters: filter values and after per kind, then limit. */
 export const deadLettersSql = (parts: LetterParts): string =>
   `${lettersSql(parts, deadLetter, matchOf, "d.died > ?")} ORDER BY 2 LIMIT ?`
 
-/** How many of the next letters there are, and the place of the last. Parameters: filter, after and up to for each kind, limit. */
+/**
+ * Counts the next dead letters and returns the last `died`. Parameters: filter values, after and upTo per kind, then
+ * limit.
+ */
 export const lettersBetweenSql = (parts: LetterParts): string =>
   `SELECT count(*), coalesce(max(died), 0)
     FROM (${lettersSql(parts, "d.died AS died", "", "d.died > ? AND d.died <= ?")} ORDER BY 1 LIMIT ?)`
@@ -257,20 +260,20 @@ interface CountedBy {
   readonly monitor: boolean
 }
 
-/** How many dead letters there are, as the triggers count them: any of network, sink and monitor, in this order. */
+/** Reads the dead-letter counts that the triggers maintain. Optional parameters, in order: network, sink, monitor. */
 export const deadLetterCountSql = (by: CountedBy, kinds = letterKinds): string => {
   const where = (["network", "sink", "monitor"] as const).filter((name) => by[name]).map((name) => ` AND ${name} = ?`)
   return `SELECT coalesce(sum(letters), 0) FROM dead_letter_counts
     WHERE kind IN (${kinds.map((kind) => `'${kind}'`).join(", ")})${where.join("")}`
 }
 
-/** How many rows are owed, by any of network, sink and monitor, in this order of parameters. */
+/** Counts undelivered rows. Optional parameters, in order: network, sink, monitor. */
 export const owedCountSql = (by: CountedBy): string =>
   `SELECT count(*) FROM pipelines p CROSS JOIN deliveries d INDEXED BY deliveries_owed ${matchOf}
     WHERE d.network = p.network${by.network ? " AND p.network = ?" : ""}${by.sink ? " AND d.sink = ?" : ""}
     AND ${owed}${by.monitor ? " AND m.monitor = ?" : ""}`
 
-/** How many deliveries of matches to actions are not over, by network or the type of their event, in this order of parameters. */
+/** Counts unfinished deliveries of matches to actions. Optional parameters, in order: network, event type. */
 export const openActionsSql = (by: { readonly network: boolean; readonly type: boolean }): string =>
   `SELECT count(*) FROM blockwatcher_action_deliveries d INDEXED BY blockwatcher_action_deliveries_due
     CROSS JOIN blockwatcher_events e ON e.seq = d.event_seq
