@@ -62,9 +62,9 @@ export const makeCommands = (
     const found = yield* find(id)
     const { row } = found
     if (isResolvable(row)) {
-      return yield* refuse(id, `${row.reason}. It is not simply run again: resolve it, or cancel it`)
+      return yield* refuse(id, `${row.reason}. It cannot be retried: resolve it, or cancel it`)
     }
-    const refused = (state: string) => refuse(id, `it is ${state}; what runs or has succeeded is not retried`)
+    const refused = (state: string) => refuse(id, `it is ${state}; a running or succeeded delivery cannot be retried`)
     if (!isRetryable(row)) return yield* refused(row.state)
     return (yield* decide(found, "retry a delivery", startAgain, RETRYABLE)) ?? (yield* refused("running"))
   })
@@ -73,7 +73,7 @@ export const makeCommands = (
     const found = yield* find(id)
     // It may have begun to run since it was read.
     const state = isCancellable(found.row) ? "running" : found.row.state
-    const reason = `it is ${state}; only what waits, is failed or parked can be cancelled`
+    const reason = `it is ${state}; only a waiting, failed or parked delivery can be cancelled`
     return (yield* decide(found, "cancel a delivery", cancelDelivery, CANCELLABLE)) ?? (yield* refuse(id, reason))
   })
 
@@ -83,7 +83,10 @@ export const makeCommands = (
   const resultOf = Effect.fnUntraced(function* (id: string, action: string, name: string, result: unknown) {
     const operation = operationsOf(action).find((one) => one.name === name)
     if (operation === undefined) {
-      return yield* refuse(id, `this program's action ${action} declares no operation ${name}, which the result is of`)
+      return yield* refuse(
+        id,
+        `this program's action ${action} declares no operation ${name}, so the result cannot be checked`,
+      )
     }
     const read = Schema.decodeUnknownResult(Schema.toCodecJson(operation.output))(result, { errors: "all" })
     if (Result.isSuccess(read)) return JSON.stringify(result) ?? null
@@ -100,7 +103,7 @@ export const makeCommands = (
       )
     }
     const key = deliveryKey(store.name, row)
-    const { calls } = yield* written.read("read what is recorded", (session) => readRecords(session, [key]))
+    const { calls } = yield* written.read("read delivery records", (session) => readRecords(session, [key]))
     const recorded = calls.get(key) ?? []
     const call = recorded.find(({ state }) => state === "intent")
     if (call === undefined) {
@@ -108,16 +111,19 @@ export const makeCommands = (
       const safe = operationsOf(row.action).filter(({ repeat }) => repeat === "safe")
       const done = recorded.some(({ operation }) => !safe.some(({ name }) => name === operation))
       if (done !== outcome.done) {
-        return yield* refuse(id, `it was resolved as ${done ? "done" : "not done"} before; say so again, or cancel it`)
+        return yield* refuse(
+          id,
+          `it was resolved as ${done ? "done" : "not done"} before; resolve it the same way, or cancel it`,
+        )
       }
     } else {
       const result = outcome.done ? yield* resultOf(id, row.action, call.operation, outcome.result) : null
       const first = yield* written.write("resolve a call", (session) =>
         outcome.done ? setResult(session, key, call.place, result) : forgetIntent(session, key).then((n) => n > 0),
       )
-      if (!first) return yield* refuse(id, "someone else has resolved it meanwhile; look at it again")
+      if (!first) return yield* refuse(id, "someone else has resolved it meanwhile; check its state")
     }
-    return (yield* decide(found, "go on with a delivery", startAgain, ["parked"])) ?? (yield* get(id))
+    return (yield* decide(found, "resume a delivery", startAgain, ["parked"])) ?? (yield* get(id))
   })
 
   return { ...queries, ...makeBulkCommands(parts, changes, wake), retry, resolve, cancel }

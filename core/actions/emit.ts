@@ -45,11 +45,11 @@ export const makeEmit = (written: Store, registry: Registry, wake: Effect.Effect
       return event.id
     }
     if (em.getDriver() !== written.orm.em.getDriver()) {
-      const reason = `its em is of another database than the event store ${written.name}; leave em out, or use one of the store's`
+      const reason = `its em belongs to another database than the event store ${written.name}; omit em, or use the store's`
       return yield* new EmitRefused({ type: type.name, reason })
     }
     if (!em.isInTransaction()) {
-      const reason = "its em is in no transaction; emit within em.transactional, or leave em out"
+      const reason = "its em is not in a transaction; emit within em.transactional, or omit em"
       return yield* new EmitRefused({ type: type.name, reason })
     }
     yield* Effect.tryPromise({

@@ -24,7 +24,7 @@ export class ActionNotFound extends Schema.TaggedError<ActionNotFound>()("Action
 /** The `after` cursor does not belong to this list. */
 export class InvalidCursor extends Schema.TaggedError<InvalidCursor>()("InvalidCursor", { after: Schema.String }) {
   override get message() {
-    return `"${this.after}" is no cursor of these deliveries: pass the cursor of one of them, or null to begin with the oldest`
+    return `"${this.after}" is not a cursor of these deliveries: pass the cursor of one of them, or null to begin with the oldest`
   }
 }
 

@@ -31,9 +31,10 @@ export const EventType = {
   }): EventType<Name, A> => {
     const { name, version } = definition
     const problems = [...nameProblems(name)]
-    if (OF_MATCHES.has(name)) problems.push({ path: "name", message: `"${name}" is what monitors' events are called` })
+    if (OF_MATCHES.has(name))
+      problems.push({ path: "name", message: `"${name}" is reserved for the events of monitors` })
     if (!Number.isSafeInteger(version) || version < 1) {
-      problems.push({ path: "version", message: `must be an integer from 1 on, not ${version}` })
+      problems.push({ path: "version", message: `must be a positive integer, not ${version}` })
     }
     refuseInvalid(`event type "${name}"`, problems)
     return { kind: "event", ...definition }

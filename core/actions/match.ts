@@ -50,7 +50,7 @@ export const Match = {
     const problems = []
     if (monitor === "") problems.push({ path: "monitor", message: "must be the id of a monitor, not empty" })
     if (!Number.isSafeInteger(version) || version < 1) {
-      problems.push({ path: "version", message: `must be an integer from 1 on, not ${version}` })
+      problems.push({ path: "version", message: `must be a positive integer, not ${version}` })
     }
     refuseInvalid(`the subscription to matches of "${monitor}"`, problems)
     return { kind: "match", monitor, version, schema }

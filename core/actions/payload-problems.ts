@@ -23,7 +23,7 @@ export const payloadProblems = (issue: SchemaIssue.Issue, path: ReadonlyArray<st
     case "MissingKey":
       return [at(path, "is missing")]
     case "UnexpectedKey":
-      return [at(path, "is no field of the schema")]
+      return [at(path, "is not a field of the schema")]
     case "Forbidden":
       return [at(path, "cannot be checked")]
   }

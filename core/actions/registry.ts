@@ -37,7 +37,7 @@ export const makeRegistry = Effect.fnUntraced(function* (
       what: "the set of actions",
       problems: twice.map((name) => ({
         path: name,
-        message: "is the name of two actions; deliveries are told apart by it",
+        message: "is the name of two actions; each action needs a unique name",
       })),
     })
   }

@@ -28,7 +28,7 @@ export const actionsPlugin: SinkPlugin = SinkPlugin.make({
   config: Schema.Struct({}),
   make: () =>
     Effect.succeed({
-      deliver: () => Effect.die(new Error("a row of the sink actions came to a worker")),
+      deliver: () => Effect.die(new Error("a delivery to the built-in sink reached a worker")),
       timeoutMs: 1,
     }),
 })
@@ -47,7 +47,7 @@ const isDefault = ({ maxAttempts, initialBackoffMs, maxBackoffMs }: SinkDefiniti
   initialBackoffMs === defaultRetry.initialBackoffMs &&
   maxBackoffMs === defaultRetry.maxBackoffMs
 
-const ownPolicies = `is not for the sink "${OUTBOX_SINK}": what it gets is stored with the match and waits for nobody; leave it out`
+const ownPolicies = `does not apply to the sink "${OUTBOX_SINK}", whose deliveries commit with the match; remove it`
 
 /** Validates a sink definition that uses the built-in sink's id or module. */
 export const actionsProblems = (
@@ -56,18 +56,18 @@ export const actionsProblems = (
 ): ReadonlyArray<Problem> => {
   if (!hasActions(plugins)) return []
   if (id === OUTBOX_SINK && module !== undefined && module !== OUTBOX_SINK) {
-    const message = `the sink "${OUTBOX_SINK}" is that of the program's actions; give this one another id`
+    const message = `the sink "${OUTBOX_SINK}" is reserved for the program's actions; give this one another id`
     return [{ path: "id", message }]
   }
   if (module !== OUTBOX_SINK) return []
   const problems: Array<Problem> = []
   if (id !== undefined && id !== OUTBOX_SINK) {
-    const message = `the module "${OUTBOX_SINK}" has one sink, which is there already; name "${OUTBOX_SINK}" in the monitor's sinks`
+    const message = `the module "${OUTBOX_SINK}" has only the built-in sink; list "${OUTBOX_SINK}" in the monitor's sinks`
     problems.push({ path: "module", message })
   }
   const refuse = (path: string, message = ownPolicies) => problems.push({ path, message })
   if (retry !== undefined && !isDefault(retry)) {
-    refuse("retry", `${ownPolicies}, and give each action a retry policy of its own where it is made`)
+    refuse("retry", `${ownPolicies}, and set each action's retry policy in Action.make`)
   }
   if (throttle != null) refuse("throttle")
   if (aggregate != null) refuse("aggregate")
@@ -82,16 +82,16 @@ export const idConflicts = (stored: SinkDefinition | undefined): ReadonlyArray<P
   if (module === undefined || module === OUTBOX_SINK) return []
   const message =
     `a sink of the module "${module}" is stored as "${OUTBOX_SINK}", which is the id of the built-in sink; start without ` +
-    `actions, put that sink under another id, name it so in its monitors, and delete "${OUTBOX_SINK}"`
+    `actions, put that sink under another id, update its monitors, and delete "${OUTBOX_SINK}"`
   return [{ path: "", message }]
 }
 
 /** The reasons for refusing to pause or delete the built-in sink. */
 export const unpausable =
-  `sink "${OUTBOX_SINK}" cannot be paused: what it gets is stored with the match, and its actions run on from there; ` +
-  `let the networks rest with pauseNetwork, or take it out of the sinks of their monitors`
+  `sink "${OUTBOX_SINK}" cannot be paused: its deliveries commit with the match; ` +
+  `pause the networks with pauseNetwork, or remove it from the sinks of their monitors`
 
-export const undeletable = `sink "${OUTBOX_SINK}" is that of the program's actions and is there for as long as the program has any`
+export const undeletable = `sink "${OUTBOX_SINK}" is built in and cannot be deleted while the program has actions`
 
 /** Warns about subscriptions to a monitor that does not exist or does not list the built-in sink. */
 export const warnOfUnreachableActions = (

@@ -22,7 +22,7 @@ export class NotOwner extends Schema.TaggedError<NotOwner>()("NotOwner", {
   holder: Schema.optionalKey(Schema.String),
 }) {
   override get message() {
-    return `network ${this.network} is run by ${this.holder ?? "another process"}, not by this one; ask that one`
+    return `network ${this.network} is run by ${this.holder ?? "another process"}, not by this one; send the request to that process`
   }
 }
 

@@ -47,7 +47,7 @@ const decode = <D>(
 const parse = (definition: string): Result.Result<unknown, ReadonlyArray<Problem>> =>
   Result.try({
     try: () => JSON.parse(definition),
-    catch: (error) => [{ path: "", message: `is no JSON: ${error instanceof Error ? error.message : String(error)}` }],
+    catch: (error) => [{ path: "", message: `is not JSON: ${error instanceof Error ? error.message : String(error)}` }],
   })
 
 /** Rows that were edited by hand, or come from a backup of another version. */

@@ -70,6 +70,6 @@ export class RetractProgress {
 export const retractionIncomplete = (network: string): StorageError =>
   new StorageError({
     operation: "rewind",
-    reason: `matches of network ${network} are still standing that its invalidation takes back`,
+    reason: `network ${network} still has matches to retract; call retract until it is done`,
     retryable: false,
   })

@@ -146,7 +146,7 @@ describe("deliveries to actions", () => {
       })
       assert.deepInclude(unknown, { state: "PARKED", code: "outcome_unknown" })
       assert.deepEqual([unknown.retryable, unknown.resolvable, unknown.cancellable], [false, true, true])
-      assert.match(unknown.reason, /^call bank\.pay was sent, and it is not known what came of it/)
+      assert.match(unknown.reason, /^call bank\.pay was sent, and its outcome is unknown/)
       assert.deepInclude(unknown.calls[0], { place: 0, operation: "bank.pay", state: "INTENT" })
       assert.match(unknown.calls[0].key, /^[0-9a-f]{64}$/)
       assert.notInclude(JSON.stringify(data), "secret of the order")

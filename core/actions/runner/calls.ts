@@ -26,7 +26,7 @@ const isTransient = ({ failure }: StoreFailed): boolean => failure !== "refused"
 const unknownOutcome = (operation: string): Verdict => ({
   kind: "park",
   code: "outcome_unknown",
-  reason: `call ${operation} was sent, and it is not known what came of it; look at the provider, then resolve it as done or not done`,
+  reason: `call ${operation} was sent, and its outcome is unknown; check with the provider, then resolve it as done or not done`,
   reader: null,
 })
 
@@ -80,7 +80,7 @@ export const makeCalls = (
       return stop(diverged(`call ${call.place} was ${call.operation} before, and is ${name} in this run`))
     }
     if (call.argumentsHash !== hash) {
-      return stop(diverged(`call ${call.place} to ${name} has other arguments than it had before`))
+      return stop(diverged(`call ${call.place} to ${name} has different arguments than before`))
     }
     const read = Schema.decodeUnknownResult(Schema.toCodecJson(operation.output))(JSON.parse(call.result ?? "null"))
     return Result.isSuccess(read)

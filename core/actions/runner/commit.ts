@@ -97,5 +97,5 @@ export const commitRun = Effect.fnUntraced(function* (
 /** Releases a delivery as if it had never been claimed. */
 export const release = Effect.fnUntraced(function* (job: Job): Effect.fn.Return<void, StoreFailed> {
   const now = yield* Clock.currentTimeMillis
-  yield* settleDelivery(job, "give a delivery back", (session) => giveBack(session, job.held, now))
+  yield* settleDelivery(job, "release a delivery", (session) => giveBack(session, job.held, now))
 })

@@ -54,7 +54,7 @@ export const processJob = (job: Job, running: InRunner): Effect.Effect<void> =>
       Effect.tap((outcome) => Effect.sync(() => running.metrics.ended(job.claimed.action, outcome))),
       Effect.catchCause((cause) =>
         Effect.logError(
-          `delivery ${shownId(job.store.name, job.held.pk)} to action ${job.claimed.action} is left to its lease`,
+          `delivery ${shownId(job.store.name, job.held.pk)} to action ${job.claimed.action} could not be settled; it is retried when its lease expires`,
           cause,
         ),
       ),
@@ -104,7 +104,12 @@ const runUntilOver = Effect.fnUntraced(function* (
     if ("over" in result) return result.over
     running.metrics.ended(action.name, "conflict")
     if (reruns === RERUNS) {
-      return yield* endRetried(job, action, running, `it met other changes ${RERUNS} times: ${result.again}`)
+      return yield* endRetried(
+        job,
+        action,
+        running,
+        `it conflicted with other changes ${RERUNS} times: ${result.again}`,
+      )
     }
     const random = yield* Random.next
     const pause = yield* Effect.exit(restore(Effect.sleep(backoffMs(RERUN_MS, reruns + 1, random, null))))
@@ -177,7 +182,7 @@ const notCommitted = Effect.fnUntraced(function* (
 const refreshed = Effect.fnUntraced(function* (job: Job, action: Action, { written }: Running) {
   const until = (yield* Clock.currentTimeMillis) + action.timeoutMs + LEASE_MARGIN_MS
   yield* job.store.write("extend a lease", (session) => extend(session, job.held, until))
-  const { handled, calls } = yield* written.read("read what is recorded", (session) =>
+  const { handled, calls } = yield* written.read("read delivery records", (session) =>
     readRecords(session, [job.run.key]),
   )
   return { ...job, handled: handled.has(job.run.key), calls: calls.get(job.run.key) ?? [] }
@@ -194,7 +199,8 @@ const failedRun = Effect.fnUntraced(function* (
   running: Running,
   cause: Cause.Cause<unknown>,
 ) {
-  if (Cause.hasDies(cause)) yield* Effect.logError(`action ${action.name} broke; it counts as a failed attempt`, cause)
+  if (Cause.hasDies(cause))
+    yield* Effect.logError(`action ${action.name} failed unexpectedly; it counts as a failed attempt`, cause)
   return { over: yield* endRetried(job, action, running, reasonOf(cause)) }
 })
 

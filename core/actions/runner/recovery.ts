@@ -11,7 +11,7 @@ import { readUnreadable, tryAgain } from "../store/unreadable.ts"
 export const releaseAbandoned = Effect.fnUntraced(function* (store: Store): Effect.fn.Return<boolean, StoreFailed> {
   const now = yield* Clock.currentTimeMillis
   const gone = (yield* store.read("read holders", holders)).filter(isGone)
-  const given = yield* store.write("give deliveries back", async (session) => {
+  const given = yield* store.write("release deliveries", async (session) => {
     const expired = await releaseExpired(session, now)
     return gone.length === 0 ? expired : expired + (await releaseHeldBy(session, gone, now))
   })

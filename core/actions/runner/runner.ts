@@ -133,7 +133,7 @@ export const startRunner = Effect.fnUntraced(function* (
   const measureBacklog = Effect.gen(function* () {
     const now = yield* Clock.currentTimeMillis
     const all = yield* Effect.forEach(stores, (store) =>
-      store.read("read what waits", (session) => readBacklog(session)),
+      store.read("read the backlog", (session) => readBacklog(session)),
     )
     const since = Math.min(...all.map(({ oldest }) => oldest ?? now))
     const waiting = all.reduce((sum, { waiting: own }) => sum + own, 0)
@@ -144,7 +144,7 @@ export const startRunner = Effect.fnUntraced(function* (
     Effect.all(
       [
         persistently("run actions")(work),
-        persistently("give deliveries of ended runners back")(
+        persistently("release the deliveries of stopped runners")(
           Effect.andThen(forAll(releaseAbandoned), Effect.sleep(RECOVERY_EVERY)),
         ),
         persistently("try unreadable payloads again")(
@@ -155,9 +155,9 @@ export const startRunner = Effect.fnUntraced(function* (
         ),
         ...stores.map((store) => {
           const sweep = makeSweep(store, written, options.retentionMs)
-          return persistently("remove events that are over")(Effect.andThen(sweep, Effect.sleep(SWEEP_EVERY)))
+          return persistently("remove expired events")(Effect.andThen(sweep, Effect.sleep(SWEEP_EVERY)))
         }),
-        persistently("look at what waits for actions")(Effect.andThen(measureBacklog, Effect.sleep(BACKLOG_EVERY))),
+        persistently("measure the backlog of actions")(Effect.andThen(measureBacklog, Effect.sleep(BACKLOG_EVERY))),
       ],
       { concurrency: "unbounded", discard: true },
     ),

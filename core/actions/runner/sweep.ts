@@ -18,12 +18,12 @@ export const makeSweep = (store: Store, written: Store, retentionMs: number): Ef
     if (over.length === 0) return Effect.void
     const keys = over.map((one) => deliveryKey(store.name, one))
     const subjects = over.map(({ matchId }, i) => matchId ?? keys[i]!)
-    return written.write("forget what is over", (session) => forget(session, keys, subjects))
+    return written.write("remove delivery records", (session) => forget(session, keys, subjects))
   }
 
   const forgetSucceeded: Effect.Effect<void, StoreFailed> = Effect.gen(function* () {
     const before = (yield* Clock.currentTimeMillis) - retentionMs / 2
-    const { over, last, more } = yield* store.read("read what is over", (session) =>
+    const { over, last, more } = yield* store.read("read succeeded deliveries", (session) =>
       readSucceeded(session, seen, before, STEP),
     )
     yield* forgetRecords(over)

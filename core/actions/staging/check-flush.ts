@@ -101,7 +101,7 @@ const fillIn = (created: ReadonlyArray<ChangeSet>, em: EntityManager, uow: UnitO
 const checkTenant = ({ meta, entity }: ChangeSet, limit: TenantLimit): void => {
   const own = tenantOf(entity, limit)
   if (own === undefined || own === limit.tenant) return
-  const reason = "it was to be written as another tenant's"
+  const reason = "the action tried to write it for another tenant"
   throw new TenantViolation({ entity: meta.className, tenant: limit.tenant, reason })
 }
 
@@ -156,9 +156,9 @@ class Kinds {
       if ((await reader.count(meta.class, own, { filters: false })) === keys.size) continue
       // A missing entity was deleted concurrently, so the run is repeated.
       if ((await reader.count(meta.class, all, { filters: false })) < keys.size) {
-        throw new OptimisticLockError(`an entity ${meta.className} that was read is there no more`)
+        throw new OptimisticLockError(`an entity ${meta.className} was deleted after it was read`)
       }
-      const reason = "one of another tenant was to be changed, removed or referred to"
+      const reason = "the action tried to change, remove or refer to an entity of another tenant"
       throw new TenantViolation({ entity: meta.className, tenant: limit.tenant, reason })
     }
   }

@@ -16,6 +16,6 @@ export class TenantViolation extends Schema.TaggedError<TenantViolation>()("Tena
   reason: Schema.String,
 }) {
   override get message() {
-    return `entity ${this.entity}: ${this.reason}; this action runs for tenant "${this.tenant}" and may use only what is its own`
+    return `entity ${this.entity}: ${this.reason}; this action runs for tenant "${this.tenant}" and may use only that tenant's entities`
   }
 }

@@ -16,14 +16,14 @@ export interface Staging {
   readonly flush: (session: Session) => Promise<boolean>
 }
 
-const AT_THE_END = "what an action persists, changes or removes is written by itself when it has succeeded"
+const AT_THE_END = "an action's changes are written automatically when it succeeds"
 
 /** The EntityManager methods that an action must not call, with the error message for each. */
 const refused: Readonly<Record<string, string>> = {
   ...Object.fromEntries(
     ["flush", "transactional", "begin", "commit", "rollback", "setTransactionContext"].map((name) => [
       name,
-      `${AT_THE_END}, in one transaction that is open only then: leave em.${name} out`,
+      `${AT_THE_END}, in one transaction: leave em.${name} out`,
     ]),
   ),
   ...Object.fromEntries(
@@ -34,12 +34,12 @@ const refused: Readonly<Record<string, string>> = {
   ...Object.fromEntries(
     ["execute", "createQueryBuilder", "qb", "getKysely", "getConnection", "getDriver"].map((name) => [
       name,
-      `em.${name} reaches past what an action may see and past its last transaction: use em.find, em.count and the like`,
+      `em.${name} bypasses the action's tenant filter and its transaction: use em.find, em.count and the like`,
     ]),
   ),
 }
 
-const OF_A_FORK = "a fork is for reading, what is changed in it is not written: use the EntityManager of the action"
+const OF_A_FORK = "a fork is for reading, and its changes are not written: use the EntityManager of the action"
 
 const refuseFork = (): never => {
   throw new StagingRefused({ reason: OF_A_FORK })

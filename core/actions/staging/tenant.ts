@@ -27,7 +27,7 @@ export const checkLoaded = (meta: EntityMetadata<any>, entity: AnyEntity, limit:
     throw new TenantViolation({
       entity: meta.className,
       tenant: limit.tenant,
-      reason: "one of another tenant was read",
+      reason: "an entity of another tenant was read",
     })
   }
 }

@@ -60,7 +60,7 @@ export const createEventTables = Effect.fnUntraced(function* (
     return yield* new EventStoreUnusable({
       store,
       reason: `its MikroORM has the driver ${driver}`,
-      advice: "Use that of @mikro-orm/sqlite or of @mikro-orm/postgresql.",
+      advice: "Use the driver of @mikro-orm/sqlite or @mikro-orm/postgresql.",
     })
   }
   yield* Effect.tryPromise({

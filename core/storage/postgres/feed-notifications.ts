@@ -85,7 +85,9 @@ export const makeFeedNotifications = Effect.fn("Storage.growth")(function* ({
     return yield* Effect.raceFirst(lost, Effect.forever(send(session)))
   }).pipe(
     Effect.scoped,
-    Effect.tapError(({ reason }) => Effect.logDebug(`what the feed hears from the database is interrupted: ${reason}`)),
+    Effect.tapError(({ reason }) =>
+      Effect.logDebug(`feed notifications from the database were interrupted: ${reason}`),
+    ),
     Effect.retry(Schedule.spaced("1 second")),
     Effect.forkScoped,
   )

@@ -22,12 +22,14 @@ type OnConnect = (client: NativeClient) => void
 const MIGRATING = 7_042_651_931
 
 const advise = (code: string): string => {
-  if (code.startsWith("28")) return "Check the user and the password, and that the server lets this user in from here."
+  if (code.startsWith("28"))
+    return "Check the user and the password, and that the server accepts this user from this host."
   if (code === "3D000") return "Create the database (CREATE DATABASE …), or name another one."
   if (code === "42501") return "Let this user create tables in the database (GRANT CREATE ON SCHEMA public TO …)."
-  if (code === "53300") return "The server has no connection left: raise its max_connections, or stop what holds them."
+  if (code === "53300")
+    return "The server has no connection left: raise its max_connections, or close other connections."
   if (code === "53100") return "The server's disk is full: make room on it."
-  if (code === "25006") return "The server only reads, such as a standby does: name the primary server."
+  if (code === "25006") return "The server is read-only, for example a standby: use the primary server."
   if (code === "57P03") return "The server is starting or shutting down: try again in a moment."
   return "Check that the server runs at this address and can be reached from here."
 }

@@ -16,7 +16,7 @@ export interface Opened {
 
 const advise = (code: string): string => {
   if (code.startsWith("SQLITE_NOTADB") || code.startsWith("SQLITE_CORRUPT")) {
-    return "The file is no SQLite database or is damaged: name another file, or restore a backup."
+    return "The file is not an SQLite database or is damaged: name another file, or restore a backup."
   }
   if (code.startsWith("SQLITE_READONLY")) {
     return "Make the file and its folder writable for this user, or name another file."

@@ -54,11 +54,11 @@ describe("a definition that is not valid", () => {
   it("is refused with all that is wrong", () => {
     assert.deepStrictEqual(
       refused(() => EventType.make({ name: "retracted", version: 0, schema: Schema.String })),
-      [`name: "retracted" is what monitors' events are called`, "version: must be an integer from 1 on, not 0"],
+      [`name: "retracted" is reserved for the events of monitors`, "version: must be a positive integer, not 0"],
     )
     assert.deepStrictEqual(
       refused(() => Match.of("", Schema.String, { version: 1.5 })),
-      ["monitor: must be the id of a monitor, not empty", "version: must be an integer from 1 on, not 1.5"],
+      ["monitor: must be the id of a monitor, not empty", "version: must be a positive integer, not 1.5"],
     )
     assert.lengthOf(
       refused(() => operation("with spaces", "sometimes" as Repeat)),
@@ -86,7 +86,7 @@ describe("a definition that is not valid", () => {
       const options = { storage: layerSqlite({ path: ":memory:" }), actions: twice }
       const error = yield* Effect.flip(Layer.build(Blockwatcher.layer(options)))
       assert.instanceOf(error, DefinitionInvalid)
-      assert.include(error.message, "acts: is the name of two actions; deliveries are told apart by it")
+      assert.include(error.message, "acts: is the name of two actions; each action needs a unique name")
     }),
   )
 })

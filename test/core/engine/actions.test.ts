@@ -240,10 +240,7 @@ describe("the sink of a program's actions", () => {
       assert.deepStrictEqual(yield* put({ module: "log" }), ["id", "module"])
       const paused = yield* Effect.flip(resources.pauseSink("actions"))
       assert.include(paused.message, "pauseNetwork")
-      assert.include(
-        (yield* Effect.flip(resources.deleteSink("actions"))).message,
-        "for as long as the program has any",
-      )
+      assert.include((yield* Effect.flip(resources.deleteSink("actions"))).message, "while the program has actions")
       assert.deepInclude(yield* resources.putSink({ id: "actions", module: "actions", config: {} }), {
         state: "RUNNING",
       })

@@ -207,7 +207,7 @@ export const many = (test: Test): void => {
       yield* sql("delete from blockwatcher_provider_calls")
       assert.include(
         (yield* Effect.flip(actions.resolve(id, { done: true, result: { number: 7 } }))).message,
-        "it was resolved as not done before; say so again, or cancel it",
+        "it was resolved as not done before; resolve it the same way, or cancel it",
       )
       assert.lengthOf(sent, 1)
       yield* actions.resolve(id, { done: false })

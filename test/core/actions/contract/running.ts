@@ -337,7 +337,7 @@ export const running = (test: Test): void => {
       yield* until("succeeded", "hear")
       assert.deepStrictEqual(heard, ["committed"])
       const outside = yield* Effect.flip(actions.emit(Noted, { text: "x" }, { em: orm.em.fork() }))
-      assert.include(outside.message, "its em is in no transaction")
+      assert.include(outside.message, "its em is not in a transaction")
       const invalid = yield* Effect.flip(actions.emit(Noted, { text: 1 } as never))
       assert.strictEqual(
         invalid.message,

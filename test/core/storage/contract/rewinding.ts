@@ -114,7 +114,7 @@ export const rewinding = (test: Test): void => {
       const error = yield* Effect.flip(storage.rewind(owner, 1000))
       assert.instanceOf(error, StorageError)
       assert.deepInclude(error, { operation: "rewind", retryable: false })
-      assert.include(error.message, "standing")
+      assert.include(error.message, "still has matches to retract")
       assert.deepStrictEqual(yield* storage.pipeline("net"), before)
       assert.deepStrictEqual(yield* storage.invalidation("net"), { ...reorg(5), retracted: false })
       yield* retractAll(owner)

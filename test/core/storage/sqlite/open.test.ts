@@ -172,7 +172,7 @@ describe("opening a database", () => {
       const error = yield* Effect.flip(use(path, (storage) => storage.claim("net", lease())))
       assert.instanceOf(error, DatabaseUnusable)
       assert.include(error.message, path)
-      assert.include(error.message, "no SQLite database or is damaged")
+      assert.include(error.message, "not an SQLite database or is damaged")
     }),
   )
 
