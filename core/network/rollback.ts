@@ -4,7 +4,7 @@ import type { DeliveryServices } from "../delivery/services.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import { type Cursor, formatCursor } from "../model/cursor.ts"
 import { inSpan } from "../plugin/tracing.ts"
-import { type Invalidation, type NewInvalidation, type Rewound, Storage } from "../storage/storage.ts"
+import { type Invalidation, type NewInvalidation, type RolledBack, Storage } from "../storage/storage.ts"
 import { makeRetractions, type RetractionTask } from "./send-retractions.ts"
 
 /** Matches retracted per transaction, which keeps it to about 5 ms. */
@@ -75,7 +75,11 @@ export const makeRollback = Effect.fnUntraced(function* (
   }
 })
 
-const report = Effect.fnUntraced(function* ({ from }: Invalidation, { gap, moved, to }: Rewound, journalDepth: number) {
+const report = Effect.fnUntraced(function* (
+  { from }: Invalidation,
+  { gap, moved, to }: RolledBack,
+  journalDepth: number,
+) {
   if (gap !== null) {
     yield* Effect.logError(
       `journal gap: rolled back to ${formatCursor(from)}, but the journal keeps only ${journalDepth} blocks before ` +

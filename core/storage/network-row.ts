@@ -1,7 +1,7 @@
 import { Result } from "effect"
 import { type Cursor, isAfter } from "../model/cursor.ts"
 import { Held } from "./error.ts"
-import type { History, Lease, Owner, Pipeline, Rewound } from "./storage.ts"
+import type { History, Lease, Owner, NetworkProgress, RolledBack } from "./storage.ts"
 
 /** A network's row in `pipelines`, with the rules for claims, progress and rollbacks that both databases share. */
 export class NetworkRow {
@@ -94,7 +94,7 @@ export class NetworkRow {
   }
 
   /** Null for a deleted network. */
-  get progress(): Pipeline | null {
+  get progress(): NetworkProgress | null {
     if (this.deleted) return null
     const { id: network, minted, checkpoint, checkpointAt, feedPosition, start, paused } = this
     return { network, minted, checkpoint, checkpointAt, feedPosition, start, paused }
@@ -210,7 +210,7 @@ export class NetworkRow {
   }
 
   /** Moves the cursors back to `from`, but not before the start. */
-  finishRollback(from: Cursor, journalDepth: number, now: number): Rewound & { readonly target: Cursor } {
+  finishRollback(from: Cursor, journalDepth: number, now: number): RolledBack & { readonly target: Cursor } {
     const floor = this.#journalFrom(journalDepth)
     const gap = from.primary < floor ? this.highPrimary : null
     if (gap !== null) this.prunedPrimary = Math.max(this.prunedPrimary ?? floor, floor)

@@ -20,7 +20,7 @@ export interface Owner {
   readonly epoch: number
 }
 
-export interface Pipeline {
+export interface NetworkProgress {
   readonly network: string
   /** The cursor of the last stored batch. Null until the start is resolved. */
   readonly minted: Cursor | null
@@ -71,7 +71,7 @@ export interface NetworkOperations {
   readonly renew: (owner: Owner, ms: number) => Write<void>
   /** Releases the lease, so that another process can claim the network at once. */
   readonly release: (owner: Owner) => Write<void>
-  readonly pipeline: (network: string) => Read<Pipeline | null>
+  readonly pipeline: (network: string) => Read<NetworkProgress | null>
   /** Stores the resolved start as the first `minted` and checkpoint, unless there is one. */
   readonly begin: (owner: Owner, start: Cursor) => Write<void>
   /** Moves start, `minted` and checkpoint. Changes nothing if a network that has advanced would have to move. */

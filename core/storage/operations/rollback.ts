@@ -29,7 +29,7 @@ export interface Retracted {
 }
 
 /** The result of a rollback. */
-export interface Rewound {
+export interface RolledBack {
   /** Where the network resumes. */
   readonly to: Cursor | null
   /** Whether the checkpoint moved. False if it was already at or before `from`. */
@@ -69,5 +69,5 @@ export interface RollbackOperations {
    * anchors and records after it, rolls back gate hits that were stored since step 2, and deletes the invalidation.
    * @param journalDepth how many primaries before the checkpoint rows are kept
    */
-  readonly rewind: (owner: Owner, journalDepth: number) => Write<Rewound>
+  readonly rewind: (owner: Owner, journalDepth: number) => Write<RolledBack>
 }

@@ -3,7 +3,7 @@ import type { Cursor } from "../../../core/model/cursor.ts"
 import { encodePayload } from "../../../core/model/sink-event.ts"
 import { StorageError } from "../../../core/storage/error.ts"
 import type { FeedState, StoredFeedItem } from "../../../core/storage/feed-item.ts"
-import { type Pipeline, Storage } from "../../../core/storage/storage.ts"
+import { type NetworkProgress, Storage } from "../../../core/storage/storage.ts"
 import type { Written } from "./feed-follow.ts"
 
 type Kind = "match" | "retracted"
@@ -94,7 +94,7 @@ export class FeedTable implements Written {
           }))
       }),
     pipeline: (network) =>
-      this.#read((): Pipeline | null => {
+      this.#read((): NetworkProgress | null => {
         const position = this.newest.get(network)
         if (position === undefined) return null
         const checkpoint = this.checkpoints.get(network)

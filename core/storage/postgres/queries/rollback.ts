@@ -1,7 +1,7 @@
 import { Effect, Exit } from "effect"
 import { retractionIncomplete } from "../../retracting.ts"
 import type { StorageError } from "../../error.ts"
-import type { Rewound } from "../../storage.ts"
+import type { RolledBack } from "../../storage.ts"
 import type { QueryFailed } from "../error.ts"
 import { cutGates } from "./cut-gates.ts"
 import type { Group } from "../group.ts"
@@ -13,7 +13,7 @@ export const finishRollback = Effect.fnUntraced(function* (
   group: Group,
   journalDepth: number,
   now: number,
-): Effect.fn.Return<Exit.Exit<Rewound, StorageError>, QueryFailed> {
+): Effect.fn.Return<Exit.Exit<RolledBack, StorageError>, QueryFailed> {
   const { session, network } = group
   const recorded = yield* readInvalidation(session, network.id)
   if (recorded === null) return Exit.succeed({ to: network.minted, moved: false, gap: null })

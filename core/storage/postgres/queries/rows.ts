@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { Anchor, RecordId, SourceRecord } from "../../../plugin/source.ts"
 import { NetworkRow, type NetworkTuple } from "../../network-row.ts"
 import { countedEvents, type MatchState } from "../../events.ts"
-import type { DeliveryRow, Pipeline } from "../../storage.ts"
+import type { DeliveryRow, NetworkProgress } from "../../storage.ts"
 import { type DeliveryTuple, toDeliveryRow } from "../../tuples/delivery.ts"
 import { type RecordTuple, toRecord } from "../../tuples/record.ts"
 import type { Session } from "../connection.ts"
@@ -11,7 +11,7 @@ import { deadLetterCountSql, openActionsSql, owedCountSql, sql } from "./sql.ts"
 
 type Reading<A> = Effect.Effect<A, QueryFailed>
 
-export const readProgress = (session: Session, network: string): Reading<Pipeline | null> =>
+export const readProgress = (session: Session, network: string): Reading<NetworkProgress | null> =>
   Effect.map(session.all<NetworkTuple>(sql.network, [network]), ([tuple]) =>
     tuple === undefined ? null : new NetworkRow(network, tuple).progress,
   )

@@ -1,7 +1,7 @@
 import { Result } from "effect"
 import { retractionIncomplete } from "../../retracting.ts"
 import type { StorageError } from "../../error.ts"
-import type { Rewound } from "../../storage.ts"
+import type { RolledBack } from "../../storage.ts"
 import type { NetworkRow } from "../../network-row.ts"
 import { makeCutGates } from "./cut-gates.ts"
 import type { Native } from "../native.ts"
@@ -17,7 +17,7 @@ export const makeFinishRollback = (native: Native) => {
   const cutGates = makeCutGates(native)
   const deleteInvalidation = native.prepare(sql.deleteInvalidation)
 
-  return (network: NetworkRow, journalDepth: number, now: number): Result.Result<Rewound, StorageError> => {
+  return (network: NetworkRow, journalDepth: number, now: number): Result.Result<RolledBack, StorageError> => {
     const recorded = invalidation(network.id)
     if (recorded === null) return Result.succeed({ to: network.minted, moved: false, gap: null })
     if (!recorded.retracted) return Result.fail(retractionIncomplete(network.id))

@@ -1,6 +1,6 @@
 import type { Anchor, RecordId } from "../../../plugin/source.ts"
 import { countedEvents, type MatchState } from "../../events.ts"
-import type { DeliveryRow, Pipeline } from "../../storage.ts"
+import type { DeliveryRow, NetworkProgress } from "../../storage.ts"
 import { NetworkRow, type NetworkTuple } from "../../network-row.ts"
 import { type DeliveryTuple, toDeliveryRow } from "../../tuples/delivery.ts"
 import { type RecordTuple, toRecord } from "../../tuples/record.ts"
@@ -25,7 +25,7 @@ export const makeRowReads = (native: Native) => {
     rows<readonly [number]>(native, text).get(...values)![0]
 
   return {
-    progress: (network: string): Pipeline | null => {
+    progress: (network: string): NetworkProgress | null => {
       const tuple = progress.get(network)
       return tuple === undefined ? null : new NetworkRow(network, tuple).progress
     },
