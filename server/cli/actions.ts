@@ -179,7 +179,7 @@ const resolve = Command.make(
       }),
     )
   }),
-).pipe(Command.withDescription("Records the outcome of a call that is unknown, so that its delivery can continue."))
+).pipe(Command.withDescription("Resolves a call whose outcome is unknown, so that its delivery can continue."))
 
 const cancel = Command.make(
   "cancel",

@@ -106,7 +106,7 @@ describe("a WebSocket through Egress", () => {
       const socket = yield* open(url)
       yield* socket.send("flood")
       const failed = yield* Effect.flip(Effect.forever(socket.receive))
-      assert.match(failed.reason, /faster than they were taken/)
+      assert.match(failed.reason, /faster than they were read/)
     }).pipe(Effect.scoped, Effect.provide(local)),
   )
 

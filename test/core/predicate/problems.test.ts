@@ -11,7 +11,7 @@ describe("problems of a predicate", () => {
   it("all are reported at once, in the order of their places", () => {
     assert.deepStrictEqual(
       problemsOf('args.valu > 5 &&\n  nope == 1 && "0x12" == args.to').map((message) => message.slice(0, 32)),
-      ["line 1, column 6: args has no fi", "line 2, column 3: there is no fi", 'line 2, column 16: "0x12" is no '],
+      ["line 1, column 6: args has no fi", "line 2, column 3: there is no fi", 'line 2, column 16: "0x12" is not'],
     )
   })
 
@@ -64,7 +64,7 @@ describe("problems of a predicate", () => {
     ["args.value in [1, 'a']", "the list holds int here; 'a' is a string"],
     ["[1, 2.0] == [1]", "the list holds int here; 2.0 is a double"],
     ["'a' in name", "text.contains(part) searches"],
-    ["'value' in args", "has(record.field) tells"],
+    ["'value' in args", "has(record.field) tests"],
     ["args.value[0] == 1", "only lists have elements"],
     ["args.ids['0'] == 1", "args.ids is a list<int>, which has no field 0"],
     ["args.ids[1.0] == 1", "the index of a list is an int, not a double"],
@@ -77,7 +77,7 @@ describe("problems of a predicate", () => {
     ["size(1) == 1", "there is no size(int)"],
     ["nope(1)", "there is no function nope(); there are has, size"],
     ["{'a': 1}.a == 1", "no maps"],
-    ["args.value == null", "has(args.x) tells"],
+    ["args.value == null", "has(args.x) tests"],
     ["args.value > 5u", "write it without the u"],
     ["args.data == b'aa'", "bytes are written as a 0x hex string"],
     ["dyn(args.value) == 1", "dyn() would switch the type check off"],
