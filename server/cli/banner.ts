@@ -33,7 +33,7 @@ export const banner = (input: {
     ...(environment.apiToken === null && !isLoopback(environment.host)
       ? [`  access   OPEN: anyone who can reach ${environment.host} can change everything; set BLOCKWATCHER_API_TOKEN`]
       : []),
-    "  to stopCtrl-C",
+    "  to stop  Ctrl-C",
     "",
   ]
   return lines.join("\n")

@@ -132,7 +132,7 @@ builder.mutationFields((t) => ({
       "Queues a sink's dead retractions for delivery again, and returns how many. Those that failed with a " +
       "transient error are also resent automatically. They are sent in order, and any that fails becomes a dead " +
       "letter again. Retractions of matches that are canonical again are skipped. A paused network sends them " +
-      "when it resumes. CONFLICT while the sink is paused or missing.",
+      "too. CONFLICT while the sink is paused or missing.",
     args: {
       network: t.arg.id({ description: "The network of the retracted matches." }),
       sink: t.arg.id({ description: "The sink that failed to deliver the retractions." }),
