@@ -268,7 +268,8 @@ describe("blockwatcher dead-letters", () => {
       feed.fork(2, "x", [])
       yield* waitForLetters(runtime, 4)
       const { stdout } = yield* run("replay", (yield* lettersOf(runtime))[0]!.id)
-      assert.match(stdout, /: kept after 3 attempts in all: transient: busy {2}\[31m\n$/)
+      // The first try of the replay went to the failed retraction, which must be sent first.
+      assert.match(stdout, /: kept after 2 attempts in all: transient: busy {2}\[31m\n$/)
       a.accept()
       const offered = yield* run("offer-retractions", "--network", "test", "--sink", "a")
       assert.deepEqual(
