@@ -1,0 +1,44 @@
+import { posix } from "node:path"
+import { assert, describe, it } from "vitest"
+import { importsIn, sourcesIn } from "../../tools/import-rule.ts"
+
+/** The import cycles among these files, each as the path that closes it. */
+const cyclesIn = (sources: ReadonlyMap<string, string>): ReadonlyArray<string> => {
+  const visited = new Set<string>()
+  const visit = (file: string, path: ReadonlyArray<string>): ReadonlyArray<string> => {
+    if (path.includes(file)) return [[...path.slice(path.indexOf(file)), file].join(" -> ")]
+    if (visited.has(file)) return []
+    visited.add(file)
+    return importsIn(sources.get(file) ?? "").flatMap(({ imported }) =>
+      visit(posix.join(posix.dirname(file), imported), [...path, file]),
+    )
+  }
+  return [...sources.keys()].flatMap((file) => visit(file, []))
+}
+
+describe("the source tree", () => {
+  it("has at most 25 files in a folder of core and plugins", () => {
+    const folders = [...Map.groupBy(sourcesIn("core", "plugins").keys(), posix.dirname)]
+    assert.deepStrictEqual(
+      folders.filter(([, files]) => files.length > 25).map(([folder]) => folder),
+      [],
+    )
+  })
+
+  it("has no file over 400 lines", () => {
+    const sources = [...sourcesIn("core", "plugins", "server", "bench", "examples")]
+    assert.deepStrictEqual(
+      sources.filter(([, text]) => text.trimEnd().split("\n").length > 400).map(([file]) => file),
+      [],
+    )
+  })
+
+  it("has no import cycle, type imports included", () => {
+    const cyclic = new Map([
+      ["a.ts", 'import type { B } from "./b.ts"'],
+      ["b.ts", 'export * from "./a.ts"'],
+    ])
+    assert.deepStrictEqual(cyclesIn(cyclic), ["a.ts -> b.ts -> a.ts"])
+    assert.deepStrictEqual(cyclesIn(sourcesIn("core", "plugins", "server")), [])
+  })
+})
