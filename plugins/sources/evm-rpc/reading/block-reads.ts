@@ -1,9 +1,9 @@
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import type { Answer, Call } from "../rpc/client.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import { type Header, readHeader, readHeaderAt } from "../wire/header.ts"
-import { toQuantity } from "../wire/values.ts"
+import { isWordHex, readObject, toQuantity } from "../wire/values.ts"
 
 /** The call for a block without its transactions. */
 export const blockByNumber = (tag: string | number): Call => ({
@@ -56,3 +56,15 @@ export const fetchLatestHeader = (node: RpcNode): Effect.Effect<Header, RpcFailu
 /** The numbers `from` to `to`, both included; empty if `to` is lower. */
 export const blockNumbers = (from: number, to: number): ReadonlyArray<number> =>
   Array.from({ length: to - from + 1 }, (_, i) => from + i)
+
+/** The hashes of a block's transactions. Fails if the block was replaced. */
+export const transactionHashes = Effect.fnUntraced(function* (
+  node: RpcNode,
+  { number, hash }: Pick<Header, "number" | "hash">,
+) {
+  const block = yield* node.client.call(blockByNumber(number))
+  const present = yield* headerAt(node, Result.succeed(block), number)
+  if (present?.hash !== hash) return yield* changed(node, `the node has another block ${number}`)
+  const { transactions } = readObject(block, "a block")
+  return Array.isArray(transactions) ? transactions.filter(isWordHex).map((one) => one.toLowerCase()) : []
+})

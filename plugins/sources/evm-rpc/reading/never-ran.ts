@@ -3,8 +3,7 @@ import type { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { blockReceipts, readReceipt, transactionReceipt } from "../wire/receipt.ts"
-import { isWordHex, readObject } from "../wire/values.ts"
-import { blockByNumber, changed, headerAt } from "./block-reads.ts"
+import { transactionHashes } from "./block-reads.ts"
 
 /** What `eth_getBlockReceipts` gave for a block: receipts of it, a list without any, no list, or a refusal. */
 export type Listing = "receipts" | "empty" | "null" | "refused"
@@ -40,7 +39,9 @@ export const neverRan = Effect.fnUntraced(function* (
   const hasWaited = missingForMs >= PATIENCE_MS
   if (!ranLater && !hasWaited) return false
   const others = (yield* transactionHashes(node, header)).filter((hash) => !missing.has(hash))
-  if (yield* hasReceiptIn(node, header, others.slice(-AT_ONCE))) return true
+  // The missing ones are asked for again with the evidence: another request may have reached a pruned machine.
+  const ran = yield* withReceiptIn(node, header, [...others.slice(-AT_ONCE), ...missing.keys()])
+  if (ran.length > 0) return !ran.some((hash) => missing.has(hash))
   // A block with logs has receipts.
   if (header.bloom !== null) return false
   if (ranLater && others.length === 0) return true
@@ -48,19 +49,10 @@ export const neverRan = Effect.fnUntraced(function* (
   return (yield* hasReceiptsNear(node, header, -1)) && (yield* hasReceiptsNear(node, header, 1))
 })
 
-/** Fails if the block was replaced: a reorganisation also moves transactions to later blocks. */
-const transactionHashes = Effect.fnUntraced(function* (node: RpcNode, { number, hash }: Header) {
-  const block = yield* node.client.call(blockByNumber(number))
-  const present = yield* headerAt(node, Result.succeed(block), number)
-  if (present?.hash !== hash) return yield* changed(node, `the node has another block ${number}`)
-  const { transactions } = readObject(block, "a block")
-  return Array.isArray(transactions) ? transactions.filter(isWordHex).map((one) => one.toLowerCase()) : []
-})
-
-const hasReceiptIn = Effect.fnUntraced(function* (node: RpcNode, header: Header, hashes: ReadonlyArray<string>) {
+const withReceiptIn = Effect.fnUntraced(function* (node: RpcNode, header: Header, hashes: ReadonlyArray<string>) {
   const answers = yield* Effect.fromResult(Result.all(yield* node.client.batch(hashes.map(transactionReceipt))))
   return yield* node.client.read(() =>
-    answers.some((answer) => answer !== null && readReceipt(answer).blockHash === header.hash),
+    hashes.filter((_, i) => answers[i] !== null && readReceipt(answers[i]).blockHash === header.hash),
   )
 })
 
@@ -68,7 +60,11 @@ const hasReceiptIn = Effect.fnUntraced(function* (node: RpcNode, header: Header,
 const hasReceiptsNear = Effect.fnUntraced(function* (node: RpcNode, { number }: Header, direction: 1 | -1) {
   for (let distance = 1; distance <= NEIGHBOURS; distance += AT_ONCE) {
     const numbers = Array.from({ length: AT_ONCE }, (_, i) => number + direction * (distance + i))
-    const answers = yield* node.client.batch(numbers.filter((one) => one >= 0).map(blockReceipts))
+    const [own, ...answers] = yield* node.client.batch(
+      [number, ...numbers.filter((one) => one >= 0)].map(blockReceipts),
+    )
+    const listed = Result.getOrNull(own!)
+    if (!Array.isArray(listed) || listed.length > 0) break
     const lists = answers.map(Result.getOrNull).filter(Array.isArray)
     if (lists.some((list) => list.length > 0)) return true
     if (lists.length === 0) break

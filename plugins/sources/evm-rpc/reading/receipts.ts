@@ -6,6 +6,7 @@ import { blockReceipts, readReceipt, type Receipt, transactionReceipt } from "..
 import type { Transaction } from "../wire/transactions.ts"
 import { readObject } from "../wire/values.ts"
 import { changed } from "./block-reads.ts"
+import { NEAR_BLOCKS } from "./near-blocks.ts"
 import { type Listing, type MissingReceipts, neverRan } from "./never-ran.ts"
 
 export interface TransactionsOfBlock {
@@ -89,7 +90,9 @@ const settleMissing = Effect.fnUntraced(function* (
   if (missingSince.size > REMEMBERED) missingSince.clear()
   const fresh = searches.filter(({ header }) => !missingSince.has(header.hash))
   for (const { header } of fresh) missingSince.set(header.hash, now)
-  const missingFor = ({ header }: Search) => now - (missingSince.get(header.hash) ?? now)
+  // The receipts of an old block have had all the time they need.
+  const missingFor = ({ header }: Search) =>
+    header.number <= node.head - NEAR_BLOCKS ? Number.POSITIVE_INFINITY : now - (missingSince.get(header.hash) ?? now)
   // Most missing receipts are only late. Failing at first gives this node time, and the other nodes their turn.
   const unknown = searches.filter(({ missing }) => [...missing.values()].includes(null))
   const late = unknown.find((one) => fresh.includes(one) || (one.listing === null && missingFor(one) < INDEXING_MS))

@@ -9,12 +9,16 @@ const LIST = Buffer.from('"result":[{')
 /** Replaces the list that is cut out of the body. It is random, so no node can send it. */
 const PLACEHOLDER = randomUUID()
 
+/** A transaction's value as a number that `JSON.parse` may round. It is read as a string instead. */
+const LONG_VALUE = /"value":\s*(\d{16,})(?=\s*[,}])/g
+
 /**
  * Parses a response body like `JSON.parse`; undefined if it is not JSON. A long list of objects is parsed in pieces,
  * because a string of several megabytes triggers garbage collection.
  */
 export const parseBody = (body: Buffer): unknown =>
-  (body.length > 2 * PIECE ? parseInPieces(body) : undefined) ?? parseText(body.toString("utf8"))
+  (body.length > 2 * PIECE ? parseInPieces(body) : undefined) ??
+  parseText(body.toString("utf8").replace(LONG_VALUE, '"value":"$1"'))
 
 const parseText = (text: string): unknown => {
   try {

@@ -10,14 +10,10 @@ export class LogTraits {
 
   /** Whether it refuses a query without a filter. */
   needsFilter = false
-  /** Whether it may answer `[]` before it has the logs of a block; null until that is known. */
-  answersEarly: boolean | null = null
   /** Whether logs turned up after it had answered that there were none. */
   wasLate = false
-  /** How often an answer was checked because of `answersEarly`. */
-  forcedChecks = 0
-  /** How many answers may be checked on the weak evidence of a full bloom. */
-  spotChecks = 3
+  /** Rises with each read near the head that a filtered answer leaves in doubt, and falls with the others. */
+  doubt = 0
   /** Whether any header had a bloom that is not all zeros. */
   hasBlooms = false
   /** Whether a bloom announced logs in a block that has none. */

@@ -1,6 +1,6 @@
 import { FIRST_LOG } from "./log-position.ts"
 import { optionalAddress, optionalInteger, optionalQuantity } from "./optional.ts"
-import { areDigits, MalformedAnswer, readAddress, readHash, readObject } from "./values.ts"
+import { areDigits, MalformedAnswer, readAddress, readHash, readObject, show } from "./values.ts"
 
 /**
  * A transaction, or one call of a transaction that batches several in `calls`. Chain-specific types may lack some
@@ -60,7 +60,7 @@ export const readTransaction = (answer: unknown, next: number): ReadonlyArray<Tr
     hash,
     from,
     to: readReceiver(to),
-    value: batch !== null && isAbsent(value) ? 0n : optionalInteger(value),
+    value: batch !== null && isAbsent(value) ? 0n : readValue(value, hash),
     input: readInput(input ?? data),
   }))
 }
@@ -78,6 +78,15 @@ const isAbsent = (value: unknown): boolean => value === undefined || value === n
 /** An unreadable receiver cannot count as missing: that would invent the creation of a contract. */
 const readReceiver = (value: unknown): string | null =>
   isAbsent(value) || value === "" || value === "0x" ? null : readAddress(value, "the receiver of a transaction")
+
+/** An unreadable value cannot count as missing: the transaction would silently fail `min_value`. */
+const readValue = (value: unknown, hash: string): bigint | null => {
+  const amount = optionalInteger(value)
+  if (amount !== null || isAbsent(value)) return amount
+  throw new MalformedAnswer(
+    `the value of transaction ${hash} should be an exact integer, but is ${show(value)}; add another node to urls`,
+  )
+}
 
 const readInput = (value: unknown): string => {
   if (isAbsent(value)) return "0x"

@@ -27,7 +27,7 @@ const ADDRESS_LENGTH = 42
 
 export const ZERO_ADDRESS = `0x${"0".repeat(40)}`
 
-const show = (value: unknown): string => {
+export const show = (value: unknown): string => {
   const text = JSON.stringify(value) ?? "nothing"
   return text.length > 80 ? `${text.slice(0, 80)}…` : text
 }

@@ -9,10 +9,23 @@ const withoutLogs = (
   view: View,
   given: () => MethodAnswer,
   lacks: (block: number) => boolean,
-): MethodAnswer =>
-  call.method === "eth_getBlockReceipts" && lacks(Number(call.params[0]))
-    ? { result: null }
-    : onLogs((logs) => logs.filter(({ blockNumber }) => !lacks(Number(blockNumber))))(call, view, given)
+): MethodAnswer => {
+  if (call.method === "eth_getBlockReceipts" && lacks(Number(call.params[0]))) return { result: null }
+  if (call.method !== "eth_getTransactionReceipt")
+    return onLogs((logs) => logs.filter(({ blockNumber }) => !lacks(Number(blockNumber))))(call, view, given)
+  const answered = given()
+  const receipt = "result" in answered ? (answered.result as { readonly blockNumber: string } | null) : null
+  return receipt !== null && lacks(Number(receipt.blockNumber)) ? { result: null } : answered
+}
+
+export const needsAddress = (): NodeFault => ({
+  name: "needs-address",
+  says: "refuses eth_getLogs without an address",
+  answer: ({ method, params }, _, given) =>
+    method === "eth_getLogs" && params[0].address === undefined
+      ? { error: { code: -32701, message: "Please specify an address in your request" } }
+      : given(),
+})
 
 /** Keeps all headers, but only the logs of the newest `kept` blocks. */
 export const prunedLogs = (kept: number): NodeFault => ({

@@ -54,7 +54,8 @@ const setUp = Effect.fnUntraced(function* (fault: NodeFault | null, perSecond?: 
       Effect.flatMap((answers) => Effect.fromResult(Result.all(answers))),
       Effect.map((results) => assert.deepStrictEqual(results, numbers(count))),
     )
-  const logs = (to: number) => logsInPieces(provider, 1, to, [{ address: null, topics: [] }], [header(to)], null)
+  const logs = (to: number) =>
+    logsInPieces(provider, 1, to, [{ address: null, topics: [] }], (_, end) => (end === to ? [header(to)] : []), null)
   const ranges = () =>
     node.requests
       .flat()

@@ -9,6 +9,7 @@ import {
   crowdedBlooms,
   lateBackend,
   lateLogs,
+  needsAddress,
   prunedLogs,
 } from "../../../../server/devnet/simulated/faults/missing-logs.ts"
 import { countsSystemLogs, indexPerTransaction } from "../../../../server/devnet/simulated/faults/numbering.ts"
@@ -26,20 +27,11 @@ const live = (name: string, test: Effect.Effect<void, unknown, Scope.Scope | Egr
 
 const noReceipts = lacksMethod("eth_getBlockReceipts")
 
-const needsAddress: NodeFault = {
-  name: "needs-address",
-  says: "refuses eth_getLogs without an address",
-  answer: ({ method, params }, _, given) =>
-    method === "eth_getLogs" && params[0].address === undefined
-      ? { error: { code: -32701, message: "Please specify an address in your request" } }
-      : given(),
-}
-
 /** The ways in which a node lets all logs of a block be read. */
 const ACCESS = [
   ["with receipts", []],
   ["without receipts", [noReceipts]],
-  ["without unfiltered queries", [needsAddress]],
+  ["without unfiltered queries", [needsAddress()]],
 ] as const
 
 const other = transfer(99, 2, 3, 4)
@@ -164,7 +156,7 @@ describe("late logs", () => {
     [lateBackend(3, "call"), crowdedBlooms(), noReceipts],
     [lateLogs(4), crowdedBlooms(), noReceipts],
     [lateLogs(2), zeroBlooms()],
-    [lateLogs(2), needsAddress],
+    [lateLogs(2), needsAddress()],
   ]
   for (const faults of cases)
     live(

@@ -37,5 +37,7 @@ export const possiblyLacksLogs = (
   const empty = filters.filter((filter) => !logs.some((log) => passes(filter, log)))
   if (block.bloom === null) return empty.length > 0 && !traits.hasBlooms && block.transactions !== 0
   const bloom = new Bloom(block.bloom)
+  // System logs need no transaction, but only a real bloom can announce them.
+  if (block.transactions === 0 && (traits.hasFalseBlooms || bloom.byChance === 1)) return false
   return empty.some((filter) => admits(bloom, filter)) || routing.misses(block.bloom, logs)
 }

@@ -6,12 +6,12 @@ import type { RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
 import { joinLogs } from "../../wire/log-identity.ts"
-import { type Log, numberedByBlock } from "../../wire/logs.ts"
+import { joinAnswers, type Log, numberedByBlock } from "../../wire/logs.ts"
 import { possiblyLacksLogs, probablyLacksLogs } from "./bloom-check.ts"
 import { renumber } from "./numbering.ts"
 import { failPruned, hasTransactions, looksPruned } from "./pruned.ts"
-import { callsForBlock, logsOfBlocks } from "./reads.ts"
-import { isRefusal, logsInReceipts, NO_FILTER, sendChecks } from "./whole-blocks.ts"
+import { logsOfBlocks } from "./reads.ts"
+import { isRefusal, logsInReceipts, NO_FILTER, type ReceiptLogs, sampleReceipts } from "./whole-blocks.ts"
 
 /*
  * Near the head `[]` may mean "not yet". A header in the same request does not settle that: it may come from another node
@@ -34,17 +34,11 @@ export interface AnsweredLogs {
 
 const UNFILTERED = [NO_FILTER]
 
-/** A hash that no block has. */
-const UNKNOWN_HASH = `0x${"5a".repeat(32)}`
-
 /** How often a block that may lack logs is read again. */
 const RETRIES = 2
 
-/** The budget for checks on weak evidence: how much each block adds, and the maximum. */
-const SPOT_CHECKS = { perBlock: 0.125, max: 8 } as const
-
-/** After this many forced checks, reading whole blocks in the first place is cheaper. */
-const FORCED_CHECKS = 3
+/** Once more than about one read in ten is in doubt, blocks are read whole in the first place, which saves requests. */
+const DOUBT = { decay: 0.1, readWhole: 1, max: 8 } as const
 
 /** The waits for announced logs, in ms, where no receipts show whether they exist. */
 const WAITS = { long: [50, 100, 200, 400, 800, 1600], short: [50, 150, 300] } as const
@@ -52,7 +46,7 @@ const WAITS = { long: [50, 100, 200, 400, 800, 1600], short: [50, 150, 300] } as
 /** Logs that are missing this far below a node's head are not late but pruned. */
 const LATE_BLOCKS = 16
 
-const readsWhole = ({ logs }: RpcNode): boolean => logs.forcedChecks >= FORCED_CHECKS && !logs.needsFilter
+const readsWhole = ({ logs }: RpcNode): boolean => logs.doubt > DOUBT.readWhole && !logs.needsFilter
 
 /** The filters with which to ask this node for new blocks. */
 export const filtersAtHead = (node: RpcNode, { filters }: LogRouting): ReadonlyArray<LogFilter> =>
@@ -81,43 +75,32 @@ const readWhole = Effect.fnUntraced(function* (
   return logs
 })
 
-/** Whether the node returns `[]` instead of an error for an unknown block. The result is cached. */
-const answersEarly = Effect.fnUntraced(function* (node: RpcNode, { filters }: LogRouting) {
-  const traits = node.logs
-  if (traits.answersEarly !== null) return traits.answersEarly
-  const answer = (yield* sendChecks(node, callsForBlock(UNKNOWN_HASH, filters.slice(0, 1))))[0]!
-  if (Result.isFailure(answer) && (answer.failure.kind === "unreachable" || answer.failure.kind === "quota"))
-    return true
-  traits.answersEarly = Result.isSuccess(answer) && Array.isArray(answer.success)
-  return traits.answersEarly
+/** The blocks for which neither the header nor the answer rules out that logs are missing. */
+const blocksInDoubt = (blocks: ReadonlyArray<Header>, { logs, by }: AnsweredLogs, routing: LogRouting) => {
+  const answered = byBlock(logs)
+  return blocks.filter((block) => {
+    const own = answered.get(block.number) ?? []
+    return probablyLacksLogs(block, own, routing) || possiblyLacksLogs(block, own, routing, by.logs)
+  })
+}
+
+/** Widens a filter so that the log passes it. */
+const including = ({ address, topics }: LogFilter, log: Log): LogFilter => ({
+  address: address && [...new Set([...address, log.address])],
+  topics: topics.slice(0, log.topics.length).map((list, i) => list && [...new Set([...list, log.topics[i]!])]),
 })
 
-/**
- * The blocks to read again: all that probably lack logs, and those that possibly do. The latter are only spot-checked
- * unless the node is known to answer too early.
- */
-const suspectBlocks = Effect.fnUntraced(function* (
-  blocks: ReadonlyArray<Header>,
-  { logs, by }: AnsweredLogs,
-  routing: LogRouting,
-) {
-  const traits = by.logs
-  traits.hasBlooms ||= blocks.some(({ bloom }) => bloom !== null)
-  traits.spotChecks = Math.min(SPOT_CHECKS.max, traits.spotChecks + SPOT_CHECKS.perBlock * blocks.length)
-  const answered = byBlock(logs)
-  const logsOf = ({ number }: Header) => answered.get(number) ?? []
-  const strong = new Set(blocks.filter((block) => probablyLacksLogs(block, logsOf(block), routing)))
-  let weak = blocks.filter((block) => !strong.has(block) && possiblyLacksLogs(block, logsOf(block), routing, traits))
-  if (traits.hasFalseBlooms && !traits.wasLate) weak = weak.filter(({ transactions }) => transactions !== 0)
-  if (weak.length <= traits.spotChecks) traits.spotChecks -= weak.length
-  else if (traits.wasLate || (!traits.hasFalseBlooms && (yield* answersEarly(by, routing))))
-    traits.forcedChecks += weak.length
-  else {
-    // A late node lacks the newest block, and a pruned one the oldest.
-    weak = [weak.at(-1)!, weak[0]!].slice(0, Math.floor(traits.spotChecks))
-    traits.spotChecks -= weak.length
-  }
-  return blocks.filter((block) => strong.has(block) || weak.includes(block))
+/** For a node that serves no whole block: each call also asks for a log known from a receipt, so `[]` means "not yet". */
+const readWithKnownLog = Effect.fnUntraced(function* (
+  node: RpcNode,
+  block: Header,
+  { filters }: LogRouting,
+): Effect.fn.Return<ReceiptLogs, RpcFailure> {
+  const sample = yield* sampleReceipts(node, block)
+  if (typeof sample === "string" || sample.length === 0) return sample
+  const lists = yield* Effect.forEach(filters, (filter) => logsOfBlocks(node, [block], [including(filter, sample[0]!)]))
+  if (lists.some((logs) => logs.length === 0)) return "none"
+  return yield* renumber(node, yield* node.client.read(() => joinAnswers(lists)))
 })
 
 /** The logs of a block for which even the unfiltered answer was empty. Fails if the node lacks them. */
@@ -127,7 +110,8 @@ const explainEmpty = Effect.fnUntraced(function* (
   routing: LogRouting,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
   const traits = node.logs
-  const receipts = yield* logsInReceipts(node, block)
+  let receipts = yield* logsInReceipts(node, block)
+  if (receipts === "unusable" && traits.needsFilter) receipts = yield* readWithKnownLog(node, block, routing)
   const isAnnounced = block.bloom !== null
   if (typeof receipts !== "string") {
     traits.hasFalseBlooms ||= isAnnounced && receipts.length === 0
@@ -152,7 +136,7 @@ const explainEmpty = Effect.fnUntraced(function* (
     const logs = yield* readWhole(node, [block], routing)
     if (logs.length > 0) return logs
   }
-  if (expectsLogs && (yield* looksPruned(node, block))) return yield* failPruned(node, block.number)
+  if ((expectsLogs || lacksReceipts) && (yield* looksPruned(node, block))) return yield* failPruned(node, block.number)
   traits.hasFalseBlooms ||= isAnnounced && hasNoTransactions
   return []
 })
@@ -175,7 +159,7 @@ const readAgain = Effect.fnUntraced(function* (
       routing,
     )
   for (let i = 0, open = blocks; i < RETRIES && open.length > 0; i++) {
-    // A spot check is about the node that answered; for logs that are probably missing, another one is the better source.
+    // For logs that are probably missing, another node is the better source.
     const avoid = i === 0 && !open.some(lacksLogs) ? new Set(nodes.list.filter((node) => node !== first.by)) : asked
     const again = yield* nodes.use((by) => Effect.map(readWhole(by, open, routing), (logs) => ({ logs, by })), {
       from: open[0]!.number,
@@ -184,6 +168,8 @@ const readAgain = Effect.fnUntraced(function* (
     asked.add(again.by)
     logs = joinLogs(logs, wanted(again.logs, routing))
     const answered = byBlock(again.logs)
+    // A log in a filtered answer says nothing about the calls for the other filters.
+    if (again.by.logs.needsFilter) for (const { number } of blocksInDoubt(open, again, routing)) answered.delete(number)
     for (const block of open)
       if (answered.has(block.number) && empty.delete(block) && i > 0) first.by.logs.wasLate = true
     const hasOthers = asked.size < nodes.list.length
@@ -217,19 +203,13 @@ export const logsOfHeaders = Effect.fnUntraced(function* (
         Effect.catch(() => read),
       )
   const { by } = first
-  const { wasLate } = by.logs
-  const suspects = yield* suspectBlocks(blocks, first, routing)
+  const traits = by.logs
+  traits.hasBlooms ||= blocks.some(({ bloom }) => bloom !== null)
   const own = wanted(first.logs, routing)
+  const unproven = blocksInDoubt(blocks, { logs: own, by }, routing)
+  traits.doubt = unproven.length > 0 ? Math.min(DOUBT.max, traits.doubt + 1) : Math.max(0, traits.doubt - DOUBT.decay)
+  const suspects = blocksInDoubt(unproven, first, routing)
   if (suspects.length === 0) return { logs: own, by }
-  let logs = yield* readAgain(nodes, suspects, first, routing)
-  // The blocks that the spot check left out cannot be trusted either.
-  if (by.logs.wasLate && !wasLate) {
-    const rest = yield* suspectBlocks(
-      blocks.filter((block) => !suspects.includes(block)),
-      first,
-      routing,
-    )
-    logs = yield* readAgain(nodes, rest, { logs, by }, routing)
-  }
+  const logs = yield* readAgain(nodes, suspects, first, routing)
   return { logs, by, isJoined: logs.length > own.length }
 })

@@ -1,15 +1,16 @@
 import { Effect, Result } from "effect"
-import { type LogFilter, passes } from "../../routing/log-filter.ts"
+import type { LogFilter } from "../../routing/log-filter.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import { RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import { Bloom } from "../../wire/bloom.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Log } from "../../wire/logs.ts"
+import { toQuantity } from "../../wire/values.ts"
 import { blockByNumber, blockNumbers, headerAt, latestHeader } from "../block-reads.ts"
 import { admits } from "./bloom-check.ts"
 import { getLogs } from "./calls.ts"
-import { isRefusal, logsInReceipts, onlyBlock, sendChecks, unfilteredLogs } from "./whole-blocks.ts"
+import { isRefusal, logsInReceipts, onlyBlock, sampleReceipts, sendChecks, unfilteredLogs } from "./whole-blocks.ts"
 
 /*
  * A node that has pruned old logs may keep the headers and answer `[]`. It prunes oldest first, so a range is complete if
@@ -39,10 +40,7 @@ export const witnessCheck = (node: RpcNode, from: number): ReadonlyArray<Call> =
   return needsWitness && witness !== null && witness.block <= from ? [witnessCall(node, witness)] : []
 }
 
-const send = (node: RpcNode, call: Call): Effect.Effect<Answer> =>
-  Effect.map(sendChecks(node, [call]), (answers) => answers[0]!)
-
-const askByNumber = (node: RpcNode, log: Log) => send(node, getLogs(filterFor(log), onlyBlock(log.block)))
+const callByNumber = (log: Log): Call => getLogs(filterFor(log), onlyBlock(log.block))
 
 const hasLogs = (result: unknown): boolean => Array.isArray(result) && result.length > 0
 
@@ -67,13 +65,32 @@ const headersAt = Effect.fnUntraced(function* (node: RpcNode, numbers: ReadonlyA
       ),
     ),
   )
-  return headers.filter((header) => header !== null)
+  const found = headers.filter((header) => header !== null)
+  node.logs.hasBlooms ||= found.some(hasBloom)
+  return found
 })
 
 const hasBloom = ({ bloom }: Header): boolean => bloom !== null
 
 export const hasTransactions = ({ transactions }: Header): boolean => (transactions ?? 0) > 0
 
+/** Where blooms are all zeros, a block with transactions is the best guess. */
+const mayHaveLogs =
+  (node: RpcNode) =>
+  (header: Header): boolean =>
+    hasBloom(header) || (!node.logs.hasBlooms && hasTransactions(header))
+
+/** Some logs of a block, from whichever receipts the node serves. */
+const anyReceipts = (node: RpcNode, block: Pick<Header, "number" | "hash">) =>
+  Effect.flatMap(logsInReceipts(node, block), (logs) =>
+    logs === "unusable" ? sampleReceipts(node, block) : Effect.succeed(logs),
+  )
+
+/** Whether a block seems to have logs that the node lacks, given its unfiltered answer (null if refused). */
+const seemsToLack = Effect.fnUntraced(function* (node: RpcNode, block: Header, logs: ReadonlyArray<Log> | null) {
+  if (logs !== null && (logs.length > 0 || hasBloom(block))) return logs.length === 0
+  return hasTransactions(block) && (yield* anyReceipts(node, block)) === "none"
+})
 /** The first wanted header from `from` to `to`, read in growing batches. */
 const findHeader = Effect.fnUntraced(function* (
   node: RpcNode,
@@ -90,8 +107,8 @@ const findHeader = Effect.fnUntraced(function* (
 })
 
 /**
- * Searches one block for a witness. `pruned`: the block has logs that the node does not return. `unexplained`: only its
- * bloom suggests that. `useless`: it has no logs, or the node gives no way to check.
+ * Looks for a witness in one block. `pruned`: it has logs that the node does not answer. `unexplained`: only its bloom or
+ * missing receipts suggest that. `useless`: it has no logs, or the node does not let us find out.
  */
 const probe = Effect.fnUntraced(function* (
   node: RpcNode,
@@ -100,12 +117,16 @@ const probe = Effect.fnUntraced(function* (
   // Receipts may hold logs that are neither in the bloom nor in `eth_getLogs`, such as Polygon's state syncs.
   const receipts = hasBloom(block) ? yield* logsInReceipts(node, block) : "unusable"
   const [logs] = typeof receipts === "string" ? yield* unfilteredLogs(node, [block]) : [receipts]
-  const log = logs?.[0]
-  if (log !== undefined && hasLogs(yield* Effect.fromResult(yield* askByNumber(node, log)))) return log
-  if (log !== undefined) return "pruned"
-  if (!hasBloom(block) || typeof receipts !== "string") return "useless"
+  const found = logs ?? (yield* anyReceipts(node, block))
+  const log = typeof found === "string" ? undefined : found[0]
+  if (log !== undefined) {
+    const [answer] = yield* sendChecks(node, [callByNumber(log)])
+    if (hasLogs(yield* Effect.fromResult(answer!))) return log
+    return logs === null && !hasBloom(block) ? "useless" : "pruned"
+  }
+  if (typeof receipts !== "string") return "useless"
   if (receipts === "none" && hasTransactions(block)) return "pruned"
-  return logs === null ? "useless" : "unexplained"
+  return (yield* seemsToLack(node, block, logs ?? null)) ? "unexplained" : "useless"
 })
 
 /**
@@ -126,14 +147,15 @@ export const looksPruned = Effect.fnUntraced(function* (
   const numbers = [...new Set([...around(number), ...around(Math.max(number, head - HEADERS_AT_ONCE / 2))])].filter(
     (n) => n >= 0 && n < head && n !== number,
   )
-  const announcing = (yield* headersAt(node, numbers)).filter(hasBloom)
+  const announcing = (yield* headersAt(node, numbers)).filter(mayHaveLogs(node))
   const before = announcing.filter((other) => other.number < number).slice(-4)
   const after = announcing.filter((other) => other.number > number)
   const samples = [...new Set([...before, block, ...after.slice(0, 4), ...after.slice(-8)])]
-  const answered = (yield* unfilteredLogs(node, samples)).map((logs) => logs === null || logs.length > 0)
-  const boundary = answered.indexOf(true)
-  const isPruned = boundary >= EVIDENCE && boundary > before.length && !answered.includes(false, boundary)
-  traits.hasFalseBlooms = boundary === -1 || answered.includes(false, boundary)
+  const unfiltered = yield* unfilteredLogs(node, samples)
+  const lacking = yield* Effect.forEach(samples, (sample, i) => seemsToLack(node, sample, unfiltered[i] ?? null))
+  const boundary = lacking.indexOf(false)
+  const isPruned = boundary >= EVIDENCE && boundary > before.length && !lacking.includes(true, boundary)
+  traits.hasFalseBlooms = boundary === -1 || lacking.includes(true, boundary)
   return isPruned
 })
 
@@ -148,7 +170,7 @@ const findBoundary = Effect.fnUntraced(function* (node: RpcNode, lacking: number
   let low = lacking + 1
   for (let high = yield* headOf(node); low <= high;) {
     const middle = Math.floor((low + high) / 2)
-    const block = yield* findHeader(node, middle, Math.min(high, middle + HEADERS_AT_ONCE), hasBloom)
+    const block = yield* findHeader(node, middle, Math.min(high, middle + HEADERS_AT_ONCE), mayHaveLogs(node))
     const found = block === null ? "useless" : yield* probe(node, block)
     if (found === "pruned" || found === "unexplained") low = block!.number + 1
     else high = middle - 1
@@ -204,23 +226,27 @@ const startsComplete = Effect.fnUntraced(function* (node: RpcNode, { from, filte
   )
 })
 
-/** Looks for a witness in the blocks before the first log of the answer. */
-const searchWitness = Effect.fnUntraced(function* (
-  node: RpcNode,
-  { from, to, filters, first, headers }: AnsweredRange,
-) {
+/** Whether the node lacks the receipts of a log that it answers. Then missing receipts are no sign of pruned logs. */
+const outlivesReceipts = Effect.fnUntraced(function* (node: RpcNode, log: Log | undefined, block: Header) {
+  if (log === undefined) return false
+  const [logs] = yield* unfilteredLogs(node, [block])
+  if (logs !== null && hasBloom(block)) return false
+  return (yield* anyReceipts(node, { number: log.block, hash: log.blockHash })) === "none"
+})
+
+/** The oldest log of the range that can be found: one before the first log of the answer, or else that one. */
+const searchWitness = Effect.fnUntraced(function* (node: RpcNode, { from, to, first, headers }: AnsweredRange) {
   const traits = node.logs
   const last = first === undefined ? to : first.block - 1
   traits.hasBlooms ||= headers.some(hasBloom)
-  // Where blooms are all zeros, a block with transactions is the best guess.
-  const mayHaveLogs = (header: Header) =>
-    hasBloom(header) || (!traits.hasBlooms && traits.searchedBlocks < SEARCH.blocks / 4 && hasTransactions(header))
+  const isCandidate = (header: Header) =>
+    traits.searchedBlocks < SEARCH.blocks / 4 ? mayHaveLogs(node)(header) : hasBloom(header)
   const candidateFrom = Effect.fnUntraced(function* (at: number) {
     const known = headers.find(({ number }) => number === at)
-    if (known !== undefined && mayHaveLogs(known)) return known
+    if (known !== undefined && isCandidate(known)) return known
     const start = known === undefined ? at : at + 1
     const end = Math.min(last, start + SEARCH.headers - traits.searchedHeaders - 1)
-    const found = yield* findHeader(node, start, end, mayHaveLogs)
+    const found = yield* findHeader(node, start, end, isCandidate)
     traits.searchedHeaders += Math.max(0, (found?.number ?? end) - start + 1)
     return found ?? headers.find((header) => header.number >= at && header.number <= last && hasBloom(header)) ?? null
   })
@@ -228,15 +254,8 @@ const searchWitness = Effect.fnUntraced(function* (
     const block = yield* candidateFrom(at)
     if (block === null) break
     const found = yield* probe(node, block)
-    if (typeof found !== "string") {
-      keepWitness(node, found)
-      // One URL may lead to several machines, of which only some are pruned.
-      if (!filters.some((filter) => passes(filter, found))) return
-      return yield* node.client.failure(
-        "missing",
-        `the node left out logs of block ${block.number} that it has; add another node to urls`,
-      )
-    }
+    if (typeof found !== "string") return found
+    if (found === "unexplained" && (yield* outlivesReceipts(node, first, block))) break
     if (found === "pruned" || (found === "unexplained" && (yield* looksPruned(node, block)))) {
       traits.searchedHeaders = 0
       return yield* failPruned(node, block.number)
@@ -246,8 +265,32 @@ const searchWitness = Effect.fnUntraced(function* (
   }
   const gaveUp = traits.searchedHeaders >= SEARCH.headers || traits.searchedBlocks >= SEARCH.blocks
   if (gaveUp && from < traits.prunedBefore) return yield* failPruned(node, from)
-  if (first !== undefined) keepWitness(node, first)
+  return first
 })
+
+/**
+ * Reads the blocks before the first log again, in one request with the witness: one URL may lead to several machines, of
+ * which only some are pruned. Returns whether the witness came, and fails if the blocks have logs after all.
+ */
+const confirmEmpty = Effect.fnUntraced(function* (node: RpcNode, range: AnsweredRange, witness: Log) {
+  const { from, to, filters, first } = range
+  const where = { fromBlock: toQuantity(from), toBlock: toQuantity(first === undefined ? to : first.block - 1) }
+  const answers = yield* sendChecks(node, [...filters.map((filter) => getLogs(filter, where)), callByNumber(witness)])
+  const lists = yield* Effect.fromResult(Result.all(answers.slice(0, -1)))
+  if (lists.some(hasLogs)) return yield* inconsistent(node, range)
+  return yield* showsWitness(answers.at(-1)!)
+})
+
+const showsWitness = (answer: Answer): Effect.Effect<boolean, RpcFailure> =>
+  Result.isFailure(answer) && answer.failure.kind === "quota"
+    ? Effect.fail(answer.failure)
+    : Effect.succeed(hasLogs(Result.getOrNull(answer)))
+
+const inconsistent = (node: RpcNode, { from, to }: AnsweredRange): RpcFailure =>
+  node.client.failure(
+    "missing",
+    `the node has the logs of blocks ${from} to ${to} in some answers only; if this lasts, add an archive node to urls`,
+  )
 
 /** Fails if the node has pruned logs of a range that it answered. Every range is checked, because the boundary moves. */
 export const checkNotPruned = Effect.fnUntraced(function* (
@@ -259,16 +302,17 @@ export const checkNotPruned = Effect.fnUntraced(function* (
   traits.needsWitness = first?.block !== from
   if (first?.block === from) return keepWitness(node, first)
   const { witness } = traits
-  if (witness !== null && witness.block <= from) {
-    let answer = check ?? (yield* send(node, witnessCall(node, witness)))
-    if (Result.isFailure(answer) && isRefusal(answer.failure) && node.logsByHash) {
-      answer = yield* askByNumber(node, witness)
-      if (Result.isSuccess(answer)) node.logsByHash = false
+  const applies = witness !== null && witness.block <= from
+  if (applies) {
+    const isRefused = check !== undefined && Result.isFailure(check) && isRefusal(check.failure)
+    if (yield* check === undefined || isRefused ? confirmEmpty(node, range, witness) : showsWitness(check)) {
+      if (isRefused) node.logsByHash = false
+      return
     }
-    if (Result.isSuccess(answer) && hasLogs(answer.success)) return
-    if (Result.isFailure(answer) && answer.failure.kind === "quota") return yield* answer.failure
-    traits.witness = null
   }
-  if (first !== undefined && (yield* startsComplete(node, range))) return keepWitness(node, first)
-  yield* searchWitness(node, range)
+  const found = (yield* startsComplete(node, range)) ? first : yield* searchWitness(node, range)
+  if (applies) traits.witness = null
+  if (found === undefined) return
+  keepWitness(node, found)
+  if (found !== first && !(yield* confirmEmpty(node, range, found))) return yield* inconsistent(node, range)
 })

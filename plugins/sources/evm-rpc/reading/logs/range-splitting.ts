@@ -16,20 +16,31 @@ export interface Asked {
   readonly unread: Unread
 }
 
-/** Requests as much of a range as the node accepts. The calls in `last` are sent with the last piece. */
+/** The calls to send in the same request as the piece from `from` to `to`. */
+export type ExtraCalls = (from: number, to: number) => ReadonlyArray<Call>
+
+/** The logs of a piece, and the answers to its extra calls. */
+interface Piece {
+  readonly from: number
+  readonly to: number
+  readonly logs: ReadonlyArray<Log>
+  readonly extra: ReadonlyArray<Answer>
+}
+
+/** Requests as much of a range as the node accepts. */
 export const askForPiece = (
   node: RpcNode,
   from: number,
   to: number,
   filters: ReadonlyArray<LogFilter>,
-  last: ReadonlyArray<Call>,
+  extra: ExtraCalls,
   maxBlocks = Number.POSITIVE_INFINITY,
 ): Effect.Effect<Asked> =>
   Effect.suspend(() => {
     const end = from + node.range.take(Math.min(to - from + 1, maxBlocks)) - 1
     const where = { fromBlock: toQuantity(from), toBlock: toQuantity(end) }
     const logs = filters.map((filter) => getLogs(filter, where))
-    const unread = node.client.ask(end === to ? [...logs, ...last] : logs)
+    const unread = node.client.ask([...logs, ...extra(from, end)])
     return Effect.map(unread, (unread) => ({ node, end, unread }))
   })
 
@@ -38,8 +49,7 @@ const answersOf = ({ unread }: Asked, count: number): Unread =>
   Effect.tap(unread, (answers) => Effect.fromResult(Result.all(answers.slice(0, count))))
 
 /**
- * Reads the logs of a range in pieces that the node accepts. The calls in `last` are sent with the last piece, and
- * their answers are returned as `more`.
+ * The logs of a range, in as many pieces as the node needs.
  *
  * @param asked the first piece, if it was already requested
  */
@@ -48,15 +58,14 @@ export const logsInPieces = Effect.fnUntraced(function* (
   from: number,
   to: number,
   filters: ReadonlyArray<LogFilter>,
-  last: ReadonlyArray<Call>,
+  extra: ExtraCalls,
   asked: Asked | null,
-): Effect.fn.Return<{ readonly logs: ReadonlyArray<Log>; readonly more: ReadonlyArray<Answer> }, RpcFailure> {
-  const pieces: Array<ReadonlyArray<Log>> = []
-  let more: ReadonlyArray<Answer> = []
+): Effect.fn.Return<ReadonlyArray<Piece>, RpcFailure> {
+  const pieces: Array<Piece> = []
   let ahead = asked
   let retry: Retry | null = null
   for (let at = from; at <= to;) {
-    const piece: Asked = ahead ?? (yield* askForPiece(node, at, to, filters, last, retry?.blocks))
+    const piece: Asked = ahead ?? (yield* askForPiece(node, at, to, filters, extra, retry?.blocks))
     const { end } = piece
     ahead = null
     const blocks = end - at + 1
@@ -71,9 +80,8 @@ export const logsInPieces = Effect.fnUntraced(function* (
     const logs = yield* readAnswers(node, answers.slice(0, filters.length), at, end)
     node.range.answered(at, blocks, logs.length, retry)
     retry = null
-    pieces.push(logs)
-    more = answers.slice(filters.length)
+    pieces.push({ from: at, to: end, logs, extra: answers.slice(filters.length) })
     at = end + 1
   }
-  return { logs: pieces.length === 1 ? pieces[0]! : pieces.flat(), more }
+  return pieces
 })

@@ -10,7 +10,7 @@ import { heightReader } from "../gaps.ts"
 import { getLogs, readAnswers } from "./calls.ts"
 import { renumber } from "./numbering.ts"
 import { checkNotPruned, witnessCheck } from "./pruned.ts"
-import { type Asked, askForPiece, logsInPieces } from "./range-splitting.ts"
+import { type Asked, askForPiece, type ExtraCalls, logsInPieces } from "./range-splitting.ts"
 
 const checkHash = (node: RpcNode, log: Log, block: Pick<Header, "number" | "hash">): Effect.Effect<void, RpcFailure> =>
   log.blockHash === block.hash
@@ -92,10 +92,10 @@ const logsByRange = Effect.fnUntraced(function* (
     }
   })
   yield* hasBlocks
-  const { logs } = yield* logsInPieces(node, first, last, filters, [], null)
+  const pieces = yield* logsInPieces(node, first, last, filters, () => [], null)
   yield* hasBlocks
   const kept: Array<Log> = []
-  for (const log of logs) {
+  for (const log of pieces.flatMap(({ logs }) => logs)) {
     const block = wanted.get(log.block)
     if (block === undefined) continue
     yield* checkHash(node, log, block)
@@ -118,6 +118,11 @@ export interface RangeOfLogs {
 /** The calls for the last and the first header of a range, which are sent with the calls for its logs. */
 const endsOf = (from: number, to: number): ReadonlyArray<Call> => (from === to ? [to] : [to, from]).map(blockByNumber)
 
+/** Each piece has its own witness, because each request may reach another machine. The last piece also has the ends. */
+const extraCalls =
+  (node: RpcNode, from: number, to: number): ExtraCalls =>
+  (start, end) => [...(end === to ? endsOf(from, to) : []), ...witnessCheck(node, start)]
+
 /** Sends the first request of `logsOfRange` ahead of time. */
 export const askForRange = (
   node: RpcNode,
@@ -128,7 +133,7 @@ export const askForRange = (
   const last = endsOf(from, to)
   return filters.length === 0
     ? Effect.map(node.client.ask(last), (unread) => ({ node, end: to, unread }))
-    : askForPiece(node, from, to, filters, [...last, ...witnessCheck(node, from)])
+    : askForPiece(node, from, to, filters, extraCalls(node, from, to))
 }
 
 /**
@@ -146,10 +151,10 @@ export const logsOfRange = Effect.fnUntraced(function* (
 ): Effect.fn.Return<RangeOfLogs, RpcFailure> {
   const ahead = asked ?? (yield* askForRange(node, from, to, filters))
   const ends = endsOf(from, to)
-  const { logs, more } =
-    filters.length === 0
-      ? { logs: [], more: yield* ahead.unread }
-      : yield* logsInPieces(node, from, to, filters, [...ends, ...witnessCheck(node, from)], ahead)
+  const pieces =
+    filters.length === 0 ? [] : yield* logsInPieces(node, from, to, filters, extraCalls(node, from, to), ahead)
+  const logs = pieces.length === 1 ? pieces[0]!.logs : pieces.flatMap((piece) => piece.logs)
+  const more = pieces.at(-1)?.extra ?? (yield* ahead.unread)
   const heightAt = heightReader(node)
   const end = yield* heightAt(more[0]!, to)
   // A node that lacks the last block silently returns only part of the range.
@@ -159,8 +164,15 @@ export const logsOfRange = Effect.fnUntraced(function* (
   const [first, last] = [logs[0], logs.at(-1)]
   if (first?.block === from) yield* checkHash(node, first, begin)
   if (last?.block === to) yield* checkHash(node, last, end)
-  if (filters.length > 0)
-    yield* checkNotPruned(node, { from, to, filters, first, headers: [begin, end], check: more[ends.length] })
+  for (const piece of pieces)
+    yield* checkNotPruned(node, {
+      from: piece.from,
+      to: piece.to,
+      filters,
+      first: piece.logs[0],
+      headers: [begin, end].filter(({ number }) => number >= piece.from && number <= piece.to),
+      check: piece.extra[piece.to === to ? ends.length : 0],
+    })
   const timestamps = yield* timestampsOf(node, logs, [begin, end])
   return { logs: yield* renumber(node, logs), timestamps, end, parentHash: begin.parentHash }
 })

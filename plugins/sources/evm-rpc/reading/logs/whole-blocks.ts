@@ -1,4 +1,4 @@
-import { Effect, Result } from "effect"
+import { Array as Arr, Effect, Result } from "effect"
 import type { LogFilter } from "../../routing/log-filter.ts"
 import { Allowance } from "../../rpc/allowance.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
@@ -6,9 +6,9 @@ import type { RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
 import { type Log, readLogs } from "../../wire/logs.ts"
-import { blockReceipts } from "../../wire/receipt.ts"
+import { blockReceipts, transactionReceipt } from "../../wire/receipt.ts"
 import { toQuantity } from "../../wire/values.ts"
-import { changed } from "../block-reads.ts"
+import { changed, transactionHashes } from "../block-reads.ts"
 import { getLogs } from "./calls.ts"
 import { readReceiptLogs } from "./from-receipts.ts"
 
@@ -52,24 +52,45 @@ export const unfilteredLogs = Effect.fnUntraced(function* (
   )
 })
 
-/**
- * All logs in the receipts of a block; `none` if the node has no receipts for it. Event monitors must work without
- * receipts, so an error that may be permanent gives `unusable` instead of a failure.
- */
-export const logsInReceipts = Effect.fnUntraced(
-  function* (
-    node: RpcNode,
-    { number, hash }: BlockId,
-  ): Effect.fn.Return<ReadonlyArray<Log> | "none" | "unusable", RpcFailure> {
-    if (node.blockReceipts === "lacks") return "unusable"
-    const [answer] = yield* sendChecks(node, [blockReceipts(number)])
-    const receipts = yield* Effect.fromResult(answer!)
-    const { logs, blockHash } = yield* node.client.read(() => readReceiptLogs(receipts ?? [], number))
-    if (blockHash === null) return "none"
-    return blockHash === hash ? logs : "unusable"
-  },
+/** Logs from receipts; `none` if the node lacks the receipts, `unusable` if it does not let us find out. */
+export type ReceiptLogs = ReadonlyArray<Log> | "none" | "unusable"
+
+/** Event monitors must work without receipts, so an answer that may never get better is no failure. */
+const orUnusable = (read: Effect.Effect<ReceiptLogs, RpcFailure>): Effect.Effect<ReceiptLogs, RpcFailure> =>
   Effect.catchIf(
+    read,
     ({ kind }) => kind !== "quota" && kind !== "unreachable",
-    ({ kind }) => Effect.succeed(kind === "missing" ? ("none" as const) : ("unusable" as const)),
-  ),
-)
+    ({ kind }) => Effect.succeed<ReceiptLogs>(kind === "missing" ? "none" : "unusable"),
+  )
+
+/** All logs in the receipts of a block. */
+export const logsInReceipts = Effect.fnUntraced(function* (
+  node: RpcNode,
+  { number, hash }: BlockId,
+): Effect.fn.Return<ReceiptLogs, RpcFailure> {
+  if (node.blockReceipts === "lacks") return "unusable"
+  const [answer] = yield* sendChecks(node, [blockReceipts(number)])
+  const receipts = yield* Effect.fromResult(answer!)
+  const { logs, blockHash } = yield* node.client.read(() => readReceiptLogs(receipts ?? [], number))
+  if (blockHash === null) return "none"
+  return blockHash === hash ? logs : "unusable"
+}, orUnusable)
+
+const RECEIPTS_AT_ONCE = 4
+
+/** Some logs of a block, if it has any, from the receipts of single transactions. */
+export const sampleReceipts = Effect.fnUntraced(function* (
+  node: RpcNode,
+  block: BlockId,
+): Effect.fn.Return<ReceiptLogs, RpcFailure> {
+  let isComplete = true
+  for (const hashes of Arr.chunksOf(yield* transactionHashes(node, block), RECEIPTS_AT_ONCE)) {
+    const answers = yield* Effect.fromResult(Result.all(yield* sendChecks(node, hashes.map(transactionReceipt))))
+    const receipts = answers.filter((answer) => answer !== null)
+    const { logs, blockHash } = yield* node.client.read(() => readReceiptLogs(receipts, block.number))
+    if (blockHash !== block.hash) return blockHash === null ? "none" : "unusable"
+    if (logs.length > 0) return logs
+    isComplete &&= receipts.length === hashes.length
+  }
+  return isComplete ? [] : "none"
+}, orUnusable)

@@ -1,0 +1,116 @@
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import type { NodeFault } from "../../../server/devnet/simulated/fault.ts"
+import { onLogs } from "../../../server/devnet/simulated/faults/answers.ts"
+import { zeroBlooms } from "../../../server/devnet/simulated/faults/logs.ts"
+import {
+  crowdedBlooms,
+  lateLogs,
+  needsAddress,
+  prunedLogs,
+} from "../../../server/devnet/simulated/faults/missing-logs.ts"
+import { neverRan } from "../../../server/devnet/simulated/faults/transactions.ts"
+import { lacksMethod } from "../../../server/devnet/simulated/faults/transport.ts"
+import { addressOf, transfer } from "../../../server/devnet/simulated/transfer.ts"
+import { makeWorld, scenario, type WorldOptions } from "./scenario.ts"
+import { PAYMENTS, TOKEN, type Traffic, TRANSFERS } from "./traffic.ts"
+
+const noBlockReceipts = lacksMethod("eth_getBlockReceipts")
+
+const backfills = Effect.fnUntraced(function* (options: WorldOptions, ...faults: ReadonlyArray<NodeFault>) {
+  const world = yield* makeWorld(1, options)
+  world.nodes[0]!.misbehave(...faults)
+  yield* world.caughtUp(yield* world.start)
+})
+
+/** Hides the logs of a block from the first answer that has them. */
+const hidesOnce = (isHidden: (block: number, filter: any) => boolean): NodeFault => {
+  const hidden = new Set<number>()
+  return {
+    name: "hides-once",
+    says: "sends the first call for some logs to a machine that lacks them",
+    answer: onLogs((logs, filter) => {
+      const blocks = logs.map(({ blockNumber }) => Number(blockNumber))
+      const lacking = blocks.filter((block) => isHidden(block, filter) && !hidden.has(block))
+      for (const block of lacking) hidden.add(block)
+      return logs.filter((_, i) => !lacking.includes(blocks[i]!))
+    }),
+  }
+}
+
+const LARGE_PAYMENTS: Traffic = {
+  ...PAYMENTS,
+  selector: { kind: "transaction", to: addressOf(TOKEN), min_value: "1000" },
+  transactions: (block) => [{ to: addressOf(TOKEN), value: 10n ** 18n + BigInt(block) }],
+}
+
+const writesValues = (write: (value: bigint) => string): NodeFault => ({
+  name: "other-values",
+  says: "writes the value of a transaction in another form",
+  respond: (_, body) => ({
+    http: { status: 200, body: body.replaceAll(/"value":"(\w+)"/g, (_, hex) => `"value":${write(BigInt(hex))}`) },
+  }),
+})
+
+it.live("a value that is a JSON number above 2^53 is read exactly", () =>
+  backfills({ blocks: 3, traffic: LARGE_PAYMENTS }, writesValues(String)),
+)
+
+scenario("a node that sends unreadable values", {
+  blocks: 3,
+  traffic: LARGE_PAYMENTS,
+  fault: () => writesValues(() => '"1 ETH"'),
+  lineups: ["alone", "before a good node"],
+  aloneStops: { before: 1, error: /the value of transaction 0x\w+ .* add another node/ },
+})
+
+it.live("with crowded blooms, one late block among many is noticed", () => {
+  const logs = (block: number) => [transfer(99, 2, 3, 4), ...(block === 20 ? [transfer(TOKEN, 2, 3, 4)] : [])]
+  return backfills(
+    { blocks: 40, traffic: { ...TRANSFERS, logs } },
+    crowdedBlooms(),
+    hidesOnce((block) => block === 20),
+  )
+})
+
+it.live("late logs arrive from a node that needs an address and has no block receipts", () =>
+  backfills({ blocks: 2 }, lateLogs(8), crowdedBlooms(), needsAddress(), noBlockReceipts),
+)
+
+it.live("a range from a pruned machine does not count because another machine at its URL has the logs", () =>
+  backfills(
+    {},
+    hidesOnce((block, { fromBlock, toBlock }) => block < 30 && fromBlock !== toBlock),
+  ),
+)
+
+for (const [what, faults] of [
+  ["needs an address and has no block receipts", [needsAddress(), noBlockReceipts]],
+  ["has no blooms", [zeroBlooms()]],
+] as const)
+  scenario(`a pruned node that ${what}`, {
+    fault: () => [prunedLogs(80), ...faults],
+    lineups: ["alone"],
+    aloneStops: { before: 1, error: /pruned the logs of block 1: it has none before block 2[13]/ },
+  })
+
+it.live("a node that lacks only the index of old transactions does not count as pruned", () =>
+  backfills({}, needsAddress(), noBlockReceipts, zeroBlooms(), {
+    name: "short-transaction-index",
+    says: "finds only new transactions by hash",
+    answer: (call, view, given) =>
+      call.method === "eth_getTransactionReceipt" ? prunedLogs(80).answer!(call, view, given) : given(),
+  }),
+)
+
+it.live("an old transaction that never ran is skipped at the second attempt", () =>
+  Effect.gen(function* () {
+    const transactions = (block: number) => (block === 4 ? PAYMENTS.transactions!(block, 0) : [])
+    const world = yield* makeWorld(1, { traffic: { ...PAYMENTS, transactions } })
+    const node = world.nodes[0]!
+    node.misbehave(neverRan(), noBlockReceipts)
+    yield* world.caughtUp(yield* world.start)
+    // Three transactions, in two attempts and one check.
+    assert.isAtMost(node.count("eth_getTransactionReceipt"), 9)
+  }),
+)
