@@ -211,7 +211,7 @@ describe("a bulk replay", () => {
       })
       assert.deepStrictEqual(yield* lettersOf(runtime), letters.slice(1))
       // Nor does a back-off hold it up.
-      assert.match((yield* Effect.flip(deadLetters.replay(letters[1]!.id))).message, /^network "test" stops/)
+      assert.match((yield* Effect.flip(deadLetters.replay(letters[1]!.id))).message, /^network "test" is stopping/)
     }),
   )
 
