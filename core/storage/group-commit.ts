@@ -1,6 +1,6 @@
-import { Deferred, Effect, Exit, FiberSet, type Scope, Semaphore } from "effect"
+import { Deferred, Effect, Exit, FiberSet, Latch, type Scope } from "effect"
 
-/** The most writes that may be queued. Further callers wait. */
+/** The most writes that may be queued. Further callers wait until half of them are done. */
 const CAPACITY = 1024
 
 /** A write that waits for its commit. */
@@ -39,7 +39,9 @@ export const makeGroupCommit = Effect.fnUntraced(function* <W, E>(options: {
   readonly defectError: (write: W, defect: unknown) => E
 }): Effect.fn.Return<(write: W, key?: string) => Effect.Effect<unknown, E>, never, Scope.Scope> {
   const queues = new Map<string, Array<Entry<W, E>>>()
-  const capacity = Semaphore.makeUnsafe(CAPACITY)
+  // A counter and a latch cost less per write than a semaphore.
+  let size = 0
+  const hasRoom = Latch.makeUnsafe(true)
   const writers = yield* FiberSet.make<void>()
   const fork = yield* FiberSet.runtime(writers)()
   let closed = false
@@ -74,7 +76,9 @@ export const makeGroupCommit = Effect.fnUntraced(function* <W, E>(options: {
         continue
       }
       if (alone > 0) alone--
+      size -= result.exits.length
       queue.splice(0, result.exits.length).forEach(({ done }, i) => Deferred.doneUnsafe(done, result.exits[i]!))
+      if (size <= CAPACITY / 2) hasRoom.openUnsafe()
     }
     queues.delete(key)
   })
@@ -82,21 +86,23 @@ export const makeGroupCommit = Effect.fnUntraced(function* <W, E>(options: {
   const enqueue = (entry: Entry<W, E>, key: string): void => {
     const queue = queues.get(key) ?? []
     queue.push(entry)
+    if (++size >= CAPACITY) hasRoom.closeUnsafe()
     if (queues.has(key)) return
     queues.set(key, queue)
     fork(drain(queue, key))
   }
 
-  return (write, key = "") =>
-    capacity.withPermit(
-      Effect.suspend(() => {
-        if (closed) return Effect.fail(options.closedError(write))
-        const entry: Entry<W, E> = { write, done: Deferred.makeUnsafe(), abandoned: false, begun: false }
-        enqueue(entry, key)
-        return Effect.onInterrupt(Deferred.await(entry.done), () => {
-          entry.abandoned = true
-          return entry.begun ? Effect.asVoid(Effect.exit(Deferred.await(entry.done))) : Effect.void
-        })
-      }),
-    )
+  const submit = (write: W, key = ""): Effect.Effect<unknown, E> =>
+    Effect.suspend(() => {
+      if (closed) return Effect.fail(options.closedError(write))
+      if (!hasRoom.isOpen()) return Effect.andThen(hasRoom.await, submit(write, key))
+      const entry: Entry<W, E> = { write, done: Deferred.makeUnsafe(), abandoned: false, begun: false }
+      enqueue(entry, key)
+      return Effect.onInterrupt(Deferred.await(entry.done), () => {
+        entry.abandoned = true
+        return entry.begun ? Effect.asVoid(Effect.exit(Deferred.await(entry.done))) : Effect.void
+      })
+    })
+
+  return submit
 })

@@ -1,0 +1,45 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Exit } from "effect"
+import { type GroupResult, makeGroupCommit } from "../../../core/storage/group-commit.ts"
+
+const start = (commit: (writes: ReadonlyArray<number>) => GroupResult<string>) =>
+  makeGroupCommit<number, string>({
+    name: "the writer",
+    commit: (queued) => Effect.sync(() => commit(queued.map(({ write }) => write))),
+    closedError: () => "closed",
+    defectError: () => "defect",
+  })
+
+describe("the group-commit queue", () => {
+  it.effect("commits more writes than it can hold, in order", () =>
+    Effect.gen(function* () {
+      const committed: Array<number> = []
+      let longest = 0
+      const submit = yield* start((queued) => {
+        longest = Math.max(longest, queued.length)
+        const group = queued.slice(0, 100)
+        committed.push(...group)
+        return { exits: group.map(Exit.succeed) }
+      })
+      const writes = Array.from({ length: 5000 }, (_, i) => i)
+      const results = yield* Effect.forEach(writes, (write) => submit(write), { concurrency: "unbounded" })
+      assert.deepStrictEqual(results, writes)
+      assert.deepStrictEqual(committed, writes)
+      assert.strictEqual(longest, 1024)
+    }),
+  )
+
+  it.effect("fails only the write that causes a defect when it is retried alone", () =>
+    Effect.gen(function* () {
+      const submit = yield* start((queued) => {
+        if (queued.length > 1) return { retryAlone: queued.length }
+        if (queued[0] === 2) throw new Error("broken")
+        return { exits: queued.map(Exit.succeed) }
+      })
+      const results = yield* Effect.forEach([1, 2, 3], (write) => submit(write).pipe(Effect.catch(Effect.succeed)), {
+        concurrency: "unbounded",
+      })
+      assert.deepStrictEqual(results, [1, "defect", 3])
+    }),
+  )
+})
