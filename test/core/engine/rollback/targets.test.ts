@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { Permanent } from "../../../../core/index.ts"
 import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { allTransfers, definitions, Gate, startOver, transfer } from "../faults/support.ts"
+import { allTransfers, definitions, Gate, startOver, transfer, waitForNetwork } from "../faults/support.ts"
 import { isRetraction, lettersOf, listener, waitForEnd, waitForState, waitForWords } from "./support.ts"
 
 describe("what is retracted", () => {
@@ -41,13 +41,14 @@ describe("what is retracted", () => {
         },
       )
       yield* delivering.reached
-      yield* waitUntil("all is minted", () => feed.emitted === 1)
+      yield* waitForNetwork(runtime, "all is minted", ({ inFlightEvents }) => inFlightEvents === total)
       feed.fork(1, "x", [transfer(1_000)], [])
       yield* waitUntil("its replacement is offered", () => attempted === 3)
       yield* delivering.open
       yield* waitForEnd(runtime, 3)
       assert.isAbove(offered, 0)
-      assert.isAtMost(offered, 64)
+      // An idle worker is offered one whole mint.
+      assert.isAtMost(offered, 100)
       // Of the second block it was offered the first transfer alone; what waited beside it may have been.
       assert.deepStrictEqual(a.words(), ["+0", "-1", ...Array(offered - 1).fill("-?"), "+1000"])
       assert.strictEqual(new Set(a.told.map(({ id }) => id)).size, offered + 2)
