@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto"
+import { Predicate } from "effect"
 
 /** Bytes of a long list that are parsed at once. This is below V8's threshold for large objects. */
 const PIECE = 32 * 1024
@@ -17,8 +18,25 @@ const LONG_VALUE = /"value":\s*(\d{16,})(?=\s*[,}])/g
  * because a string of several megabytes triggers garbage collection.
  */
 export const parseBody = (body: Buffer): unknown =>
-  (body.length > 2 * PIECE ? parseInPieces(body) : undefined) ??
-  parseText(body.toString("utf8").replace(LONG_VALUE, '"value":"$1"'))
+  (body.length > 2 * PIECE ? parseInPieces(body) : undefined) ?? parseExactly(body.toString("utf8"))
+
+/** Searching every text for long values would slow down all backfills, so only one that has some is parsed again. */
+const parseExactly = (text: string): unknown => {
+  const parsed = parseText(text)
+  return hasRoundedValue(parsed) ? parseText(text.replace(LONG_VALUE, '"value":"$1"')) : parsed
+}
+
+const hasRoundedValue = (parsed: unknown): boolean => {
+  const items = [parsed]
+  for (const item of items) {
+    if (Array.isArray(item)) for (const one of item) items.push(one)
+    else if (Predicate.isObject(item)) {
+      if (typeof item["value"] === "number" && item["value"] > Number.MAX_SAFE_INTEGER) return true
+      items.push(item["result"] ?? item["transactions"] ?? item["calls"])
+    }
+  }
+  return false
+}
 
 const parseText = (text: string): unknown => {
   try {
