@@ -253,7 +253,10 @@ const searchWitness = Effect.fnUntraced(function* (node: RpcNode, { from, to, fi
   for (let at = from; at <= last && traits.searchedBlocks < SEARCH.blocks;) {
     const block = yield* candidateFrom(at)
     if (block === null) break
-    const found = yield* probe(node, block)
+    // A bloom nearby shows that the chain has blooms, so an empty one needs no receipts to explain it.
+    if (!traits.hasBlooms && traits.searchedBlocks === 0)
+      yield* findHeader(node, block.number, block.number + HEADERS_AT_ONCE, hasBloom)
+    const found = mayHaveLogs(node)(block) ? yield* probe(node, block) : "useless"
     if (typeof found !== "string") return found
     if (found === "unexplained" && (yield* outlivesReceipts(node, first, block))) break
     if (found === "pruned" || (found === "unexplained" && (yield* looksPruned(node, block)))) {
