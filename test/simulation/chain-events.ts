@@ -8,19 +8,19 @@ import type { World } from "./world.ts"
 const logsIn = ({ providers }: World, random: Random) =>
   providers === null ? () => nextLogs(random) : (block: number) => nextLogsOfFactory(random, block)
 
-/** Lets the chain grow, and time go on for those who serve it. */
+/** Mines blocks and advances the nodes' faults. */
 export const mine = (world: World, random: Random, blocks: number): void => {
   world.providers?.step()
   world.chain.mine(blocks, logsIn(world, random))
 }
 
-/** A fork that may be returned to: it parts from the chain no deeper than the journal reaches. */
+/** A fork that the chain may return to. It begins within the journal. */
 export const isNear = ({ chain }: World, fork: ChainView): boolean => {
   const shared = fork.fromGenesis.findLastIndex((block) => chain.isCanonical(block))
   return chain.head.number - shared <= DEEPEST
 }
 
-/** Does at once what an event does to the chain; answers the fork that is to be returned to, if there is one. */
+/** Applies an event to the chain. Returns the fork to return to later, if any. */
 export const happen = (world: World, random: Random, event: ChainEvent): ChainView | null => {
   const { chain } = world
   if (event._tag === "Mine") {
@@ -35,7 +35,7 @@ export const happen = (world: World, random: Random, event: ChainEvent): ChainVi
   return event._tag === "Flip" ? before : null
 }
 
-/** Returns to a fork, and grows there beyond what was. */
+/** Returns to a fork and extends it past the current head. */
 export const flipBack = (world: World, random: Random, fork: ChainView): void => {
   const { chain } = world
   const head = chain.head.number

@@ -19,7 +19,7 @@ const computed = new WeakMap<
   { readonly head: string; readonly learned: Learned | null; readonly emissions: ReadonlyMap<string, Emissions> }
 >()
 
-/** What each monitor that stays as it is tells of the chain as it is now. */
+/** The expected matches of each unchanging monitor on the current chain. */
 const emissionsNow = (world: World): ReadonlyMap<string, Emissions> => {
   const head = world.chain.head.hash
   const { learned } = world
@@ -46,11 +46,11 @@ const isMissing = (world: World, { key, block, index }: Hit): boolean => {
   return world.mayBeMissing({ block, index, hash: key.split(" ")[1]! })
 }
 
-/** What is due to a sink by the monitors that stay as they are: groups of hits that are told together. */
+/** The emissions that a sink must receive from the unchanging monitors. */
 export const dueTo = (world: World, sink: string): Emissions =>
   world.monitors.filter(({ sinks }) => sinks.includes(sink)).flatMap(({ id }) => emissionsNow(world).get(id)!)
 
-/** Whoever holds matches, by their ids. */
+/** Anything that holds matches by id. */
 interface Holder {
   readonly setup: { readonly id: string }
   readonly held: ReadonlyMap<string, Pick<Held, "key" | "value">>
@@ -65,7 +65,7 @@ const heldByKey = ({ held }: Holder, violation: (text: string) => void) => {
   return byKey
 }
 
-/** Where what a sink holds differs from what it must. */
+/** The differences between a sink's actual and expected matches. */
 export const checkHeld = (
   world: World,
   receiver: Holder,
@@ -82,7 +82,7 @@ export const checkHeld = (
   for (const [key, { id }] of held) if (!excused.phantom(id)) violation(`not canonical: ${id}, ${key}`)
 }
 
-/** Whether hits that a gate told together came together, where nothing takes digests apart. */
+/** Checks that an emission arrived as one message, for sinks that never split digests. */
 export const checkTogether = (world: World, receiver: Receiver): void => {
   const { id, splits } = receiver.setup
   if (splits) return
@@ -101,7 +101,7 @@ export const checkTogether = (world: World, receiver: Receiver): void => {
   }
 }
 
-/** What the feed shows is what is due to whoever listens to everything. Returns the ids of its matches. */
+/** Checks that the feed holds all expected matches. Returns their ids. */
 export const checkFeed = (world: World, life: Life) =>
   Effect.gen(function* () {
     const shown = new Set<string>()
@@ -132,7 +132,7 @@ export const checkFeed = (world: World, life: Life) =>
     ),
   )
 
-/** What is known of the monitor that changed: nothing phantom, and nothing lost behind where it took effect. */
+/** Checks the changing monitor: no phantom matches, and none lost after it took effect. */
 export const checkChanging = (
   world: World,
   receiver: Receiver,

@@ -1,6 +1,6 @@
 import { Clock, Duration, Effect } from "effect"
 
-/** How many times faster than the machine's the clock of a simulation runs, unless told. */
+/** The default speed of the simulated clock, as a multiple of real time. */
 const SPEED = 20
 
 /** A clock that runs fast, so that the waits of the runtime take little of a test's time. */

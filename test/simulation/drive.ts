@@ -11,10 +11,10 @@ import { startLife } from "./start-life.ts"
 import { hasLooked, isQuiet, unrest, waitAsItFalls, waitFor, waitWhile } from "./waits.ts"
 import type { World } from "./world.ts"
 
-/** The secondary behind everything of a block. */
+/** The secondary after all events of a block. */
 const END_OF_BLOCK = 2 ** 31 - 1
 
-/** The longest waits for what may or may not come, in ms of the machine. */
+/** Timeouts for events that may never happen, in real ms. */
 const PATIENCE_MS = { trigger: 150, notice: 60, look: 300, change: 2_000, quiet: 10_000 }
 
 type Change = (parts: Parts) => Effect.Effect<unknown, { readonly message: string }>
@@ -49,7 +49,7 @@ export class Driver {
     const hasFired = () => Deferred.isDoneUnsafe(fired)
     const takesBack = ["invalidate", "retract", "rewind"].includes(trigger.point.split(":")[0]!)
     for (const [i, blocks] of bursts.entries()) {
-      // What was just told is to be within the reach of the next reorganisation.
+      // Keep the latest deliveries within reach of the next reorganisation.
       if (hasFired() && event._tag === "Crash" && event.sinksAreAway) break
       mine(world, this.#random, blocks)
       if (takesBack && i === 1 && !hasFired())
@@ -63,7 +63,7 @@ export class Driver {
     if (!hasFired()) {
       world.points.disarm()
       world.log("the point was not passed")
-      // The trigger may be one of a start.
+      // The trigger may fire during a start.
       if (event._tag === "Crash" && this.#isStart(trigger.point)) yield* this.#crashAtStart(trigger)
       this.#atOnce(event, this.life)
     }
@@ -74,14 +74,14 @@ export class Driver {
     const isDone = yield* waitAsItFalls(isQuiet(world, this.life), blocksLeft, PATIENCE_MS.quiet)
     if (world.providers === null) return
     if (isDone) yield* findLate(world, this.life)
-    // One node is well all the time; sinks may need longer.
+    // One node is always healthy, but sinks may need longer.
     else if (world.minted < world.chain.head.number)
       world.violation(
         `is not current although a node is well: ${yield* unrest(world, this.life)}, while ${world.providers.wrong}`,
       )
   })
 
-  /** The sinks come back when the runtime has seen where the chain went: what was told before may be gone by then. */
+  /** The sinks recover once the runtime has seen the new chain. Earlier matches may be orphaned by then. */
   readonly #startWithoutSinks = Effect.fnUntraced(function* (this: Driver) {
     const world = this.#world
     const { moods } = world
@@ -105,7 +105,7 @@ export class Driver {
     world.points.disarm()
   })
 
-  /** What happens in the very step that passes the trigger. */
+  /** What happens in the step that fires the trigger. */
   #atOnce(event: Event, life: Life): void {
     if (event._tag === "Crash") life.die()
     if (event._tag === "TakeOver") life.freeze()
@@ -199,7 +199,7 @@ export class Driver {
     }
   })
 
-  /** Whether the block stands in rows. */
+  /** Whether the block is stored. */
   #hasSeen(hash: string): Effect.Effect<boolean> {
     const { storage, isOver } = this.life
     if (storage === null || isOver) return Effect.succeed(true)
@@ -238,7 +238,7 @@ export class Driver {
     const world = this.#world
     const { sink, isGone, meanwhile } = event
     const receiver = world.receivers.get(sink)!
-    // What it is told while it rests dies, unless its buffer is durable.
+    // Deliveries to a paused sink become dead letters, unless its buffer is durable.
     if (receiver.setup.holdsCheckpoint) receiver.missedRetraction = true
     if (isGone) world.gone.add(sink)
     else yield* this.change("pause the sink", ({ resources }) => resources.pauseSink(sink))
@@ -246,11 +246,11 @@ export class Driver {
     yield* waitWhile(() => world.minted < world.chain.head.number, PATIENCE_MS.notice)
     yield* this.#chain(meanwhile)
     world.gone.delete(sink)
-    // Taken up at once here, and a little later where it is stored.
+    // This takes effect at once in memory, and is stored a little later.
     yield* this.change("resume the sink", ({ resources }) => resources.resumeSink(sink))
   })
 
-  /** What an operator does with dead letters; what comes of it shows in the end. */
+  /** Handles dead letters as an operator would. The final checks verify the result. */
   readonly #operate = Effect.fnUntraced(function* (this: Driver, operation: LetterOperation) {
     const world = this.#world
     const { life } = this
@@ -290,7 +290,7 @@ export class Driver {
       )
     }
     if (event.change === "delete") {
-      // It waits until nothing is owed: what a deletion gives up, nobody can know of.
+      // Wait for an empty backlog: the oracle cannot know which deliveries a deletion discards.
       yield* this.#tryTo(({ resources }) =>
         Effect.catchTag(resources.deleteMonitor(setup.id), "NotFound", () => Effect.void),
       )
@@ -302,14 +302,14 @@ export class Driver {
     yield* this.change("put the monitor", ({ resources }) => resources.putMonitor(monitorDefinition(setup)))
   })
 
-  /** Changes something through the runtime's interface, until it takes the change. */
+  /** Retries a change through the runtime's API until it is accepted. */
   readonly change = Effect.fnUntraced(function* (this: Driver, what: string, make: Change) {
     const refusal = yield* this.#tryTo(make)
     if (refusal === null) this.#world.log(`done: ${what}`)
     else this.#world.violation(`could not ${what}: ${refusal}`)
   })
 
-  /** Answers why it was refused at last, or null if it was done, or its runtime is over. */
+  /** Returns the last refusal, or null if the change succeeded or the runtime ended. */
   readonly #tryTo = Effect.fnUntraced(function* (this: Driver, make: Change) {
     let refusal: string | null = null
     const tried = Effect.suspend(() => {

@@ -12,7 +12,7 @@ export interface Reaction {
   readonly error: DeliveryError | null
 }
 
-/** What the seed and the attempt alone decide. */
+/** Depends only on the seed and the attempt. */
 export const reactionOf = (
   { sink }: Moods,
   setup: Pick<SinkSetup, "isReliable" | "splits">,
@@ -34,7 +34,7 @@ export const reactionOf = (
   return { delayMs, accepts: true, error: null }
 }
 
-/** The share of retractions at which an outage begins, and its most requests: enough for retractions and matches to fail. */
+/** The share of retractions that start an outage, and its maximum length in requests. Matches must fail too. */
 const OUTAGE = { share: 0.05, requests: 12 }
 
 const DOWN: Reaction = { delayMs: 0, accepts: false, error: new Transient({ reason: "simulated outage" }) }
@@ -53,7 +53,7 @@ export const makeOutages = () => {
   }
 }
 
-/** What becomes of a write before it is made. */
+/** Chooses the fault for a write, if any. */
 export const storageFault = (
   { storage }: Moods,
   random: Random,

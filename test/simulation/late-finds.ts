@@ -8,21 +8,21 @@ import { waitAsItFalls } from "./waits.ts"
 import type { World } from "./world.ts"
 
 /**
- * The longest that a runtime may find nothing of what was left out while a node is well, in ms of the machine: for half of
- * it a node that was wrong may still be left aside.
+ * How long a runtime may find no omitted log while a node is healthy, in real ms. A recovered node may still be
+ * benched for half of that time.
  */
 const FIND_MS = 12_000
 
-/** The same for a runtime that breaks a rule: what it is to show does not come. */
+/** The same for a mutant, which is expected to time out. */
 const BROKEN_FIND_MS = 3_000
 
 /** Blocks this close to the head are not compared with their receipts yet. */
 export const AUDIT_LAG = 3
 
-/** What a runtime shows of its matches, where what its gates let through depends on when hits were found. */
+/** A runtime's matches. They cannot be predicted where gates depend on when hits were found. */
 export interface Learned {
   readonly keys: ReadonlySet<string>
-  /** What each monitor that has a gate told, in groups that it told together. */
+  /** The emissions of each gated monitor. */
   readonly emissions: ReadonlyMap<string, ReadonlyArray<ReadonlyArray<Hit>>>
 }
 
@@ -31,7 +31,7 @@ interface Item {
   readonly key: string
   readonly hash: string
   readonly index: number
-  /** Tells it apart from what was told by itself or with others. */
+  /** Identifies an emission. */
   readonly emission: string
   readonly late: boolean
 }
@@ -57,7 +57,7 @@ const isGated = (monitor: MonitorSetup): monitor is MonitorSetup & { readonly ga
 const canonicalHits = ({ chain }: World, monitor: MonitorSetup): ReadonlyArray<Hit> =>
   hitsOf(monitor, chain.canonicalLogs(1), (block) => chain.at(block)!.timestamp * 1000)
 
-/** Below which block no hit of a group was ever found late. */
+/** The block before which no hit of a group was found late. */
 const lateFrom = ({ chain, providers }: World, monitor: MonitorSetup & { readonly gate: GateSetup }) => {
   const leftOut = providers?.leftOut ?? []
   // Any creation that comes late may bring hits of any group.
@@ -104,7 +104,7 @@ const emissionsOfGate = (
   return emissions
 }
 
-/** Learns what a runtime shows, and checks what only that can tell. */
+/** Reads a runtime's matches, and runs the checks that need them. */
 export const learn = Effect.fnUntraced(function* (world: World, life: Life) {
   if (!world.hasLateFinds) return
   const items = yield* readItems(life)
@@ -121,7 +121,7 @@ export const learn = Effect.fnUntraced(function* (world: World, life: Life) {
   }
 }, Effect.orDie)
 
-/** Waits until what nodes left out is found; what is not is wrong. */
+/** Waits until the omitted logs are found. Any that remain are violations. */
 export const findLate = Effect.fnUntraced(function* (world: World, life: Life) {
   if (!world.hasLateFinds) return
   const due = world.monitors

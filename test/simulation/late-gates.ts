@@ -2,17 +2,17 @@ import { emissionsOf, groupOf, type Hit } from "./oracle.ts"
 import { BLOCK_MS, type GateSetup, type MonitorSetup } from "./setup.ts"
 
 /*
- * What a gate may make of hits of which some are found late: each is counted at its place among those that are not used up,
- * and what was told stays as it is. So what is told depends on when they were found; what must hold in any case is below.
+ * A gate counts a late hit at its position among the unconsumed hits, and earlier emissions stay unchanged. The result
+ * therefore depends on when hits were found. This file checks the rules that hold for any timing.
  */
 
-/** What is known of the hits of a monitor beside the chain. */
+/** Facts about a monitor's hits that the chain does not show. */
 export interface Circumstances {
   /** Below this block none of these hits was ever found late, on any fork. */
   readonly lateFrom: (group: string) => number
   readonly mayBeLate: (hit: Hit) => boolean
   readonly mayBeMissing: (hit: Hit) => boolean
-  /** Whether blocks of these numbers were taken back at some time: an emission that is cut gives its hits back, uncounted. */
+  /** Whether these blocks were ever rolled back. A retracted emission returns its hits without recounting them. */
   readonly wereTakenBack: (from: number, to: number) => boolean
 }
 
@@ -29,7 +29,7 @@ const checkThresholds = (gate: GateSetup, emissions: ReadonlyArray<ReadonlyArray
       : [`not canonical: no emission of this gate is ${wordsOf(hits)}`]
   })
 
-/** Of two hits in one window the first was found when the second was told. */
+/** Two hits may share a window only if the first was found after the second was emitted. */
 const checkFirsts = (gate: GateSetup, told: ReadonlyArray<Hit>, { mayBeLate }: Circumstances): ReadonlyArray<string> =>
   told.flatMap((hit, i) => {
     const second = told.slice(i + 1).find((other) => groupOf(gate, other) === groupOf(gate, hit))
@@ -63,7 +63,7 @@ const untold = (
     .flat()
 }
 
-/** Where what a gate told, in groups that were told together, is not what it may have told. */
+/** The rules that a gate's emissions violate. */
 export const checkLateGate = (
   { gate, id }: MonitorSetup & { readonly gate: GateSetup },
   hits: ReadonlyArray<Hit>,

@@ -14,11 +14,11 @@ const KEPT: ReadonlySet<string> = new Set(["large", "burst", "children-large"])
 /** One of six seeds has an action: worlds of one node and of several. */
 export const hasLedger = (seed: number): boolean => seed % 12 === 1 || seed % 12 === 4
 
-/** The monitors of a world with an action: some of them tell it, too. */
+/** The monitors of a world with an action. Some of them also deliver to it. */
 export const withLedger = (monitors: ReadonlyArray<MonitorSetup>): ReadonlyArray<MonitorSetup> =>
   monitors.map((monitor) => (KEPT.has(monitor.id) ? { ...monitor, sinks: [...monitor.sinks, ACTIONS] } : monitor))
 
-/** A match that stands. */
+/** A canonical match. */
 const Entry = defineEntity({
   name: "Entry",
   tableName: "ledger",
@@ -40,12 +40,12 @@ const eventSchema = Schema.Struct({
   args: Schema.Struct({ value: Schema.String }),
 })
 
-/** Makes the table agree with whether the match stands. */
+/** Updates the table to the match's current state. */
 export const keepLedger = ({ monitors }: World) =>
   Action.make({
     name: "keep",
     on: monitors.filter(({ sinks }) => sinks.includes(ACTIONS)).map(({ id }) => Match.of(id, eventSchema)),
-    // Of the simulated clock.
+    // In simulated time.
     timeoutMs: 20_000,
     run: ({ event, em, matches }) =>
       Effect.gen(function* () {
@@ -61,7 +61,7 @@ export const keepLedger = ({ monitors }: World) =>
       }),
   })
 
-/** What the table holds, as a receiver holds it. */
+/** The table's contents, in the same form as a receiver's. */
 export const readLedger = (store: EventStore["Service"]) =>
   Effect.map(
     Effect.promise(() => statement(store.orm, "select id, place, value from ledger")),
@@ -73,7 +73,7 @@ export const readLedger = (store: EventStore["Service"]) =>
     }),
   )
 
-/** Deliveries that are not over yet, and those that can only be ended by a person. */
+/** Unfinished deliveries, including those that need an operator. */
 export const ledgerDebts = (actions: Actions["Service"]) =>
   Effect.map(actions.counts, (counts) => {
     const sum = (...states: ReadonlyArray<string>) =>

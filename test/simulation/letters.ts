@@ -5,7 +5,7 @@ import { keyOf } from "./oracle.ts"
 import { NETWORK } from "./setup.ts"
 import type { World } from "./world.ts"
 
-/** The dead letters, as the runtime lists them; what is listed is known to have died. */
+/** Lists the dead letters and records them as known. */
 export const listLetters = Effect.fnUntraced(function* (world: World, { parts }: Life) {
   const letters: Array<DeadLetter> = []
   for (let after: string | null = null; ;) {
@@ -20,7 +20,7 @@ export const listLetters = Effect.fnUntraced(function* (world: World, { parts }:
   return letters
 })
 
-/** The hit that a letter is about, as the oracle names it. */
+/** The oracle's key for a dead letter's hit. */
 export const keyOfLetter = ({ monitor, payload }: DeadLetter): string | null => {
   if (payload === null) return null
   const { event } = JSON.parse(payload)

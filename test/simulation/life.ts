@@ -1,7 +1,7 @@
 import { Deferred, Effect, Exit, Fiber, Latch, Scope } from "effect"
 import type { Actions, DeadLetters, EventStore, Feed, Resources, Storage } from "../../core/index.ts"
 
-/** What a running runtime offers. */
+/** The services of a running runtime. */
 export interface Parts {
   readonly resources: Resources["Service"]
   readonly feed: Feed["Service"]
@@ -11,12 +11,12 @@ export interface Parts {
   readonly ledger: EventStore["Service"] | null
 }
 
-/** One runtime, from its start to its end: as a process that can be killed, frozen and stopped. */
+/** One runtime from start to end. Like a process, it can be killed, frozen and stopped. */
 export class Life {
   readonly number: number
   readonly scope = Scope.makeUnsafe()
   readonly storageScope = Scope.makeUnsafe()
-  /** Its database, beneath everything that the simulation put above. */
+  /** Its database, without the simulation's wrappers. */
   storage: Storage["Service"] | null = null
   parts: Parts | null = null
   /** It does nothing any more. */
@@ -35,7 +35,7 @@ export class Life {
     return this.#isDead
   }
 
-  /** Goes on at once, or when it is thawed, or never. */
+  /** Completes at once while it runs, after the thaw if it is frozen, and never if it is dead. */
   readonly proceeds: Effect.Effect<void> = Effect.suspend(() => {
     if (this.#isDead) return Effect.never
     return this.#thawed.isOpen() ? Effect.void : Effect.andThen(this.#thawed.await, this.proceeds)
@@ -62,7 +62,7 @@ export class Life {
     this.#thawed.openUnsafe()
   }
 
-  /** Gives up the database of one that is over, and ends what still waits. */
+  /** Releases an ended runtime's database and interrupts its remaining fibers. */
   readonly bury = Effect.gen({ self: this }, function* () {
     yield* Effect.forkDetach(Scope.close(this.scope, Exit.void))
     yield* Scope.close(this.storageScope, Exit.void)

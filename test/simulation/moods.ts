@@ -1,4 +1,4 @@
-/** How the world around a runtime is minded: shares of 1 in which something goes wrong. */
+/** The probability of each fault, from 0 to 1. */
 export interface Moods {
   readonly sink: {
     readonly transient: number
@@ -6,7 +6,7 @@ export interface Moods {
     readonly permanent: number
     /** A digest is refused for its size. */
     readonly tooLarge: number
-    /** It takes a delivery and says that it did not. */
+    /** A sink accepts a delivery but reports a failure. */
     readonly unknown: number
     readonly slow: number
   }
@@ -21,5 +21,5 @@ export const calm: Moods = {
   rpc: { failing: 0 },
 }
 
-/** No sink takes anything. */
+/** All sinks are down. */
 export const away: Moods = { ...calm, sink: { ...calm.sink, transient: 1 } }

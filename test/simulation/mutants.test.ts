@@ -4,7 +4,7 @@ import { MUTANTS } from "./mutants.ts"
 import { hasProviders } from "./providers.ts"
 import { runSeed } from "./run-seed.ts"
 
-/** A mutant is found within so many seeds; most show themselves in the first. */
+/** The most seeds tried per mutant. Most are caught by the first. */
 const MOST_SEEDS = 50
 
 const TIMEOUT_MS = 300_000

@@ -16,15 +16,15 @@ type NodesConfig = Parameters<typeof networkDefinition>[0]
 /** Breaks one rule of the runtime, in the layers that a test can put around it. */
 export interface Mutant {
   readonly name: string
-  /** What is wrong when the rule is broken: no other violation counts. */
+  /** The expected violation. No other one counts. */
   readonly shows: RegExp
-  /** Its worlds have rounds of these kinds alone, since it hardly shows in others. */
+  /** Plays only rounds of these kinds, because others rarely catch it. */
   readonly about?: ReadonlySet<Event["_tag"]>
-  /** It is a rule about several nodes, and shows only in their worlds. */
+  /** Needs a world with several nodes. */
   readonly needsProviders?: boolean
-  /** It takes half a minute to show itself, so that only a soak looks for it. */
+  /** Takes half a minute to catch, so it runs only in a soak test. */
   readonly isSlow?: boolean
-  /** What the network's config says of its nodes. */
+  /** Changes the node settings of the network's config. */
   readonly nodes?: (config: NodesConfig) => NodesConfig
   readonly storage?: (storage: Service, life: Life, world: World) => Partial<Service>
   readonly sink?: (deliver: Deliver, sink: string, world: World) => Deliver

@@ -3,8 +3,8 @@ import { indexInBlock } from "../../server/devnet/simulated/faults/numbering.ts"
 import type { GateSetup, MonitorSetup } from "./setup.ts"
 
 /*
- * Computes by itself what a perfect watcher would have told. It knows the chain's logs and the monitors' words, and uses
- * nothing of the program that is tested.
+ * Computes what a perfect watcher would deliver, from the chain's logs and the monitors' specs. It shares no code with
+ * the program under test.
  */
 
 export interface OracleLog {
@@ -16,7 +16,7 @@ export interface OracleLog {
 
 /** A log that a monitor matches. */
 export interface Hit {
-  /** Tells it apart from every other: monitor, block hash and log index. */
+  /** Unique: monitor, block hash and log index. */
   readonly key: string
   readonly monitor: string
   readonly block: number
@@ -37,13 +37,13 @@ export const keyOf = (monitor: string, hash: string, index: number): string =>
 /** keccak256 of `PoolCreated(address,uint24,int24,address)`. */
 const CREATED = "0x90b8dd367dea5be1bd54ad8a2fffde95bbc9bfd82366d555565b0b9a4bfd2a12"
 
-/** The contract that a log of the factory tells of; null if it tells of none. */
+/** The contract that a factory log announces, or null. */
 export const childOf = ({ address, topics, data }: OracleLog["log"]): string | null => {
   const tells = BigInt(address) === BigInt(FACTORY) && topics[0] === CREATED && topics.length === 3
   return tells && data.length === 2 + 2 * 64 ? `0x${data.slice(-40)}` : null
 }
 
-/** Whether the monitor watches an address; asked for one log after the other, as a factory's contracts come one by one. */
+/** Whether the monitor watches an address. Call it in log order, because factories add contracts over time. */
 const watching = ({ tokens }: Pick<MonitorSetup, "tokens">): ((log: OracleLog["log"]) => boolean) => {
   if (tokens !== "children") return ({ address }) => tokens.some((token) => BigInt(address) === BigInt(token))
   const children = new Set<string>()
@@ -54,7 +54,7 @@ const watching = ({ tokens }: Pick<MonitorSetup, "tokens">): ((log: OracleLog["l
   }
 }
 
-/** What of the logs, in their order, a monitor matches, gate aside. */
+/** A monitor's hits in log order, before its gate. */
 export const hitsOf = (
   monitor: Pick<MonitorSetup, "id" | "tokens" | "above">,
   logs: ReadonlyArray<OracleLog>,
@@ -82,10 +82,10 @@ export const hitsOf = (
   })
 }
 
-/** Hits of one gate that are told apart from others. */
+/** The group in which a gate counts a hit. */
 export const groupOf = ({ by }: GateSetup, hit: Hit): string => (by === null ? "" : hit[by])
 
-/** What a monitor tells of the hits, in groups that are told together. */
+/** A monitor's emissions for these hits. */
 export const emissionsOf = (
   { gate }: Pick<MonitorSetup, "gate">,
   hits: ReadonlyArray<Hit>,
@@ -98,7 +98,7 @@ export const emissionsOf = (
   return emissions.toSorted((a, b) => a.at(-1)!.block - b.at(-1)!.block || a.at(-1)!.index - b.at(-1)!.index)
 }
 
-/** Each time when so many hits lie within a window, they are told; then counting starts anew. */
+/** Emits whenever enough hits lie within a window, then restarts the count. */
 const thresholds = (hits: ReadonlyArray<Hit>, count: number, windowMs: number): Array<Array<Hit>> => {
   const emissions: Array<Array<Hit>> = []
   let session: Array<Hit> = []
@@ -111,7 +111,7 @@ const thresholds = (hits: ReadonlyArray<Hit>, count: number, windowMs: number): 
   return emissions
 }
 
-/** The first hit is told, and those within a window behind it are not. */
+/** Emits the first hit, and discards those within the window after it. */
 const firsts = (hits: ReadonlyArray<Hit>, windowMs: number): Array<Array<Hit>> => {
   const emissions: Array<Array<Hit>> = []
   let until = -Infinity

@@ -14,10 +14,10 @@ interface Armed extends Trigger {
   readonly action: (life: Life) => void
 }
 
-/** Where things happen to runtimes. */
+/** The points at which triggers can fire. */
 export class Points {
   #armed: Armed | null = null
-  /** How often each was passed: what a schedule can count on. */
+  /** How often each point was passed. */
   readonly counts = new Map<string, number>()
 
   arm(trigger: Trigger, action: (life: Life) => void): Deferred.Deferred<Life> {

@@ -12,15 +12,15 @@ import { Random } from "../../server/devnet/simulated/random.ts"
 import type { ChainView, PlacedLog } from "../../server/devnet/simulated/view.ts"
 import { childOf } from "./oracle.ts"
 
-/** The nodes of a world in which they fail and lie. */
+/** The nodes of a world in which they fail and return wrong data. */
 export interface Lineup {
   readonly nodes: 2 | 3
-  /** What nodes leave out is found in receipts; without it, none leaves out what blooms may not show. */
+  /** Whether the audit is on. Without it, nodes omit only logs that blooms reveal. */
   readonly audit: boolean
   readonly socket: boolean
 }
 
-/** Of so many seeds two play such a world, the others one with a single node. */
+/** Two out of this many seeds use several nodes; the others use one. */
 const SHARE = 6
 
 export const hasProviders = (seed: number): boolean => seed % SHARE >= SHARE - 2
@@ -44,10 +44,10 @@ const found = (make: FaultKind["make"]): FaultKind => ({ make, isFound: true })
 
 const nameOf = ({ make }: FaultKind): string => make(new Random(0, "names")).name
 
-/** Those whose waits are real ones are played in short, and a node that has no receipts has none for good. */
+/** Faults that wait in real time are shortened. A node without receipts never gets them. */
 const REPLACED = new Set(["slow", "socket-late", "lacks-method"])
 
-/** What hides logs where no bloom shows it. */
+/** Faults that omit logs in ways that blooms do not reveal. */
 const HIDING = new Set(["omits-logs", "empty-logs", "zero-blooms"])
 
 const KINDS: ReadonlyArray<FaultKind> = [
@@ -57,13 +57,13 @@ const KINDS: ReadonlyArray<FaultKind> = [
   found((random) => transport.lacksMethod(random.pick(["eth_getLogs", "eth_subscribe"]))),
 ]
 
-/** The one fault that makes late finds is to come often where they are looked for. */
+/** The only fault that causes late matches. It is frequent in audited worlds. */
 const OMITTING = found((random) => logs.omitsLogs(random.between(0, 1_000_000), 0.2 + 0.5 * random.next()))
 
-/** So many times as often as any other. */
+/** Its weight relative to other faults. */
 const OMITTING_WEIGHT = 20
 
-/** @param watched makes faults of a kind known */
+/** @param watched wraps a fault to record its effects */
 const kindsOf = ({ audit }: Lineup, watched: (kind: FaultKind) => FaultKind): ReadonlyArray<FaultKind> => {
   if (!audit) return KINDS.filter((kind) => !HIDING.has(nameOf(kind))).map(watched)
   const others = KINDS.filter((kind) => nameOf(kind) !== "omits-logs").map(watched)
@@ -72,7 +72,7 @@ const kindsOf = ({ audit }: Lineup, watched: (kind: FaultKind) => FaultKind): Re
 
 const keyOfLog = (hash: string, index: number): string => `${hash} ${indexInBlock(index)}`
 
-/** Several nodes over one chain, of which all but one misbehave at times, each in its own way; and what they told wrongly. */
+/** Several nodes on one chain. All but one misbehave at times, and their wrong answers are recorded. */
 export class Providers {
   readonly lineup: Lineup
   readonly nodes: ReadonlyArray<SimulatedNode>
@@ -83,13 +83,13 @@ export class Providers {
   readonly #leftOut = new Map<string, PlacedLog>()
   /** Contracts of the factory, of which a node left out the creation. */
   readonly #hiddenChildren = new Set<string>()
-  /** Logs that a match was told of. */
+  /** Logs for which a match was delivered. */
   readonly #heard = new Set<string>()
   readonly #heardChildren = new Set<string>()
-  /** What no run compares any more: it may never be found. */
+  /** Logs that no run audits any more, so they may never be found. */
   readonly #givenUp = new Set<string>()
   readonly #invented: Array<ChainView> = []
-  /** Where nodes told of forks of their own: from a block to another. */
+  /** The block ranges in which nodes served their own forks. */
   readonly #contested = new Map<NodeFault, { readonly from: number; to: number }>()
 
   constructor(options: {
@@ -112,7 +112,7 @@ export class Providers {
     })
   }
 
-  /** What a network's config says of them. */
+  /** The node settings for the network's config. */
   get config() {
     const { audit, socket } = this.lineup
     return {
@@ -123,7 +123,7 @@ export class Providers {
     }
   }
 
-  /** Time goes on: faults end and begin. */
+  /** Advances one step: faults end and begin. */
   step(): void {
     for (const { node, fault, began } of this.#mischief.step()) {
       this.#log(`node ${this.nodes.indexOf(node)} ${began ? fault.says : `is well again (${fault.name})`}`)
@@ -134,27 +134,27 @@ export class Providers {
     }
   }
 
-  /** All are well from now on. */
+  /** Ends all faults permanently. */
   heal(): void {
     for (const { fault } of this.#mischief.heal()) this.#endContest(fault)
   }
 
-  /** One that may stay behind for a while: it is already wrong, if any is. */
+  /** A node that may lag for a while. Prefers one that is already faulty. */
   get staleNode(): SimulatedNode {
     return this.#mischief.active[0]?.node ?? this.nodes[0]!
   }
 
-  /** Whether the node at a port is wrong now. */
+  /** Whether the node at a port is faulty now. */
   isWrong(port: number): boolean {
     return this.#mischief.active.some(({ node }) => node.port === port)
   }
 
-  /** What is wrong now, for a person. */
+  /** Describes the current faults. */
   get wrong(): string {
     return this.#mischief.active.map(({ node, fault }) => `node ${this.nodes.indexOf(node)} ${fault.says}`).join("; ")
   }
 
-  /** Whether some node served a fork of its own at any of these heights: what it told may have been believed for a while. */
+  /** Whether a node served its own fork at any of these heights. The runtime may have followed it for a while. */
   isContested(first: number, last: number): boolean {
     return [...this.#contested.values()].some(({ from, to }) => from <= last && first <= to)
   }
@@ -169,7 +169,7 @@ export class Providers {
     return this.#invented.some((fork) => fork.areOnOneFork(hash, other))
   }
 
-  /** A match of this log was told. */
+  /** Records that a match of this log was delivered. */
   heard(hash: string, index: number): void {
     this.#heard.add(keyOfLog(hash, index))
     const address = this.#addressOf(hash, index)
@@ -192,7 +192,7 @@ export class Providers {
     return this.#givenUp.has(keyOfLog(hash, index)) || this.#givenUp.has(this.#addressOf(hash, index) ?? "")
   }
 
-  /** A run begins, which knows the hashes of these blocks, newest first: what is older is not compared again. */
+  /** Records the start of a run with these anchors, newest first. Older blocks are not audited again. */
   runBegins(known: ReadonlyArray<number>): void {
     if (known.length === 0) return
     const compared = known.slice(0, -1).slice(0, COMPARED_AGAIN)
@@ -209,7 +209,7 @@ export class Providers {
     return this.#chain.byHash(hash)?.logs[index]?.address
   }
 
-  /** A fault whose lies are noted. */
+  /** Wraps a fault to record its wrong answers. */
   #watched(fault: NodeFault): NodeFault {
     const { view } = fault
     return {

@@ -9,7 +9,7 @@ export interface LogPlace {
   readonly index: number
 }
 
-/** A match as a body tells it. */
+/** A match as it appears in a body. */
 export interface Member extends LogPlace {
   /** As its node numbered it. */
   readonly logIndex: number
@@ -19,7 +19,7 @@ export interface Member extends LogPlace {
   readonly value: string
 }
 
-/** What is known of the world, for a receiver to judge what it is told. */
+/** The facts that a receiver needs to check its deliveries. */
 export interface Known {
   /** Monitors that have a gate. */
   readonly gated: ReadonlySet<string>
@@ -31,13 +31,13 @@ export interface Known {
   readonly heard: (place: LogPlace) => void
 }
 
-/** What a sink is told. */
+/** A message to a sink. */
 export interface Told {
   /** Of the delivery. */
   readonly id: string
   readonly body: string
   readonly content: Content
-  /** It is, or may be, told again by hand: outside the order. */
+  /** It may be a replay, which can arrive out of order. */
   readonly isReplay: boolean
 }
 
@@ -47,7 +47,7 @@ export type Content =
 
 /** What a receiver holds of a match. */
 export interface Held extends Member {
-  /** The keys of all that were told with it. */
+  /** The keys of all matches in the same message. */
   readonly together: ReadonlyArray<string>
 }
 
@@ -72,19 +72,19 @@ const DELIVERY = /^([0-9a-f]{64})(?:-(\d+))?(-r)?$/
 
 const comesBefore = (a: Member, b: Member): boolean => a.block < b.block || (a.block === b.block && a.index < b.index)
 
-/** A receiver that applies what it is sent in order, and looks for what must not come. */
+/** A receiver that applies deliveries in order and reports violations. */
 export class Receiver {
   readonly setup: SinkSetup
   readonly held = new Map<string, Held>()
-  /** Matches that were told, by their ids: those that are no longer held too. */
+  /** All received matches by id, including retracted ones. */
   readonly known = new Map<string, Member>()
   /** Every delivery that was accepted, in order. */
   readonly accepted: Array<Told> = []
-  /** A retraction may have died here, so that it may hold what is gone until that is offered again. */
+  /** A retraction may be a dead letter, so the receiver may hold an orphaned match until it is resent. */
   missedRetraction = false
   readonly #bodies = new Map<string, string>()
   readonly #lives = new Map<string, { readonly life: number; readonly ended: boolean }>()
-  /** The newest of what came first, since the last retraction. */
+  /** The newest first-time delivery since the last retraction. */
   #newest: Member | null = null
   readonly #world: Known
   readonly #violation: (text: string) => void
@@ -95,7 +95,7 @@ export class Receiver {
     this.#violation = (text) => violation(`${setup.id}: ${text}`)
   }
 
-  /** The order begins anew: a retraction is tried, or another runtime goes on from what stands in rows. */
+  /** Resets the order check after a retraction attempt or a change of runtime. */
   beginOrder(): void {
     this.#newest = null
   }
@@ -149,10 +149,10 @@ export class Receiver {
 
   #checkOrder({ id }: Told, members: ReadonlyArray<Member>, fresh: ReadonlyArray<Member>): void {
     const isGated = this.#world.gated.has(members[0]!.monitor)
-    // A part of what a gate told together stands where the whole stood, which does not show.
+    // A part of an emission has the position of the whole emission, which the body does not show.
     if (isGated && this.setup.splits) return
     const inOrder = (isGated ? members : fresh).filter((member) => !this.#world.mayBeLate(member))
-    // What a late hit may have completed comes when that is found.
+    // An emission that a late hit completes arrives when that hit is found.
     if (inOrder.length === 0 || (isGated && inOrder.length < members.length)) return
     const last = inOrder.at(-1)!
     const newest = this.#newest
@@ -164,7 +164,7 @@ export class Receiver {
     this.#newest = last
   }
 
-  /** What stands is never taken back; with a member of an emission, all of it is. */
+  /** A canonical match is retracted only together with an orphaned member of its emission. */
   #checkTakenBack({ id }: Told, match: string): void {
     const member = this.known.get(match)
     if (member === undefined || this.#world.gated.has(member.monitor) || this.#world.mayBeTakenBack(member)) return

@@ -29,10 +29,10 @@ export interface Options {
   readonly trace?: (text: string) => void
 }
 
-/** The longest that a runtime may take to finish when nothing is in its way any more, in ms of the machine. */
+/** How long a runtime may take to finish after all faults have ended, in real ms. */
 const QUIET_MS = 10_000
 
-/** Left to worlds of one node: a round costs more where there are several, and these have nothing to do with them. */
+/** Played only with one node: these rounds do not involve nodes, and cost more with several. */
 const ABOUT_SINKS: ReadonlySet<string> = new Set(["PutSink", "PauseSink", "Letters"])
 
 /** Blocks of which some are too far from the head to be read one by one. */
@@ -54,7 +54,7 @@ const becomeQuiet = Effect.fnUntraced(function* (world: World, driver: Driver) {
   return false
 })
 
-/** Waits until everything is told that was left out, too. */
+/** Waits until the omitted logs are delivered too. */
 const becomeComplete = Effect.fnUntraced(function* (world: World, driver: Driver) {
   if (!(yield* becomeQuiet(world, driver))) return false
   yield* findLate(world, driver.life)
@@ -68,7 +68,7 @@ const hasResent = ({ storage }: Life) =>
     Effect.orDie,
   )
 
-/** What is held once everything is done but what died. */
+/** Checks the receivers when only dead letters remain. */
 const checkWithLetters = Effect.fnUntraced(function* (world: World, driver: Driver) {
   if (!(yield* waitFor(hasResent(driver.life), QUIET_MS))) world.violation("failed retractions are not sent again")
   yield* learn(world, driver.life)
@@ -88,7 +88,7 @@ const checkWithLetters = Effect.fnUntraced(function* (world: World, driver: Driv
   world.log(`${letters.length} letters are left`)
 })
 
-/** Sends all that died. */
+/** Replays all dead letters. */
 const sendLetters = Effect.fnUntraced(function* (driver: Driver) {
   for (const { id } of SINKS) {
     yield* driver.change("offer retractions", ({ letters }) => letters.offerRetractions(NETWORK, id))
@@ -96,7 +96,7 @@ const sendLetters = Effect.fnUntraced(function* (driver: Driver) {
   yield* driver.change("replay", ({ letters }) => letters.replayAll({ network: NETWORK }, 10_000))
 })
 
-/** The table of the action holds what stands on the chain, whatever happened to its runs. */
+/** Checks that the action's table holds exactly the canonical matches. */
 const checkLedger = Effect.fnUntraced(function* (world: World, { parts }: Life) {
   if (parts === null || parts.ledger === null) return
   checkHeld(world, yield* readLedger(parts.ledger), { missing: () => false, phantom: () => false })
@@ -155,14 +155,14 @@ const play = Effect.fnUntraced(function* (world: World, { only, script }: Option
   yield* driver.life.stop
 })
 
-/** Ends what still runs when a simulation is given up. */
+/** Stops the remaining runtimes when a simulation is aborted. */
 const buryAll = ({ lives }: World) =>
   Effect.forEach(lives, (life) => {
     life.die()
     return life.bury
   })
 
-/** Plays a seed, and answers everything that was wrong; with a mutant, only until that has shown itself. */
+/** Plays a seed and returns all violations. With a mutant, it stops once that is caught. */
 export const runSeed = (seed: number, { mutant, trace, ...options }: Options = {}): Promise<ReadonlyArray<string>> =>
   Effect.gen(function* () {
     const folder = yield* temporaryFolder

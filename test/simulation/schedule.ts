@@ -3,7 +3,7 @@ import type { Trigger } from "./points.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
 import { SINKS } from "./setup.ts"
 
-/** The chain leaves blocks behind: `depth` of them are replaced by `depth + longer` others. */
+/** A reorganisation: `depth` blocks are replaced by `depth + longer` others. */
 export interface Reorg {
   readonly depth: number
   readonly longer: number
@@ -11,7 +11,7 @@ export interface Reorg {
   readonly same: boolean
 }
 
-/** What becomes of the chain while nobody looks, or where it hurts. */
+/** A change of the chain while the runtime is down or at a critical step. */
 export type ChainEvent =
   | ({ readonly _tag: "Reorg" } & Reorg)
   /** Another fork, and the first one again. */
@@ -29,7 +29,7 @@ export type Event =
   | { readonly _tag: "Crash"; readonly meanwhile: ReadonlyArray<ChainEvent>; readonly sinksAreAway: boolean }
   /** It is asked to stop; `during` happens while it drains. */
   | { readonly _tag: "Stop"; readonly during: ReadonlyArray<ChainEvent>; readonly meanwhile: ReadonlyArray<ChainEvent> }
-  /** Another runtime takes over from one that is frozen, which goes on a while later. */
+  /** Another runtime takes over from a frozen one, which resumes later. */
   | { readonly _tag: "TakeOver"; readonly meanwhile: ReadonlyArray<ChainEvent> }
   | { readonly _tag: "Rewind"; readonly depth: number }
   | { readonly _tag: "Pause"; readonly meanwhile: ReadonlyArray<ChainEvent> }
@@ -43,7 +43,7 @@ export type Event =
     }
   | { readonly _tag: "Letters"; readonly operation: LetterOperation }
   | { readonly _tag: "Monitor"; readonly change: MonitorChange; readonly above: number }
-  /** The node stays behind on a fork of its own for a while. */
+  /** The node stays on an orphaned fork for a while. */
   | { readonly _tag: "StaleNode"; readonly events: ReadonlyArray<ChainEvent> }
 
 export interface Round {
@@ -59,7 +59,7 @@ export interface Round {
 /** Points that a running network passes all the time. */
 const BUSY = ["mint", "settle", "checkpoint", "deliver"]
 
-/** Points of taking back, which follow a reorganisation. */
+/** Points of a rollback. */
 const TAKING_BACK = ["invalidate", "retract", "rewind"]
 
 /** Points of a start. */
@@ -87,7 +87,7 @@ const crash = (random: Random): Event => ({
   sinksAreAway: random.chance(0.3),
 })
 
-/** What each seed goes through at least. */
+/** The events that every seed includes. */
 const events = (random: Random): ReadonlyArray<Event> => {
   const flip = { _tag: "Flip", isSeen: true, ...reorgOf(random) } as const
   const reorg = () => ({ _tag: "Reorg", ...reorgOf(random) }) as const
@@ -122,10 +122,10 @@ const triggerOf = (random: Random, event: Event): Trigger => {
   const side = random.pick(["before", "after"])
   const takesBack = random.chance(0.3)
   const isStart = event._tag === "Crash" && random.chance(0.1)
-  // What a receiver has heard of and nobody knows is the hardest to take back.
+  // The hardest match to retract is one that was received but whose outcome was not stored.
   const isUnknown = event._tag === "Crash" && event.sinksAreAway && random.chance(0.7)
   if (isUnknown) return { point: "deliver:after", passing: random.between(1, 12) }
-  // Nor may one that was replaced write what it was about to.
+  // A replaced owner must not complete its pending write.
   if (event._tag === "TakeOver" && random.chance(0.7)) {
     return {
       point: `${random.pick(["mint", "mint", "settle", "checkpoint", "rewind"])}:before`,
@@ -169,12 +169,12 @@ export const scheduleOf = (seed: number): ReadonlyArray<Round> => {
 /** As many rounds as any schedule has. */
 const ROUNDS_ABOUT = 18
 
-/** From one seed whose rounds are taken to the next; more than are ever tried in a row. */
+/** The distance between the seeds that supply rounds. It exceeds the number of seeds in any run. */
 const SEEDS_APART = 1000
 
 /**
- * Rounds about some kinds of events alone: those of the seed's schedule, and of others. None waits until everything is
- * finished: what has a broken rule may never be.
+ * Rounds of the given kinds only, from this seed's schedule and others. None waits for the runtime to finish,
+ * because a mutant may never do so.
  */
 export const scheduleAbout = (seed: number, kinds: ReadonlySet<Event["_tag"]>): ReadonlyArray<Round> => {
   const rounds: Array<Round> = []

@@ -4,10 +4,10 @@ import { CREATED, FACTORY } from "../support/factory.ts"
 /** The network of every simulation. */
 export const NETWORK = "net"
 
-/** The journal reaches back so many blocks; nothing is taken back from further behind. */
+/** The journal depth in blocks. No rollback goes deeper. */
 export const JOURNAL_DEPTH = 60
 
-/** What is found late meets what its gate knows, as long as that is in the journal. */
+/** A gate counts a late hit correctly only while its state is in the journal. */
 export const PROVIDER_JOURNAL_DEPTH = 1000
 
 /** The deepest that a fork or a rewind reaches back. */
@@ -19,22 +19,22 @@ export const TOKENS = { plain: 1, other: 2, gated: 3 } as const
 /** Contracts that the factory makes have this number, or a greater one. */
 export const FIRST_CHILD = 1000
 
-/** How a sink is set up; receivers are judged by it. */
+/** A sink's settings, which decide the checks for its receiver. */
 export interface SinkSetup {
   readonly id: string
   /** Policies, in the form that definitions have. */
   readonly policies: Readonly<Record<string, unknown>>
-  /** Nothing dies at it, as long as nobody pauses it. */
+  /** It has no dead letters unless it is paused. */
   readonly isReliable: boolean
   /** Deliveries come in the chain's order. */
   readonly isOrdered: boolean
-  /** Its rows hold the checkpoint back. */
+  /** The checkpoint waits for its deliveries. */
   readonly holdsCheckpoint: boolean
-  /** It refuses some digests as too large, so that what a gate emits together may come apart. */
+  /** It refuses some digests as too large, so an emission may be split. */
   readonly splits: boolean
 }
 
-/** Nothing dies of failures that another attempt mends. */
+/** Enough retries that transient failures cause no dead letters. */
 const PATIENT = { maxAttempts: 1000, initialBackoffMs: 20, maxBackoffMs: 100 }
 
 const HASTY = { maxAttempts: 3, initialBackoffMs: 20, maxBackoffMs: 40 }
@@ -81,21 +81,21 @@ export const SINKS: ReadonlyArray<SinkSetup> = [
   },
 ]
 
-/** Hears of the monitor that changes, and of nothing else. */
+/** Receives only the matches of the changing monitor. */
 export const CHANGING_SINK: SinkSetup = { ...plain, id: "changes" }
 
 export interface GateSetup {
   readonly type: "threshold" | "max_once"
   readonly count?: number
   readonly windowMs: number
-  /** The argument that hits are told apart by. */
+  /** The argument that hits are grouped by. */
   readonly by: "from" | "to" | null
 }
 
-/** A monitor in words that a definition is made of, and the oracle reads. */
+/** A monitor's spec, used for its definition and by the oracle. */
 export interface MonitorSetup {
   readonly id: string
-  /** Those that are watched, or the contracts of the factory. */
+  /** The watched addresses, or the factory's contracts. */
   readonly tokens: ReadonlyArray<number> | "children"
   /** Only transfers of more than this. */
   readonly above: number | null
@@ -103,10 +103,10 @@ export interface MonitorSetup {
   readonly sinks: ReadonlyArray<string>
 }
 
-/** Of a block in the simulated chain, in ms. */
+/** The block time of the simulated chain, in ms. */
 export const BLOCK_MS = 12_000
 
-/** Those that stay as they are: what each sink must hold of them is known exactly. */
+/** The unchanging monitors. Their expected matches are known exactly. */
 export const MONITORS: ReadonlyArray<MonitorSetup> = [
   {
     id: "all",
@@ -146,7 +146,7 @@ export const MONITORS: ReadonlyArray<MonitorSetup> = [
   },
 ]
 
-/** Those of a world of several providers. */
+/** The monitors of a world with several nodes. */
 export const PROVIDER_MONITORS: ReadonlyArray<MonitorSetup> = [
   ...MONITORS.filter(({ id }) => ["all", "large", "burst", "once-each"].includes(id)),
   { id: "children", tokens: "children", above: null, gate: null, sinks: ["plain", "batches", "parallel", "durable"] },
@@ -160,7 +160,7 @@ export const PROVIDER_MONITORS: ReadonlyArray<MonitorSetup> = [
   },
 ]
 
-/** The one that changes while a network runs. */
+/** The monitor that changes while the network runs. */
 export const CHANGING: MonitorSetup = {
   id: "changing",
   tokens: [TOKENS.other],
@@ -191,7 +191,7 @@ export const monitorDefinition = ({ id, tokens, above, gate, sinks }: MonitorSet
   enabled,
 })
 
-/** `version` makes another config of it. */
+/** Each `version` gives a different config. */
 export const sinkDefinition = ({ id, policies }: SinkSetup, version = 0) => ({
   id,
   module: "simulated",
@@ -199,7 +199,7 @@ export const sinkDefinition = ({ id, policies }: SinkSetup, version = 0) => ({
   ...policies,
 })
 
-/** @param nodes what its config says of them */
+/** @param nodes the node settings of its config */
 export const networkDefinition = (nodes: { readonly urls: ReadonlyArray<string> }, journalDepth = JOURNAL_DEPTH) => ({
   id: NETWORK,
   module: "evm-rpc",

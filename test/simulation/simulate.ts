@@ -6,10 +6,10 @@ import { runSeed } from "./run-seed.ts"
 import { parseKind } from "./schedule.ts"
 
 /*
- * node test/simulation/simulate.ts --seeds N [--from K]   plays N seeds on all cores, and tells which failed
+ * node test/simulation/simulate.ts --seeds N [--from K]   plays N seeds on all cores, and lists the failures
  * node test/simulation/simulate.ts --seed K               plays one, with a trace
  *
- * --mutant I breaks the rule of that mutant; --workers W takes so many processes; --only A,B plays rounds of these
+ * --mutant I breaks the rule of that mutant; --workers W uses W processes; --only A,B plays rounds of these
  * kinds only; --repeat R plays each of the --seeds R times.
  */
 
@@ -65,7 +65,7 @@ const playAll = async (): Promise<void> => {
   await Promise.all(
     Array.from({ length: Math.min(workers, count) }, async () => {
       const child = fork(import.meta.filename, process.argv.slice(2), {
-        // Most of what a seed needs it needs for a moment: with more room there is less to clear away.
+        // Most allocations are short-lived, so more heap means less garbage collection.
         execArgv: ["--max-semi-space-size=64"],
         env: { ...process.env, SIMULATION_WORKER: "1" },
       })

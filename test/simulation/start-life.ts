@@ -38,13 +38,13 @@ import type { World } from "./world.ts"
 /** How long a runtime may take for a clean stop, in ms. */
 const DRAIN_MS = 2_000
 
-/** What a receiver answers that wants nothing more at all. */
+/** The error of a receiver that is permanently gone. */
 const GONE: Reaction = { delayMs: 0, accepts: false, error: new Permanent({ reason: "simulated", gone: true }) }
 
-/** So many times earlier than it asks for, a source of several nodes gives up a request: its timers are the machine's. */
+/** With several nodes, request timeouts are divided by this, because they use real time. */
 const HASTE = { ofWrong: 100, ofWell: 10 }
 
-/** The way out of a source whose nodes may hang: one that is well is waited for, however slow the machine is. */
+/** Egress for nodes that may hang. Requests to a healthy node do not time out early, even on a slow machine. */
 const hasty = (egress: Egress["Service"], providers: Providers): Egress["Service"] => {
   const inHaste = ({ port }: URL, timeoutMs: number) =>
     timeoutMs / (providers.isWrong(Number(port)) ? HASTE.ofWrong : HASTE.ofWell)
@@ -54,7 +54,7 @@ const hasty = (egress: Egress["Service"], providers: Providers): Egress["Service
   }
 }
 
-/** A source that reads nothing more once its runtime is dead, and tells nothing while it is frozen. */
+/** A source that stops reading once its runtime is dead, and emits nothing while it is frozen. */
 const mortal = (plugin: SourcePlugin, life: Life, { providers }: World): SourcePlugin => ({
   ...plugin,
   make: (config) =>
@@ -72,17 +72,17 @@ const mortal = (plugin: SourcePlugin, life: Life, { providers }: World): SourceP
     ),
 })
 
-/** A delivery for a person who reads a trace. */
+/** Describes a delivery for the trace. */
 const wordsOf = ({ id, attempt, nonce }: Delivery, content: Content): string => {
   const words = content.kind === "retracted" ? [] : content.members.map((it) => `${it.monitor} ${it.block}:${it.index}`)
   return `${id.slice(0, 8)}${id.slice(64)} ${words.join(", ")} (attempt ${attempt}${nonce === null ? "" : ", replay"})`
 }
 
-/** Attempts of one delivery in one life, for what the seed decides about each. */
+/** Counts the attempts per delivery in one life, so that the seed can decide each outcome. */
 const attempt = (life: Life, world: World, sink: string) => {
   const receiver = world.receivers.get(sink)!
   const outage = sink === "hasty" ? makeOutages() : null
-  /** Goes on only in the runtime that owns the network: another has no lease to send anything under. */
+  /** Completes only in the runtime that owns the network. Others have no lease to send under. */
   const entitled = Effect.andThen(
     life.proceeds,
     Effect.suspend(() => (world.owner === life ? Effect.void : Effect.never)),
@@ -116,7 +116,7 @@ const attempt = (life: Life, world: World, sink: string) => {
     }
     yield* pass("deliver:after")
     if (error === null) return
-    // Whether it dies of this is not known here.
+    // It is not known here whether this makes it a dead letter.
     if (isRetraction && !receiver.setup.isReliable) receiver.missedRetraction = true
     return yield* error
   })
@@ -138,7 +138,7 @@ const logger = (world: World, life: Life) =>
     world.log(`[${life.number}] ${String(message)}${cause.reasons.length === 0 ? "" : ` ${String(cause)}`}`)
   })
 
-/** Starts a runtime over the world's database; null if it died on the way. */
+/** Starts a runtime on the world's database; null if it died while starting. */
 export const startLife = (world: World): Effect.Effect<Life> =>
   Effect.gen(function* () {
     const life = new Life(world.lives.length + 1, (text) => world.log(text))

@@ -7,7 +7,7 @@ import type { World } from "./world.ts"
 
 type Service = Storage["Service"]
 
-/** Operations that write, and are points where things happen. */
+/** The writing operations. Each is a trigger point. */
 const WRITES = [
   "change",
   "claim",
@@ -41,12 +41,12 @@ const REPEATED = new Set<string>([
   "rewind",
 ])
 
-/** What is there without asking the database. */
+/** Members that do not access the database. */
 const NOT_ASKED = new Set(["database", "feedGrowth", "newEvents"])
 
 type Call = (...args: ReadonlyArray<any>) => Effect.Effect<any, any>
 
-/** What a life's runtime has for a database: the real one, until it dies; with faults, and points where things happen. */
+/** Wraps the real database with faults and trigger points. It is cut off when the runtime dies. */
 export const simulatedStorage = (real: Service, life: Life, world: World): Service => {
   const random = new Random(world.seed, `storage of life ${life.number}`)
   const alive = Effect.suspend(() => life.proceeds)
@@ -98,7 +98,7 @@ export const simulatedStorage = (real: Service, life: Life, world: World): Servi
     claim: (network, lease) =>
       Effect.suspend(() => {
         world.holders.set(lease.holder, life)
-        // Who is to take over need not wait for a lease; what the other does from now on it does without one.
+        // The successor does not wait for the lease, so the previous owner continues without one.
         if (world.preferred === life) world.owner = life
         const isGone = (holder: string) => world.preferred === life || world.holders.get(holder)?.isOver !== false
         return claim(network, { ...lease, isGone })
@@ -120,7 +120,7 @@ export const simulatedStorage = (real: Service, life: Life, world: World): Servi
                 world.minted = rewound.to.primary
                 world.takenBack.rewindEnds(rewound.to.primary)
               }
-              // What a paused sink was to take back died unsent: its receiver does not see that the network went back.
+              // Retractions to a paused sink became dead letters, so its receiver does not see the rollback.
               beginOrder()
             }),
           ),

@@ -1,13 +1,13 @@
 import type { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import type { SimulatedBlock } from "../../server/devnet/simulated/view.ts"
 
-/** Which blocks the chain has left, and which an operator had taken back: of nothing else may a match be retracted. */
+/** The blocks that were orphaned or rewound. Only their matches may be retracted. */
 export class TakenBack {
   readonly #chain: SimulatedChain
   readonly #hashes = new Set<string>()
   readonly #numbers = new Set<number>()
   #before: ReadonlyArray<SimulatedBlock>
-  /** The block behind which an operator's rewind, that is not done yet, takes back everything. */
+  /** The target block of a pending rewind. */
   #rewindsTo = Number.POSITIVE_INFINITY
 
   constructor(chain: SimulatedChain) {
@@ -16,12 +16,12 @@ export class TakenBack {
     chain.watch(() => this.#changed())
   }
 
-  /** Everything behind a block is to be taken back. */
+  /** Records a requested rewind to a block. */
   rewindBegins(block: number): void {
     this.#rewindsTo = Math.min(this.#rewindsTo, block)
   }
 
-  /** Everything behind a block was taken back. */
+  /** Records a completed rollback to a block. */
   rewindEnds(block: number): void {
     if (block > this.#rewindsTo) return
     for (const { number, hash } of this.#chain.fromGenesis.slice(this.#rewindsTo + 1)) this.#add(number, hash)
@@ -32,7 +32,7 @@ export class TakenBack {
     return this.#hashes.has(hash) || block > this.#rewindsTo
   }
 
-  /** Whether any block of such a number was ever taken back. */
+  /** Whether any block with one of these numbers was ever rolled back. */
   hasAny(from: number, to: number): boolean {
     for (let number = from; number <= to; number++) if (this.#numbers.has(number)) return true
     return false

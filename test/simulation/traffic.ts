@@ -15,12 +15,12 @@ export const nextLogs = (random: Random): ReadonlyArray<LogSpec> =>
     return transfer(random.chance(0.05) ? NOBODY : token, from, to, random.between(0, 1000))
   })
 
-/** Blocks in which the same few contracts are spoken of: most are made near the head, where forks part. */
+/** How many blocks share the same few contracts. Most are created near the head, where forks begin. */
 const GENERATION = 8
 
 /**
- * Those of a block in a world with a factory: it makes contracts, some of them again or not at all, and what they log comes
- * before or behind that.
+ * The logs of a block in a world with a factory. Contracts are announced once, repeatedly or never, and their own
+ * logs come before or after that.
  */
 export const nextLogsOfFactory = (random: Random, block: number): ReadonlyArray<LogSpec> => {
   const newest = FIRST_CHILD + Math.floor(block / GENERATION)

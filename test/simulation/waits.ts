@@ -4,7 +4,7 @@ import type { Life } from "./life.ts"
 import { NETWORK } from "./setup.ts"
 import type { World } from "./world.ts"
 
-/** Between two looks, in ms of the machine: they need time too, so they become rarer. */
+/** The poll interval in real ms. It grows, because polls cost time too. */
 const LOOK_MS = { first: 1, last: 5 }
 
 const pause = (ms: number) =>
@@ -13,7 +13,7 @@ const pause = (ms: number) =>
     return Effect.sync(() => clearTimeout(timer))
   })
 
-/** Waits for a condition, at most so many ms of the machine; answers whether it came true. */
+/** Waits for a condition, with a timeout in real ms. Returns whether it came true. */
 export const waitFor = (condition: Effect.Effect<boolean>, mostMs: number): Effect.Effect<boolean> =>
   Effect.suspend(() => {
     const until = performance.now() + mostMs
@@ -26,7 +26,7 @@ export const waitFor = (condition: Effect.Effect<boolean>, mostMs: number): Effe
     return look(LOOK_MS.first)
   })
 
-/** Waits for a condition as long as a measure of what is left falls, at most so many ms of the machine each time. */
+/** Waits for a condition. The timeout, in real ms, restarts whenever the remaining work shrinks. */
 export const waitAsItFalls = (
   condition: Effect.Effect<boolean>,
   left: () => number,
@@ -49,7 +49,7 @@ export const waitWhile = (condition: () => boolean, mostMs: number): Effect.Effe
 export const isQuiet = (world: World, life: Life): Effect.Effect<boolean> =>
   Effect.map(unrest(world, life), (reason) => reason === null)
 
-/** Whether a runtime has seen its chain: it takes something back, or has read on. */
+/** Whether a runtime has seen the current chain: it is rolling back, or has read further. */
 export const hasLooked = (life: Life): Effect.Effect<boolean> =>
   Effect.gen(function* () {
     const { storage, isOver } = life

@@ -26,17 +26,17 @@ const isAtOrBefore = (a: Place, b: Place): boolean =>
 /** The secondary of log 0. */
 const FIRST_LOG = 2 ** 20
 
-/** Everything around the runtimes of one simulation, and what is known of them. */
+/** The chain, nodes and receivers of one simulation, and the facts recorded about them. */
 export class World {
   readonly seed: number
   readonly path: string
   readonly chain: SimulatedChain
   readonly nodes: ReadonlyArray<SimulatedNode>
-  /** What makes the nodes fail and lie; null in a world with a single node. */
+  /** Injects node faults; null in a world with a single node. */
   readonly providers: Providers | null
-  /** Those that stay as they are: what each sink must hold of them is known. */
+  /** The unchanging monitors, whose expected matches are known. */
   readonly monitors: ReadonlyArray<MonitorSetup>
-  /** Whether an action keeps a table of what stands. */
+  /** Whether an action keeps a table of canonical matches. */
   readonly hasLedger: boolean
   /** Monitors that have a gate. */
   readonly gated: ReadonlySet<string>
@@ -46,15 +46,15 @@ export class World {
   readonly receivers: ReadonlyMap<string, Receiver>
   readonly violations: Array<string> = []
   readonly #shown = Deferred.makeUnsafe<void>()
-  /** The broken rule has shown itself. */
+  /** The mutant was caught. */
   readonly shown: Effect.Effect<void> = Deferred.await(this.#shown)
   readonly lives: Array<Life> = []
   readonly holders = new Map<string, Life>()
   readonly forks: Array<ChainView> = []
   moods: Moods = calm
-  /** What the runtime was last seen to show, where only that tells what its gates let through. */
+  /** The runtime's matches as last read, for gates whose emissions cannot be predicted. */
   learned: Learned | null = null
-  /** Who may claim the network whoever holds it. */
+  /** The runtime that may claim the network despite a lease. */
   preferred: Life | null = null
   /** Who claimed it last. */
   owner: Life | null = null
@@ -62,7 +62,7 @@ export class World {
   minted = 0
   /** Sinks whose receiver answers that it is gone. */
   readonly gone = new Set<string>()
-  /** Hits of which an operator gave up the letter, as `<sink> <key>`: whether they are held is not known. */
+  /** Hits whose dead letter was discarded, as `<sink> <key>`. The receiver may or may not hold them. */
   readonly discarded = new Set<string>()
   readonly #letters = new Set<string>()
   #checkpoint: Place | null = null
@@ -107,7 +107,7 @@ export class World {
     return this.chain.areOnOneFork(hash, other) || (this.providers?.areOnOneInventedFork(hash, other) ?? false)
   }
 
-  /** Whether a match of a log may be told late: in no order with others, and behind checkpoints. */
+  /** Whether a log's match may arrive late: out of order, and after a checkpoint that covers it. */
   mayBeLate({ hash, index }: LogPlace): boolean {
     return this.providers?.mayBeLate(hash, index) ?? false
   }
@@ -121,13 +121,13 @@ export class World {
     return this.providers?.lineup.audit ?? false
   }
 
-  /** Whether there was a reason to take back what a block held. */
+  /** Whether there was a reason to retract a block's matches. */
   mayBeTakenBack(place: LogPlace): boolean {
     const isInvented = this.chain.byHash(place.hash) === undefined
     return isInvented || this.takenBack.has(place) || this.#isContested(place.block, place.block)
   }
 
-  /** Whether blocks of such numbers may have been taken back. */
+  /** Whether blocks with these numbers may have been rolled back. */
   wereTakenBack(from: number, to: number): boolean {
     return this.takenBack.hasAny(from, to) || this.#isContested(from, to)
   }
@@ -136,7 +136,7 @@ export class World {
     return this.providers?.isContested(from, to) ?? false
   }
 
-  /** A match of a log was told. */
+  /** Records that a match of a log was delivered. */
   heard({ hash, index }: LogPlace): void {
     this.providers?.heard(hash, index)
   }
@@ -155,7 +155,7 @@ export class World {
     if (this.mutant?.shows.test(text)) Deferred.doneUnsafe(this.#shown, Effect.void)
   }
 
-  /** A match died at a sink: it may be sent again whenever someone asks, and whenever a runtime starts in the middle. */
+  /** Records a dead letter. It may be replayed at any time, and again after a restart during the replay. */
   addLetter(sink: string, match: string): void {
     this.#letters.add(`${sink} ${match}`)
   }
@@ -175,13 +175,13 @@ export class World {
     this.#checkpoint = cursor
   }
 
-  /** What was shown of the checkpoint no longer counts: it is moved back. */
+  /** Forgets the published checkpoint, because it moves back. */
   readonly rewinding: Effect.Effect<void> = Effect.map(Clock.currentTimeMillis, (now) => {
     this.#checkpoint = null
     this.#rewoundAt = now
   })
 
-  /** An attempt to deliver matches: nothing is sent that a checkpoint, as it was shown, has covered. */
+  /** Checks that an attempt holds no match that a published checkpoint covers. */
   checkCovered(receiver: Receiver, members: ReadonlyArray<Member>): void {
     const checkpoint = this.#checkpoint
     const { id, holdsCheckpoint } = receiver.setup

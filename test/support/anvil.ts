@@ -19,13 +19,13 @@ const client = (url: string) =>
     .extend(publicActions)
     .extend(walletActions)
 
-/** A log that the emitter contract shall write. */
+/** A log for the emitter contract to write. */
 export interface EmittedLog {
   readonly topics: ReadonlyArray<Hex>
   readonly data: Hex
 }
 
-/** A transaction that shall be mined. */
+/** A transaction to mine. */
 export interface SentTransaction {
   readonly to: Address | null
   readonly data?: Hex
@@ -71,14 +71,14 @@ export class Anvil {
     await this.client.mine({ blocks })
   }
 
-  /** Deploys the contract that writes the logs that it is told to; answers its address. */
+  /** Deploys the emitter contract and returns its address. */
   async deployEmitter(): Promise<Address> {
     const hash = await this.client.sendTransaction({ account: ACCOUNT, data: EMITTER_BYTECODE })
     const receipt = await this.client.waitForTransactionReceipt({ hash, pollingInterval: 20 })
     return receipt.contractAddress!
   }
 
-  /** Writes logs, each in a transaction of its own, all in one new block; answers its number. */
+  /** Mines one block with a transaction per log. Returns its number. */
   async emit(emitter: Address, logs: ReadonlyArray<EmittedLog>): Promise<number> {
     await this.client.setAutomine(false)
     for (const log of logs)
@@ -88,7 +88,7 @@ export class Anvil {
     return Number(await this.client.getBlockNumber())
   }
 
-  /** Sends transactions from the first account, all in one new block; answers its number. */
+  /** Mines one block with these transactions from the first account. Returns its number. */
   async send(transactions: ReadonlyArray<SentTransaction>): Promise<number> {
     await this.client.setAutomine(false)
     for (const { to, data, value } of transactions)

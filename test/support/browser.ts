@@ -13,7 +13,7 @@ const run = promisify(execFile)
 /** Lets the package unpack its shared libraries as well, which a machine without a desktop may lack. */
 const WITH_LIBRARIES = { AWS_EXECUTION_ENV: "AWS_Lambda_nodejs22.x" }
 
-/** The package's own file looks for its fonts in /tmp; without any font the browser does not live. */
+/** The package's own config expects its fonts in /tmp, and the browser crashes without fonts. */
 const fontsOf = (folder: string): string => `<?xml version="1.0"?>
 <!DOCTYPE fontconfig SYSTEM "fonts.dtd">
 <fontconfig>
@@ -23,8 +23,8 @@ const fontsOf = (folder: string): string => `<?xml version="1.0"?>
 `
 
 /**
- * Unpacks the browser of the installed package, once a machine: into a folder of its own that is renamed when it is
- * whole, so that test files that run at the same time do not see half of it.
+ * Unpacks the installed browser once per machine. The folder is renamed when it is complete, so that concurrent
+ * test files never see a partial copy.
  */
 const unpack = async (): Promise<string> => {
   const entry = createRequire(import.meta.url).resolve("@sparticuz/chromium")
@@ -59,7 +59,7 @@ const isLoopback = (url: string): boolean =>
 /** A browser with a profile of its own. */
 export interface TestBrowser {
   readonly context: BrowserContext
-  /** Every URL beyond this machine that a page asked for; none of them is reached. */
+  /** The external URLs that pages requested. All are blocked. */
   readonly outside: ReadonlyArray<string>
 }
 

@@ -21,8 +21,8 @@ export const byteFaults = (deliveries: ReadonlyArray<Delivery>): ReadonlyArray<s
 }
 
 /**
- * Deliveries that come when their life cannot be: a match after its retraction or before the retraction of an earlier
- * life, and a retraction of another life than the present one. A retraction of a match that never came is none.
+ * Deliveries whose life is out of order: a match after its retraction or before the retraction of an earlier life, and
+ * a retraction of a life other than the current one. A retraction of a match that never arrived is allowed.
  */
 export const lifeFaults = (deliveries: ReadonlyArray<Delivery>): ReadonlyArray<string> => {
   const lives = new Map<string, { readonly life: number; readonly ended: boolean }>()
@@ -40,8 +40,8 @@ export const lifeFaults = (deliveries: ReadonlyArray<Delivery>): ReadonlyArray<s
 }
 
 /**
- * Retractions of lives that had not come by then. These are right where an attempt may have begun that never arrived
- * (the sender was killed, or nobody listened), and nowhere else.
+ * Retractions of lives that had not arrived. They are correct only if an attempt may have begun and been lost,
+ * because the sender was killed or the receiver was down.
  */
 export const unseenRetractions = (deliveries: ReadonlyArray<Delivery>): ReadonlyArray<string> => {
   const seen = new Set<string>()
@@ -60,7 +60,7 @@ export interface Phase {
   readonly came: ReadonlyArray<string>
 }
 
-/** Goes by what a test knows of its reorganisations, where no chain can tell. */
+/** Uses the test's own record of reorganisations, when there is no chain to ask. */
 export const byPhases =
   (phases: ReadonlyArray<Phase>): AreOnOneFork =>
   (hash, other) =>
@@ -70,8 +70,8 @@ export const byPhases =
     )
 
 /**
- * Matches that came while one of another fork was held: the retractions of an invalidation come before whatever
- * replaces what they take back.
+ * Matches that arrived while one of another fork was held. Retractions must arrive before the matches of the
+ * new fork.
  */
 export const forkFaults = (deliveries: ReadonlyArray<Delivery>, areOnOneFork: AreOnOneFork): ReadonlyArray<string> => {
   const held = new Map<string, Place>()
@@ -81,7 +81,7 @@ export const forkFaults = (deliveries: ReadonlyArray<Delivery>, areOnOneFork: Ar
       return []
     }
     const { id, webhookId, place } = delivery
-    // What is held is of one fork: its newest block speaks for all.
+    // All held matches are on one fork, so checking the newest block is enough.
     const newest = [...held.values()].reduce<Place | undefined>((a, b) => (a && a.block >= b.block ? a : b), undefined)
     held.set(id, place)
     return newest === undefined || areOnOneFork(place.hash, newest.hash)
@@ -91,9 +91,9 @@ export const forkFaults = (deliveries: ReadonlyArray<Delivery>, areOnOneFork: Ar
 }
 
 /**
- * Everything that is wrong with what one path, which hears of one network, received, once nothing is owed any more:
- * repetitions, lives and forks, and what consumers hold that go by all that arrived or by what they answered 2xx, and
- * that drop what they have seen before or do not.
+ * All violations in what one path received from one network. Call it when the backlog is empty. It checks repeats,
+ * lives and forks, and the final state of four consumers: with all requests or only those answered 2xx, and with or
+ * without deduplication.
  */
 export const consumerFaults = (
   requests: ReadonlyArray<Received>,

@@ -1,6 +1,6 @@
 import type { Received } from "./receiver.ts"
 
-/** Where the event of a match stands. */
+/** The position of a match's event. */
 export interface Place {
   readonly monitor: string
   readonly block: number
@@ -9,9 +9,9 @@ export interface Place {
 }
 
 interface Identity {
-  /** The match's. */
+  /** The match id. */
   readonly id: string
-  /** Counts from 1; a match that was taken back and is there again has the next one. */
+  /** Starts at 1, and rises when a retracted match becomes canonical again. */
   readonly life: number
   readonly webhookId: string
   readonly bytes: string
@@ -45,7 +45,7 @@ const readDelivery = ({ order, headers, body }: Received): Delivery => {
 export const deliveriesAt = (requests: ReadonlyArray<Received>, path: string): ReadonlyArray<Delivery> =>
   requests.filter((request) => request.path === path).map(readDelivery)
 
-/** The requests that were answered 2xx. A consumer may go by these alone, or by all that arrived. */
+/** The requests that were answered 2xx. A consumer may apply only these, or all that arrived. */
 export const accepted = (requests: ReadonlyArray<Received>): ReadonlyArray<Received> =>
   requests.filter(({ answer }) => answer.kind === "respond" && answer.status >= 200 && answer.status < 300)
 
@@ -58,7 +58,7 @@ export const firstOf = (deliveries: ReadonlyArray<Delivery>): ReadonlyArray<Deli
 /** What a consumer holds: the matches that it has, by their ids. */
 export type Held = ReadonlyMap<string, Place>
 
-/** What a consumer holds that applies each delivery as it comes: a match is added, a retracted one removed. */
+/** The state of a consumer that applies every delivery: a match is added, a retracted one removed. */
 export const heldAfter = (deliveries: ReadonlyArray<Delivery>): Held => {
   const held = new Map<string, Place>()
   for (const delivery of deliveries) {
@@ -68,7 +68,7 @@ export const heldAfter = (deliveries: ReadonlyArray<Delivery>): Held => {
   return held
 }
 
-/** What a consumer holds that first drops each delivery whose `webhook-id` it has seen. */
+/** The state of a consumer that deduplicates by `webhook-id`. */
 export const heldOnceAfter = (deliveries: ReadonlyArray<Delivery>): Held => heldAfter(firstOf(deliveries))
 
 const keyOf = ({ monitor, hash, index }: Place): string => `${monitor} ${hash} ${index}`

@@ -7,7 +7,7 @@ import { watch } from "./watched-orm.ts"
 
 type Failpoints = ReturnType<typeof makeFailpoints>
 
-/** What a transaction of actions is for, by what it writes. */
+/** Identifies the step of an action's transaction by what it writes. */
 const steps: ReadonlyArray<readonly [step: string, statement: RegExp]> = [
   ["claim", /^\s*with candidates[^]*update blockwatcher_action_deliveries/],
   ["record", /^\s*insert into blockwatcher_provider_calls/],
@@ -18,7 +18,7 @@ const steps: ReadonlyArray<readonly [step: string, statement: RegExp]> = [
 /** Every step of an action that its runner's database sees. */
 export const transactionSteps: ReadonlyArray<string> = steps.map(([step]) => `action-${step}`)
 
-/** Lets a MikroORM come to the failpoints `action-<step>:before` and `:after` the commit of what a step writes. */
+/** Adds the failpoints `action-<step>:before` and `:after` around the commits of a MikroORM. */
 const inTransactions = (orm: MikroORM, failpoints: Failpoints): MikroORM => {
   const taken = new WeakMap<object, Set<string>>()
   const pass = (on: object, side: string) =>
@@ -37,7 +37,7 @@ const inTransactions = (orm: MikroORM, failpoints: Failpoints): MikroORM => {
   })
 }
 
-/** Decorates a storage, so that the transactions of actions come to failpoints too. */
+/** Adds failpoints to the transactions of actions. */
 export const actionStorage = <E>(layer: Layer.Layer<Storage, E>, failpoints: Failpoints): Layer.Layer<Storage, E> =>
   Layer.effect(
     Storage,
@@ -54,10 +54,10 @@ export const callSteps: ReadonlyArray<string> = ["book", "letter"].flatMap((call
   `${call}:after`,
 ])
 
-/** Ms after which the bank has done what it was asked for, and has not answered: it takes longer to. */
+/** After this many ms, the bank has carried out the call but not yet responded. */
 const DONE_MS = 15
 
-/** Decorates the bank, so that calls come to failpoints. */
+/** Adds failpoints to the bank's calls. */
 export const bankThrough = (layer: Layer.Layer<Bank>, failpoints: Failpoints): Layer.Layer<Bank> =>
   Layer.effect(
     Bank,

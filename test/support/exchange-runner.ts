@@ -7,10 +7,10 @@ import { exchange } from "../../examples/exchange/exchange.ts"
 import { actionStorage, bankThrough } from "./exchange-failpoints.ts"
 import { makeFailpoints } from "./failpoints.ts"
 
-// The exchange of the examples as a process that comes to the failpoint in a file, which it reads at the start, if it is
-// there, and at each SIGUSR2. It is told everything as JSON in its first argument.
+// Runs the example exchange with a failpoint. The failpoint file is read at the start, if it exists, and on each
+// SIGUSR2. The first argument holds the options as JSON.
 
-/** What the process is told. */
+/** The options of the process. */
 export interface RunnerOptions {
   readonly database: string
   readonly nodes: ReadonlyArray<string>

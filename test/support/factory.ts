@@ -11,7 +11,7 @@ const CREATED_TOPIC = toEventSelector(CREATED)
 
 const word = (value: number): string => value.toString(16).padStart(64, "0")
 
-/** The log by which a factory tells that it made the contract of this number. */
+/** The factory's log that announces the contract with this number. */
 export const created = (child: number, { token = 7, factory = FACTORY } = {}): LogSpec => ({
   address: factory,
   topics: [CREATED_TOPIC, `0x${word(token)}`, `0x${word(500)}`],

@@ -10,8 +10,8 @@ import { runServer } from "../../server/cli/run-server.ts"
 import { readEnvironment } from "../../server/environment.ts"
 import { lateFinding, makeFailpoints } from "./failpoints.ts"
 
-// A `blockwatcher serve` that comes to the failpoint in the file that FAILPOINT names: it is read at the start, if it is
-// there, and at each SIGUSR2.
+// `blockwatcher serve` with a failpoint. The file that FAILPOINT names is read at the start, if it exists, and on
+// each SIGUSR2.
 
 const file = process.env["FAILPOINT"] ?? ""
 const failpoints = makeFailpoints()
@@ -26,7 +26,7 @@ Effect.gen(function* () {
   const decorated = {
     ...options,
     storage: failpoints.storage(options.storage),
-    // The first of a name is taken.
+    // The first plugin with a name wins.
     plugins: [lateFinding(evmRpc), failpoints.sink(webhook)],
   }
   return yield* runServer(environment, engineLayer(environment, decorated))

@@ -59,7 +59,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   countOwed: [],
 }
 
-/** What an operator asks for or sets, or a program with actions does: no flow of a chain takes these steps by itself. */
+/** Steps that only an operator or a program with actions causes. */
 export const onRequest: ReadonlySet<string> = new Set([
   "replayed",
   "discard",
@@ -71,10 +71,10 @@ export const onRequest: ReadonlySet<string> = new Set([
 /** Every durable step, and the attempt of a sink between two of them. */
 export const steps: ReadonlyArray<string> = [...Object.values(stepsOf).flat(), "deliver"]
 
-/** What becomes of a process at its point: SIGKILL, SIGSTOP, or the fiber that passes it goes no further. */
+/** What happens at the failpoint: SIGKILL, SIGSTOP, or the fiber hangs. */
 export type Fate = "kill" | "freeze" | "hang"
 
-/** Where a process meets its fate: at the n-th passing of a point, which is `<step>:before` or `<step>:after`. */
+/** Fires the n-th time that a point is passed. A point is `<step>:before` or `<step>:after`. */
 export interface Failpoint {
   readonly point: string
   /** Counts from 1, and from when the failpoint was set. */
@@ -82,13 +82,13 @@ export interface Failpoint {
   readonly fate: Fate
 }
 
-/** What a process writes to its standard error when its failpoint is set, and when it comes to it. */
+/** What a process writes to stderr when its failpoint is set, and when it is reached. */
 export const news = {
   set: ({ point, passing, fate }: Failpoint): string => `failpoint set: ${point} ${passing} ${fate}`,
   reached: ({ point, passing, fate }: Failpoint): string => `failpoint reached: ${point} ${passing} ${fate}`,
 }
 
-/** At once, for what is written later may never leave the process. */
+/** Writes synchronously, because the process may be killed next. */
 const tell = (text: string) => writeSync(2, `${text}\n`)
 
 const meet: Readonly<Record<Fate, Effect.Effect<void>>> = {
@@ -97,7 +97,7 @@ const meet: Readonly<Record<Fate, Effect.Effect<void>>> = {
   hang: Effect.never,
 }
 
-/** Decorates the parts of a server, so that it comes to the failpoint that is set. */
+/** Adds failpoints to the parts of a server. */
 export const makeFailpoints = () => {
   let failpoint: Failpoint | null = null
   let passed = 0
@@ -140,7 +140,7 @@ export const makeFailpoints = () => {
       passed = 0
       tell(news.set(next))
     },
-    /** Comes to a point of any name. */
+    /** Passes a point with any name. */
     pass,
     storage: <E>(layer: Layer.Layer<Storage, E>): Layer.Layer<Storage, E> =>
       Layer.effect(Storage, Effect.map(Storage, decorate)).pipe(Layer.provide(layer)),
@@ -155,10 +155,10 @@ export const makeFailpoints = () => {
   }
 }
 
-/** How far back, in primaries, a source looks again for what it left out. */
+/** How many primaries the source rescans for omitted events. */
 const LOOK_BACK = 30
 
-/** Between two such looks, in ms. */
+/** The interval between rescans, in ms. */
 const LOOK_AGAIN_MS = 50
 
 /**
@@ -174,7 +174,7 @@ export const lateFinding = (plugin: SourcePlugin): SourcePlugin => ({
         const { cursor, anchors } = run.resume
         const recorded = new Map(anchors.map(({ primary, hash }) => [primary, hash]))
         const interests = yield* run.interests
-        /** Looks once; answers whether it saw the fork that the network is on. */
+        /** Rescans once. Returns whether it saw the fork that the network is on. */
         const look = Effect.suspend(() => {
           let proven = true
           return Stream.runForEach(

@@ -34,7 +34,7 @@ export const graphql = async <Data = any>(
   return { status: response.status, data: body.data, errors: body.errors ?? [] }
 }
 
-/** Sends one operation over HTTP and answers its data; throws if there are errors. */
+/** Sends one operation over HTTP and returns its data; throws if there are errors. */
 export const graphqlData = async <Data = any>(
   url: string,
   query: string,

@@ -4,14 +4,14 @@ import type { Received } from "./receiver.ts"
 export interface ReceivedSpan {
   readonly traceId: string
   readonly spanId: string
-  /** Null of a root. */
+  /** Null for a root span. */
   readonly parentSpanId: string | null
   readonly name: string
   readonly attributes: Readonly<Record<string, string | number>>
   readonly failed: boolean
   /** Ids of the spans that it is linked to. */
   readonly links: ReadonlyArray<string>
-  /** What the sender says of itself. */
+  /** The sender's resource attributes. */
   readonly resource: Readonly<Record<string, string | number>>
 }
 

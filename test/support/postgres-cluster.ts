@@ -7,25 +7,25 @@ import { promisify } from "node:util"
 
 const run = promisify(execFile)
 
-/** Where clusters are kept that nobody has used, each under the name of what it was made with. */
+/** The cache of unused clusters, keyed by how they were created. */
 const FOLDER = join(import.meta.dirname, "../../node_modules/.cache/blockwatcher-test")
 
-/** What the server's user is, if it is another than this process's. */
+/** The server's user, if it differs from this process's. */
 export interface Ids {
   readonly uid?: number
   readonly gid?: number
 }
 
-// A locale whose order is not that of the bytes, as servers mostly have one.
+// Like most servers, use a locale that does not sort by bytes.
 const FLAGS = [
   ["--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-sync", "--no-instructions"],
   ["--locale-provider=icu", "--icu-locale=en-US", "--locale=C"],
 ].flat()
 
-/** Files keep their owner and their rights. */
+/** Files keep their owner and permissions. */
 const copy = (from: string, to: string) => run("cp", ["-a", from, to])
 
-/** Makes the files of a server that has no databases yet: a copy is made sooner than they are. */
+/** Creates an empty cluster by copying a cached one, which is faster than initdb. */
 export const makeCluster = async (initdb: string, data: string, ids: Ids): Promise<void> => {
   const { size, mtimeMs } = statSync(initdb)
   const name = createHash("sha256").update(JSON.stringify([size, mtimeMs, FLAGS, ids]))

@@ -11,7 +11,7 @@ import { pathToFileURL } from "node:url"
 import { Effect, type Scope } from "effect"
 import { type Ids, makeCluster } from "./postgres-cluster.ts"
 
-/** What every address of a server holds; a test may look for it where it must not appear. */
+/** The password in every server URL. Tests check that it does not leak. */
 export const POSTGRES_PASSWORD = "tell-no-one"
 
 const require = createRequire(import.meta.url)
@@ -44,7 +44,7 @@ const binaries = async (): Promise<Binaries> => {
   return (await import(pathToFileURL(path).href)) as Binaries
 }
 
-/** Whom the server runs as: it refuses to run as root, so that root gives it the user `postgres`, made if missing. */
+/** The server's user. It refuses to run as root, so root uses `postgres`, which is created if missing. */
 const ids = (): Ids => {
   if (process.getuid?.() !== 0) return {}
   const find = (flag: string) =>
@@ -70,7 +70,7 @@ const freePort = async (): Promise<number> => {
 
 const ended = (child: ChildProcess): boolean => child.exitCode !== null || child.signalCode !== null
 
-/** Ends the server and removes its folder when this process is gone, however it went: its end of the pipe closes then. */
+/** Stops the server and removes its folder when this process exits for any reason, which closes the pipe. */
 const guard = (pid: number, folder: string): ChildProcess => {
   const script = 'read -r _; kill -QUIT "$0"; kill -CONT "$0"; while kill -0 "$0"; do sleep 0.1; done; rm -rf "$1"'
   const watcher = spawn("/bin/sh", ["-c", script, `${pid}`, folder], {
@@ -81,7 +81,7 @@ const guard = (pid: number, folder: string): ChildProcess => {
   return watcher
 }
 
-/** A real server with databases of its own, in a folder that goes with it. It forgets what a crash of the machine would. */
+/** A real server in a temporary folder. Its data would not survive a crash of the machine. */
 export class Postgres {
   readonly port: number
   readonly #folder: string
@@ -159,25 +159,25 @@ export class Postgres {
     await exited
   }
 
-  /** Lets it answer nothing any more, while its connections stay up. */
+  /** Freezes it. Its connections stay open. */
   async freeze(): Promise<void> {
     const backends = await this.execute("postgres", "select pid from pg_stat_activity where pid <> pg_backend_pid()")
     this.#frozen = [this.#process!.pid!, ...backends.map(({ pid }) => Number(pid))]
     for (const pid of this.#frozen) process.kill(pid, "SIGSTOP")
   }
 
-  /** Lets it answer again. */
+  /** Unfreezes it. */
   thaw(): void {
     for (const pid of this.#frozen.splice(0)) process.kill(pid, "SIGCONT")
   }
 
-  /** Makes a database, empty or a copy of another that nobody uses, and answers its address. */
+  /** Creates an empty database, or a copy of an unused one. Returns its URL. */
   async database(name: string, template = "template1"): Promise<string> {
     await this.execute("postgres", `create database "${name}" template "${template}"`)
     return this.url(name)
   }
 
-  /** Runs a statement in a database; answers its rows. */
+  /** Runs a statement in a database and returns the rows. */
   async execute(database: string, statement: string): Promise<ReadonlyArray<Record<string, unknown>>> {
     const client = new Client({ connectionString: this.url(database) })
     await client.connect()

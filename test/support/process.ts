@@ -19,19 +19,19 @@ export interface Process {
   readonly kill: Effect.Effect<void>
   /** Sends it a signal, if it is there. */
   readonly signal: (signal: NodeJS.Signals) => Effect.Effect<void>
-  /** Lets it run no further (SIGSTOP). */
+  /** Freezes it (SIGSTOP). */
   readonly freeze: Effect.Effect<void>
-  /** Lets it run on (SIGCONT). */
+  /** Resumes it (SIGCONT). */
   readonly thaw: Effect.Effect<void>
-  /** The memory that it holds at present. */
+  /** Its current memory use. */
   readonly residentBytes: Effect.Effect<number>
-  /** Waits until a condition holds that it brings about; dies with its output if it ends before. */
+  /** Waits for a condition. Dies with the process's output if it exits first. */
   readonly waitUntil: (what: string, condition: () => boolean) => Effect.Effect<void>
 }
 
 /** A `blockwatcher serve`. */
 export interface Server extends Process {
-  /** Waits until it is up, and answers where its GraphQL is; dies with its output if it ends before. */
+  /** Waits until it is up and returns its GraphQL URL. Dies with its output if it exits first. */
   readonly url: Effect.Effect<string>
 }
 
@@ -42,10 +42,10 @@ const PATIENCE_MS = 90_000
 
 const LOOK_AGAIN_MS = 20
 
-/** What the server says once it is up. */
+/** What the server prints once it is up. */
 const UP = /open (http\S+)/
 
-/** Kills the group of `pid` when this process is gone, however it went: its end of the pipe closes then. */
+/** Kills the group of `pid` when this process exits for any reason, which closes the pipe. */
 const guard = (pid: number): ChildProcess => {
   const watcher = spawn("/bin/sh", ["-c", 'read -r _; kill -9 -- "-$0"', `${pid}`], {
     stdio: ["pipe", "ignore", "ignore"],
@@ -55,7 +55,7 @@ const guard = (pid: number): ChildProcess => {
   return watcher
 }
 
-/** Starts a program of Node, from the bundle of its packages; waits for nothing. */
+/** Starts a Node program with bundled dependencies. Does not wait for it. */
 export const launchNode = (
   args: ReadonlyArray<string>,
   options: { readonly cwd: string; readonly env: Readonly<Record<string, string>> },
@@ -76,7 +76,7 @@ export const launchNode = (
       child.stderr.on("data", (chunk: Buffer) => (output.stderr += chunk.toString()))
       const end = Deferred.makeUnsafe<number | NodeJS.Signals>()
       const hasEnded = () => child.exitCode !== null || child.signalCode !== null
-      // The number may soon mean another process: nobody watches it any more.
+      // Stop watching the pid, because it may be reused.
       child.once("exit", () => watcher.kill("SIGKILL"))
       child.once("close", (code, signal) => Deferred.doneUnsafe(end, Effect.succeed(code ?? signal ?? 0)))
       const send = (signal: NodeJS.Signals) =>
@@ -85,7 +85,7 @@ export const launchNode = (
           try {
             process.kill(-pid, signal)
           } catch (cause) {
-            // It is gone, and that is not heard of yet.
+            // It has exited, but the event has not arrived yet.
             if ((cause as NodeJS.ErrnoException).code !== "ESRCH") throw cause
           }
         })
@@ -149,7 +149,7 @@ export const startServe = Effect.fnUntraced(function* (...args: Parameters<typeo
 /** A started server, whose GraphQL is at `url`. */
 export type StartedServer = Effect.Success<ReturnType<typeof startServe>>
 
-/** Looks at a value again and again until it is as it should be; dies with the last one when it never is. */
+/** Polls a value until it passes the check. Dies with the last value on a timeout. */
 export const waitFor = <A, E, R>(
   what: string,
   look: Effect.Effect<A, E, R>,
@@ -177,7 +177,7 @@ export const temporaryFolder: Effect.Effect<string, never, Scope.Scope> = Effect
   (path) => Effect.promise(() => rm(path, { recursive: true, force: true })),
 )
 
-/** Writes files, and the folders that they lie in; a value that is no string is written as JSON. */
+/** Writes files and creates their folders. Values other than strings are written as JSON. */
 export const writeFiles = (folder: string, files: Readonly<Record<string, unknown>>): Effect.Effect<void> =>
   Effect.promise(async () => {
     for (const [path, content] of Object.entries(files)) {

@@ -32,7 +32,7 @@ export type Answer =
       readonly body?: string | Buffer
       readonly afterMs?: number
     }
-  /** Nothing, ever. */
+  /** No response. */
   | { readonly kind: "hang" }
   /** The connection is reset before an answer. */
   | { readonly kind: "reset" }
@@ -114,7 +114,7 @@ const give = (answer: Answer, response: ServerResponse, socket: Socket) => {
   }
 }
 
-/** Starts a receiver on a free port, or on `port` (to come back after it was away); it ends with the scope. */
+/** Starts a receiver for the scope, on a free port or, to end an outage, on `port`. */
 export const startReceiver = (options: { readonly port?: number } = {}): Effect.Effect<Receiver, Error, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.callback<{ receiver: Receiver; close: Effect.Effect<void> }, Error>((resume) => {

@@ -15,7 +15,7 @@ import {
 export interface ScriptedEvent {
   readonly name: string
   readonly value: bigint
-  /** In ms since 1970, or null for an event without one; a second a block unless set. */
+  /** In ms since 1970, or null for an event without a time. Default: one second per block. */
   readonly time?: number | null
   /** The event does not decode. */
   readonly broken?: boolean
@@ -35,14 +35,14 @@ export class ScriptedFeed {
   #ending: SourceOutcome | null = null
   /** Set to make the source refuse to start with this reason. */
   refusal: string | null = null
-  /** How many batches were handed to the pipeline. */
+  /** How many batches were emitted. */
   emitted = 0
 
   append(...blocks: ReadonlyArray<ReadonlyArray<ScriptedEvent>>): void {
     this.#add("", blocks)
   }
 
-  /** Replaces every block behind `primary` by those of another branch; a source that emitted them finds out. */
+  /** Replaces every block after `primary` with another fork. A source that emitted them detects it. */
   fork(primary: number, branch: string, ...blocks: ReadonlyArray<ReadonlyArray<ScriptedEvent>>): void {
     this.blocks = this.blocks.slice(0, primary)
     this.#branches = this.#branches.slice(0, primary)
@@ -66,7 +66,7 @@ export class ScriptedFeed {
     return { primary, hash: `0x${branch}${primary.toString(16).padStart(64 - branch.length, "0")}` }
   }
 
-  /** The cursor behind which the anchors that a run knows are no longer those of the feed; null while they are. */
+  /** The cursor after which a run's anchors differ from the feed; null if they agree. */
   #forkPoint(known: ReadonlyArray<Anchor>): Cursor | null {
     if (known.every(({ primary, hash }) => this.anchor(primary).hash === hash)) return null
     const common = known.filter(({ primary, hash }) => this.anchor(primary).hash === hash)
@@ -179,7 +179,7 @@ export const scriptedSource = (feed: ScriptedFeed, name = "scripted") =>
       }),
   })
 
-/** Waits on a condition that other fibers bring about, looking again each few ms. */
+/** Polls a condition every few ms until it holds. */
 export const waitUntil = (
   what: string,
   condition: Effect.Effect<boolean> | (() => boolean),

@@ -1,12 +1,12 @@
 import type { MikroORM } from "@mikro-orm/core"
 
-/** What hears of the statements and transactions that an event store runs over a MikroORM. */
+/** Observes the statements and transactions that an event store runs on a MikroORM. */
 export interface Watcher {
-  /** Told of a statement before it is run, which fails with what this throws; `on` is its transaction. */
+  /** Called before a statement, which fails if this throws. `on` is its transaction. */
   readonly statement: (sql: string, on: object | null) => void
-  /** Held before a transaction is committed. */
+  /** Awaited before a commit. */
   readonly ends?: (on: object) => Promise<void>
-  /** Held when it is. */
+  /** Awaited after a commit. */
   readonly committed?: (on: object) => Promise<void>
 }
 
@@ -22,7 +22,7 @@ interface TransactionBuilder {
 
 type Client = Executor & { transaction(): TransactionBuilder }
 
-/** The same but for some methods; others are called on the original, which has private fields. */
+/** Overrides some methods. The others are called on the original, which has private fields. */
 const replaced = <A extends object>(original: A, methods: Partial<A>): A =>
   new Proxy(original, {
     get: (target, property) => {
@@ -32,7 +32,7 @@ const replaced = <A extends object>(original: A, methods: Partial<A>): A =>
     },
   })
 
-/** Lets a watcher hear of what runs over a MikroORM, but for what MikroORM runs outside of transactions. */
+/** Attaches a watcher. It does not see what MikroORM itself runs outside transactions. */
 export const watch = (orm: MikroORM, { statement, ends, committed }: Watcher): MikroORM => {
   const executing =
     <A extends Executor>(executor: A, on: object | null): A["executeQuery"] =>

@@ -8,10 +8,10 @@ import { build, type Rolldown } from "vite"
 
 const root = join(import.meta.dirname, "../../..")
 
-/** Where bundles are kept, each under the name of what it was made of; what they leave out is found from here. */
+/** The bundle cache, keyed by the inputs. External packages are resolved from here. */
 const FOLDER = join(root, "node_modules/.cache/blockwatcher-test")
 
-/** Packages with native code or of one large file, CommonJS that does not survive bundling, what is looked for in vain, and the program. */
+/** Not bundled: native and single-file packages, CommonJS that bundling breaks, missing packages, and the program. */
 const LEFT_OUT = [
   "blockwatcher",
   "better-sqlite3",
@@ -38,7 +38,7 @@ const importedByProgram = async (): Promise<ReadonlyArray<string>> => {
   return [...names].filter((name) => !isBuiltin(name) && !LEFT_OUT.some((left) => name.startsWith(left))).toSorted()
 }
 
-/** Tells a process to take what is bundled from the bundle, wherever it is imported. */
+/** Redirects all imports of bundled packages to the bundle. */
 const register = (entries: Readonly<Record<string, string>>, inside: ReadonlyArray<string>): string => `
 import { registerHooks } from "node:module"
 const entries = new Map(Object.entries(${JSON.stringify(entries)}).map(([name, file]) => [name, new URL(file, import.meta.url).href]))
@@ -66,7 +66,7 @@ const bundle = async (names: ReadonlyArray<string>, folder: string): Promise<voi
     root,
     configFile: false,
     logLevel: "silent",
-    // What Node takes, which knows nothing of "module".
+    // Resolve like Node, which ignores "module".
     resolve: { mainFields: ["main"], extensions: [".js", ".json", ".cjs", ".mjs"] },
     ssr: { noExternal: true, external: LEFT_OUT, resolve: { mainFields: ["main"], conditions: ["node", "import"] } },
     plugins: [
@@ -98,8 +98,8 @@ const bundle = async (names: ReadonlyArray<string>, folder: string): Promise<voi
 }
 
 /**
- * Puts the packages that the program imports into few files, and answers a module that makes a process take them from
- * there: it starts in a fraction of the time. What was made before of the same packages is used again.
+ * Bundles the program's dependencies, so that it starts much faster. Returns the module that redirects imports to the
+ * bundle. An existing bundle of the same packages is reused.
  */
 export const bundlePackages = async (): Promise<string> => {
   const names = await importedByProgram()

@@ -15,7 +15,7 @@ const PROGRAM = [
   "plugins/sinks/webhook/index.ts",
 ]
 
-/** Loads the program once, so that Node keeps it compiled: a server that is killed keeps nothing. */
+/** Loads the program once to fill Node's compile cache, which a killed server does not write. */
 const compile = async (): Promise<void> => {
   const imports = PROGRAM.map((file) => `import ${JSON.stringify(pathToFileURL(join(root, file)).href)}`)
   const told = ["--conditions=blockwatcher-source", "--input-type=module", "-e", imports.join("\n")]
