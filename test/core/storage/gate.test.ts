@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { Gate } from "../../../core/model/policy.ts"
-import { type GateHit, gateSession, reachOf } from "../../../core/storage/gate.ts"
+import { type GateHit, gateSession, reachOf } from "../../../core/storage/gate-evaluation.ts"
 
 /** A small generator of numbers that a seed fixes. */
 const numbers = (seed: number) => () => {

@@ -9,7 +9,7 @@ import {
   isGated,
   reachOf,
   sessionOf,
-} from "../../gate.ts"
+} from "../../gate-evaluation.ts"
 import type { NewMatch } from "../../storage.ts"
 import { QueryFailed, SERIALIZATION_FAILURE } from "../error.ts"
 import type { Group } from "../group.ts"

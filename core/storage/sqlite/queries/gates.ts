@@ -6,7 +6,7 @@ import {
   isGated,
   reachOf,
   sessionOf,
-} from "../../gate.ts"
+} from "../../gate-evaluation.ts"
 import { newestOf } from "../../emission.ts"
 import type { NetworkRow } from "../../network-row.ts"
 import type { NewMatch } from "../../storage.ts"
