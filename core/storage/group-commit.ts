@@ -92,17 +92,21 @@ export const makeGroupCommit = Effect.fnUntraced(function* <W, E>(options: {
     fork(drain(queue, key))
   }
 
-  const submit = (write: W, key = ""): Effect.Effect<unknown, E> =>
+  const submit = (entry: Entry<W, E>, key: string): Effect.Effect<unknown, E> =>
     Effect.suspend(() => {
-      if (closed) return Effect.fail(options.closedError(write))
-      if (!hasRoom.isOpen()) return Effect.andThen(hasRoom.await, submit(write, key))
-      const entry: Entry<W, E> = { write, done: Deferred.makeUnsafe(), abandoned: false, begun: false }
+      if (closed) return Effect.fail(options.closedError(entry.write))
+      if (!hasRoom.isOpen()) return Effect.andThen(hasRoom.await, submit(entry, key))
       enqueue(entry, key)
-      return Effect.onInterrupt(Deferred.await(entry.done), () => {
+      return Deferred.await(entry.done)
+    })
+
+  return (write, key = "") =>
+    Effect.suspend(() => {
+      const entry: Entry<W, E> = { write, done: Deferred.makeUnsafe(), abandoned: false, begun: false }
+      // Install the handler before the write is queued: the fiber can be interrupted between any two operations.
+      return Effect.onInterrupt(submit(entry, key), () => {
         entry.abandoned = true
         return entry.begun ? Effect.asVoid(Effect.exit(Deferred.await(entry.done))) : Effect.void
       })
     })
-
-  return submit
 })

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit } from "effect"
+import { Effect, Exit, Fiber, Scheduler } from "effect"
 import { type GroupResult, makeGroupCommit } from "../../../core/storage/group-commit.ts"
 
 const start = (commit: (writes: ReadonlyArray<number>) => GroupResult<string>) =>
@@ -26,6 +26,31 @@ describe("the group-commit queue", () => {
       assert.deepStrictEqual(results, writes)
       assert.deepStrictEqual(committed, writes)
       assert.strictEqual(longest, 1024)
+    }),
+  )
+
+  it.effect("abandons a write wherever its caller is interrupted", () =>
+    Effect.gen(function* () {
+      const committed: Array<number> = []
+      const submit = yield* makeGroupCommit<number, string>({
+        name: "the writer",
+        commit: (queued) => {
+          committed.push(...queued.filter(({ abandoned }) => !abandoned).map(({ write }) => write))
+          return Effect.succeed({ exits: queued.map(() => Exit.void) })
+        },
+        closedError: () => "closed",
+        defectError: () => "defect",
+      })
+      // Each caller is preempted one operation later than the previous one.
+      for (let operations = 3; operations < 20; operations++) {
+        const caller = yield* Effect.suspend(() => submit(operations)).pipe(
+          Effect.provideService(Scheduler.MaxOpsBeforeYield, operations),
+          Effect.forkChild({ startImmediately: true }),
+        )
+        yield* Fiber.interrupt(caller)
+      }
+      yield* submit(0)
+      assert.deepStrictEqual(committed, [0])
     }),
   )
 
