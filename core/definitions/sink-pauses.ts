@@ -16,7 +16,7 @@ export interface SinkPauses<E> {
  * @param exclusively serialises changes
  * @param scope owns the fibers that store pauses in the background
  */
-export const makeSinkPauses = <E, F>(
+export const makeSinkPauses = <E, F extends Error>(
   sinks: SinkRegistry,
   store: (sink: string, paused: string | null) => Effect.Effect<void, E>,
   exclusively: (change: Effect.Effect<void, E>) => Effect.Effect<void, F>,
@@ -55,7 +55,7 @@ export const makeSinkPauses = <E, F>(
       yield* Effect.logError(`sink ${sink} is paused, its receiver is gone: ${reason}; call resumeSink to resume it`)
       const stored = storeGone(sink, reason).pipe(
         Effect.catch((error) =>
-          Effect.logWarning(`the pause of sink ${sink} is not stored yet; trying again`, error).pipe(
+          Effect.logWarning(`the pause of sink ${sink} is not stored yet: ${error.message}; retrying`).pipe(
             Effect.andThen(Effect.retry(storeGone(sink, reason), Schedule.spaced("1 second"))),
           ),
         ),
