@@ -39,14 +39,14 @@ export class Intake<E> {
   readonly #readBack: Latch.Latch
 
   /**
-   * @param rows `handed`: all are enqueued; `owed`: read the backlog first; `pulled`: all are read from the database
+   * @param rows `enqueued`: none are read from the database; `backlog`: only the stored backlog is; `pulled`: all are
    */
-  constructor(read: ReadBacklog<E>, rows: "handed" | "owed" | "pulled", toItem: (row: DeliveryRow) => WorkItem) {
+  constructor(read: ReadBacklog<E>, rows: "enqueued" | "backlog" | "pulled", toItem: (row: DeliveryRow) => WorkItem) {
     this.#read = read
     this.#toItem = toItem
     this.#pulls = rows === "pulled"
-    this.#unread = rows !== "handed"
-    this.#readBack = Latch.makeUnsafe(rows !== "owed")
+    this.#unread = rows !== "enqueued"
+    this.#readBack = Latch.makeUnsafe(rows !== "backlog")
   }
 
   /** Whether there is nothing to take, in memory or (as far as is known) in the database. */

@@ -60,7 +60,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
   const kind = options.kind === undefined ? {} : { kind: options.kind }
   const intake = new Intake<NetworkFault>(
     (page) => storage.owed(network, sink, { ...page, ...kind }).pipe(untilStored(status)),
-    isDurable ? "pulled" : options.readsBacklog ? "owed" : "handed",
+    isDurable ? "pulled" : options.readsBacklog ? "backlog" : "enqueued",
     options.toItem,
   )
   const digest = new OpenBatch()

@@ -17,7 +17,7 @@ const OVERDUE_MS = 5_000
 const PAGE = 256
 
 /**
- * Counts the retractions at the front of a queue. Those of matches that the receiver got are there, because the
+ * Counts the retractions at the front of a queue. Retractions of delivered matches are at the front, because the
  * reorganisation cancelled the matches that were queued after them.
  */
 const countQueued = Effect.fnUntraced(function* (network: string, sink: string) {

@@ -8,7 +8,7 @@ import type { SinkHandle } from "../delivery/sink-handle.ts"
 import { makeSinkWorker } from "../delivery/sink-worker.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
-import { presentSpan } from "../plugin/tracing.ts"
+import { activeSpan } from "../plugin/tracing.ts"
 import { type DeliveryRow, Storage } from "../storage/storage.ts"
 
 /** Retractions per database read. */
@@ -109,7 +109,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
 
   return {
     run: Effect.gen(function* () {
-      if (mode === "rollback") span = yield* presentSpan
+      if (mode === "rollback") span = yield* activeSpan
       const settler = yield* makeSettler(() => {})
       const settling = yield* Effect.forkScoped(settler.run)
       const sinks = yield* storage.owedSinks(network).pipe(untilStored(status))

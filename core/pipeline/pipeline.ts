@@ -83,16 +83,16 @@ export const makePipeline = Effect.fnUntraced(function* (
   if (minted !== null) tracker.begin(minted, 0)
   checkpoints.wake()
 
-  const toItem = (owed: DeliveryRow): WorkItem => ({
-    row: owed,
-    slot: owed.slot ? (openSlots.get(slotKey(owed.cursor)) ?? null) : null,
+  const toItem = (delivery: DeliveryRow): WorkItem => ({
+    row: delivery,
+    slot: delivery.slot ? (openSlots.get(slotKey(delivery.cursor)) ?? null) : null,
     span: null,
   })
 
   const scope = yield* Effect.scope
   // A worker can also be created from the fiber of an API call, which lacks these services.
   const services = Context.pick(Storage, OwnedNetwork, Resenders)(yield* Effect.context<DeliveryServices>())
-  const owedSinks = new Set(yield* storage.owedSinks(network))
+  const sinksWithBacklog = new Set(yield* storage.owedSinks(network))
   const workers = new Map<string, SinkWorker>()
   const workerFibers: Array<Fiber.Fiber<void, NetworkFault>> = []
   const ensureWorker = Effect.fnUntraced(function* (sink: string) {
@@ -106,7 +106,7 @@ export const makePipeline = Effect.fnUntraced(function* (
       settler,
       draining,
       policy: byDefinition,
-      readsBacklog: owedSinks.has(sink),
+      readsBacklog: sinksWithBacklog.has(sink),
       toItem,
       beforePull: age.refresh,
     }).pipe(Effect.provideContext(services))
@@ -158,7 +158,7 @@ export const makePipeline = Effect.fnUntraced(function* (
   yield* supervise(checkpoints.run)
   const processorFiber = yield* supervise(
     // Concurrently, so that a slow sink does not delay the backlogs of the others.
-    Effect.forEach(owedSinks, readBack, { concurrency: "unbounded", discard: true }).pipe(
+    Effect.forEach(sinksWithBacklog, readBack, { concurrency: "unbounded", discard: true }).pipe(
       Effect.andThen(processor.run),
     ),
   )

@@ -5,7 +5,7 @@ import { untilStored } from "../delivery/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { compareCursors, type Cursor, formatCursor, isAfter } from "../model/cursor.ts"
 import type { Anchor, LateBatch, RecordId, SourceBatch, SourceEvent, SourceRecord } from "../plugin/source.ts"
-import { inSpan, presentSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
+import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
 import { type DeliveryRow, type NewMatch, Storage } from "../storage/storage.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks } from "./chunks.ts"
@@ -342,8 +342,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   const accept = (message: Message) => Effect.asVoid(Queue.offer(queue, message))
 
   return {
-    emit: (batch) => Effect.flatMap(presentSpan, (span) => accept({ _tag: "Batch", batch, span })),
-    late: (batch, onFound) => Effect.flatMap(presentSpan, (span) => accept({ _tag: "Late", batch, onFound, span })),
+    emit: (batch) => Effect.flatMap(activeSpan, (span) => accept({ _tag: "Batch", batch, span })),
+    late: (batch, onFound) => Effect.flatMap(activeSpan, (span) => accept({ _tag: "Late", batch, onFound, span })),
     run: step.pipe(
       Effect.forever({ disableYield: true }),
       Effect.catchTag("Done", () => flush),

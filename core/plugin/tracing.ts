@@ -51,7 +51,7 @@ export const withinNone = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effe
   )
 
 /** The current span; null if there is none or tracing is off. */
-export const presentSpan: Effect.Effect<Tracer.AnySpan | null> = Effect.withFiber((fiber) =>
+export const activeSpan: Effect.Effect<Tracer.AnySpan | null> = Effect.withFiber((fiber) =>
   Effect.succeed(isTraced(fiber) ? (fiber.cache.span ?? null) : null),
 )
 
@@ -60,4 +60,4 @@ export const traceparentOf = (span: Tracer.AnySpan | null): string | null =>
   span === null ? null : `00-${span.traceId.padStart(32, "0")}-${span.spanId}-${span.sampled ? "01" : "00"}`
 
 /** The `traceparent` header that lets a receiver continue the current trace; null if tracing is off. */
-export const presentTraceparent: Effect.Effect<string | null> = Effect.map(presentSpan, traceparentOf)
+export const presentTraceparent: Effect.Effect<string | null> = Effect.map(activeSpan, traceparentOf)

@@ -250,14 +250,14 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
 
   /** Applies the changes of other processes. */
   const reload = Effect.gen(function* () {
-    const present = yield* storage.resources
-    if (present.version === version) return
+    const latest = yield* storage.resources
+    if (latest.version === version) return
     const failed = failedSinks()
     const putSink = (sink: Stored<SinkDefinition>) =>
       Effect.flatMap(sinks.build(sink), (swapIn) =>
         Effect.flatMap(reopenedBy(sink), (networks) => withoutPipeline(networks, swapIn)),
       )
-    const { concerned, gone } = yield* syncResources(present, { catalog, sinks, putSink, pauses }).pipe(
+    const { concerned, gone } = yield* syncResources(latest, { catalog, sinks, putSink, pauses }).pipe(
       Effect.provideService(Plugins, plugins),
     )
     for (const id of gone.networks) {
@@ -265,7 +265,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       catalog.networks.delete(id)
     }
     yield* refresh(concerned)
-    let reached = present.version
+    let reached = latest.version
     for (const id of gone.sinks) {
       // Discard what was minted here after the sink was deleted. `basedOn` protects a sink that was recreated.
       const discard = Effect.suspend(() => storage.change({ basedOn: reached, discard: [{ sink: id }] }))
@@ -344,7 +344,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
 
   const follow = Effect.sleep(SYNC_EVERY).pipe(
     Effect.andThen(storage.resourcesVersion),
-    Effect.flatMap((present) => (present === version ? Effect.void : exclusively(reload))),
+    Effect.flatMap((latest) => (latest === version ? Effect.void : exclusively(reload))),
     // The owner records effectiveFrom without changing the version, so standbys must poll it.
     Effect.andThen(
       Effect.suspend(() =>

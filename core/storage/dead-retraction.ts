@@ -12,7 +12,7 @@ export interface DeadRetraction {
    * - `none`: it is not.
    * - `unsent`: it is, and no attempt to deliver that life to this sink is recorded.
    * - `sent`: it is, and the receiver may have that life.
-   * - `unknown`: the rows that would tell may have been pruned.
+   * - `unknown`: the rows needed to decide may have been pruned.
    */
   readonly laterLife: "none" | "unsent" | "sent" | "unknown"
 }

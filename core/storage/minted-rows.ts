@@ -47,11 +47,11 @@ export const countRows = (emissions: ReadonlyArray<Emission>): RowCounts => {
 /** Returns the next number of each kind. */
 export type NextNumber = Readonly<Record<keyof RowCounts, () => number>>
 
-/** The rows of a mint, in key order. `owed` repeats the undelivered ones in the form that workers use. */
+/** The rows of a mint, in key order. `undelivered` repeats the rows to send, in the form that workers use. */
 export interface MintedRows {
   readonly matches: ReadonlyArray<MintedMatch>
   readonly deliveries: ReadonlyArray<NewDelivery>
-  readonly owed: ReadonlyArray<DeliveryRow>
+  readonly undelivered: ReadonlyArray<DeliveryRow>
   readonly events: ReadonlyArray<NewEvent>
 }
 
@@ -74,7 +74,7 @@ export const rowsOf = (
 ): MintedRows => {
   const matches: Array<MintedMatch> = []
   const deliveries: Array<NewDelivery> = []
-  const owed: Array<DeliveryRow> = []
+  const undelivered: Array<DeliveryRow> = []
   const events: Array<NewEvent> = []
   const offers = new Map(terms.offer)
   for (const { members, sinks, emission, kept, slot } of emissions) {
@@ -105,7 +105,7 @@ export const rowsOf = (
         if (left > 0) offers.set(sink, left - 1)
         const state = left > 0 ? "offered" : "pending"
         deliveries.push({ seq, sink, pk, cursor, state, slot: holds, digest: emission, dead: null })
-        owed.push({
+        undelivered.push({
           seq,
           network,
           sink,
@@ -125,5 +125,5 @@ export const rowsOf = (
       }
     }
   }
-  return { matches, deliveries, owed, events }
+  return { matches, deliveries, undelivered, events }
 }

@@ -157,11 +157,11 @@ export const makeResources = <Manager extends EntityManager>(
     seeds,
     change: (changes: ResourceChanges, now: number): Effect.Effect<number, StorageError | StaleResources> =>
       unit("change", async (em) => {
-        const present = await rows.lockVersion(em)
-        if (changes.basedOn !== undefined && changes.basedOn !== present) return Result.fail(new StaleResources())
-        await em.nativeUpdate(CounterEntity, { name: RESOURCES }, { value: present + 1 })
+        const current = await rows.lockVersion(em)
+        if (changes.basedOn !== undefined && changes.basedOn !== current) return Result.fail(new StaleResources())
+        await em.nativeUpdate(CounterEntity, { name: RESOURCES }, { value: current + 1 })
         await apply(em, rows, changes, now)
-        return Result.succeed(present + 1)
+        return Result.succeed(current + 1)
       }).pipe(Effect.flatMap((changed) => Effect.fromResult<number, StaleResources>(changed))),
   }
 }

@@ -44,7 +44,7 @@ const GONE: Reaction = { delayMs: 0, accepts: false, error: new Permanent({ reas
 /** With several nodes, request timeouts are divided by this, because they use real time. */
 const HASTE = { ofWrong: 100, ofWell: 10 }
 
-/** Egress for nodes that may hang. Requests to a healthy node do not time out early, even on a slow machine. */
+/** Egress for nodes that may hang. A healthy node gets a longer timeout, in case the machine is slow. */
 const hasty = (egress: Egress["Service"], providers: Providers): Egress["Service"] => {
   const inHaste = ({ port }: URL, timeoutMs: number) =>
     timeoutMs / (providers.isWrong(Number(port)) ? HASTE.ofWrong : HASTE.ofWell)

@@ -36,8 +36,8 @@ const migrate = async (session: Session, dialect: Dialect): Promise<void> => {
   )
   const rows = await session.all<{ readonly name: string }>("select name from blockwatcher_migrations order by name")
   const executed = new Set(rows.map(({ name }) => name))
-  const strange = rows.findLast(({ name }) => !migrations.some((known) => known.name === name))
-  if (strange !== undefined) throw new TooNew(strange.name)
+  const unrecognised = rows.findLast(({ name }) => !migrations.some((known) => known.name === name))
+  if (unrecognised !== undefined) throw new TooNew(unrecognised.name)
   for (const { name, statements } of migrations) {
     if (executed.has(name)) continue
     for (const statement of statements(dialect)) await session.run(statement)

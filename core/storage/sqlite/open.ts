@@ -79,8 +79,8 @@ const migrate = async (orm: MikroORM, native: Native, path: string): Promise<voi
   native.exec("BEGIN IMMEDIATE")
   try {
     const known = new Set(migrations.map(({ name }) => name))
-    const strange = (await orm.migrator.getExecuted()).map(({ name }) => name).filter((name) => !known.has(name))
-    const found = strange.at(-1)
+    const newer = (await orm.migrator.getExecuted()).map(({ name }) => name).filter((name) => !known.has(name))
+    const found = newer.at(-1)
     if (found !== undefined) {
       throw new DatabaseTooNew({ database: path, found, known: migrations.at(-1)!.name })
     }

@@ -9,7 +9,7 @@ class Table {
   rows: Array<DeliveryRow> = []
   reads = 0
 
-  readonly intake = (rows: "handed" | "owed" | "pulled") =>
+  readonly intake = (rows: "enqueued" | "backlog" | "pulled") =>
     new Intake<never>(
       ({ afterSeq, limit }) =>
         Effect.sync(() => {
@@ -41,7 +41,7 @@ describe("what a worker takes its rows from", () => {
         ...range(1_251, 1_900).map((seq) => owedRow(seq, { digest: "long" })),
         ...range(1_901, 1_902).map((seq) => owedRow(seq, { digest: "short" })),
       ]
-      const intake = table.intake("owed")
+      const intake = table.intake("backlog")
       const back = yield* Effect.forkChild(intake.readBack, { startImmediately: true })
       // As much as may wait in memory.
       assert.strictEqual((yield* take(intake)).length, 1_024)
@@ -68,7 +68,7 @@ describe("what a worker takes its rows from", () => {
         owedRow(258, { digest: "torn" }),
         ...range(259, 700).map((seq) => owedRow(seq)),
       ]
-      const units = yield* takeAll(table.intake("owed"))
+      const units = yield* takeAll(table.intake("backlog"))
       assert.deepStrictEqual(units.slice(252, 256), [[253], [254, 256, 258], [255], [257]])
       assert.deepStrictEqual(
         units.flat().toSorted((a, b) => a - b),
@@ -79,7 +79,7 @@ describe("what a worker takes its rows from", () => {
 
   it.effect("lets who hands over wait while more than 1,024 rows wait", () =>
     Effect.gen(function* () {
-      const intake = new Table().intake("handed")
+      const intake = new Table().intake("enqueued")
       const handing = yield* Effect.forkChild(intake.hand(range(1, 1_100).map((seq) => owedItem(seq))), {
         startImmediately: true,
       })

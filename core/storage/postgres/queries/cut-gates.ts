@@ -15,13 +15,13 @@ export const cutGates = Effect.fnUntraced(function* (
 ): Effect.fn.Return<number, QueryFailed> {
   const removed = yield* session.run(sql.deleteHitsAfter, [network.id, primary, secondary, limit])
   if (removed === limit) return removed
-  const survivors = yield* session.all<readonly [pk: number, present: number]>(sql.survivors, [
+  const survivors = yield* session.all<readonly [pk: number, isCurrent: number]>(sql.survivors, [
     network.id,
     primary,
     secondary,
     limit - removed,
   ])
-  const of = (wanted: 0 | 1) => survivors.flatMap(([pk, present]) => (present === wanted ? [pk] : []))
+  const of = (wanted: 0 | 1) => survivors.flatMap(([pk, isCurrent]) => (isCurrent === wanted ? [pk] : []))
   const [foreign, held] = [of(0), of(1)]
   if (foreign.length > 0) yield* session.run(sql.deleteHits, [foreign])
   if (held.length > 0) yield* session.run(sql.holdHits, [held])

@@ -53,16 +53,16 @@ const revisionsOf = ({ session, network }: Group, hits: ReadonlyArray<GatedMatch
 
 /**
  * Opens the sessions of the hits, with the stored hits that can affect them.
- * @param isPresent whether a hit belongs to its monitor's current revision; other hits ignore the stored ones
+ * @param isCurrent whether a hit belongs to its monitor's current revision; other hits ignore the stored ones
  */
 const openSessions = Effect.fnUntraced(function* (
   { session, network }: Group,
   hits: ReadonlyArray<GatedMatch>,
-  isPresent: (hit: GatedMatch) => boolean,
+  isCurrent: (hit: GatedMatch) => boolean,
 ): Effect.fn.Return<ReadonlyMap<string, GateSession>, QueryFailed> {
   const all = [...Map.groupBy(hits, sessionOf)]
   const sessions = new Map(all.map(([name, [first]]) => [name, gateSession(first!.gate.gate, [])]))
-  const recording = all.filter(([, [first]]) => isPresent(first!))
+  const recording = all.filter(([, [first]]) => isCurrent(first!))
   if (recording.length === 0) return sessions
   const keyed = recording.map(([name, [first, ...rest]]) => ({
     name,
@@ -155,8 +155,8 @@ export const passGates = Effect.fnUntraced(function* (
   const passing = matches.filter((match) => !isGated(match) || hits.has(match))
   if (hits.size === 0) return passing.map((match) => [match])
   const revisions = yield* revisionsOf(group, [...hits])
-  const isPresent = ({ monitor, revision }: GatedMatch) => revisions.get(monitor) === revision
-  const sessions = yield* openSessions(group, [...hits], isPresent)
+  const isCurrent = ({ monitor, revision }: GatedMatch) => revisions.get(monitor) === revision
+  const sessions = yield* openSessions(group, [...hits], isCurrent)
   const pks = (yield* group.take("hit", hits.size)).values()
   const arrived = new Map<number, RecordedHit>()
   const consumed = new Map<number, Cursor>()
@@ -177,7 +177,7 @@ export const passGates = Effect.fnUntraced(function* (
   }
 
   const emissions = passing.map((match) => ({ match, members: isGated(match) ? fold(match) : null }))
-  const recording = [...arrived.values()].filter(({ match }) => isPresent(match))
+  const recording = [...arrived.values()].filter(({ match }) => isCurrent(match))
   if (recording.length > 0) yield* addHits(group, recording)
   const payloads = yield* consume(group, consumed)
 

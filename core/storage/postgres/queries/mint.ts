@@ -63,8 +63,8 @@ const toMint = Effect.fnUntraced(function* (
   const batch = distinct(matches)
   const opened = yield* lives(group, batch, mayExist)
   const units = yield* passGates(group, batch, (match) => opened.has(match))
-  const present = new Set(batch)
-  const held = units.flat().filter((match) => !present.has(match))
+  const inBatch = new Set(batch)
+  const held = units.flat().filter((match) => !inBatch.has(match))
   const reopened = held.length === 0 ? new Map<NewMatch, number>() : yield* lives(group, held, true)
   return units.flatMap((unit) => {
     const members = unit.flatMap((match) => {
@@ -94,7 +94,7 @@ const insert = Effect.fnUntraced(function* (
   const {
     matches: minted,
     deliveries,
-    owed,
+    undelivered,
     events,
   } = rowsOf(network.id, emissions, terms, {
     match: yield* take("match"),
@@ -123,7 +123,7 @@ const insert = Effect.fnUntraced(function* (
     ...deliveryValues(deliveries),
   ])
   yield* addEvents(group, events, terms, now)
-  return { rows: owed, feedPosition: network.feedPosition, shown: counts.shown }
+  return { rows: undelivered, feedPosition: network.feedPosition, shown: counts.shown }
 })
 
 /** Stores and removes source records. */

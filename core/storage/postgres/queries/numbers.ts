@@ -34,9 +34,9 @@ export const makeNumbers = (): Numbers => {
   const turn = Semaphore.makeUnsafe(1)
 
   const blocksOf = (name: NumberName): Array<Block> => {
-    const present = blocks.get(name) ?? []
-    blocks.set(name, present)
-    return present
+    const reserved = blocks.get(name) ?? []
+    blocks.set(name, reserved)
+    return reserved
   }
 
   const draw = (from: Array<Block>, count: number): ReadonlyArray<number> => {
@@ -56,12 +56,12 @@ export const makeNumbers = (): Numbers => {
         ? Effect.succeed([])
         : turn.withPermits(1)(
             Effect.gen(function* () {
-              const present = blocksOf(name)
-              while (present.reduce((sum, { next, end }) => sum + end - next, 0) < count) {
+              const reserved = blocksOf(name)
+              while (reserved.reduce((sum, { next, end }) => sum + end - next, 0) < count) {
                 const [row] = yield* session.all<readonly [number]>(sql.nextBlock, [`numbers_${name}`])
-                present.push({ next: row![0], end: row![0] + BLOCK })
+                reserved.push({ next: row![0], end: row![0] + BLOCK })
               }
-              return draw(present, count)
+              return draw(reserved, count)
             }),
           ),
     forget: turn.withPermits(1)(Effect.sync(() => blocks.clear())),

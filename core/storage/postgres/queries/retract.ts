@@ -61,10 +61,10 @@ const end = Effect.fnUntraced(function* (
   if (open.length > 0) yield* session.run(sql.cancelOrDiscard, [now, open.map(([, seq]) => seq)])
   const dead = deliveries.filter(([, , , state]) => state === "dead")
   if (dead.length > 0) yield* session.run(sql.endLetters, [dead.map(([, seq]) => seq)])
-  const heard = deliveries.filter(([, , , state]) => state !== "pending" && state !== "cancelled")
-  const seqs = yield* group.take("delivery", heard.length)
+  const attempted = deliveries.filter(([, , , state]) => state !== "pending" && state !== "cancelled")
+  const seqs = yield* group.take("delivery", attempted.length)
   const isOutbox = (sink: string) => goesToOutbox(sink, terms)
-  const rows = heard.map(([place, , sink], i): NewDelivery => ({
+  const rows = attempted.map(([place, , sink], i): NewDelivery => ({
     seq: seqs[i]!,
     sink,
     pk: pks[place - 1]!,

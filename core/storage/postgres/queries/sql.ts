@@ -7,7 +7,7 @@ import { letterKinds, type LetterParts } from "../../tuples/dead-letter.ts"
  * `coalesce` hides a column from an unsuitable index. A test checks the plans.
  */
 
-const owed = `d.settled_at IS NULL AND (d.kind = 'retracted' OR m.ended = 0)`
+const undelivered = `d.settled_at IS NULL AND (d.kind = 'retracted' OR m.ended = 0)`
 const matchOf = `JOIN matches m ON m.pk = d.match_pk`
 
 /** A retraction is sent without the payload of its match. */
@@ -233,18 +233,18 @@ export const sql = {
   requeueDeadRetractions: `UPDATE deliveries SET ${requeued} WHERE seq = ANY($1::bigint[])`,
 
   owed: `SELECT ${deliveryRow} FROM deliveries d ${matchOf}
-    WHERE d.network = $1 AND d.sink = $2 AND d.seq > $3 AND ${owed} ORDER BY d.seq LIMIT $4`,
+    WHERE d.network = $1 AND d.sink = $2 AND d.seq > $3 AND ${undelivered} ORDER BY d.seq LIMIT $4`,
   owedOfKind: `SELECT ${deliveryRow} FROM deliveries d ${matchOf}
-    WHERE d.network = $1 AND d.sink = $2 AND d.seq > $3 AND d.kind = $5 AND ${owed} ORDER BY d.seq LIMIT $4`,
+    WHERE d.network = $1 AND d.sink = $2 AND d.seq > $3 AND d.kind = $5 AND ${undelivered} ORDER BY d.seq LIMIT $4`,
   openSlots: `SELECT d.primary_pos, d.secondary_pos, count(*) FROM deliveries d ${matchOf}
-    WHERE d.network = $1 AND d.slot = 1 AND ${owed} GROUP BY d.primary_pos, d.secondary_pos
+    WHERE d.network = $1 AND d.slot = 1 AND ${undelivered} GROUP BY d.primary_pos, d.secondary_pos
     ORDER BY d.primary_pos, d.secondary_pos`,
   countOwed: `SELECT count(*), coalesce(max(n.seq), 0) FROM (SELECT seq FROM deliveries
     WHERE network = $1 AND sink = $2 AND settled_at IS NULL AND seq > $3 ORDER BY seq LIMIT $4) n`,
   oldestOwed: `SELECT d.created_at FROM deliveries d ${matchOf}
-    WHERE d.network = $1 AND d.sink = $2 AND ${owed} ORDER BY d.seq LIMIT 1`,
+    WHERE d.network = $1 AND d.sink = $2 AND ${undelivered} ORDER BY d.seq LIMIT 1`,
   nextOwedSink: `SELECT d.sink FROM deliveries d ${matchOf}
-    WHERE d.network = $1 AND d.sink > $2 AND ${owed} ORDER BY d.sink LIMIT 1`,
+    WHERE d.network = $1 AND d.sink > $2 AND ${undelivered} ORDER BY d.sink LIMIT 1`,
   payloads: `SELECT payload FROM matches WHERE network = $1 AND primary_pos BETWEEN $2 AND $3 AND ended = 0
     UNION ALL SELECT payload FROM gate_hits WHERE network = $1 AND primary_pos BETWEEN $2 AND $3`,
   anchors: `SELECT primary_pos, hash FROM anchors WHERE network = $1 AND primary_pos <= $2
@@ -276,7 +276,7 @@ export const sql = {
       WHERE e.match_id = a.match_id AND e.life = a.life AND e.kind = 'match' OFFSET 0) e
     JOIN blockwatcher_action_deliveries d ON d.event_seq = e.seq ORDER BY a.seq, d.pk`,
   owedToActions: `SELECT ${actionRow} FROM deliveries d ${matchOf}
-    WHERE d.network = $1 AND d.sink = '${OUTBOX_SINK}' AND ${owed} ORDER BY d.seq LIMIT $2`,
+    WHERE d.network = $1 AND d.sink = '${OUTBOX_SINK}' AND ${undelivered} ORDER BY d.seq LIMIT $2`,
   letterToActions: `SELECT ${actionRow} FROM deliveries d ${matchOf}
     WHERE d.seq = $1 AND coalesce(d.network) = $2 AND coalesce(d.sink) = '${OUTBOX_SINK}' AND coalesce(d.died, 0) > 0 AND m.ended = 0`,
   emitted: `UPDATE deliveries SET state = 'delivered', settled_at = $1 WHERE seq = ANY($2::bigint[])`,
@@ -364,7 +364,7 @@ export const owedCountSql = (by: {
   const monitor = by.monitor ? `AND m.monitor = ${next()}` : ""
   return `SELECT coalesce(sum(n.rows), 0) FROM pipelines p
     CROSS JOIN LATERAL (SELECT count(*) AS rows FROM deliveries d ${matchOf}
-      WHERE d.network = p.network AND ${owed} ${sink} ${monitor}) n ${network}`
+      WHERE d.network = p.network AND ${undelivered} ${sink} ${monitor}) n ${network}`
 }
 
 /** Counts unfinished deliveries of matches to actions. Optional parameters, in order: network, event type. */

@@ -8,14 +8,14 @@ import { sql } from "./sql.ts"
  */
 export const makeCutGates = (native: Native) => {
   const deleteAfter = native.prepare(sql.deleteHitsAfter)
-  const survivors = rows<readonly [pk: number, present: number]>(native, sql.survivors)
+  const survivors = rows<readonly [pk: number, isCurrent: number]>(native, sql.survivors)
   const deleteHit = native.prepare(sql.deleteHit)
   const holdHit = native.prepare(sql.holdHit)
 
   return (network: string, { primary, secondary }: Cursor, limit: number): number => {
     const removed = deleteAfter.run(network, primary, secondary, limit).changes
     const cut = removed === limit ? [] : survivors.all(network, primary, secondary, limit - removed)
-    for (const [pk, present] of cut) (present === 1 ? holdHit : deleteHit).run(pk)
+    for (const [pk, isCurrent] of cut) (isCurrent === 1 ? holdHit : deleteHit).run(pk)
     return removed + cut.length
   }
 }

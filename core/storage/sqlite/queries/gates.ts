@@ -28,9 +28,9 @@ export const makeGates = (native: Native) => {
   const hitRows = bulkInsert(native, "gate_hits", hitColumns)
 
   /** Hits of an outdated or deleted monitor ignore the stored hits. */
-  const open = (hits: ReadonlyArray<GatedMatch>, isPresent: boolean): GateSession => {
+  const open = (hits: ReadonlyArray<GatedMatch>, isCurrent: boolean): GateSession => {
     const { monitor, revision, gate } = hits[0]!
-    if (!isPresent) return gateSession(gate.gate, [])
+    if (!isCurrent) return gateSession(gate.gate, [])
     const { from, to } = reachOf(
       gate.gate,
       hits.map(({ time }) => time),
@@ -63,15 +63,15 @@ export const makeGates = (native: Native) => {
     const isRecorded = ({ cursor, monitor, id }: GatedMatch) =>
       !fresh && recorded.get(network.id, cursor.primary, cursor.secondary, monitor, id) !== undefined
     const hits = new Set(gated.filter((hit) => !isRecorded(hit) && isNew(hit)))
-    const present = new Map<string, boolean>()
-    const isPresent = ({ monitor, revision }: GatedMatch): boolean => {
+    const revisions = new Map<string, boolean>()
+    const isCurrent = ({ monitor, revision }: GatedMatch): boolean => {
       const name = JSON.stringify([monitor, revision])
-      const known = present.get(name) ?? hasRevision.get(monitor, network.id, revision) !== undefined
-      present.set(name, known)
+      const known = revisions.get(name) ?? hasRevision.get(monitor, network.id, revision) !== undefined
+      revisions.set(name, known)
       return known
     }
     const sessions = new Map(
-      [...Map.groupBy(hits, sessionOf)].map(([key, ofKey]) => [key, open(ofKey, isPresent(ofKey[0]!))] as const),
+      [...Map.groupBy(hits, sessionOf)].map(([key, ofKey]) => [key, open(ofKey, isCurrent(ofKey[0]!))] as const),
     )
     let pk = hits.size === 0 ? 0 : group.take("hit", hits.size)
     const insert = hitRows()
@@ -94,7 +94,7 @@ export const makeGates = (native: Native) => {
       const end = sessions.get(sessionOf(match))!.add(hit)
       if (end === "discarded") return []
       arrived.set(hit.pk, match)
-      if (!isPresent(match)) return end === "held" ? [] : end.map((consumed) => member(consumed, match))
+      if (!isCurrent(match)) return end === "held" ? [] : end.map((consumed) => member(consumed, match))
       const { primary, secondary } = match.cursor
       insert.add(
         hit.pk,

@@ -125,7 +125,7 @@ export const makeMint = (native: Native) => {
     insertMatch.flush()
     insertDelivery.flush()
     events.add(group, network.id, minted.events, terms, now)
-    return { rows: minted.owed, feedPosition: network.feedPosition, shown: counts.shown }
+    return { rows: minted.undelivered, feedPosition: network.feedPosition, shown: counts.shown }
   }
 
   const isFresh = (network: string, matches: ReadonlyArray<NewMatch>): boolean => {

@@ -9,14 +9,14 @@ import { sql } from "./sql.ts"
 /** Prepares the writes that add events to deliveries of the outbox sink that were stored without them. */
 export const makeOutboxBacklog = (native: Native) => {
   const events = makeEvents(native)
-  const owed = rows<ActionRowTuple>(native, sql.owedToActions)
+  const undelivered = rows<ActionRowTuple>(native, sql.owedToActions)
   const letter = rows<ActionRowTuple>(native, sql.letterToActions)
   const emitted = native.prepare(sql.emitted)
 
   return {
     /** Converts up to `limit` undelivered rows and returns their number. */
     emitOwed: (group: Group, network: NetworkRow, terms: EventTerms, limit: number, now: number): number => {
-      const found = owed.all(network.id, limit)
+      const found = undelivered.all(network.id, limit)
       events.add(group, network.id, found.filter(([, kind]) => kind === "match").map(toNewEvent), terms, now)
       const ended = found.filter(([, kind]) => kind === "retracted").map(([, , , pk]) => pk)
       events.retract(group, ended, terms, now)

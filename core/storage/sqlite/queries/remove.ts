@@ -65,8 +65,8 @@ export const releaseRows = async (
   now: number,
 ): Promise<void> => {
   const [column, value] = "sink" in by ? ["d.sink", by.sink] : ["m.monitor", by.monitor]
-  const owed = "sink" in by ? "d.settled_at IS NULL" : "d.settled_at IS NULL AND d.kind = 'match'"
-  for (const open of [owed, "d.died > 0"]) {
+  const undelivered = "sink" in by ? "d.settled_at IS NULL" : "d.settled_at IS NULL AND d.kind = 'match'"
+  for (const open of [undelivered, "d.died > 0"]) {
     await inChunks(
       em,
       `UPDATE deliveries SET state = CASE state WHEN 'pending' THEN 'cancelled' ELSE 'discarded' END,

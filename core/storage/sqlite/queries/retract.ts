@@ -33,7 +33,7 @@ export const makeRetract = (native: Native) => {
   const endMatch = native.prepare(sql.endMatch)
   const cancelOrDiscard = native.prepare(sql.cancelOrDiscard)
   const endLetters = native.prepare(sql.endLetters)
-  const heard = rows<SinkTuple>(native, sql.heard)
+  const attemptedSinks = rows<SinkTuple>(native, sql.attemptedSinks)
   const reviveDead = native.prepare(sql.reviveDead)
   const retracted = native.prepare(sql.retracted)
   const cutGates = makeCutGates(native)
@@ -62,7 +62,7 @@ export const makeRetract = (native: Native) => {
       endMatch.run(shownAt === null ? null : position++, pk)
       cancelOrDiscard.run(now, network.id, primary, pk)
       endLetters.run(network.id, primary, pk)
-      for (const [sink] of heard.all(network.id, primary, pk)) {
+      for (const [sink] of attemptedSinks.all(network.id, primary, pk)) {
         const seq = group.take("delivery", 1)
         const isOutbox = goesToOutbox(sink, terms)
         if (isOutbox) toOutbox.push(pk)

@@ -6,7 +6,7 @@ import { letterKinds, type LetterParts } from "../../tuples/dead-letter.ts"
  * so CROSS JOIN fixes the join order and INDEXED BY fixes the index.
  */
 
-const owed = `d.settled_at IS NULL AND (d.kind = 'retracted' OR m.ended = 0)`
+const undelivered = `d.settled_at IS NULL AND (d.kind = 'retracted' OR m.ended = 0)`
 const matchOf = `CROSS JOIN matches m ON m.pk = d.match_pk`
 
 /** A retraction is sent without the payload of its match. */
@@ -105,7 +105,7 @@ export const sql = {
     WHERE network = ? AND primary_pos = ? AND match_pk = ? AND kind = 'match' AND settled_at IS NULL`,
   endLetters: `UPDATE deliveries SET dead_kind = 'ended' WHERE network = ? AND primary_pos = ? AND match_pk = ?
     AND dead_kind = 'match'`,
-  heard: `SELECT sink FROM deliveries WHERE network = ? AND primary_pos = ? AND match_pk = ? AND kind = 'match'
+  attemptedSinks: `SELECT sink FROM deliveries WHERE network = ? AND primary_pos = ? AND match_pk = ? AND kind = 'match'
     AND state <> 'cancelled' ORDER BY seq`,
   reviveDead: `UPDATE deliveries SET ${requeued}
     WHERE seq IN (SELECT d.seq FROM deliveries d INDEXED BY deliveries_dead_retracted ${matchOf}
@@ -143,7 +143,7 @@ export const sql = {
   countOwed: `SELECT count(*), coalesce(max(seq), 0) FROM (SELECT seq FROM deliveries INDEXED BY deliveries_owed
     WHERE network = ? AND sink = ? AND settled_at IS NULL AND seq > ? ORDER BY seq LIMIT ?)`,
   oldestOwed: `SELECT d.created_at FROM deliveries d INDEXED BY deliveries_owed ${matchOf}
-    WHERE d.network = ? AND d.sink = ? AND ${owed} ORDER BY d.seq LIMIT 1`,
+    WHERE d.network = ? AND d.sink = ? AND ${undelivered} ORDER BY d.seq LIMIT 1`,
   retracted: `UPDATE invalidations SET retracted = 1 WHERE network = ?`,
   deleteInvalidation: `DELETE FROM invalidations WHERE network = ?`,
   deleteAnchorsAfter: `DELETE FROM anchors WHERE network = ? AND primary_pos > ?`,
@@ -170,14 +170,14 @@ export const sql = {
   deleteHit: `DELETE FROM gate_hits WHERE pk = ?`,
 
   owed: `SELECT ${deliveryRow} FROM deliveries d INDEXED BY deliveries_owed ${matchOf}
-    WHERE d.network = ? AND d.sink = ? AND d.seq > ? AND ${owed} ORDER BY d.seq LIMIT ?`,
+    WHERE d.network = ? AND d.sink = ? AND d.seq > ? AND ${undelivered} ORDER BY d.seq LIMIT ?`,
   owedOfKind: `SELECT ${deliveryRow} FROM deliveries d INDEXED BY deliveries_owed ${matchOf}
-    WHERE d.network = ? AND d.sink = ? AND d.seq > ? AND d.kind = ? AND ${owed} ORDER BY d.seq LIMIT ?`,
+    WHERE d.network = ? AND d.sink = ? AND d.seq > ? AND d.kind = ? AND ${undelivered} ORDER BY d.seq LIMIT ?`,
   openSlots: `SELECT d.primary_pos, d.secondary_pos, count(*) FROM deliveries d INDEXED BY deliveries_owed ${matchOf}
-    WHERE d.network = ? AND d.slot = 1 AND ${owed} GROUP BY d.primary_pos, d.secondary_pos
+    WHERE d.network = ? AND d.slot = 1 AND ${undelivered} GROUP BY d.primary_pos, d.secondary_pos
     ORDER BY d.primary_pos, d.secondary_pos`,
   nextOwedSink: `SELECT d.sink FROM deliveries d INDEXED BY deliveries_owed ${matchOf}
-    WHERE d.network = ? AND d.sink > ? AND ${owed} ORDER BY d.sink LIMIT 1`,
+    WHERE d.network = ? AND d.sink > ? AND ${undelivered} ORDER BY d.sink LIMIT 1`,
   payloads: `SELECT payload FROM matches WHERE network = ? AND primary_pos BETWEEN ? AND ? AND ended = 0
     UNION ALL SELECT payload FROM gate_hits WHERE network = ? AND primary_pos BETWEEN ? AND ?`,
   anchors: `SELECT primary_pos, hash FROM anchors WHERE network = ? AND primary_pos <= ?
@@ -194,7 +194,7 @@ export const sql = {
   retractTo: `INSERT INTO blockwatcher_action_deliveries (${actionDeliveryColumns})
     SELECT ?, action, match_id, 'waiting', 0, ?, ? FROM blockwatcher_action_deliveries WHERE event_seq = ? ORDER BY pk`,
   owedToActions: `SELECT ${actionRow} FROM deliveries d INDEXED BY deliveries_owed ${matchOf}
-    WHERE d.network = ? AND d.sink = '${OUTBOX_SINK}' AND ${owed} ORDER BY d.seq LIMIT ?`,
+    WHERE d.network = ? AND d.sink = '${OUTBOX_SINK}' AND ${undelivered} ORDER BY d.seq LIMIT ?`,
   letterToActions: `SELECT ${actionRow} FROM deliveries d ${matchOf}
     WHERE d.seq = ? AND d.network = ? AND d.sink = '${OUTBOX_SINK}' AND d.died > 0 AND m.ended = 0`,
   emitted: `UPDATE deliveries SET state = 'delivered', settled_at = ? WHERE seq = ?`,
@@ -271,7 +271,7 @@ export const deadLetterCountSql = (by: CountedBy, kinds = letterKinds): string =
 export const owedCountSql = (by: CountedBy): string =>
   `SELECT count(*) FROM pipelines p CROSS JOIN deliveries d INDEXED BY deliveries_owed ${matchOf}
     WHERE d.network = p.network${by.network ? " AND p.network = ?" : ""}${by.sink ? " AND d.sink = ?" : ""}
-    AND ${owed}${by.monitor ? " AND m.monitor = ?" : ""}`
+    AND ${undelivered}${by.monitor ? " AND m.monitor = ?" : ""}`
 
 /** Counts unfinished deliveries of matches to actions. Optional parameters, in order: network, event type. */
 export const openActionsSql = (by: { readonly network: boolean; readonly type: boolean }): string =>

@@ -70,7 +70,7 @@ describe("hot statements", () => {
     "feedRetracted",
     "feedRetractedOf",
     "sweep",
-    "heard",
+    "attemptedSinks",
     "records",
     "sweepEvents",
     "matchState",
@@ -103,7 +103,7 @@ describe("hot statements", () => {
     ["deleteMatch", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
     ["standing", "matches_identity (network=? AND (primary_pos,secondary_pos)>(?,?))"],
     ["cancelOrDiscard", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
-    ["heard", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
+    ["attemptedSinks", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
     ["reviveDead", "deliveries_dead_retracted (network=? AND (primary_pos,secondary_pos)>(?,?))"],
     ...[1, 2, 3].flatMap((kinds): ReadonlyArray<readonly [string, string]> => [
       [
