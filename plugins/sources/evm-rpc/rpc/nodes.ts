@@ -39,7 +39,10 @@ export const forgetFork = (node: RpcNode, block: number): void => {
   // A URL that now serves another chain looks like a reorganisation. A benched node is checked by its next probe.
   if (!node.health.benched) node.chainId = null
   if (node.lowest > block) node.lowest = 0
+  node.head = Math.min(node.head, block)
   const { logs } = node
+  // An orphaned block has a bloom and, at some nodes, no logs.
+  logs.hasFalseBlooms = false
   if (logs.prunedBefore > block) logs.prunedBefore = 0
   if (logs.witness !== null && logs.witness.block > block) logs.witness = null
 }

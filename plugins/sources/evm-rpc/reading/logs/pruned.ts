@@ -239,6 +239,8 @@ const searchWitness = Effect.fnUntraced(function* (node: RpcNode, { from, to, fi
   const traits = node.logs
   const last = first === undefined ? to : first.block - 1
   traits.hasBlooms ||= headers.some(hasBloom)
+  // The header of a block with logs shows whether the node fills blooms.
+  if (!traits.hasBlooms && first !== undefined) yield* headersAt(node, [first.block])
   const isCandidate = (header: Header) =>
     traits.searchedBlocks < SEARCH.blocks / 4 ? mayHaveLogs(node)(header) : hasBloom(header)
   const candidateFrom = Effect.fnUntraced(function* (at: number) {
