@@ -132,7 +132,7 @@ const retry = Command.make(
       return yield* printMany(json, "queued to run", retryActionDeliveries)
     }
     yield* each(json, "deliveries", named, (id) =>
-      Effect.as(send(url, RETRY, { id: Option.some(id) }), { done: true, said: "queued to run" }),
+      Effect.as(send(url, RETRY, { id: Option.some(id) }), { done: true, said: "waits for a run" }),
     )
   }),
 ).pipe(Command.withDescription("Retries failed, parked or cancelled deliveries, and resets their attempts."))
@@ -175,7 +175,7 @@ const resolve = Command.make(
     yield* each(json, "deliveries", [id], () =>
       Effect.as(send(url, RESOLVE, { id: Option.some(id), done, result: parsed.success }), {
         done: true,
-        said: "resolved, and queued to run",
+        said: "is resolved, and goes on",
       }),
     )
   }),

@@ -478,7 +478,7 @@ describe("blockwatcher actions", () => {
       )
       assert.strictEqual(named.code, 1)
       const said = named.stdout.trimEnd().split("\n")
-      assert.strictEqual(said[0], "runtime:1: queued to run")
+      assert.strictEqual(said[0], "runtime:1: waits for a run")
       assert.match(
         said[1]!,
         /^runtime:4: delivery runtime:4: call bank\.pay was sent.* resolve it, or cancel it \(CONFLICT\)$/,
@@ -501,7 +501,7 @@ describe("blockwatcher actions", () => {
         { concurrency: "unbounded" },
       )
       assert.deepEqual([all.code, all.stdout], [0, "1 queued to run, 0 skipped\n"])
-      assert.deepEqual([resolved.code, resolved.stdout], [0, "runtime:4: resolved, and queued to run\n"])
+      assert.deepEqual([resolved.code, resolved.stdout], [0, "runtime:4: is resolved, and goes on\n"])
       assert.deepEqual([one.code, one.stderr], [1, "blockwatcher: it failed for 1 of 1 deliveries\n"])
       yield* until("succeeded", "credit", 2)
       yield* until("succeeded", "pays", 1)
