@@ -1,6 +1,6 @@
 import { Effect, Latch } from "effect"
+import type { NotOwner, StorageError } from "../storage/error.ts"
 import { type Owner, Storage } from "../storage/storage.ts"
-import type { NetworkFault } from "./owned-network.ts"
 import type { NetworkStatus } from "./status.ts"
 import { untilStored } from "./until-stored.ts"
 
@@ -48,7 +48,7 @@ export class HeldLease {
   }
 
   /** Renews the lease until interrupted. Fails when another process has taken over. */
-  keep(owner: Owner, status: NetworkStatus): Effect.Effect<never, NetworkFault, Storage> {
+  keep(owner: Owner, status: NetworkStatus): Effect.Effect<never, StorageError | NotOwner, Storage> {
     return Effect.gen({ self: this }, function* () {
       const storage = yield* Storage
       yield* Effect.timeoutOption(this.#wanted.await, this.#ms / 3)
