@@ -3,7 +3,7 @@ import { once } from "node:events"
 import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Layer, Redacted, Scope } from "effect"
-import { Transient } from "../../core/index.ts"
+import { Permanent, Transient } from "../../core/index.ts"
 import { GraphqlServer } from "../../server/http.ts"
 import { held, refuser, startWithLetters, waitForLetters } from "../core/engine/replays/support.ts"
 import { lettersOf, waitForWords } from "../core/engine/rollback/support.ts"
@@ -264,12 +264,13 @@ describe("blockwatcher dead-letters", () => {
       )
       assert.strictEqual(left.stderr, "blockwatcher: nothing was delivered\n")
       yield* resourcesOf(runtime).resumeSink("a")
-      a.answer(() => new Transient({ reason: "busy \u001b[31m" }))
+      // A refused retraction is not sent again automatically.
+      a.answer(() => new Permanent({ reason: "refused" }))
       feed.fork(2, "x", [])
       yield* waitForLetters(runtime, 4)
+      a.answer(() => new Transient({ reason: "busy \u001b[31m" }))
       const { stdout } = yield* run("replay", (yield* lettersOf(runtime))[0]!.id)
-      // The first try of the replay went to the failed retraction, which must be sent first.
-      assert.match(stdout, /: kept after 2 attempts in all: transient: busy {2}\[31m\n$/)
+      assert.match(stdout, /: kept after 3 attempts in all: transient: busy {2}\[31m\n$/)
       a.accept()
       const offered = yield* run("offer-retractions", "--network", "test", "--sink", "a")
       assert.deepEqual(

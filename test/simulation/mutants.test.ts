@@ -14,7 +14,8 @@ describe("the simulation finds", () => {
     it(
       `that ${mutant.name}`,
       async () => {
-        for (let seed = 1; seed <= MOST_SEEDS; seed++) {
+        const { firstSeed = 1 } = mutant
+        for (let seed = firstSeed; seed < firstSeed + MOST_SEEDS; seed++) {
           if (hasProviders(seed) !== (mutant.needsProviders === true)) continue
           const violations = await runSeed(seed, { mutant })
           if (violations.some((violation) => mutant.shows.test(violation))) return

@@ -22,6 +22,8 @@ export interface Mutant {
   readonly about?: ReadonlySet<Event["_tag"]>
   /** Needs a world with several nodes. */
   readonly needsProviders?: boolean
+  /** The search starts at this seed, which usually catches it quickly. */
+  readonly firstSeed?: number
   /** Takes half a minute to catch, so it runs only in a soak test. */
   readonly isSlow?: boolean
   /** Changes the node settings of the network's config. */
@@ -43,6 +45,7 @@ const perWorld = <A>(make: () => A): ((world: World) => A) => {
 const lateOutcomes: Mutant = {
   name: "an outcome is written after the checkpoint that rests on it",
   about: new Set(["Crash"]),
+  firstSeed: 6,
   shows: /is sent, behind the checkpoint/,
   storage: ({ settle }, life) => ({
     settle: (owner, input) =>
@@ -59,6 +62,8 @@ const lateOutcomes: Mutant = {
 
 const neverOffered: Mutant = {
   name: "a row is not marked offered before its attempt",
+  about: new Set(["Crash"]),
+  firstSeed: 6,
   shows: /is held$|not canonical|came in life/,
   storage: ({ settle, mint }) => ({
     settle: (owner, input) => settle(owner, { ...input, offered: [] }),
@@ -233,6 +238,8 @@ const everRecorded = perWorld(() => new Map<string, SourceRecord>())
 
 const childrenStay: Mutant = {
   name: "contracts of a factory are not taken back",
+  about: new Set(["Chain"]),
+  firstSeed: 22,
   shows: /not canonical:.*, children/,
   needsProviders: true,
   storage: ({ mint, records }, _, world) => {

@@ -54,6 +54,7 @@ export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
   found((random) => missing.lateLogs(random.between(1, 4))),
   found((random) => missing.lateBackend(seedOf(random), random.pick(["request", "call"]))),
   found(missing.crowdedBlooms),
+  found(missing.needsAddress),
   found(numbering.indexPerTransaction),
   found(() => numbering.countsSystemLogs()),
   found((random) => chain.staysBehind(random.pick([1, 5, 25]))),
