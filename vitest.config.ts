@@ -2,8 +2,8 @@ import { defineConfig } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
 
 /**
- * What takes longest comes first, so that the end does not wait for one of them, and those of a kind follow each other: a
- * worker that has loaded the sources ends when a file is next that wants a process of its own.
+ * The longest files run first, so that the run does not end by waiting for one. Isolated files are kept together, because
+ * each of them ends a worker that has already loaded the sources.
  */
 const FIRST = [
   "package/pack",
@@ -38,27 +38,43 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
-/** Tests in one process that leave nothing behind in it: they load the sources once, and not for each file. */
+/** These leave no state in their process, so they share workers and load the sources once. */
 const TOGETHER = ["test/{core,examples,plugins,released,server,support,system}/**/*.test.ts"]
 
-export default defineConfig({
-  // The file that Node takes: Vite prefers the ES build beside it, and graphql refuses to be loaded twice.
+/** `npm run test:quick`: the unit tests and the main paths of the runtime, without servers, PostgreSQL or a browser. */
+const QUICK = [
+  "test/core/{model,predicate,delivery,pipeline,storage}/*.test.ts",
+  "test/core/engine/{delivery,dead-letters,gates,resources,rollback/forks,rollback/rewinds}.test.ts",
+  "test/plugins/sinks/{log,webhook}/*.test.ts",
+  "test/plugins/sources/evm-rpc/{config,decode,errors,logs,poll-schedule,range,reorg,routing,selector*,source}.test.ts",
+  "test/package/{behaviours,import-rule,structure}.test.ts",
+  "test/server/{environment,schema}.test.ts",
+]
+
+export default defineConfig(({ mode }) => ({
+  // Vite would pick graphql's ES build while Node loads this one, and graphql refuses to be loaded twice.
   resolve: { alias: [{ find: /^graphql$/, replacement: "graphql/index.js" }] },
-  // The workers get these too. "import" is not among them, for a package that is required would then be taken for a module.
+  // The workers get these conditions too. With "import", they would load required packages as ES modules.
   ssr: { resolve: { conditions: ["blockwatcher-source", "node"] } },
   test: {
-    globalSetup: "test/support/bundle/setup.ts",
     silent: "passed-only",
-    slowTestThreshold: 30_000,
+    slowTestThreshold: 60_000,
     pool: "forks",
-    // Three for two cores: many tests mostly wait.
-    maxWorkers: 3,
+    // A large young generation saves about a tenth of the CPU time.
+    execArgv: ["--min-semi-space-size=32", "--max-semi-space-size=64"],
     sequence: { sequencer: LongestFirst },
     testTimeout: 120_000,
     hookTimeout: 120_000,
-    projects: [
-      { extends: true, test: { name: "apart", include: ["test/**/*.test.ts"], exclude: TOGETHER } },
-      { extends: true, test: { name: "together", include: TOGETHER, isolate: false } },
-    ],
+    ...(mode === "quick"
+      ? { include: QUICK, isolate: false, maxWorkers: 2 }
+      : {
+          globalSetup: "test/support/bundle/setup.ts",
+          // More workers than the two cores of CI, because many tests mostly wait.
+          maxWorkers: 4,
+          projects: [
+            { extends: true, test: { name: "apart", include: ["test/**/*.test.ts"], exclude: TOGETHER } },
+            { extends: true, test: { name: "together", include: TOGETHER, isolate: false } },
+          ],
+        }),
   },
-})
+}))
