@@ -113,7 +113,10 @@ export class Batcher {
       this.#limit.lower(size, refusal.batchLimit === size)
       if (refusal.kind !== "quota") this.#repeated.cured(refusal)
     }
-    return job.slots.map(({ answer }) => answer!)
+    const answers = job.slots.map(({ answer }) => answer!)
+    // Slots that waited are in the old generation, where even dead ones would keep megabytes of parsed logs alive.
+    for (const slot of job.slots) slot.answer = null
+    return answers
   })
 
   readonly #sendNext = Effect.fnUntraced(function* (this: Batcher, job: Job) {

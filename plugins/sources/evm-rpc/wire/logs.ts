@@ -19,6 +19,34 @@ export interface Log {
   readonly transactionIndex: unknown
 }
 
+/**
+ * A class, because V8 may decide to allocate all objects of a literal in the old generation after one answer outlived a
+ * collection. For logs, that costs a fifth of a backfill's CPU time and 150 MB.
+ */
+class ParsedLog implements Log {
+  declare readonly block: Log["block"]
+  declare readonly blockHash: Log["blockHash"]
+  declare readonly timestamp: Log["timestamp"]
+  declare readonly index: Log["index"]
+  declare readonly address: Log["address"]
+  declare readonly topics: Log["topics"]
+  declare readonly data: Log["data"]
+  declare readonly transactionHash: Log["transactionHash"]
+  declare readonly transactionIndex: Log["transactionIndex"]
+
+  constructor(log: Log) {
+    this.block = log.block
+    this.blockHash = log.blockHash
+    this.timestamp = log.timestamp
+    this.index = log.index
+    this.address = log.address
+    this.topics = log.topics
+    this.data = log.data
+    this.transactionHash = log.transactionHash
+    this.transactionIndex = log.transactionIndex
+  }
+}
+
 /** Logs in order, each once. */
 export interface Logs {
   readonly logs: ReadonlyArray<Log>
@@ -70,7 +98,7 @@ class LogReader {
   log(answer: unknown): Log {
     const raw = readObject(answer, "a log")
     if (raw["removed"] === true) throw new MalformedAnswer("a log is marked as removed by a reorganisation")
-    return {
+    return new ParsedLog({
       block: this.#block(raw["blockNumber"]),
       blockHash: this.#blockHash(raw["blockHash"]),
       timestamp: this.#timestamp(raw["blockTimestamp"]),
@@ -80,7 +108,7 @@ class LogReader {
       data: readData(raw["data"]),
       transactionHash: raw["transactionHash"],
       transactionIndex: raw["transactionIndex"],
-    }
+    })
   }
 
   #block(raw: unknown): number {

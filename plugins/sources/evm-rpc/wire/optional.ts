@@ -25,6 +25,9 @@ const UNITS_PER_SECOND = [1n, 1_000n, 1_000_000n, 1_000_000_000n]
 
 /** Whole seconds since 1970, from a timestamp in seconds, milliseconds, microseconds or nanoseconds. */
 export const optionalTimestamp = (value: unknown): number | null => {
+  // The usual case needs no bigint.
+  const seconds = optionalQuantity(value)
+  if (seconds !== null && seconds < MAX_SECONDS) return seconds
   const time =
     typeof value === "number" && Number.isFinite(value) && value >= 0
       ? BigInt(Math.floor(value))
