@@ -1,4 +1,4 @@
-import { defineConfig } from "vitest/config"
+import { defineConfig, type TestUserConfig } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
 
 /**
@@ -23,6 +23,8 @@ const FIRST = [
   "core/actions/",
   "core/storage/sqlite/",
   "server/devnet/",
+  "core/engine/policies/",
+  "core/engine/owners/",
 ]
 
 const placeOf = ({ moduleId }: TestSpecification): number => {
@@ -51,6 +53,29 @@ const QUICK = [
   "test/server/{environment,schema}.test.ts",
 ]
 
+/** `npm run test:meta`: the packed package installs, and the simulation catches deliberate faults. */
+const META = ["test/package/pack.test.ts", "test/simulation/mutants.test.ts"]
+
+const full = (exclude: ReadonlyArray<string>) => ({
+  globalSetup: "test/support/bundle/setup.ts",
+  // More workers than the two cores of CI, because many tests mostly wait.
+  maxWorkers: 4,
+  projects: [
+    {
+      extends: true as const,
+      test: { name: "apart", include: ["test/**/*.test.ts"], exclude: [...TOGETHER, ...exclude] },
+    },
+    { extends: true as const, test: { name: "together", include: TOGETHER, isolate: false } },
+  ],
+})
+
+/** By `--mode`. Without one, every test runs. */
+const SUITES: Readonly<Record<string, TestUserConfig>> = {
+  quick: { include: QUICK, isolate: false, maxWorkers: 2 },
+  main: full(META),
+  meta: { include: META, maxWorkers: 2 },
+}
+
 export default defineConfig(({ mode }) => ({
   // Vite would pick graphql's ES build while Node loads this one, and graphql refuses to be loaded twice.
   resolve: { alias: [{ find: /^graphql$/, replacement: "graphql/index.js" }] },
@@ -65,16 +90,6 @@ export default defineConfig(({ mode }) => ({
     sequence: { sequencer: LongestFirst },
     testTimeout: 120_000,
     hookTimeout: 120_000,
-    ...(mode === "quick"
-      ? { include: QUICK, isolate: false, maxWorkers: 2 }
-      : {
-          globalSetup: "test/support/bundle/setup.ts",
-          // More workers than the two cores of CI, because many tests mostly wait.
-          maxWorkers: 4,
-          projects: [
-            { extends: true, test: { name: "apart", include: ["test/**/*.test.ts"], exclude: TOGETHER } },
-            { extends: true, test: { name: "together", include: TOGETHER, isolate: false } },
-          ],
-        }),
+    ...(SUITES[mode] ?? full([])),
   },
 }))

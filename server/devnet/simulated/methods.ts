@@ -22,9 +22,15 @@ export interface View {
 
 export const hex = (number: number | bigint): string => `0x${number.toString(16)}`
 
+const derivedHashes = new WeakMap<SimulatedBlock, Array<string>>()
+
 /** The hash of a transaction of a block, by its index. */
-export const transactionHash = (block: SimulatedBlock, index: number): string =>
-  block.transactions[index]?.hash ?? `0x${createHash("sha256").update(`${block.hash} ${index}`).digest("hex")}`
+export const transactionHash = (block: SimulatedBlock, index: number): string => {
+  let hashes = derivedHashes.get(block)
+  if (hashes === undefined) derivedHashes.set(block, (hashes = []))
+  return (hashes[index] ??=
+    block.transactions[index]?.hash ?? `0x${createHash("sha256").update(`${block.hash} ${index}`).digest("hex")}`)
+}
 
 /** A log in JSON-RPC format. */
 export const rawLog = (
