@@ -57,7 +57,8 @@ const QUICK = [
 const META = ["test/package/pack.test.ts", "test/simulation/mutants.test.ts"]
 
 const full = (exclude: ReadonlyArray<string>) => ({
-  globalSetup: "test/support/bundle/setup.ts",
+  globalSetup: ["test/support/install-programs.ts", "test/support/bundle/setup.ts"],
+  setupFiles: "test/support/skip-missing-programs.ts",
   // More workers than the two cores of CI, because many tests mostly wait.
   maxWorkers: 4,
   projects: [

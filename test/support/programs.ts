@@ -1,0 +1,113 @@
+import { spawnSync } from "node:child_process"
+import { existsSync, globSync, realpathSync } from "node:fs"
+import { homedir } from "node:os"
+import { delimiter, join } from "node:path"
+
+/** A program that some tests need, and the packages that contain it. */
+export interface Program {
+  /** The names of its executable, the preferred one first. */
+  readonly commands: ReadonlyArray<string>
+  /** Glob patterns of its own folders, searched after PATH. */
+  readonly folders?: ReadonlyArray<string>
+  /** Picks one of the executables found. The default is the first. */
+  readonly choose?: (paths: ReadonlyArray<string>) => string | undefined
+  readonly apt?: string
+  /** A package of conda-forge. */
+  readonly conda?: string
+  /** A browser of `playwright install`. */
+  readonly playwright?: string
+}
+
+export const isRoot = process.getuid?.() === 0
+
+/** Where programs are installed. Root runs servers as other users, who cannot read its home. */
+export const INSTALL_FOLDER = join(isRoot ? "/var/cache" : join(homedir(), ".cache"), "blockwatcher-test")
+
+const USUAL_FOLDERS = [`${INSTALL_FOLDER}/*/bin`, "/usr/sbin", "{/opt/homebrew,/usr/local}/{bin,sbin}"]
+
+const OLDEST_POSTGRES = 15
+
+/** The major version to test. The default is the newest one installed. */
+const POSTGRES_VERSION = process.env["BLOCKWATCHER_TEST_POSTGRES_VERSION"]
+
+const majorVersion = (path: string): number =>
+  Number(/\d+/.exec(spawnSync(path, ["--version"], { encoding: "utf8" }).stdout)?.[0])
+
+export const PROGRAMS = {
+  postgres: {
+    commands: ["postgres"],
+    folders: ["/usr/lib/postgresql/*/bin", "{/opt/homebrew,/usr/local}/opt/postgresql*/bin"],
+    choose: (paths) =>
+      paths
+        .map((path) => ({ path, major: majorVersion(path) }))
+        .filter(({ major }) => (POSTGRES_VERSION ? major === Number(POSTGRES_VERSION) : major >= OLDEST_POSTGRES))
+        .toSorted((a, b) => b.major - a.major)[0]?.path,
+    apt: POSTGRES_VERSION ? `postgresql-${POSTGRES_VERSION}` : "postgresql",
+    conda: POSTGRES_VERSION ? `postgresql=${POSTGRES_VERSION}` : "postgresql",
+  },
+  chromium: {
+    commands: [
+      "chromium-headless-shell",
+      "chrome-headless-shell",
+      "headless_shell",
+      "chromium",
+      "google-chrome",
+      "Chromium",
+      "Google Chrome",
+    ],
+    folders: [
+      "/Applications/{Chromium,Google Chrome}.app/Contents/MacOS",
+      `${homedir()}/{.cache,Library/Caches}/ms-playwright/chromium*/*`,
+    ],
+    apt: "chromium-headless-shell",
+    playwright: "chromium-headless-shell",
+  },
+} satisfies Record<string, Program>
+
+export type ProgramName = keyof typeof PROGRAMS
+
+/** The environment variable that holds the path of a program. */
+export const settingOf = (name: string): string => `BLOCKWATCHER_TEST_${name.toUpperCase().replaceAll("-", "_")}`
+
+/** Looks for a program in its setting, PATH and the usual folders. */
+export const findProgram = (name: string, program: Program): string | undefined => {
+  const setting = process.env[settingOf(name)]
+  if (setting) {
+    if (!existsSync(setting)) throw new Error(`${settingOf(name)} is ${setting}, which does not exist`)
+    return setting
+  }
+  const folders = [
+    ...(process.env["PATH"]?.split(delimiter) ?? []),
+    ...globSync([...(program.folders ?? []), ...USUAL_FOLDERS]),
+  ]
+  const found = program.commands.flatMap((command) => folders.map((folder) => join(folder, command))).filter(existsSync)
+  return program.choose ? program.choose(found) : found[0]
+}
+
+/** One line that says how to get a program. */
+export const howToInstall = (name: string, { apt, conda, playwright }: Program): string => {
+  const ways = [
+    apt && `run "apt-get install ${apt}"`,
+    conda && `install ${conda} from conda-forge`,
+    playwright && `run "npx playwright-core install ${playwright}"`,
+  ]
+  return `${name} is not installed: ${ways.filter(Boolean).join(", ")}, or set ${settingOf(name)} to its path.`
+}
+
+/** Skips the test that it ends: see `skip-missing-programs.ts`. */
+export class MissingProgram extends Error {
+  override readonly name = "MissingProgram"
+}
+
+/** For `describe.skipIf`, where a `beforeAll` hook needs the program. */
+export const isMissing = (name: ProgramName): boolean => findProgram(name, PROGRAMS[name]) === undefined
+
+/** The path of a program. If it is missing, the calling test is skipped. */
+export const programPath = (name: ProgramName): string => {
+  const path = findProgram(name, PROGRAMS[name])
+  if (path === undefined) throw new MissingProgram(howToInstall(name, PROGRAMS[name]))
+  return path
+}
+
+/** The path of `initdb`, `pg_dump` or another tool, in the version of the server. */
+export const postgresTool = (tool: string): string => join(realpathSync(programPath("postgres")), "..", tool)
