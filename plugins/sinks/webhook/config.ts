@@ -1,5 +1,5 @@
 import { Effect, Schema } from "effect"
-import { SecretReference } from "../../../core/plugin/secrets.ts"
+import { isBrokenReference, SecretReference } from "../../../core/plugin/secrets.ts"
 import { headerProblem } from "./headers.ts"
 
 /** Parses an absolute http or https URL; null for anything else. */
@@ -21,11 +21,16 @@ const Headers = Schema.Record(Schema.String, Schema.String).check(
   ),
 )
 
+const BodySecret = Schema.String.check(
+  Schema.makeFilter((text) => !isBrokenReference(text) || "this is not a valid reference; write env:NAME or file:PATH"),
+)
+
 const MAX_TIMEOUT_MS = 600_000
 
 /**
  * Set either `url` or `url_secret`. Header values may be secret references. `timeout_ms` limits one attempt.
- * `body_template` replaces the canonical JSON. `signing_secrets` are references to Standard Webhooks secrets.
+ * `body_template` replaces the canonical JSON, and reads `body_secrets` (values or references) as `secrets.NAME`.
+ * `signing_secrets` are references to Standard Webhooks secrets.
  */
 export const WebhookConfig = Schema.Struct({
   url: Schema.optionalKey(HttpUrl),
@@ -35,6 +40,7 @@ export const WebhookConfig = Schema.Struct({
     Schema.withDecodingDefault(Effect.succeed(10_000)),
   ),
   body_template: Schema.optionalKey(Schema.String),
+  body_secrets: Schema.optionalKey(Schema.Record(Schema.String, BodySecret)),
   signing_secrets: Schema.Array(SecretReference).pipe(Schema.withDecodingDefault(Effect.succeed([]))),
 }).check(
   Schema.makeFilter(({ url, url_secret }) => {

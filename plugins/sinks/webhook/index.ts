@@ -27,7 +27,7 @@ const problemsOf = (result: Result.Result<unknown, PluginRefused>): ReadonlyArra
 export default SinkPlugin.make({
   name: "webhook",
   config: WebhookConfig,
-  sensitive: ["url", "headers.*"],
+  sensitive: ["url", "headers.*", "body_secrets.*"],
   make: Effect.fn("webhook.make")(function* (config) {
     const egress = yield* Egress
     const resolved = yield* Effect.result(resolveConfig(config))
@@ -36,7 +36,7 @@ export default SinkPlugin.make({
     if (Result.isFailure(resolved) || Result.isFailure(compiled)) {
       return yield* PluginRefused.of([...problemsOf(resolved), ...problemsOf(compiled)])
     }
-    const { url, headers, keys, hidden } = resolved.success
+    const { url, headers, keys, bodySecrets, hidden } = resolved.success
     const render = compiled.success
     const noDigests = config.body_template === undefined ? undefined : noDigestsOf(config.body_template)
 
@@ -67,8 +67,9 @@ export default SinkPlugin.make({
     return {
       timeoutMs: config.timeout_ms + MARGIN_MS,
       ...(noDigests === undefined ? {} : { noDigests }),
-      deliver: Effect.fnUntraced(function* (_event, delivery) {
-        const text = render === null ? delivery.body : yield* render(JSON.parse(delivery.body))
+      deliver: Effect.fnUntraced(function* (event, delivery) {
+        const text =
+          render === null ? delivery.body : yield* render({ ...JSON.parse(delivery.body), secrets: bodySecrets })
         const body = Buffer.from(text)
         yield* Effect.annotateCurrentSpan({ "http.request.method": "POST", "server.address": url.hostname })
         const response = yield* egress
@@ -89,7 +90,7 @@ export default SinkPlugin.make({
           keep: "start",
         })
         const reason = `HTTP ${response.status} from ${url.origin}${output === "" ? "" : `: ${output}`}`
-        const failure = outcomeOf(response, reason, yield* Clock.currentTimeMillis)
+        const failure = outcomeOf(response, reason, yield* Clock.currentTimeMillis, event.type === "digest")
         if (failure !== null) return yield* failure
       }),
     }

@@ -14,15 +14,36 @@ export const retryAfterMs = (header: string | undefined, now: number): number | 
 
 const TRANSIENT_BELOW_500 = new Set([408, 409, 425])
 
+/** How receivers say in a 400 or 422 that a message is too long. Slack says only `invalid_blocks`. */
+const TOO_LONG =
+  /too[ _-]?(?:long|large|big)|or fewer in length|max(?:imum)?[ _-]?(?:length|size)|exceed.{0,40}(?:length|size|characters|bytes)|(?:length|size).{0,40}exceed|too_many_attachments|invalid_blocks/i
+
+/** Teams connectors answer 200 and put the real status in the body. */
+const TEAMS_STATUS =
+  /^(?:Webhook message delivery failed with error: )?Microsoft Teams endpoint returned HTTP error ([45]\d\d)/
+
+/** Discord and Telegram give the wait in the body, in seconds. */
+const waitInBody = (text: string): number | null => {
+  const seconds = /"retry_after"\s*:\s*(\d{1,9}(?:\.\d+)?)/.exec(text)?.[1]
+  return seconds === undefined ? null : Math.ceil(Number(seconds) * 1_000)
+}
+
 /** Classifies a response: null for success, otherwise the delivery error. */
-export const outcomeOf = (response: HttpResponse, reason: string, now: number): DeliveryError | null => {
-  const { status } = response
+export const outcomeOf = (
+  response: HttpResponse,
+  reason: string,
+  now: number,
+  isDigest: boolean,
+): DeliveryError | null => {
+  const text = Buffer.from(response.body).toString()
+  const status = response.status === 200 ? Number(TEAMS_STATUS.exec(text)?.[1] ?? 200) : response.status
   if (status >= 200 && status < 300) return null
-  const wait = retryAfterMs(response.headers["retry-after"], now)
+  const wait = retryAfterMs(response.headers["retry-after"], now) ?? waitInBody(text)
   if (status === 429 || (status === 503 && wait !== null)) return new RateLimited({ reason, retryAfterMs: wait })
   if (status >= 500 || TRANSIENT_BELOW_500.has(status)) return new Transient({ reason })
   if (status === 410) return new Permanent({ reason, gone: true })
-  return status === 413 ? new TooLarge({ reason }) : new Permanent({ reason })
+  const isTooLong = isDigest && (status === 400 || status === 422) && TOO_LONG.test(text)
+  return status === 413 || isTooLong ? new TooLarge({ reason }) : new Permanent({ reason })
 }
 
 /** Classifies a request without a complete response. Only a denial by the egress policy is permanent. */

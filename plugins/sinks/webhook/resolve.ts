@@ -27,12 +27,21 @@ const urlSecrets = (url: URL): ReadonlyArray<string> => {
     .filter(isLong)
 }
 
+/** A receiver may echo a body in any escaping. That leaves runs of letters and digits intact, so they are masked too. */
+const echoesOf = (secret: string): ReadonlyArray<string> => [
+  secret,
+  JSON.stringify(secret).slice(1, -1),
+  encodeURIComponent(secret.toWellFormed()),
+  ...secret.split(/[^A-Za-z0-9]+/).filter(isLong),
+]
+
 /** A webhook's config with its references resolved. The strings in `hidden` must never be shown. */
 export interface ResolvedConfig {
   readonly url: URL
   /** Names in lower case. */
   readonly headers: Readonly<Record<string, string>>
   readonly keys: ReadonlyArray<Uint8Array>
+  readonly bodySecrets: Readonly<Record<string, string>>
   readonly hidden: ReadonlyArray<string>
 }
 
@@ -51,7 +60,10 @@ export const resolveConfig = Effect.fnUntraced(function* (config: WebhookConfig)
       signingKey(value) === null ? "it is not a Standard Webhooks secret; write whsec_ and base64" : null,
     ),
   )
-  const problems = fieldProblems([url, ...headers.map(({ field }) => field), ...signing])
+  const body = yield* Effect.forEach(Object.entries(config.body_secrets ?? {}), ([name, value]) =>
+    resolveField(`body_secrets.${name}`, value, () => null).pipe(Effect.map((field) => ({ name, field }))),
+  )
+  const problems = fieldProblems([url, ...[...headers, ...body].map(({ field }) => field), ...signing])
   if (problems.length > 0) return yield* PluginRefused.of(problems)
 
   const target = new URL(valueOf(url))
@@ -59,7 +71,9 @@ export const resolveConfig = Effect.fnUntraced(function* (config: WebhookConfig)
     url: target,
     headers: Object.fromEntries(headers.map(({ name, field }) => [name, valueOf(field)])),
     keys: signing.flatMap((field) => signingKey(valueOf(field)) ?? []),
+    bodySecrets: Object.fromEntries(body.map(({ name, field }) => [name, valueOf(field)])),
     hidden: [
+      ...body.flatMap(({ field }) => echoesOf(valueOf(field))),
       ...urlSecrets(target),
       ...signing.map(valueOf),
       ...headers.flatMap(({ field }) =>

@@ -433,6 +433,6 @@ describe("a webhook's config", () => {
   )
 
   it("marks what may hold a key as sensitive", () => {
-    assert.deepStrictEqual([...webhook.sensitive].toSorted(), ["headers.*", "url"])
+    assert.deepStrictEqual([...webhook.sensitive].toSorted(), ["body_secrets.*", "headers.*", "url"])
   })
 })
