@@ -1,4 +1,5 @@
 import { Config, Effect, Option, Result } from "effect"
+import { ignoredServiceLink, isServiceLink } from "./service-links.ts"
 
 /** A parsed value, or a description of what was expected. */
 export type Parsed<A> = Result.Result<A, string>
@@ -18,6 +19,10 @@ export const readVariable = Effect.fnUntraced(function* <A>(problems: Array<stri
   const { name, parse, byDefault, shown = JSON.stringify, mayNotBeEmpty = false } = variable
   const text = yield* Config.option(Config.String(name))
   if (Option.isNone(text) || (text.value === "" && !mayNotBeEmpty)) return byDefault
+  if (isServiceLink(name, text.value)) {
+    yield* Effect.logWarning(ignoredServiceLink(name, text.value))
+    return byDefault
+  }
   const result = parse(text.value)
   if (Result.isSuccess(result)) return result.success
   problems.push(`${name} is ${shown(text.value)}: ${result.failure}`)

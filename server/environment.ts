@@ -12,6 +12,8 @@ import {
 } from "./environment-values.ts"
 import type { Database } from "./environment-values.ts"
 import { readVariable, type Variable } from "./environment-reader.ts"
+import { parseOrigins } from "./http/origins.ts"
+import { isServiceLink } from "./service-links.ts"
 import { readTracing, type TracingEnvironment } from "./tracing/environment.ts"
 
 /** The server's configuration. */
@@ -27,6 +29,8 @@ export interface Environment {
   /** In feed items per network. */
   readonly feedRetention: number
   readonly apiToken: Redacted.Redacted | null
+  /** The origins whose pages may call the API. */
+  readonly allowedOrigins: ReadonlyArray<string>
   readonly scriptsDir: string | null
   /** CIDRs that plugins may connect to, in addition to public addresses. */
   readonly egressAllow: ReadonlyArray<string>
@@ -99,10 +103,15 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
     journalDepth: yield* read("JOURNAL_DEPTH", parseInteger(1, 1_000_000_000), 1024),
     feedRetention: yield* read("FEED_RETENTION", parseInteger(1, 1_000_000_000), 100_000),
     apiToken: yield* read<Redacted.Redacted | null>("API_TOKEN", parseToken, null),
+    allowedOrigins: yield* read("ALLOWED_ORIGINS", parseOrigins, []),
     scriptsDir: yield* directory("SCRIPTS_DIR", null),
     egressAllow: yield* read<ReadonlyArray<string>>("EGRESS_ALLOW", parseCidrs, []),
     drainTimeoutMs: yield* read("DRAIN_TIMEOUT_MS", parseInteger(0, 3_600_000), 20_000),
-    tracing: yield* readTracing(problems),
+    tracing: yield* readTracing,
+  }
+
+  if (environment.allowedOrigins.length > 0 && environment.apiToken === null) {
+    problems.push(`${PREFIX}ALLOWED_ORIGINS needs a token: set ${PREFIX}API_TOKEN`)
   }
 
   yield* warnOfUnknown(names)
@@ -128,7 +137,8 @@ const namesUnder = (
   Effect.gen(function* () {
     const node = yield* provider.load(path)
     if (node === undefined) return []
-    const own = node.value === undefined ? [] : [path.join("_")]
+    const name = path.join("_")
+    const own = node.value === undefined || isServiceLink(name, node.value) ? [] : [name]
     const segments = node._tag === "Record" ? [...node.keys] : []
     const below = yield* Effect.forEach(segments, (segment) => namesUnder(provider, [...path, segment]))
     return [...own, ...below.flat()]

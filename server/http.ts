@@ -7,8 +7,9 @@ import type { Services } from "./graphql/services.ts"
 import { GRAPHQL_PATH, makeYoga } from "./graphql/yoga.ts"
 import { makeGraphiql, wantsGraphiql } from "./http/graphiql.ts"
 import { guard, isJson, isLoopback, notJson } from "./http/guard.ts"
-import { actionsHealth, healthBody, isReady } from "./http/health.ts"
+import { actionsHealth, canServe, healthBody, isReady } from "./http/health.ts"
 import { metricsBody, METRICS_TYPE } from "./http/metrics.ts"
+import { handleCors } from "./http/origins.ts"
 import { sendJson, sendRefusal, sendText } from "./http/reply.ts"
 import { tokenCheck, unauthenticated } from "./http/token.ts"
 import { makeWebSocketEndpoint, type WebSocketEndpoint } from "./http/websocket.ts"
@@ -42,6 +43,8 @@ export interface GraphqlServerOptions {
   readonly port: number
   /** Null lets anyone who can reach the server use it. */
   readonly token: Redacted.Redacted | null
+  /** The origins whose pages may call the API, such as `https://app.example.com`, or `*`. Needs a token. */
+  readonly allowedOrigins?: ReadonlyArray<string>
   /** How long in-flight requests may continue once the server closes. */
   readonly closeTimeoutMs: number
 }
@@ -67,7 +70,8 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   const hasToken = options.token !== null
   const yoga = makeYoga(services)
   const checkToken = tokenCheck(options.token)
-  const guardOptions = { loopback: isLoopback(options.host), hasToken }
+  const { allowedOrigins = [] } = options
+  const guardOptions = { loopback: isLoopback(options.host), hasToken, allowedOrigins }
   const webSocket = makeWebSocketEndpoint({ yoga, services, checkToken, guard: guardOptions })
   const graphiql = yield* makeGraphiql(hasToken)
 
@@ -81,6 +85,7 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   const route = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
     const refusal = guard(guardOptions, request.headers)
     if (refusal !== null) return sendRefusal(response, refusal)
+    if (handleCors(allowedOrigins, request, response)) return
     const path = request.url?.split("?", 1)[0]
     switch (path) {
       case GRAPHQL_PATH:
@@ -91,9 +96,11 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
         if (!checkToken(request.headers.authorization)) return sendRefusal(response, unauthenticated)
         return sendText(response, METRICS_TYPE, yield* metricsBody)
       }
-      case "/readyz": {
+      case "/readyz":
+      case "/servingz": {
         const health = yield* blockwatcher.health
-        return sendJson(response, isReady(health) ? 200 : 503, healthBody(health, yield* actionsHealth))
+        const passes = path === "/readyz" ? isReady : canServe
+        return sendJson(response, passes(health) ? 200 : 503, healthBody(health, yield* actionsHealth))
       }
       case "/":
         response.writeHead(302, { location: GRAPHQL_PATH })

@@ -37,6 +37,7 @@ export const runServer = <E>(
           host: environment.host,
           port: environment.port,
           token: environment.apiToken,
+          allowedOrigins: environment.allowedOrigins,
           closeTimeoutMs: environment.drainTimeoutMs * REQUEST_SHARE,
         }).pipe(
           Layer.provideMerge(makeEngine(Deferred.await(ready))),

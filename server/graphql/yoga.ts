@@ -1,5 +1,5 @@
-import { Cause, type Context, Effect } from "effect"
-import { createYoga, type YogaServerInstance } from "graphql-yoga"
+import { Cause, type Context, Effect, Predicate, Struct } from "effect"
+import { createYoga, type Plugin, type YogaServerInstance } from "graphql-yoga"
 import type { GraphqlContext } from "./context.ts"
 import type { Services } from "./services.ts"
 import { isExpected, maskDefect } from "./errors.ts"
@@ -13,13 +13,21 @@ export const MAX_MESSAGE_BYTES = 1_000_000
 
 export type Yoga = YogaServerInstance<object, GraphqlContext>
 
+/** The GraphQL over HTTP specification requires this. Yoga would refuse the request. */
+const ignoreUnknownProperties: Plugin = {
+  onParams: ({ params, setParams }) => {
+    if (Predicate.isObject(params))
+      setParams(Struct.pick(params, ["query", "operationName", "variables", "extensions"]))
+  },
+}
+
 /** GraphQL over HTTP; `getEnveloped` also serves the WebSocket, so that limits and masking are the same on both. */
 export const makeYoga = (services: Context.Context<Services>): Yoga =>
   createYoga<object, GraphqlContext>({
     schema,
     graphqlEndpoint: GRAPHQL_PATH,
     context: () => ({ services, views: new Views(services) }),
-    plugins: [limits()],
+    plugins: [ignoreUnknownProperties, limits()],
     maskedErrors: {
       maskError: (error) => {
         if (isExpected(error)) return error

@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http"
 import { isIP } from "node:net"
+import { isAllowed } from "./origins.ts"
 import type { Refusal } from "./reply.ts"
 
 /** The host of a `Host` header or an origin, without port and brackets; null if it is malformed. */
@@ -19,14 +20,34 @@ export interface GuardOptions {
   readonly loopback: boolean
   /** Other sites cannot know the token, so it makes the host and origin checks unnecessary. */
   readonly hasToken: boolean
+  /** If there are any, a server with a token refuses the pages of all others. */
+  readonly allowedOrigins: ReadonlyArray<string>
+}
+
+const isOwnOrigin = (origin: string, { host }: IncomingHttpHeaders): boolean =>
+  URL.parse(origin)?.host === host?.toLowerCase()
+
+/** Browsers do not apply CORS to WebSockets, so the server enforces the list itself. */
+const refuseUnlisted = (allowed: ReadonlyArray<string>, headers: IncomingHttpHeaders): Refusal | null => {
+  const { origin } = headers
+  if (allowed.length === 0 || origin === undefined) return null
+  if (isOwnOrigin(origin, headers) || isAllowed(allowed, origin)) return null
+  return {
+    status: 403,
+    code: "FORBIDDEN",
+    message: `Requests from pages of ${JSON.stringify(origin)} are refused. To allow them, add the origin to BLOCKWATCHER_ALLOWED_ORIGINS.`,
+  }
 }
 
 /**
  * Protects a server without a token from other sites that are open in a local browser. `Host` reveals DNS rebinding,
  * and `Origin` reveals cross-site requests.
  */
-export const guard = ({ loopback, hasToken }: GuardOptions, headers: IncomingHttpHeaders): Refusal | null => {
-  if (hasToken) return null
+export const guard = (
+  { loopback, hasToken, allowedOrigins }: GuardOptions,
+  headers: IncomingHttpHeaders,
+): Refusal | null => {
+  if (hasToken) return refuseUnlisted(allowedOrigins, headers)
   const host = hostname(headers.host ?? "")
   if (loopback && (host === null || !isLoopback(host))) {
     return {
@@ -36,11 +57,11 @@ export const guard = ({ loopback, hasToken }: GuardOptions, headers: IncomingHtt
     }
   }
   const { origin } = headers
-  if (origin !== undefined && URL.parse(origin)?.host !== headers.host?.toLowerCase()) {
+  if (origin !== undefined && !isOwnOrigin(origin, headers)) {
     return {
       status: 403,
       code: "FORBIDDEN",
-      message: `Requests from pages of another origin (${JSON.stringify(origin)}) are refused. To allow them to authenticate, set BLOCKWATCHER_API_TOKEN.`,
+      message: `Requests from pages of another origin (${JSON.stringify(origin)}) are refused. To allow them, set BLOCKWATCHER_API_TOKEN and BLOCKWATCHER_ALLOWED_ORIGINS.`,
     }
   }
   const site = headers["sec-fetch-site"]

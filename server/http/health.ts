@@ -46,7 +46,10 @@ export const actionsHealth: Effect.Effect<ActionsHealth, never, Actions> = Effec
 export const isReady = ({ networks, storage }: Health): boolean =>
   storage === null && networks.every(({ state, error }) => state !== "FAILED" && error === null)
 
-/** The body of `/healthz` and `/readyz`. */
+/** The API needs only the database. It must stay reachable while a network has an error, to repair that network. */
+export const canServe = ({ storage }: Health): boolean => storage === null
+
+/** The body of every health check. */
 export const healthBody = (health: Health, actions: ActionsHealth) => ({
   // Orphaned matches leave the process ready: taking it out of service would not help the receiver.
   status: isReady(health) && health.networks.every(({ orphans }) => orphans === undefined) ? "ok" : "degraded",

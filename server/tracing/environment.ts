@@ -1,10 +1,11 @@
-import { Effect, Redacted, Result } from "effect"
+import { Config, Effect, Redacted, Result } from "effect"
 import { parseInteger } from "../environment-values.ts"
 import { readVariable, type Variable } from "../environment-reader.ts"
 import {
   parseAttributes,
   parseEndpoint,
   parseHeaders,
+  parseList,
   parseShare,
   parseWord,
   type Protocol,
@@ -40,41 +41,69 @@ const SAMPLERS = [
   "parentbased_traceidratio",
 ] as const
 
+const PROTOCOLS = ["http/protobuf", "http/json", "grpc"] as const
+
 const DEFAULT_ENDPOINT = new URL("http://localhost:4318/v1/traces")
 
 const secret = () => "a value that is not shown"
 
-/**
- * Reads the OTEL_ variables from the ConfigProvider, adding invalid ones to `problems`. If no exporter is configured,
- * returns null without validating the rest.
- */
-export const readTracing = Effect.fnUntraced(function* (problems: Array<string>) {
-  const read = <A>(name: string, parse: Variable<A>["parse"], byDefault: A, shown?: Variable<A>["shown"]) =>
-    readVariable(problems, { name: `OTEL_${name}`, parse, byDefault, ...(shown === undefined ? {} : { shown }) })
+/** Other programs share these variables, so an unusable value only causes a warning, as OpenTelemetry specifies. */
+const read = Effect.fnUntraced(function* <A>(
+  name: string,
+  parse: Variable<A>["parse"],
+  byDefault: A,
+  shown: Variable<A>["shown"] = JSON.stringify,
+) {
+  const problems: Array<string> = []
+  const value = yield* readVariable(problems, { name: `OTEL_${name}`, parse, byDefault, shown })
+  for (const problem of problems) yield* Effect.logWarning(`${problem}; the variable is ignored`)
+  return value
+})
 
-  /** The variable for traces overrides the one for all signals. */
-  const readOtlp = <A>(name: string, parse: Variable<A>["parse"], byDefault: A, shown?: Variable<A>["shown"]) =>
-    Effect.flatMap(read(`EXPORTER_OTLP_${name}`, parse, byDefault, shown), (common) =>
-      read(`EXPORTER_OTLP_TRACES_${name}`, parse, common, shown),
+/** The variable for all signals is only read if the one for traces has no usable value. */
+const readOtlp = Effect.fnUntraced(function* <A>(
+  name: string,
+  parse: Variable<A>["parse"],
+  byDefault: A,
+  shown?: Variable<A>["shown"],
+) {
+  const own = yield* read<A | null>(`EXPORTER_OTLP_TRACES_${name}`, parse, null, shown)
+  return own ?? (yield* read(`EXPORTER_OTLP_${name}`, parse, byDefault, shown))
+})
+
+const isSet = (name: string) => Effect.map(Config.withDefault(Config.String(`OTEL_${name}`), ""), (text) => text !== "")
+
+const OWN_ENDPOINT = "EXPORTER_OTLP_TRACES_ENDPOINT"
+const SHARED_ENDPOINT = "EXPORTER_OTLP_ENDPOINT"
+
+/** Null if the endpoint is invalid. There is no fallback, which would send the headers to another collector. */
+const readEndpoint = Effect.gen(function* () {
+  if (yield* isSet(OWN_ENDPOINT)) return yield* read<URL | null>(OWN_ENDPOINT, parseEndpoint, null, shownUrl)
+  if (!(yield* isSet(SHARED_ENDPOINT))) return DEFAULT_ENDPOINT
+  const base = yield* read<URL | null>(SHARED_ENDPOINT, parseEndpoint, null, shownUrl)
+  return base === null ? null : tracesOf(base)
+})
+
+const notExported = (why: string) => Effect.as(Effect.logWarning(`traces are not exported: ${why}`), null)
+
+/** Reads the OTEL_ variables from the ConfigProvider. Null if traces are not exported. */
+export const readTracing = Effect.gen(function* () {
+  if ((yield* read("SDK_DISABLED", parseWord(["true", "false"]), "false")) === "true") return null
+  const exporters = yield* read("TRACES_EXPORTER", parseList, [])
+  if (exporters.includes("none")) return null
+  if (exporters.length === 0 && !(yield* isSet(OWN_ENDPOINT)) && !(yield* isSet(SHARED_ENDPOINT))) return null
+  for (const name of exporters.filter((exporter) => exporter !== "otlp")) {
+    yield* Effect.logWarning(
+      `OTEL_TRACES_EXPORTER lists ${JSON.stringify(name)}, which is ignored: only otlp is supported`,
     )
+  }
 
-  const disabled = yield* read("SDK_DISABLED", parseWord(["true", "false"]), "false")
-  if (disabled === "true") return null
-  const exporter = yield* read<"otlp" | "none" | null>("TRACES_EXPORTER", parseWord(["otlp", "none"] as const), null)
-  if (exporter === "none") return null
-  const base = yield* read<URL | null>("EXPORTER_OTLP_ENDPOINT", parseEndpoint, null, shownUrl)
-  const own = yield* read<URL | null>("EXPORTER_OTLP_TRACES_ENDPOINT", parseEndpoint, null, shownUrl)
-  const endpoint = own ?? (base === null ? null : tracesOf(base)) ?? (exporter === null ? null : DEFAULT_ENDPOINT)
-  if (endpoint === null) return null
-
-  const protocols = ["http/protobuf", "http/json"] as const
-  const advice = "; gRPC is not supported: use the collector's HTTP endpoint, usually on port 4318"
+  const endpoint = yield* readEndpoint
+  const protocol = yield* readOtlp("PROTOCOL", parseWord(PROTOCOLS), "http/protobuf")
   const sampler = yield* read("TRACES_SAMPLER", parseWord(SAMPLERS), "parentbased_always_on")
   const ratio = yield* read("TRACES_SAMPLER_ARG", parseShare, 1)
   const resource = yield* read<TracingEnvironment["resource"]>("RESOURCE_ATTRIBUTES", parseAttributes, {})
-  const environment: TracingEnvironment = {
-    endpoint,
-    protocol: yield* readOtlp<Protocol>("PROTOCOL", parseWord(protocols, advice), "http/protobuf"),
+  const settings = {
     compression: yield* readOtlp<"gzip" | "none">("COMPRESSION", parseWord(["gzip", "none"]), "none"),
     headers: yield* readOtlp("HEADERS", parseHeaders, Redacted.make({}), secret),
     timeoutMs: yield* readOtlp("TIMEOUT", parseInteger(1, 600_000), 10_000),
@@ -84,5 +113,14 @@ export const readTracing = Effect.fnUntraced(function* (problems: Array<string>)
     resource,
     share: sampler.endsWith("traceidratio") ? ratio : sampler.endsWith("always_off") ? 0 : 1,
   }
-  return environment
+
+  if (exporters.length > 0 && !exporters.includes("otlp")) return yield* notExported("add otlp to OTEL_TRACES_EXPORTER")
+  if (endpoint === null) return yield* notExported("the endpoint is invalid")
+  if (protocol === "grpc") {
+    return yield* notExported(
+      "the protocol grpc is not supported. Set OTEL_EXPORTER_OTLP_TRACES_PROTOCOL to http/protobuf, and " +
+        "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT to the collector's HTTP address, usually http://HOST:4318/v1/traces",
+    )
+  }
+  return { endpoint, protocol, ...settings } satisfies TracingEnvironment
 })

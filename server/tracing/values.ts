@@ -25,11 +25,14 @@ export const tracesOf = (base: URL): URL => {
 }
 
 export const parseWord =
-  <W extends string>(words: ReadonlyArray<W>, advice = "") =>
+  <W extends string>(words: ReadonlyArray<W>) =>
   (text: string): Parsed<W> => {
     const word = words.find((each) => each === text.trim().toLowerCase())
-    return word === undefined ? Result.fail(`expected ${words.join(" or ")}${advice}`) : Result.succeed(word)
+    return word === undefined ? Result.fail(`expected ${words.join(" or ")}`) : Result.succeed(word)
   }
+
+export const parseList = (text: string): Parsed<ReadonlyArray<string>> =>
+  Result.succeed(text.split(",").map((item) => item.trim().toLowerCase()))
 
 /** Parses comma-separated, percent-encoded `name=value` pairs; null if malformed. */
 const parsePairs = (text: string): ReadonlyMap<string, string> | null => {

@@ -106,14 +106,15 @@ const validVariables = (folder: string, collector: string): Variables => ({
   ),
 })
 
-/** A variable counts as read when `check` refuses a wrong value of it. Warnings about unknown names are switched off. */
+/** A variable counts as read when `check` reports a wrong value of it. Warnings about unknown names do not count. */
 const variables = Effect.fnUntraced(function* (root: string) {
   const { origin } = yield* startReceiver()
   const names = Object.keys(validVariables("", origin))
   const wrong = Object.fromEntries(names.map((name) => [name, "not valid"]))
   // The other OTEL_ variables are checked only when there is an endpoint.
   const env = { ...wrong, BLOCKWATCHER_API_TOKEN: "", OTEL_EXPORTER_OTLP_ENDPOINT: origin }
-  const words = new Set((yield* run(root, ["check", "--log-level", "error"], env, 1)).split(/\W+/))
+  const output = yield* run(root, ["check"], env, 1)
+  const words = new Set(output.replaceAll(/^.*is set but.*$/gm, "").split(/\W+/))
   return names.filter((name) => words.has(name))
 })
 

@@ -1,7 +1,8 @@
 import { inspect } from "node:util"
 import { NodeServices } from "@effect/platform-node"
-import { ConfigProvider, Effect, Layer, Logger, Redacted } from "effect"
+import { ConfigProvider, Effect, Layer, Logger, Option, Redacted } from "effect"
 import { assert, describe, it } from "vitest"
+import { readAddress } from "../../server/cli/client/address.ts"
 import { readEnvironment } from "../../server/environment.ts"
 
 const read = async (variables: Record<string, string>) => {
@@ -37,6 +38,7 @@ describe("the environment", () => {
       journalDepth: 1024,
       feedRetention: 100_000,
       apiToken: null,
+      allowedOrigins: [],
       scriptsDir: null,
       egressAllow: [],
       drainTimeoutMs: 20_000,
@@ -71,6 +73,7 @@ describe("the environment", () => {
         journalDepth: 5,
         feedRetention: 6,
         apiToken: "s3cret",
+        allowedOrigins: [],
         scriptsDir: "/tmp",
         egressAllow: ["10.0.0.0/8", "fd00::/8"],
         drainTimeoutMs: 0,
@@ -194,33 +197,89 @@ describe("the environment", () => {
     assert.isNull(await tracing({ OTEL_EXPORTER_OTLP_PROTOCOL: "grpc", OTEL_SERVICE_NAME: "watcher" }))
   })
 
-  it("reports what is wrong with the variables of OpenTelemetry beside the rest, and shows no secret", async () => {
-    const { problems } = await read({
-      BLOCKWATCHER_PORT: "x",
+  it("warns about unusable OpenTelemetry variables, uses the defaults and shows no secret", async () => {
+    const unusable = {
       OTEL_SDK_DISABLED: "maybe",
       OTEL_TRACES_EXPORTER: "otlp,console",
-      OTEL_EXPORTER_OTLP_ENDPOINT: "http://user:hunter2@collector.example:4318?key=hunter3",
-      OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: "http://collector.example:4318/v1/traces",
-      OTEL_EXPORTER_OTLP_PROTOCOL: "grpc",
       OTEL_EXPORTER_OTLP_HEADERS: "hunter4",
       OTEL_EXPORTER_OTLP_TRACES_HEADERS: "x-key=hunter5%0a",
       OTEL_EXPORTER_OTLP_TIMEOUT: "10s",
       OTEL_RESOURCE_ATTRIBUTES: "a=%",
       OTEL_TRACES_SAMPLER: "jaeger_remote",
       OTEL_TRACES_SAMPLER_ARG: "2",
+    }
+    const { environment, warnings } = await read(unusable)
+    assert.deepInclude(environment!.tracing, { timeoutMs: 10_000, share: 1, resource: {} })
+    assert.sameMembers(
+      warnings.map((warning) => warning.split(" ")[0]),
+      Object.keys(unusable),
+    )
+    assert.notInclude(warnings.join(), "hunter")
+  })
+
+  it.each([
+    ["OTEL_EXPORTER_OTLP_PROTOCOL", "grpc"],
+    ["OTEL_TRACES_EXPORTER", "console"],
+    ["OTEL_EXPORTER_OTLP_ENDPOINT", "collector.example:4317"],
+    ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "http://user:hunter2@collector.example?key=hunter3"],
+  ])("turns traces off with a warning when %s is %s", async (name, value) => {
+    const { environment, warnings } = await read({
+      OTEL_EXPORTER_OTLP_ENDPOINT: "http://collector.example",
+      [name]: value,
     })
-    assert.deepEqual(problems, [
-      'BLOCKWATCHER_PORT is "x": expected an integer from 0 to 65535',
-      'OTEL_SDK_DISABLED is "maybe": expected true or false',
-      'OTEL_TRACES_EXPORTER is "otlp,console": expected otlp or none',
-      'OTEL_EXPORTER_OTLP_ENDPOINT is "http://***@collector.example:4318?***": expected a URL without a user and password; pass credentials in OTEL_EXPORTER_OTLP_HEADERS',
-      'OTEL_TRACES_SAMPLER is "jaeger_remote": expected always_on or always_off or traceidratio or parentbased_always_on or parentbased_always_off or parentbased_traceidratio',
-      'OTEL_TRACES_SAMPLER_ARG is "2": expected a number from 0 to 1',
-      'OTEL_RESOURCE_ATTRIBUTES is "a=%": expected comma-separated NAME=VALUE pairs, such as deployment.environment.name=staging',
-      'OTEL_EXPORTER_OTLP_PROTOCOL is "grpc": expected http/protobuf or http/json; gRPC is not supported: use the collector\'s HTTP endpoint, usually on port 4318',
-      "OTEL_EXPORTER_OTLP_HEADERS is a value that is not shown: expected HTTP headers as comma-separated NAME=VALUE pairs; percent-encode special characters, as in %20",
-      "OTEL_EXPORTER_OTLP_TRACES_HEADERS is a value that is not shown: expected HTTP headers as comma-separated NAME=VALUE pairs; percent-encode special characters, as in %20",
-      'OTEL_EXPORTER_OTLP_TIMEOUT is "10s": expected an integer from 1 to 600000',
-    ])
+    assert.isNull(environment!.tracing)
+    assert.include(warnings.at(-1), "traces are not exported")
+    assert.notInclude(warnings.join(), "hunter")
+  })
+
+  it("does not read the shared OpenTelemetry variables that those for traces override", async () => {
+    const { environment, warnings } = await read({
+      OTEL_EXPORTER_OTLP_ENDPOINT: "collector.example:4317",
+      OTEL_EXPORTER_OTLP_PROTOCOL: "grpc",
+      OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: "http://collector.example:4318/v1/traces",
+      OTEL_EXPORTER_OTLP_TRACES_PROTOCOL: "http/json",
+    })
+    const { endpoint, protocol } = environment!.tracing!
+    assert.deepEqual([endpoint.port, protocol, warnings], ["4318", "http/json", []])
+  })
+
+  it.each(["10.0.0.11", "[fd00::b]"])(
+    "ignores the variables of Kubernetes Services at %s, also in client commands",
+    async (host) => {
+      const link = `tcp://${host}:80`
+      const injected = Object.entries({
+        SERVICE_HOST: host,
+        SERVICE_PORT: "80",
+        SERVICE_PORT_HTTP_API: "80",
+        PORT: link,
+        PORT_80_TCP: link,
+        PORT_80_TCP_PROTO: "tcp",
+        PORT_80_TCP_PORT: "80",
+        PORT_80_TCP_ADDR: host,
+      })
+      const env = Object.fromEntries(
+        ["", "API_", "DATABASE_", "HOST_", "PORT_"].flatMap((service) =>
+          injected.map(([name, value]) => [`BLOCKWATCHER_${service}${name}`, value]),
+        ),
+      )
+      const { environment, warnings } = await read(env)
+      assert.deepEqual(environment, (await read({})).environment)
+      assert.lengthOf(warnings, 1)
+      assert.match(warnings[0]!, /^BLOCKWATCHER_PORT is .* Kubernetes Service/)
+
+      const variables = Layer.merge(NodeServices.layer, ConfigProvider.layer(ConfigProvider.fromEnv({ env })))
+      const { url } = await Effect.runPromise(Effect.provide(readAddress(Option.none()), variables))
+      assert.strictEqual(url, "http://127.0.0.1:4000/graphql")
+    },
+  )
+
+  it("accepts allowed origins only with a token and without a path", async () => {
+    const origins = { BLOCKWATCHER_ALLOWED_ORIGINS: "https://App.example:443/, http://localhost:3000" }
+    const { environment } = await read({ ...origins, BLOCKWATCHER_API_TOKEN: "t" })
+    assert.deepEqual(environment!.allowedOrigins, ["https://app.example", "http://localhost:3000"])
+    assert.include((await read(origins)).problems[0], "needs a token")
+    for (const bad of ["app.example", "https://app.example/page", "https://*.example", "null"]) {
+      assert.include((await read({ BLOCKWATCHER_ALLOWED_ORIGINS: bad })).problems[0], "expected * or")
+    }
   })
 })

@@ -1,7 +1,8 @@
 import { isIPv6 } from "node:net"
-import { Config, Effect, Option, type Redacted, Result } from "effect"
+import { Config, Console, Effect, Option, type Redacted, Result } from "effect"
 import { displayed, parseHost, parseInteger, parseToken } from "../../environment-values.ts"
 import { EnvironmentRefused } from "../../environment.ts"
+import { ignoredServiceLink, isServiceLink } from "../../service-links.ts"
 
 /** The URL and API token of a running server. */
 export interface Address {
@@ -33,6 +34,8 @@ export const readAddress = Effect.fnUntraced(function* (url: Option.Option<strin
     const variable = `BLOCKWATCHER_${name}`
     const text = Option.getOrNull(yield* Config.option(Config.String(variable)))
     if (text === null || (text === "" && name !== "API_TOKEN")) return null
+    // Not logged, because stdout may be read as JSON.
+    if (isServiceLink(variable, text)) return yield* Effect.as(Console.error(ignoredServiceLink(variable, text)), null)
     return take(variable, displayed(name, text), parse(text))
   })
   const token = yield* read("API_TOKEN", parseToken)

@@ -182,7 +182,11 @@ const ActionDeliveryConnectionType = builder.objectRef<Page>("ActionDeliveryConn
     pageInfo: t.field({
       type: PageInfoType,
       description: "Where the page ends.",
-      resolve: ({ deliveries, next }) => ({ hasNextPage: next !== null, endCursor: deliveries.at(-1)?.id ?? null }),
+      resolve: ({ deliveries, next }) => ({
+        hasNextPage: next !== null,
+        startCursor: deliveries[0]?.id ?? null,
+        endCursor: deliveries.at(-1)?.id ?? null,
+      }),
     }),
     totalCount: t.int({
       description:

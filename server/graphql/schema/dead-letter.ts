@@ -84,7 +84,11 @@ const DeadLetterConnectionType = builder.objectRef<DeadLetterPage>("DeadLetterCo
       description: "Oldest first.",
       resolve: (page) => [...page.items],
     }),
-    pageInfo: t.field({ type: PageInfoType, description: "Where the page ends.", resolve: (page) => page }),
+    pageInfo: t.field({
+      type: PageInfoType,
+      description: "Where the page ends.",
+      resolve: (page) => ({ ...page, startCursor: page.items[0]?.cursor ?? null }),
+    }),
     totalCount: t.exposeInt("totalCount", {
       description: "The number of dead letters that pass the filter, on all pages.",
     }),

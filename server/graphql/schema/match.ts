@@ -41,7 +41,7 @@ const MatchConnectionType = builder.objectRef<MatchPage>("MatchConnection").impl
     pageInfo: t.field({
       type: PageInfoType,
       description: "Where the page ends. Subscribe with the last page's `endCursor` to continue without a gap.",
-      resolve: (page) => page,
+      resolve: (page) => ({ ...page, startCursor: page.items[0]?.cursor ?? null }),
     }),
   }),
 })

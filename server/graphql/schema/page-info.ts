@@ -2,13 +2,22 @@ import { builder } from "../builder.ts"
 
 interface PageInfoShape {
   readonly hasNextPage: boolean
+  readonly startCursor: string | null
   readonly endCursor: string | null
 }
 
 export const PageInfoType = builder.objectRef<PageInfoShape>("PageInfo").implement({
-  description: "Where a page ends.",
+  description: "Where a page starts and ends.",
   fields: (t) => ({
     hasNextPage: t.exposeBoolean("hasNextPage", { description: "Whether more items follow." }),
+    hasPreviousPage: t.boolean({
+      description: "Always false, as the Relay specification allows for lists that only page forward.",
+      resolve: () => false,
+    }),
+    startCursor: t.exposeString("startCursor", {
+      nullable: true,
+      description: "The cursor of the first item. Null if the page is empty.",
+    }),
     endCursor: t.exposeString("endCursor", {
       nullable: true,
       description: "Pass it as `after` to continue after this page.",
