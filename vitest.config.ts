@@ -6,7 +6,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node"
  * each of them ends a worker that has already loaded the sources.
  */
 const FIRST = [
-  "package/pack",
+  "installs/",
   "system/exchange/",
   "simulation/mutants",
   "simulation/",
@@ -53,8 +53,11 @@ const QUICK = [
   "test/server/{environment,schema}.test.ts",
 ]
 
-/** `npm run test:meta`: the packed package installs, and the simulation catches deliberate faults. */
-const META = ["test/package/pack.test.ts", "test/simulation/mutants.test.ts"]
+/** `npm run test:installs`: the package installs into empty folders, and the documented programs run there. */
+const INSTALLS = "test/installs/*.test.ts"
+
+/** `npm run test:mutants`: the simulation catches deliberate faults. */
+const MUTANTS = "test/simulation/mutants.test.ts"
 
 const full = (exclude: ReadonlyArray<string>) => ({
   globalSetup: ["test/support/install-programs.ts", "test/support/bundle/setup.ts"],
@@ -73,8 +76,10 @@ const full = (exclude: ReadonlyArray<string>) => ({
 /** By `--mode`. Without one, every test runs. */
 const SUITES: Readonly<Record<string, TestUserConfig>> = {
   quick: { include: QUICK, isolate: false, maxWorkers: 2 },
-  main: full(META),
-  meta: { include: META, maxWorkers: 2 },
+  main: full([INSTALLS, MUTANTS]),
+  installs: { include: [INSTALLS] },
+  mutants: { include: [MUTANTS] },
+  soak: { ...full([]), env: { BLOCKWATCHER_TEST_SOAK: "1" } },
 }
 
 export default defineConfig(({ mode }) => ({

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process"
+import { existsSync } from "node:fs"
 import { createRequire } from "node:module"
-import { dirname, join } from "node:path"
+import { delimiter, dirname, join } from "node:path"
 import { Effect, type Scope } from "effect"
 import { DevnetError } from "./error.ts"
 
@@ -24,25 +25,40 @@ const KEPT_OUTPUT = 2_000
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "arm64" }
 
-/** The native binary. The package's wrapper command would add a second process. */
-const program = Effect.try({
-  try: () => {
-    const resolve = createRequire(createRequire(import.meta.url).resolve("@foundry-rs/anvil/package.json")).resolve
-    const name = `@foundry-rs/anvil-${process.platform}-${ARCHITECTURES[process.arch] ?? process.arch}`
-    const file = process.platform === "win32" ? "anvil.exe" : "anvil"
-    return join(dirname(resolve(`${name}/package.json`)), "bin", file)
-  },
-  catch: (cause) =>
-    new DevnetError({
-      reason: `there is no anvil for ${process.platform} ${process.arch}; run npm install --save-dev @foundry-rs/anvil`,
-      cause,
-    }),
+const isWindows = process.platform === "win32"
+
+const FILE = isWindows ? "anvil.exe" : "anvil"
+
+/** The native binary of the npm package. Its wrapper command, which npm puts on PATH, would add a second process. */
+const fromPackage = Effect.try(() => {
+  const resolve = createRequire(createRequire(import.meta.url).resolve("@foundry-rs/anvil/package.json")).resolve
+  const name = `@foundry-rs/anvil-${process.platform}-${ARCHITECTURES[process.arch] ?? process.arch}`
+  return join(dirname(resolve(`${name}/package.json`)), "bin", FILE)
 })
+
+const NOT_FOUND =
+  "anvil is not on PATH; install Foundry, run npm install --save-dev @foundry-rs/anvil, or use devnet --simulated"
+
+const program = Effect.catch(fromPackage, ({ cause }) => {
+  const folders = process.env["PATH"]?.split(delimiter) ?? []
+  const file = folders.map((folder) => join(folder, FILE)).find(existsSync)
+  return file === undefined ? Effect.fail(new DevnetError({ reason: NOT_FOUND, cause })) : Effect.succeed(file)
+})
+
+/** Kills the whole process group, because an anvil from PATH may be a script that started the real one. */
+const kill = (child: ChildProcess): void => {
+  if (child.pid === undefined) return
+  try {
+    process.kill(isWindows ? child.pid : -child.pid, "SIGKILL")
+  } catch {
+    // It has already exited.
+  }
+}
 
 /** Kills the node when this process dies for any reason, by waiting for a pipe to close. */
 const guard = (pid: number): ChildProcess | null => {
-  if (process.platform === "win32") return null
-  const watcher = spawn("/bin/sh", ["-c", 'read -r _; kill -9 "$0"', String(pid)], {
+  if (isWindows) return null
+  const watcher = spawn("/bin/sh", ["-c", 'read -r _; kill -9 "-$0"', String(pid)], {
     stdio: ["pipe", "ignore", "ignore"],
     detached: true,
   })
@@ -60,13 +76,15 @@ interface Running {
 const launch = (file: string, { port, args }: AnvilOptions) =>
   Effect.callback<Running, DevnetError>((resume) => {
     const child = spawn(file, ["--host", "127.0.0.1", "--port", String(port), ...args], {
-      env: {},
+      // A version manager's anvil is a script that needs these.
+      env: { PATH: process.env["PATH"], HOME: process.env["HOME"] },
       stdio: ["ignore", "pipe", "pipe"],
+      detached: !isWindows,
     })
     let output = ""
     const fail = (reason: string) => {
       clearTimeout(timer)
-      child.kill("SIGKILL")
+      kill(child)
       resume(Effect.fail(new DevnetError({ reason: `${reason}: ${output.slice(-KEPT_OUTPUT).trim()}` })))
     }
     const timer = setTimeout(() => fail(`anvil did not listen within ${START_MS} ms`), START_MS)
@@ -90,7 +108,7 @@ const launch = (file: string, { port, args }: AnvilOptions) =>
     child.stdout.on("data", onOutput)
     return Effect.sync(() => {
       clearTimeout(timer)
-      child.kill("SIGKILL")
+      kill(child)
     })
   })
 
@@ -100,7 +118,7 @@ const stop = ({ child, watcher }: Running) =>
     watcher?.kill("SIGKILL")
     if (child.exitCode !== null || child.signalCode !== null) return resume(Effect.void)
     child.once("exit", () => resume(Effect.void))
-    child.kill("SIGKILL")
+    kill(child)
   })
 
 /** Runs anvil on 127.0.0.1 until the scope ends. It also ends when this process is killed. */

@@ -6,6 +6,7 @@ import { layerPostgres, layerSqlite } from "blockwatcher"
 import { Effect } from "effect"
 import { postgres } from "../support/postgres.ts"
 import { temporaryFolder } from "../support/process.ts"
+import { isMissing } from "../support/programs.ts"
 import { type AfterUpgrade, afterUpgrade, FINAL_CHAIN } from "./after-upgrade.ts"
 import type { BeforeUpgrade } from "./before-upgrade.ts"
 import { TRANSFER_SINKS } from "./resources.ts"
@@ -38,7 +39,9 @@ const heldAfter = (deliveries: ReadonlyArray<string>): Array<number> => {
   return [...held.values()]
 }
 
-describe.each(["sqlite", "postgres"] as const)("a %s database of the release", (name) => {
+const databases: ReadonlyArray<keyof typeof RESTORE> = isMissing("postgres") ? ["sqlite"] : ["sqlite", "postgres"]
+
+describe.each(databases)("a %s database of the release", (name) => {
   const recording: { before: BeforeUpgrade; after: AfterUpgrade } = JSON.parse(read(`${name}.json`).toString())
   const { before, after: released } = recording
   let today: AfterUpgrade

@@ -2,6 +2,7 @@ import { Effect, Layer, type Scope } from "effect"
 import { beforeAll } from "vitest"
 import { layerPostgres } from "../../../../core/storage/postgres.ts"
 import type { Postgres } from "../../../support/postgres.ts"
+import { isMissing } from "../../../support/programs.ts"
 
 /** The name of the database that an address is of. */
 export const nameIn = (url: string): string => new URL(url).pathname.slice(1)
@@ -59,6 +60,7 @@ export const runtimeDatabases = (
   let made = 0
   let empty = ""
   beforeAll(async () => {
+    if (isMissing("postgres")) return
     const url = await server().database(template)
     await server().execute(template, options.prepared ?? "")
     await Effect.runPromise(Effect.scoped(Layer.build(layerPostgres({ url }))))

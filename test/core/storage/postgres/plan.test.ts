@@ -12,6 +12,7 @@ import {
   owedCountSql,
   sql,
 } from "../../../../core/storage/postgres/queries/sql.ts"
+import { isMissing } from "../../../support/programs.ts"
 import { postgresServer } from "./server.ts"
 
 const postgres = postgresServer()
@@ -86,7 +87,9 @@ beforeAll(() =>
   }).pipe(Effect.runPromise),
 )
 
-describe.each(["empty", "full"] as const)("hot statements on tables that are %s", (tables) => {
+const states = ["empty", "full"] as const
+
+describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables that are %s", (tables) => {
   for (const name of Object.keys(statements)) {
     it(`${name} reads no whole table of rows`, () => {
       const plan = plans[tables].get(name)!

@@ -1,0 +1,53 @@
+import { readdirSync } from "node:fs"
+import { pathToFileURL } from "node:url"
+import manifest from "../../package.json" with { type: "json" }
+import { Project, root } from "./project.ts"
+
+const PNPM = "pnpm@12.30.1"
+
+export const OLDEST_EFFECT = manifest.peerDependencies.effect.replace("^", "")
+
+const NPM_INSTALL = ["npm", "install", "--no-audit", "--no-fund"] as const
+
+/** The documented programs import these too. */
+const companions = (effect: string) => [
+  `effect@${effect}`,
+  `@effect/platform-node@${effect}`,
+  `@mikro-orm/core@${manifest.dependencies["@mikro-orm/core"]}`,
+]
+
+/** A repository with the files of the checkout, including changes that are not committed. */
+export const clone = async (name: string): Promise<Project> => {
+  const repository = new Project(name)
+  for (const entry of readdirSync(root)) if (!/^(\.git|node_modules|dist|data)$/.test(entry)) repository.copy(entry)
+  const settings = ["user.name=test", "user.email=test@example.org", "commit.gpgsign=false"].flatMap((s) => ["-c", s])
+  await repository.run(["git", "init"])
+  await repository.run(["git", "add", "."])
+  await repository.run(["git", ...settings, "commit", "--message", "Test"])
+  return repository
+}
+
+/** Builds the package and returns the path of its tarball. */
+export const pack = async (): Promise<string> => {
+  const destination = new Project("packed")
+  await destination.run(["npm", "pack", "--prefix", root, root])
+  return destination.path(`blockwatcher-${manifest.version}.tgz`)
+}
+
+export const installTarball = (project: Project, tarball: string) =>
+  project.run([...NPM_INSTALL, "--prefer-offline", tarball, ...companions(OLDEST_EFFECT)])
+
+export const installFromGit = (project: Project, repository: Project) =>
+  project.run([...NPM_INSTALL, `git+${pathToFileURL(repository.folder)}`, ...companions("4")])
+
+export const installWithPnpm = async (project: Project, tarball: string) => {
+  const tool = new Project("pnpm-itself")
+  await tool.run([...NPM_INSTALL, "--prefer-offline", PNPM])
+  await project.run([
+    tool.path("node_modules/.bin/pnpm"),
+    "add",
+    "--prefer-offline",
+    tarball,
+    ...companions(OLDEST_EFFECT),
+  ])
+}

@@ -1,0 +1,198 @@
+import { globSync } from "node:fs"
+import { rm } from "node:fs/promises"
+import { delimiter, join } from "node:path"
+import { pad, toEventSelector, toHex } from "viem"
+import { assert, beforeAll, describe, it, vi } from "vitest"
+import { Anvil } from "../support/anvil.ts"
+import { codeBlocks } from "../support/code-blocks.ts"
+import { clone, installFromGit, installTarball, installWithPnpm, OLDEST_EFFECT, pack } from "./install.ts"
+import { PATH, Project, root } from "./project.ts"
+
+const COMMAND = "node_modules/.bin/blockwatcher"
+const GRAPHQL_URL = /http:\S+\/graphql/
+
+const tarball = new Project("tarball")
+const git = new Project("git")
+const pnpm = new Project("pnpm")
+
+/** The documented programs. A comment in the first line names a file that others import. */
+const PROGRAMS = codeBlocks("ts", "js").map(({ place, language, code }) => ({
+  place,
+  code,
+  file: /^\/\/ ([\w.-]+\.[jt]s)\n/.exec(code)?.[1] ?? `${place.replaceAll(/\W/g, "-")}.${language}`,
+}))
+
+let repository: Project
+let anvil: Anvil
+
+beforeAll(async () => {
+  repository = await clone("repository")
+  await Promise.all([
+    installFromGit(git, repository),
+    pack().then((file) => Promise.all([installTarball(tarball, file), installWithPnpm(pnpm, file)])),
+  ])
+  for (const project of [tarball, git, pnpm]) {
+    project.copy("examples/embed.ts", "embed.ts")
+    project.copy("examples/plugins", ".")
+    for (const { file, code } of PROGRAMS) project.write(file, code.replace(/port: \d+/, "port: 0"))
+  }
+}, 900_000)
+
+// A program starts at the newest block, so transfers go on until the tests end.
+beforeAll(async () => {
+  anvil = await Anvil.start()
+  const emitter = await anvil.deployEmitter()
+  const topics = [toEventSelector("Transfer(address,address,uint256)"), pad("0x11"), pad("0x22")]
+  let sent: Promise<unknown> = Promise.resolve()
+  const timer = setInterval(() => {
+    sent = sent.then(() => anvil.emit(emitter, [{ topics, data: pad(toHex(1000)) }]))
+  }, 250)
+  return async () => {
+    clearInterval(timer)
+    await sent.finally(() => anvil.stop())
+  }
+})
+
+const query = async (url: string, text: string) => {
+  const headers = { "content-type": "application/json" }
+  return (await fetch(url, { method: "POST", headers, body: JSON.stringify({ query: text }) })).text()
+}
+
+const untilMatch = (url: string) =>
+  vi.waitFor(async () => assert.include(await query(url, "{ matches(first: 1) { edges { node { id } } } }"), '"id"'), {
+    timeout: 100_000,
+    interval: 250,
+  })
+
+describe.concurrent.each([
+  ["from a tarball next to the oldest effect", tarball],
+  ["from a git URL next to the newest effect", git],
+  ["with pnpm next to the oldest effect", pnpm],
+])("the package, installed %s,", (_, project) => {
+  it("holds compiled code with types, and none of the sources", () => {
+    const paths = globSync("**", { cwd: project.path("node_modules/blockwatcher"), exclude: ["node_modules"] })
+    assert.includeMembers(paths, [
+      "dist/core/index.js",
+      "dist/core/index.d.ts",
+      "dist/plugins/sources/evm-rpc/index.js",
+      "dist/server/cli/main.js",
+      "server/devnet/simulated/seeds/networks/devnet.json",
+      "bin/blockwatcher.js",
+      "README.md",
+      "LICENSE",
+    ])
+    const source = /(?<!\.d)\.ts$|^(test|bench|tools|core|plugins|server)\/(?!.*\/seeds\/).*\./
+    assert.deepStrictEqual(
+      paths.filter((path) => source.test(path)),
+      [],
+    )
+  })
+
+  it("brings no second Node and no second effect", () => {
+    const copies = (name: string) =>
+      globSync(project === pnpm ? `.pnpm/${name}@*` : `{,*/node_modules/,@*/*/node_modules/}${name}`, {
+        cwd: project.path("node_modules"),
+      })
+    assert.isEmpty(copies("node-{linux,darwin,bin,win}-*"))
+    assert.lengthOf(copies("effect"), 1)
+    assert.strictEqual(project.versionOf("effect") === OLDEST_EFFECT, project !== git)
+    if (project === tarball) assert.isEmpty(globSync("node_modules/blockwatcher/node_modules", { cwd: project.folder }))
+  })
+
+  it.for(["nodenext", "bundler"])("type-checks the examples and the docs under %s", async (moduleResolution) => {
+    const compilerOptions = {
+      module: moduleResolution === "bundler" ? "preserve" : "nodenext",
+      moduleResolution,
+      target: "esnext",
+      strict: true,
+      noEmit: true,
+      skipLibCheck: true,
+      allowImportingTsExtensions: true,
+      types: ["node"],
+      typeRoots: [join(root, "node_modules/@types")],
+    }
+    project.write(`${moduleResolution}.json`, JSON.stringify({ compilerOptions, include: ["*.ts"] }))
+    assert.strictEqual(await project.run([join(root, "node_modules/.bin/tsc"), "-p", `${moduleResolution}.json`]), "")
+  })
+
+  it("runs the embedding example, which sees a match on a chain", async () => {
+    const program = project.start(["node", "embed.ts", anvil.url])
+    await program.until(/Transfer[^]*value: '1000'|"value":\s*"1000"/)
+    assert.oneOf(await program.stop(), [0, 130, 143])
+  })
+
+  it("serves, with TypeScript plugins from a folder that has no packages", async ({ task }) => {
+    const outside = new Project(`plugins-${task.id}`)
+    await rm(outside.path("package.json"))
+    outside.copy("examples/plugins", ".")
+    const server = project.start([COMMAND, "serve"], { BLOCKWATCHER_PLUGINS_DIR: outside.folder })
+    const { data } = JSON.parse(await query(await server.until(GRAPHQL_URL), "{ plugins { name error } }"))
+    assert.includeDeepMembers(
+      data.plugins,
+      ["file", "ticker", "evm-rpc", "webhook"].map((name) => ({ name, error: null })),
+    )
+    assert.strictEqual(await server.stop(), 0)
+  })
+
+  it("runs devnet with the anvil on PATH, and stops that with it", async () => {
+    // This anvil is a script that starts the real one.
+    const devnet = project.start([COMMAND, "devnet"], { PATH: [PATH, join(root, "node_modules/.bin")].join(delimiter) })
+    await untilMatch(await devnet.until(GRAPHQL_URL))
+    const node = await devnet.until(/http:\/\/127\.0\.0\.1:\d+(?![\d/])/)
+    assert.strictEqual(await devnet.stop(), 0)
+    await vi.waitUntil(
+      () =>
+        fetch(node).then(
+          () => false,
+          () => true,
+        ),
+      { timeout: 60_000 },
+    )
+  })
+})
+
+describe.concurrent("the package", () => {
+  it("says to run npm ci when it is packed in a fresh clone", async () => {
+    const { exit, output } = repository.start(["npm", "pack"])
+    assert.strictEqual(await exit, 1)
+    assert.include(output(), "Run `npm ci` first")
+  })
+
+  it("exports every built-in plugin", async () => {
+    const names = globSync("plugins/*/*/index.ts", { cwd: root }).map((path) => path.split("/")[2]!)
+    assert.include(names, "evm-mempool")
+    const script = names.map((name) => `console.log((await import("blockwatcher/plugins/${name}")).default.name)`)
+    assert.strictEqual(await pnpm.run(["node", "-e", script.join("\n")]), `${names.join("\n")}\n`)
+  })
+
+  it("lists its commands", async () => {
+    assert.include(await tarball.run([COMMAND, "--help"]), "serve")
+  })
+
+  it("says how to get anvil when devnet finds none", async () => {
+    const { exit, output } = tarball.start([process.execPath, COMMAND, "devnet"], { PATH: "" })
+    assert.strictEqual(await exit, 1)
+    assert.match(output(), /anvil is not on PATH; install Foundry.*--simulated/)
+  })
+
+  it("runs devnet on simulated nodes without anvil", async () => {
+    const devnet = tarball.start([process.execPath, COMMAND, "devnet", "--simulated", "--seed", "7"], { PATH: "" })
+    await devnet.until(/--faults some --seed 7/)
+    await untilMatch(await devnet.until(GRAPHQL_URL))
+    await devnet.until(/active faults: /)
+    assert.strictEqual(await devnet.stop(), 0)
+  })
+})
+
+describe.concurrent("the documented program", () => {
+  it.for(PROGRAMS)("at $place runs", async ({ file, code }) => {
+    // Each has a working directory of its own, for its database.
+    const program = new Project(file).start(["node", git.path(file), anvil.url], {
+      RPC_URL: anvil.url,
+      BLOCKWATCHER_API_TOKEN: "a-token-for-the-examples",
+    })
+    if (!code.includes("runMain")) return assert.strictEqual(await program.exit, 0, program.output())
+    await program.until(/"value":"1000"|1000 were credited/)
+    assert.oneOf(await program.stop(), [0, 130, 143])
+  })
+})

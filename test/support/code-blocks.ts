@@ -1,0 +1,30 @@
+import { globSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+
+const root = join(import.meta.dirname, "../..")
+
+export interface CodeBlock {
+  /** The page and line, as in `docs/api.md:6`. */
+  readonly place: string
+  readonly language: string
+  readonly code: string
+}
+
+const FENCED = /^( *)```(\w*).*\n([^]*?)^\1```$/gm
+
+const blocksOf = (page: string): Array<CodeBlock> => {
+  const text = readFileSync(join(root, page), "utf8")
+  return [...text.matchAll(FENCED)].map(({ 1: indent, 2: language, 3: code, index }) => ({
+    place: `${page}:${text.slice(0, index).split("\n").length}`,
+    language: language!,
+    code: code!.replaceAll(new RegExp(`^${indent}`, "gm"), ""),
+  }))
+}
+
+/** The code blocks of the README, the docs and the examples. */
+export const CODE_BLOCKS = globSync(["README.md", "{docs,examples}/**/*.md"], { cwd: root })
+  .toSorted()
+  .flatMap(blocksOf)
+
+export const codeBlocks = (...languages: ReadonlyArray<string>): Array<CodeBlock> =>
+  CODE_BLOCKS.filter(({ language }) => languages.includes(language))
