@@ -1,5 +1,5 @@
 import { Context, Effect, Layer, Result } from "effect"
-import { type Problem, under } from "../model/problem.ts"
+import type { Problem } from "../model/problem.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
@@ -11,18 +11,19 @@ import { checkDefinitions } from "../definitions/check-definitions.ts"
 import { checkConflicts } from "../definitions/check-conflicts.ts"
 import { Engine } from "./engine.ts"
 import { type Conflict, Refused } from "../definitions/error.ts"
-import { readSeed, type Seed, type SeedFile, seedProblem } from "../definitions/seed-json.ts"
+import { seedProblem } from "../definitions/seeds/keys.ts"
+import { readSeedFiles, type Seed, type SeedFile } from "../definitions/seeds/read.ts"
 
-export type { SeedFile } from "../definitions/seed-json.ts"
+export type { SeedFile } from "../definitions/seeds/read.ts"
 
 /**
- * Applies seed files, which define resources as JSON. A changed file overrides the stored resource; an unchanged file
+ * Applies seed files, which define resources as JSON or YAML. A changed seed overrides the stored resource; an unchanged one
  * leaves API edits and deletions alone. Deleting a file deletes nothing.
  */
 export class Seeds extends Context.Service<
   Seeds,
   {
-    /** Applies all changed files in one transaction, and returns how many there were. */
+    /** Applies all changed seeds in one transaction, and returns how many there were. */
     readonly apply: (files: ReadonlyArray<SeedFile>) => Effect.Effect<number, Refused | Conflict | StorageError>
     /** Like `apply`, but stores nothing. */
     readonly check: (files: ReadonlyArray<SeedFile>) => Effect.Effect<number, Refused | Conflict | StorageError>
@@ -60,18 +61,13 @@ const makeSeeds = Effect.fnUntraced(function* () {
       : Effect.logInfo(`${seed.path}: changes ${fields.join(", ")} of the ${seed.kind} ${id}`)
   }
 
+  let warned = new Set<string>()
+
   const apply = Effect.fnUntraced(function* (files: ReadonlyArray<SeedFile>, store: boolean) {
-    const problems: Array<Problem> = []
-    const seeds: Array<Seed> = []
-    for (const file of files) {
-      const seed = readSeed(file)
-      if (Result.isFailure(seed)) problems.push(...under(file.path, seed.failure))
-      else {
-        seeds.push(seed.success)
-        problems.push(...under(file.path, seed.success.problems))
-      }
-    }
-    problems.push(...duplicates(seeds))
+    const { seeds, warnings, ...read } = yield* readSeedFiles(files)
+    for (const warning of warnings) if (!warned.has(warning)) yield* Effect.logWarning(warning)
+    warned = new Set(warnings)
+    const problems = [...read.problems]
     const readable = problems.length === 0
     const applied = new Map((yield* storage.seeds).map(({ kind, id, hash }) => [`${kind} ${id}`, hash]))
     const changed = seeds.filter(({ kind, input, hash }) => applied.get(`${kind} ${String(input["id"])}`) !== hash)
@@ -87,8 +83,8 @@ const makeSeeds = Effect.fnUntraced(function* () {
     )
     if (Result.isFailure(checked)) {
       for (const refused of checked.failure) {
-        const { path } = byKind[refused.kind][refused.index]!
-        problems.push(...under(path, refused.problems.map(seedProblem)))
+        const { locate } = byKind[refused.kind][refused.index]!
+        problems.push(...locate(refused.problems.map(seedProblem)))
       }
       return yield* refuse(problems)
     }
@@ -117,14 +113,3 @@ const makeSeeds = Effect.fnUntraced(function* () {
     check: (files) => engine.exclusively(apply(files, false)),
   })
 })
-
-/** Refuses files that share a kind and an id. */
-const duplicates = (seeds: ReadonlyArray<Seed>): ReadonlyArray<Problem> =>
-  seeds.flatMap((seed, i) => {
-    const other = seeds.find(
-      ({ kind, input }, j) =>
-        j !== i && kind === seed.kind && input["id"] !== undefined && input["id"] === seed.input["id"],
-    )
-    const message = `the ${seed.kind} "${String(seed.input["id"])}" is also described by ${other?.path}; keep one of the two`
-    return other === undefined ? [] : [{ path: `${seed.path}.id`, message }]
-  })

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs"
 import { assert, describe, it } from "@effect/vitest"
 import { Result, Schema } from "effect"
-import { readSeed } from "../../../core/definitions/seed-json.ts"
+import { toDefinition } from "../../../core/definitions/seeds/keys.ts"
 import { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../../../core/model/resource.ts"
 import { decodeConfig } from "../../../core/plugin/decode-config.ts"
 import { compilePredicate } from "../../../core/predicate/predicate.ts"
@@ -14,7 +14,7 @@ const folder = (seeds: string, name: string) => new URL(`../../../${seeds}/${nam
 const read = <A>(seeds: string, kind: "network" | "monitor" | "sink", schema: Schema.Codec<A, any>): ReadonlyArray<A> =>
   readdirSync(folder(seeds, `${kind}s`)).map((name) => {
     const text = readFileSync(new URL(name, folder(seeds, `${kind}s`)), "utf8")
-    const seed = Result.getOrThrow(readSeed({ kind, path: name, text }))
+    const seed = toDefinition(JSON.parse(text))
     return Result.getOrThrow(decodeConfig(schema, seed.input))
   })
 

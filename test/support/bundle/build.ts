@@ -18,6 +18,7 @@ const LEFT_OUT = [
   "minijinja-js",
   "@graphql-yoga/render-graphiql",
   "undici",
+  "jsonc-parser",
   "pg",
   "pg-cursor",
   "@mikro-orm/seeder",

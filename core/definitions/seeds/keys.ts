@@ -1,23 +1,4 @@
-import { hash } from "node:crypto"
-import { Result } from "effect"
-import type { Problem } from "../model/problem.ts"
-import type { ResourceKind } from "../storage/stored.ts"
-
-/** A file that describes one resource, as it was read. */
-export interface SeedFile {
-  readonly kind: ResourceKind
-  /** Relative to the seeds directory; used in messages. */
-  readonly path: string
-  readonly text: string
-}
-
-/** A parsed seed file, converted to a definition. */
-export interface Seed extends SeedFile {
-  readonly hash: string
-  readonly input: Readonly<Record<string, unknown>>
-  /** Keys in the wrong case. The rest of the file can still be validated. */
-  readonly problems: ReadonlyArray<Problem>
-}
+import type { Problem } from "../../model/problem.ts"
 
 type Names = { readonly [snake: string]: string | { readonly to: string; readonly below: Names } }
 
@@ -33,7 +14,7 @@ const NAMES: Names = {
   gate: { to: "gate", below: { window_ms: "windowMs" } },
 }
 
-const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
+export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === "object" && value !== null && !Array.isArray(value)
 
 const rename = (
@@ -44,7 +25,7 @@ const rename = (
 ): Record<string, unknown> => {
   const renamed: Record<string, unknown> = {}
   for (const [key, inner] of Object.entries(value)) {
-    const name = names[key]
+    const name = Object.hasOwn(names, key) ? names[key] : undefined
     const written = Object.entries(names).find(([, to]) => to === key)?.[0]
     if (name === undefined) {
       if (written !== undefined) {
@@ -57,21 +38,10 @@ const rename = (
   return renamed
 }
 
-/** Parses a seed file and converts it to a definition. Fails unless it holds a JSON object. */
-export const readSeed = (file: SeedFile): Result.Result<Seed, ReadonlyArray<Problem>> => {
-  const parsed = Result.try({
-    try: (): unknown => JSON.parse(file.text),
-    catch: (error) => [
-      { path: "", message: `invalid JSON: ${error instanceof Error ? error.message : String(error)}` },
-    ],
-  })
-  if (Result.isFailure(parsed)) return Result.fail(parsed.failure)
-  if (!isObject(parsed.success)) {
-    return Result.fail([{ path: "", message: "must be one JSON object, the definition of one resource" }])
-  }
+/** Converts a seed to a definition. `problems` are keys in the wrong case; the rest can still be validated. */
+export const toDefinition = (seed: Readonly<Record<string, unknown>>) => {
   const problems: Array<Problem> = []
-  const input = rename(parsed.success, NAMES, "", problems)
-  return Result.succeed({ ...file, hash: hash("sha256", file.text, "hex"), input: normaliseCase(input), problems })
+  return { input: normaliseCase(rename(seed, NAMES, "", problems)), problems }
 }
 
 /** Seed files may write the buffer and gate types in upper or lower case. */

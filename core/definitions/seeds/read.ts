@@ -1,0 +1,129 @@
+import { hash } from "node:crypto"
+import { Effect } from "effect"
+import { canonicalJson } from "../../model/canonical.ts"
+import { type Problem, under } from "../../model/problem.ts"
+import type { ResourceKind } from "../../storage/stored.ts"
+import { type SeedDocument, withPosition } from "./document.ts"
+import { isObject, toDefinition } from "./keys.ts"
+
+/** A file that defines resources of one kind, as it was read. */
+export interface SeedFile {
+  readonly kind: ResourceKind
+  /** Relative to the seeds directory. A path that ends in `.yaml` or `.yml` is parsed as YAML, any other as JSON. */
+  readonly path: string
+  readonly text: string
+}
+
+/** One definition in a seed file. */
+export interface Seed {
+  readonly kind: ResourceKind
+  /** The file's path, followed by an index if the file has several definitions. */
+  readonly path: string
+  /** A seed is applied again when this changes. */
+  readonly hash: string
+  readonly input: Readonly<Record<string, unknown>>
+  /** Adds the file to the definition's problems, and the line and column unless the file is one JSON object. */
+  readonly locate: (problems: ReadonlyArray<Problem>) => ReadonlyArray<Problem>
+}
+
+export interface ReadSeeds {
+  readonly seeds: ReadonlyArray<Seed>
+  readonly problems: ReadonlyArray<Problem>
+  readonly warnings: ReadonlyArray<string>
+}
+
+/** Every `.json` file must be a seed. Files of the other types may belong to tools, like `kustomization.yaml`. */
+export const isJsonSeed = ({ path }: Pick<SeedFile, "path">): boolean => path.endsWith(".json")
+
+/** Parses seed files into definitions. The definitions of a file with problems are included where possible. */
+export const readSeedFiles = Effect.fnUntraced(function* (files: ReadonlyArray<SeedFile>): Effect.fn.Return<ReadSeeds> {
+  const jsonPaths = new Set(files.filter(isJsonSeed).map(({ path }) => path))
+  const read = yield* Effect.forEach(files, (file) => {
+    // Some deployments generate their JSON from YAML in the same folder.
+    const generated = file.path.replace(/\.\w+$/, ".json")
+    return !isJsonSeed(file) && jsonPaths.has(generated)
+      ? Effect.succeed(ignored(file, `${generated} has the same name; rename or remove one of them`))
+      : readFile(file)
+  })
+  const seeds = read.flatMap(({ seeds }) => seeds)
+  return {
+    seeds,
+    problems: [...read.flatMap(({ problems }) => problems), ...duplicates(seeds)],
+    warnings: read.flatMap(({ warnings }) => warnings),
+  }
+})
+
+const ignored = ({ path }: SeedFile, reason: string): ReadSeeds => ({
+  seeds: [],
+  problems: [],
+  warnings: [`${path} is ignored: ${reason}`],
+})
+
+const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<ReadSeeds> {
+  const { parse } = yield* Effect.promise(() =>
+    /\.ya?ml$/i.test(file.path) ? import("./yaml.ts") : import("./json.ts"),
+  )
+  const text = file.text.replace(/^\uFEFF/, "")
+  const { documents, errors, warnings } = parse(text)
+  const problems: Array<Problem> = errors.map((error) => ({ path: file.path, message: withPosition(text, error) }))
+  const items = documents.flatMap(itemsOf)
+  const hasResources = isJsonSeed(file) ? items.length > 0 : items.some(({ value }) => resemblesResource(value))
+  if (problems.length === 0 && !hasResources) return ignored(file, `it defines no ${file.kind}`)
+
+  const seeds: Array<Seed> = []
+  for (const [index, item] of items.entries()) {
+    const path = items.length === 1 ? file.path : `${file.path}[${index}]`
+    const isWholeJsonFile = isJsonSeed(file) && item === documents[0]
+    const locate: Seed["locate"] = (found) =>
+      under(
+        path,
+        isWholeJsonFile
+          ? found
+          : found.map(({ path, message }) => ({
+              path,
+              message: withPosition(text, { offset: nearestOffset(item, path), message }),
+            })),
+      )
+    if (!isObject(item.value)) {
+      problems.push(
+        ...locate([{ path: "", message: `expected the definition of a ${file.kind}: an object with an id` }]),
+      )
+      continue
+    }
+    const { input, problems: wrongKeys } = toDefinition(item.value)
+    problems.push(...locate(wrongKeys))
+    // Databases hold the hash of the whole text for a single JSON object. Elsewhere, an edit affects only its own resource.
+    const content = isWholeJsonFile ? file.text : canonicalJson(input)
+    seeds.push({ kind: file.kind, path, hash: hash("sha256", content, "hex"), input, locate })
+  }
+  return { seeds, problems, warnings: warnings.map((warning) => `${file.path}: ${withPosition(text, warning)}`) }
+})
+
+const itemsOf = (document: SeedDocument): ReadonlyArray<SeedDocument> =>
+  Array.isArray(document.value)
+    ? document.value.map((value, i) => ({ value, offsetOf: (path) => document.offsetOf([i, ...path]) }))
+    : [document]
+
+const resemblesResource = (value: unknown): boolean =>
+  isObject(value) && ["id", "module", "network", "monitors", "networks", "sinks"].some((key) => key in value)
+
+/** The offset of a field, or of its closest parent if it is missing. */
+const nearestOffset = ({ offsetOf }: SeedDocument, path: string): number => {
+  const keys = path.split(".").map((key) => (/^\d+$/.test(key) ? Number(key) : key))
+  while (keys.length > 0 && offsetOf(keys) === undefined) keys.pop()
+  return offsetOf(keys) ?? 0
+}
+
+/** Refuses seeds that share a kind and an id. */
+const duplicates = (seeds: ReadonlyArray<Seed>): ReadonlyArray<Problem> => {
+  const named = seeds.filter(({ input }) => typeof input["id"] === "string")
+  return [...Map.groupBy(named, ({ kind, input }) => `${kind} "${String(input["id"])}"`)].flatMap(([name, same]) =>
+    same.flatMap((seed, i) => {
+      const other = same[i === 0 ? 1 : 0]
+      if (other === undefined) return []
+      return seed.locate([
+        { path: "id", message: `the ${name} is also described by ${other.path}; keep one of the two` },
+      ])
+    }),
+  )
+}

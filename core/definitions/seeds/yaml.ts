@@ -1,0 +1,77 @@
+import { type Document, type ErrorCode, isNode, parseAllDocuments, visit } from "yaml"
+import type { Diagnostic, ParsedFile, SeedDocument } from "./document.ts"
+
+const TAG = 'text that starts with "!" needs quotes'
+
+/** Replaces messages that quote the file or do not say what to do. */
+const MESSAGES: Partial<Record<ErrorCode, string>> = {
+  TAG_RESOLVE_FAILED: TAG,
+  DUPLICATE_KEY: "this key is repeated; remove one, or separate resources with a line of ---",
+  NON_STRING_KEY: 'text that starts with "{" or "[" needs quotes',
+  BLOCK_AS_IMPLICIT_KEY: 'check the indentation; text that contains ": " needs quotes',
+  UNEXPECTED_TOKEN: "unexpected text; check the quotes and the indentation",
+}
+
+/** Parses YAML 1.2, with merge keys, into JSON values. Empty documents are skipped. */
+export const parse = (text: string): ParsedFile => {
+  const documents: Array<SeedDocument> = []
+  const errors: Array<Diagnostic> = []
+  const options = { schema: "core", merge: true, stringKeys: true, resolveKnownTags: false, prettyErrors: false }
+  for (const document of parseAllDocuments(text.replaceAll(/\r(?!\n)/g, "\n"), options)) {
+    const syntax = [...document.errors, ...document.warnings].map(({ code, message, pos }) => ({
+      offset: pos[0],
+      message: MESSAGES[code] ?? message,
+    }))
+    // Later syntax errors mostly follow from the first.
+    const problems = syntax.length > 0 ? syntax.slice(0, 1) : unsafeNodes(document)
+    errors.push(...problems)
+    if (problems.length > 0) continue
+    keepExactText(document)
+    try {
+      // The default of 100 is too low for a list of monitors that share one selector.
+      const value: unknown = document.toJS({ maxAliasCount: 100_000 })
+      if (value !== null) documents.push({ value, offsetOf: (path) => offsetOf(document.getIn(path, true)) })
+    } catch (error) {
+      errors.push({ offset: document.range[0], message: (error as Error).message })
+    }
+  }
+  return {
+    documents,
+    errors: errors.map(({ offset, message }) => ({ offset, message: `invalid YAML: ${message}` })),
+    warnings: [],
+  }
+}
+
+const offsetOf = (node: unknown): number | undefined => (isNode(node) ? node.range?.[0] : undefined)
+
+/** Finds what the parser accepts, but would misread or cannot turn into JSON. */
+const unsafeNodes = (document: Document): ReadonlyArray<Diagnostic> => {
+  const found: Array<Diagnostic> = []
+  const anchors = new Map<string, unknown>()
+  const report = (node: unknown, message: string) => found.push({ offset: offsetOf(node) ?? 0, message })
+  visit(document, {
+    Value: (_, node) => {
+      if (node.anchor !== undefined) anchors.set(node.anchor, node)
+      // `predicate: ! args.approved` would lose its negation.
+      if (node.tag === "!") report(node, TAG)
+    },
+    Alias: (_, node, parents) => {
+      const target = anchors.get(node.source)
+      if (target === undefined)
+        report(node, 'this alias has no anchor before it; text that starts with "*" needs quotes')
+      else if (parents.some((parent) => parent === target)) report(node, "this alias is inside its own anchor")
+    },
+  })
+  return found
+}
+
+const DECIMAL = /^[-+]?(0|[1-9]\d*)?(\.\d*)?(e[-+]?\d+)?$/i
+
+/** YAML reads addresses, hashes and amounts as numbers, which would lose their digits. */
+const keepExactText = (document: Document): void =>
+  visit(document, {
+    Scalar: (_, node) => {
+      if (typeof node.value !== "number" || node.source === undefined) return
+      if (!DECIMAL.test(node.source) || Math.abs(node.value) > Number.MAX_SAFE_INTEGER) node.value = node.source
+    },
+  })

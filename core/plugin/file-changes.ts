@@ -1,0 +1,36 @@
+import { statSync } from "node:fs"
+import { Effect } from "effect"
+
+/** Text that changes when the file is written, replaced or removed. It follows symbolic links. */
+export const stampOf = (path: string): string => {
+  try {
+    const { ino, size, mtimeMs, ctimeMs } = statSync(path)
+    return `${ino} ${size} ${mtimeMs} ${ctimeMs}`
+  } catch {
+    return "unreadable"
+  }
+}
+
+const POLL = "500 millis"
+
+/** Editors write a file in several steps, and a checkout changes many files. */
+const QUIET = "200 millis"
+
+/**
+ * Returns an effect that waits until `snapshot` has settled on a new value: at first, one other than `initial`. It
+ * polls, because file events miss swapped symbolic links, network volumes and many container mounts.
+ */
+export const changesOf = <R>(
+  snapshot: Effect.Effect<string, never, R>,
+  initial: string,
+): Effect.Effect<void, never, R> => {
+  let last = initial
+  return Effect.gen(function* () {
+    while (true) {
+      const current = yield* Effect.delay(snapshot, POLL)
+      if (current === last || current !== (yield* Effect.delay(snapshot, QUIET))) continue
+      last = current
+      return
+    }
+  })
+}

@@ -1,0 +1,169 @@
+import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import * as NodeServices from "@effect/platform-node/NodeServices"
+import { assert, describe, it } from "@effect/vitest"
+import { Context, Effect, Layer, Logger, Schema } from "effect"
+import { Seeds } from "../../core/index.ts"
+import { SinkPlugin } from "../../core/plugin/sink.ts"
+import { checkSeeds, followSeeds } from "../../server/seeds.ts"
+import { temporaryFolder, waitFor, writeFiles } from "../support/process.ts"
+import { resourcesOf, startRuntime } from "../support/runtime.ts"
+
+const any = SinkPlugin.make({
+  name: "any",
+  config: Schema.Record(Schema.String, Schema.Unknown),
+  make: () => Effect.succeed({ timeoutMs: 1_000, deliver: () => Effect.void }),
+})
+
+const json = (id: string, config = {}) => JSON.stringify({ id, module: "any", config })
+const yaml = (id: string, config = "{}") => `id: ${id}\nmodule: any\nconfig: ${config}\n`
+
+/** A runtime, and a seeds directory with these files in `sinks/`. */
+const setUp = Effect.fnUntraced(function* (files: Readonly<Record<string, string>>) {
+  const directory = yield* temporaryFolder
+  const folder = join(directory, "sinks")
+  yield* writeFiles(folder, files)
+  const runtime = yield* startRuntime({ plugins: [any] })
+  const warnings: Array<string> = []
+  const logger = Logger.make(({ message, logLevel }) => void (logLevel !== "Info" && warnings.push(String(message))))
+  const services = Layer.mergeAll(NodeServices.layer, Layer.succeedContext(runtime), Logger.layer([logger]))
+  return {
+    runtime,
+    folder,
+    warnings,
+    follow: Effect.provide(followSeeds(directory), services),
+    refusal: Effect.map(Effect.flip(Effect.provide(checkSeeds(directory), services)), ({ message }) => message),
+    configs: Effect.map(resourcesOf(runtime).sinks, (sinks) =>
+      Object.fromEntries(sinks.map(({ id, config }) => [id, config])),
+    ),
+  }
+})
+
+describe("seed files", () => {
+  it.live("may have comments, trailing commas, lists, YAML documents, UTF-16 and upper-case extensions", () =>
+    Effect.gen(function* () {
+      const { follow, configs, warnings, folder } = yield* setUp({
+        "a.json": `\uFEFF// note\n{ "id": "a", /* note */ "module": "any", "config": { "url": "a//b", }, }`,
+        "b.JSON": `[${json("b")}, ${json("c")},]`,
+        "d.yaml": `---\n${yaml("d")}---\n- &e ${json("e")}\n- <<: *e\n  id: f\n---\n`,
+      })
+      writeFileSync(join(folder, "g.YML"), `\uFEFF${yaml("g")}`, "utf16le")
+      yield* follow
+      assert.deepStrictEqual(yield* configs, { a: { url: "a//b" }, b: {}, c: {}, d: {}, e: {}, f: {}, g: {} })
+      assert.deepStrictEqual(warnings, [])
+    }),
+  )
+
+  it.live("keep the exact text of unquoted addresses and huge integers in YAML", () =>
+    Effect.gen(function* () {
+      const texts = [
+        "0x5FbDB2315678afecb367f032d93F642f64180aa3",
+        `0x${"0".repeat(40)}`,
+        `${2n ** 256n - 1n}`,
+        "9007199254740993",
+        "007",
+        "no",
+        "2026-01-01",
+      ]
+      const { follow, configs } = yield* setUp({
+        "a.yaml": yaml("a", `{ 0x0A: [${texts.join(", ")}, 12, -1.5, true] }`),
+      })
+      yield* follow
+      assert.deepStrictEqual(yield* configs, { a: { "0x0A": [...texts, 12, -1.5, true] } })
+    }),
+  )
+
+  it.live("are refused with the file, line and column of each problem", () =>
+    Effect.gen(function* () {
+      const { refusal } = yield* setUp({
+        "comma.json": `{\n "id": "s3cret"\n "module": "any" }`,
+        "field.yaml": `${yaml("a")}---\n${yaml("b")}retry:\n  max_attempts: 0`,
+        "twice.yaml": `${yaml("c")}id: d`,
+        "negated.yaml": yaml("e", "\n  when: ! args.ok"),
+        "tag.yaml": yaml("f", "\n  key: !s3cret"),
+        "template.yaml": yaml("g", "\n  body: {{ event }}"),
+        "loop.yaml": yaml("h", "&a { a: *a }"),
+        "same.json": `[${json("i")},\n${json("i")}, 5]`,
+      })
+      const message = yield* refusal
+      for (const expected of [
+        /comma\.json: invalid JSON: comma expected \(line 3, column 2\)/,
+        /field\.yaml\[1\]\.retry\.max_attempts: .* \(line 9, column 17\)/,
+        /twice\.yaml: .*repeated.* \(line 4, column 1\)/,
+        /negated\.yaml: .*needs quotes \(line 4/,
+        /tag\.yaml: .*needs quotes \(line 4/,
+        /template\.yaml: .*needs quotes \(line 4/,
+        /loop\.yaml: .*its own anchor \(line 3/,
+        /same\.json\[1\]\.id: .*also described by sinks\/same\.json\[0\].* \(line 2/,
+        /same\.json\[2\]: expected the definition of a sink/,
+      ])
+        assert.match(message, expected)
+      assert.notInclude(message, "s3cret")
+    }),
+  )
+
+  it.live("that are ignored are named in the log, and macOS files are skipped", () =>
+    Effect.gen(function* () {
+      const { follow, configs, warnings } = yield* setUp({
+        "a.json": json("a"),
+        "a.yaml": yaml("a"),
+        "._a.json": "\0\u0005",
+        ".DS_Store": "\0",
+        "b.json.bak": json("b"),
+        "old/c.json": json("c"),
+        "kustomization.yaml": "kind: Kustomization",
+      })
+      yield* follow
+      assert.hasAllKeys(yield* configs, ["a"])
+      assert.sameMembers(
+        warnings.map((line) => line.split(" is ignored: ")[0]),
+        ["sinks/a.yaml", "sinks/b.json.bak", "sinks/old", "sinks/kustomization.yaml"],
+      )
+    }),
+  )
+
+  it.live("of type .json start with repeated keys, hidden names and invalid YAML next to them", () =>
+    Effect.gen(function* () {
+      const { follow, configs, warnings, refusal } = yield* setUp({
+        ".a.json": `{ "id": "x", "id": "a", "module": "any", "config": {} }`,
+        "draft.yaml": "id: [",
+      })
+      yield* follow
+      assert.hasAllKeys(yield* configs, ["a"])
+      assert.match(warnings.join("\n"), /"id" is repeated[^]*only the \.json[^]*draft\.yaml: invalid YAML/)
+      assert.include(yield* refusal, "draft.yaml")
+    }),
+  )
+
+  it.live("override only the resource of a list that was edited", () =>
+    Effect.gen(function* () {
+      const { runtime, configs } = yield* setUp({})
+      const apply = (n: number) =>
+        Context.get(runtime, Seeds).apply([
+          { kind: "sink", path: "all.json", text: `[${json("a", { n })}, ${json("b")}]` },
+        ])
+      yield* apply(1)
+      yield* resourcesOf(runtime).putSink({ id: "b", module: "any", config: { by: "api" } })
+      yield* apply(2)
+      assert.deepStrictEqual(yield* configs, { a: { n: 2 }, b: { by: "api" } })
+    }),
+  )
+
+  it.live("follow the updates of a Kubernetes ConfigMap without warnings", () =>
+    Effect.gen(function* () {
+      const { follow, configs, warnings, folder } = yield* setUp({ "..1/a.yaml": yaml("a", "{ n: 1 }") })
+      symlinkSync("..1", join(folder, "..data"))
+      symlinkSync("..data/a.yaml", join(folder, "a.yaml"))
+      yield* follow
+      for (const n of [2, 3]) {
+        mkdirSync(join(folder, `..${n}`))
+        writeFileSync(join(folder, `..${n}/a.yaml`), yaml("a", `{ n: ${n} }`))
+        symlinkSync(`..${n}`, join(folder, "..data_tmp"))
+        renameSync(join(folder, "..data_tmp"), join(folder, "..data"))
+        yield* waitFor("the update is applied", configs, ({ a }) => a?.["n"] === n)
+        rmSync(join(folder, `..${n - 1}`), { recursive: true })
+      }
+      assert.deepStrictEqual(warnings, [])
+    }),
+  )
+})
