@@ -57,7 +57,7 @@ export class NotReplayable extends Schema.TaggedError<NotReplayable>()("NotRepla
 /** Items that the subscriber has not seen yet were trimmed. `oldest` is the oldest usable position. */
 export class StalePosition extends Schema.TaggedError<StalePosition>()("StalePosition", { oldest: Schema.String }) {
   override get message() {
-    return "items after this position are no longer kept; continue from extensions.oldest, or from null (now)"
+    return "items after this position are no longer kept, or the database was restored; continue from extensions.oldest, or from null (now)"
   }
 }
 

@@ -98,17 +98,19 @@ export interface ItemFilter {
 }
 
 /**
- * Returns an error if an item that passes the filter was trimmed after one of the positions. The error's token keeps
- * the valid positions, and restarts the other networks at their oldest item.
+ * Returns an error if a position is from before a restore, or an item that passes the filter was trimmed after it. The
+ * error's token keeps the valid positions, and restarts the other networks at their oldest item.
  */
 export const staleness = (
   positions: Positions,
   filter: ItemFilter,
   states: ReadonlyArray<FeedState>,
 ): StalePosition | null => {
-  const stale = states.filter(({ network, trims }) => {
+  const stale = states.filter(({ network, firstPosition = 0, trims }) => {
     const position = positions.get(network)
-    return position !== undefined && trims.some((trim) => trim.position > position && wouldShow(filter, network, trim))
+    if (position === undefined) return false
+    if (position > 0 && position < firstPosition) return true
+    return trims.some((trim) => trim.position > position && wouldShow(filter, network, trim))
   })
   if (stale.length === 0) return null
   const kept = new Map(positions)

@@ -42,6 +42,8 @@ export type StoredFeedItem = MatchItem | RetractedItem
 export interface FeedState {
   readonly network: string
   readonly position: number
+  /** Set after a restore: lower positions belong to earlier generations. */
+  readonly firstPosition?: number
   readonly trims: ReadonlyArray<{
     readonly monitor: string
     readonly kind: "match" | "retracted"

@@ -1,6 +1,7 @@
 import { Result } from "effect"
 import { type Cursor, isAfter } from "../model/cursor.ts"
 import { Held } from "./error.ts"
+import { firstNumber, generationOfEpoch } from "./generation.ts"
 import type { History, Lease, Owner, NetworkProgress, RolledBack } from "./storage.ts"
 
 /** A network's row in `pipelines`, with the rules for claims, progress and rollbacks that both databases share. */
@@ -102,7 +103,13 @@ export class NetworkRow {
 
   /** The life of a match that has no row. In a journal gap, it is higher than any life that may have been pruned. */
   firstLife({ primary }: Cursor): number {
-    return this.prunedPrimary !== null && primary <= this.prunedPrimary ? 1 + this.invalidations : 1
+    const isInGap = this.prunedPrimary !== null && primary <= this.prunedPrimary
+    return this.lifeAfter(0) + (isInGap ? this.invalidations : 0)
+  }
+
+  /** The life that follows a retracted one. After a restore, it is higher than any life that may have been lost. */
+  lifeAfter(life: number): number {
+    return Math.max(life, generationOfEpoch(this.epoch)) + 1
   }
 
   /**
@@ -110,12 +117,14 @@ export class NetworkRow {
    * is created again.
    * @param exists whether the network is defined; only used for a deleted one
    */
-  claim(lease: Lease, now: number, exists: boolean): Result.Result<Owner, Held> {
+  claim(lease: Lease, now: number, exists: boolean, generation: number): Result.Result<Owner, Held> {
     if (this.deleted && !exists) return Result.fail(new Held({ network: this.id, holder: "nobody" }))
     const holder = this.leaseOwner
     const free = holder === null || holder === lease.holder || this.leaseUntil <= now || lease.isGone(holder)
     if (!free) return Result.fail(new Held({ network: this.id, holder }))
-    this.epoch++
+    // A network that is missing from a restored backup may have existed after it.
+    this.epoch = Math.max(this.epoch, firstNumber(generation)) + 1
+    this.feedPosition = Math.max(this.feedPosition, firstNumber(generation))
     this.deleted = false
     this.leaseOwner = lease.holder
     this.leaseUntil = now + lease.ms

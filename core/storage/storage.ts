@@ -28,6 +28,8 @@ export interface StorageOperations
     FeedOperations,
     ResourceOperations {
   readonly database: "sqlite" | "postgres"
+  /** 0, or the generation that the last restore started. No restore can happen while the storage is open. */
+  readonly generation: number
   /**
    * Opens a MikroORM for a program's entities on this database, until the scope closes. On SQLite it shares the single
    * connection, so code inside its transactions must not wait for anything else that uses the database.

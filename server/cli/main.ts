@@ -8,6 +8,7 @@ import { check } from "./check.ts"
 import { deadLetters } from "./dead-letters.ts"
 import { devnet } from "./devnet.ts"
 import { loggingLayer } from "./logging.ts"
+import { backup, restore, vacuum } from "./maintenance.ts"
 import { packageRoot } from "./package-root.ts"
 import { recheck } from "./recheck.ts"
 import { rewind } from "./rewind.ts"
@@ -19,7 +20,7 @@ const { version } = JSON.parse(readFileSync(join(packageRoot, "package.json"), "
 
 Command.make("blockwatcher").pipe(
   Command.withDescription("Watches chains and delivers what matches, at least once."),
-  Command.withSubcommands([serve, devnet, check, deadLetters, actions, recheck, rewind]),
+  Command.withSubcommands([serve, devnet, check, deadLetters, actions, recheck, rewind, backup, restore, vacuum]),
   Command.run({ version }),
   Effect.provide(
     Layer.mergeAll(

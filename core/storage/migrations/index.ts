@@ -14,3 +14,11 @@ export const migrations = [
   { name: "0005-letter-kinds", class: LetterKinds },
   { name: "0006-events", class: Events },
 ]
+
+/** The last of a database's migrations that this version does not know. */
+export const unknownMigration = (executed: ReadonlyArray<string>): string | undefined =>
+  executed.findLast((name) => !migrations.some((known) => known.name === name))
+
+/** Whether a database has the tables of an older version. */
+export const needsUpgrade = (executed: ReadonlyArray<string>): boolean =>
+  executed.length > 0 && executed.length < migrations.length

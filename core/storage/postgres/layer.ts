@@ -1,5 +1,6 @@
 import { type EntityManager, LockMode } from "@mikro-orm/postgresql"
 import { Clock, Effect, Layer, PubSub, Redacted, type Scope, Stream } from "effect"
+import { GENERATION, inGeneration } from "../generation.ts"
 import { Storage } from "../storage.ts"
 import type { ResourceChanges } from "../stored.ts"
 import { connection as makeConnection } from "./connection.ts"
@@ -22,7 +23,7 @@ import { claim, renew } from "./queries/leases.ts"
 import { changeStart, mint, mintLate } from "./queries/mint.ts"
 import { makeNumbers } from "./queries/numbers.ts"
 import type { OpenError } from "../open-error.ts"
-import { open } from "./open.ts"
+import { open, unusable } from "./open.ts"
 import { openOrm } from "./orm.ts"
 import { makePrune } from "./queries/prune.ts"
 import { makeResources, RESOURCES, versionIn } from "../resources.ts"
@@ -85,12 +86,19 @@ const make = Effect.fnUntraced(function* (
     PubSub.publishUnsafe(newEvents, undefined)
   })
   const { read } = connection
+  const generation = yield* read("open", (session) => session.all<readonly [number]>(sql.counter, [GENERATION])).pipe(
+    Effect.mapBoth({
+      onSuccess: ([row]) => row?.[0] ?? 0,
+      onFailure: ({ cause }) => unusable(Redacted.value(url), cause),
+    }),
+  )
   const resources = makeResources(connection, { lockVersion, release, removeNetwork })
   const prune = makePrune()
   const { retract, remember } = makeRetract()
 
   return Storage.of({
     database: "postgres",
+    generation,
     orm: (options) => openOrm(opened, options),
     resources: resources.read,
     resourcesVersion: read("resourcesVersion", (session) =>
@@ -99,7 +107,7 @@ const make = Effect.fnUntraced(function* (
     seeds: resources.seeds,
     change: (changes) => at((now) => resources.change(changes, now)),
 
-    claim: (network, lease) => write("claim", network, (group) => claim(group, lease)),
+    claim: (network, lease) => write("claim", network, (group) => claim(group, lease, generation)),
     renew: (owner, ms) => writeAs("renew", owner, (group) => renew(group, ms)),
     release: (owner) => writeAs("release", owner, ({ network }) => Effect.sync(() => network.release())),
     begin: (owner, start) =>
@@ -147,7 +155,10 @@ const make = Effect.fnUntraced(function* (
 
     feedPage: (page) => read("feedPage", (session) => readFeedPage(session, page)),
     feedGrowth: growth.positions,
-    feedStates: (network) => read("feedStates", (session) => readFeedStates(session, network)),
+    feedStates: (network) =>
+      read("feedStates", (session) => readFeedStates(session, network)).pipe(
+        Effect.map((states) => inGeneration(generation, states)),
+      ),
 
     deadLetters: (filter, page) => read("deadLetters", (session) => readDeadLetters(session, filter, page)),
     deadLetterCount: (filter) => read("deadLetterCount", (session) => countDeadLetters(session, filter)),

@@ -1,8 +1,10 @@
 import { Migrator } from "@mikro-orm/migrations"
 import { MikroORM } from "@mikro-orm/postgresql"
 import { Effect, Redacted, type Scope } from "effect"
+import { keepBeforeUpgrade } from "../backup/postgres-client.ts"
 import { entities } from "../entities/index.ts"
-import { migrations } from "../migrations/index.ts"
+import { assignDatabaseId } from "../generation.ts"
+import { migrations, needsUpgrade, unknownMigration } from "../migrations/index.ts"
 import { DatabaseTooNew, DatabaseUnusable, type OpenError } from "../open-error.ts"
 import { databaseName, shownAddress } from "./address.ts"
 import { closeOrm } from "./close-orm.ts"
@@ -19,7 +21,7 @@ export interface Opened {
 type OnConnect = (client: NativeClient) => void
 
 /** An arbitrary advisory lock key that other programs are unlikely to use. */
-const MIGRATING = 7_042_651_931
+export const MIGRATING = 7_042_651_931
 
 const advise = (code: string): string => {
   if (code.startsWith("28"))
@@ -34,12 +36,12 @@ const advise = (code: string): string => {
   return "Check that the server runs at this address and can be reached from here."
 }
 
-const unusable = (url: string, cause: unknown): DatabaseUnusable => {
+export const unusable = (url: string, cause: unknown): DatabaseUnusable => {
   const { code, reason } = queryFailed(cause)
   return new DatabaseUnusable({ database: shownAddress(url), reason, advice: advise(code) })
 }
 
-const connect = (
+export const connect = (
   url: Redacted.Redacted,
   use: ClientUse,
   onConnect?: OnConnect,
@@ -71,13 +73,15 @@ const migrate = async ({ orm, pool, url }: Opened): Promise<void> => {
   const turn = await pool.connect()
   try {
     await turn.query({ text: "SELECT pg_advisory_lock($1)", values: [MIGRATING] })
-    const known = new Set(migrations.map(({ name }) => name))
-    const found = (await orm.migrator.getExecuted()).map(({ name }) => name).findLast((name) => !known.has(name))
+    const executed = (await orm.migrator.getExecuted()).map(({ name }) => name)
+    const found = unknownMigration(executed)
     if (found !== undefined) {
       const database = shownAddress(Redacted.value(url))
       throw new DatabaseTooNew({ database, found, known: migrations.at(-1)!.name })
     }
+    if (needsUpgrade(executed)) await keepBeforeUpgrade(turn)
     await orm.migrator.up()
+    await turn.query({ text: assignDatabaseId() })
   } finally {
     // Closing the connection releases the lock.
     turn.release(true)

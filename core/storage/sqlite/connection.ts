@@ -3,7 +3,7 @@ import { Effect, Semaphore } from "effect"
 import type { StorageError } from "../error.ts"
 import { classify, type Locked, whileLocked } from "./error.ts"
 import type { Native } from "./native.ts"
-import type { Opened } from "./open.ts"
+import type { Opened } from "./connect.ts"
 
 /**
  * The single connection. MikroORM transactions are asynchronous, so every user must hold the `turn` lock. Otherwise a

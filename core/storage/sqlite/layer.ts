@@ -1,4 +1,5 @@
 import { Clock, Effect, Layer, PubSub, type Scope, Stream } from "effect"
+import { GENERATION, inGeneration } from "../generation.ts"
 import { Storage } from "../storage.ts"
 import { connection as makeConnection } from "./connection.ts"
 import { makeDeadLetterReads, makeDeadLetterWrites } from "./queries/dead-letters.ts"
@@ -8,6 +9,7 @@ import type { OpenError } from "../open-error.ts"
 import { open } from "./open.ts"
 import { openOrm } from "./orm.ts"
 import { rows } from "./native.ts"
+import { makeReclaim } from "./reclaim.ts"
 import { makePrune } from "./queries/prune.ts"
 import { releaseRows, removeNetwork } from "./queries/remove.ts"
 import { makeResources, RESOURCES, versionIn } from "../resources.ts"
@@ -37,10 +39,12 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
       removeNetwork,
     },
   )
-  const version = rows<readonly [number]>(native, sql.counter)
+  const counter = rows<readonly [number]>(native, sql.counter)
+  const generation = counter.get(GENERATION)?.[0] ?? 0
   const { mint, mintLate, changeStart } = makeMint(native)
   const settle = makeSettle(native)
   const prune = makePrune(native)
+  const reclaim = makeReclaim(native)
   const invalidation = makeInvalidationRead(native)
   const { invalidate, retract, remember } = makeRetract(native)
   const finishRollback = makeFinishRollback(native)
@@ -54,16 +58,17 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
 
   return Storage.of({
     database: "sqlite",
+    generation,
     orm: (options) => openOrm(connection, path, options),
     resources: resources.read,
-    resourcesVersion: run("resourcesVersion", () => version.get(RESOURCES)![0]),
+    resourcesVersion: run("resourcesVersion", () => counter.get(RESOURCES)![0]),
     seeds: resources.seeds,
     change: (changes) => at((now) => resources.change(changes, now)),
 
     claim: (network, lease) =>
-      at((now) => write("claim", (group) => group.networkOrNew(network).claim(lease, now, exists(network)))).pipe(
-        Effect.flatMap(Effect.fromResult),
-      ),
+      at((now) =>
+        write("claim", (group) => group.networkOrNew(network).claim(lease, now, exists(network), generation)),
+      ).pipe(Effect.flatMap(Effect.fromResult)),
     renew: (owner, ms) => at((now) => writeAs("renew", owner, (_, network) => network.renew(ms, now))),
     release: (owner) => writeAs("release", owner, (_, network) => network.release()),
     begin: (owner, start) => at((now) => writeAs("begin", owner, (_, network) => network.begin(start, now))),
@@ -78,7 +83,10 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     checkpoint: (owner, cursor) =>
       at((now) => writeAs("checkpoint", owner, (_, network) => network.advanceCheckpoint(cursor, now))),
     pause: (owner, paused) => writeAs("pause", owner, (_, network) => network.pause(paused)),
-    prune: (owner, input) => at((now) => writeAs("prune", owner, (_, network) => prune(network, input, now))),
+    prune: (owner, input) =>
+      at((now) => writeAs("prune", owner, (_, network) => prune(network, input, now))).pipe(
+        Effect.flatMap((more) => (more ? Effect.succeed(true) : run("prune", reclaim))),
+      ),
 
     invalidate: (owner, what) => writeAs("invalidate", owner, (_, network) => invalidate(network, what)),
     invalidation: (network) => run("invalidation", () => invalidation(network)),
@@ -109,7 +117,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     feedPage: (page) => run("feedPage", () => feed.page(page)),
     // SQLite has no notifications, so readers poll.
     feedGrowth: Stream.never,
-    feedStates: (network) => run("feedStates", () => feed.states(network)),
+    feedStates: (network) => run("feedStates", () => inGeneration(generation, feed.states(network))),
 
     deadLetters: (filter, page) => run("deadLetters", () => deadLetters.list(filter, page)),
     deadLetterCount: (filter) => run("deadLetterCount", () => deadLetters.count(filter)),

@@ -1,18 +1,15 @@
-import { MikroORM } from "@mikro-orm/sqlite"
-import { Migrator } from "@mikro-orm/migrations"
 import { Effect, type Scope } from "effect"
 import { mkdir } from "node:fs/promises"
 import { dirname } from "node:path"
-import { entities } from "../entities/index.ts"
-import { migrations } from "../migrations/index.ts"
+import { assignDatabaseId } from "../generation.ts"
+import { migrations, needsUpgrade, unknownMigration } from "../migrations/index.ts"
 import { DatabaseTooNew, DatabaseUnusable, type OpenError } from "../open-error.ts"
+import { connectFile, type Opened } from "./connect.ts"
 import { classify, codeOf, Locked, reasonOf, whileLocked } from "./error.ts"
-import type { Native } from "./native.ts"
+import { type Native, rows } from "./native.ts"
 
-export interface Opened {
-  readonly orm: MikroORM
-  readonly native: Native
-}
+/** A long read, such as a backup, makes the write-ahead log grow. It shrinks to this size afterwards. */
+const WAL_BYTES = 8 * 2 ** 20
 
 const advise = (code: string): string => {
   if (code.startsWith("SQLITE_NOTADB") || code.startsWith("SQLITE_CORRUPT")) {
@@ -44,52 +41,58 @@ const makeFolder = (path: string): Effect.Effect<void, DatabaseUnusable> =>
 const connect = (path: string): Effect.Effect<Opened, DatabaseUnusable, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.tryPromise({
-      try: async () => {
-        const orm = await MikroORM.init({
-          entities,
-          dbName: path,
-          // Wait for locks in Effect. The driver's own wait would block the event loop.
-          driverOptions: { timeout: 0 },
-          extensions: [Migrator],
-          // `migrate` wraps all migrations in one transaction that takes the lock first, which serialises processes.
-          migrations: {
-            migrationsList: migrations,
-            snapshot: false,
-            silent: true,
-            transactional: false,
-            allOrNothing: false,
-          },
-          logger: () => {},
-        })
-        return { orm, native: (await orm.em.getConnection().getNativeClient()) as Native }
-      },
+      // Wait for locks in Effect. The driver's own wait would block the event loop.
+      try: () => connectFile(path, { timeout: 0 }),
       catch: (cause) => unusable(path, cause),
     }),
     ({ orm }) => Effect.promise(() => orm.close(true)),
   )
 
 const configure = (native: Native): void => {
+  // An existing file needs `blockwatcher vacuum` for this.
+  if (rows(native, "PRAGMA page_count").get()![0] === 0) {
+    // The setting writes the file's header, which the first commit syncs anyway.
+    native.exec("PRAGMA synchronous = OFF; PRAGMA auto_vacuum = INCREMENTAL; PRAGMA synchronous = FULL")
+  }
   native.pragma("journal_mode = WAL")
+  native.pragma(`journal_size_limit = ${WAL_BYTES}`)
   native.pragma("synchronous = FULL")
   native.pragma("temp_store = MEMORY")
   native.pragma("cache_size = -65536")
 }
 
-const migrate = async (orm: MikroORM, native: Native, path: string): Promise<void> => {
-  native.exec("BEGIN IMMEDIATE")
-  try {
-    const known = new Set(migrations.map(({ name }) => name))
-    const newer = (await orm.migrator.getExecuted()).map(({ name }) => name).filter((name) => !known.has(name))
-    const found = newer.at(-1)
-    if (found !== undefined) {
-      throw new DatabaseTooNew({ database: path, found, known: migrations.at(-1)!.name })
-    }
-    await orm.migrator.up()
-    native.exec("COMMIT")
-  } catch (cause) {
-    if (native.inTransaction) native.exec("ROLLBACK")
-    throw cause
-  }
+const backUp = (path: string): Effect.Effect<void, DatabaseUnusable> =>
+  Effect.logInfo(`backing up ${path} before its tables are upgraded`).pipe(
+    Effect.andThen(Effect.promise(() => import("../backup/sqlite-file.ts"))),
+    Effect.flatMap(({ keepBeforeUpgrade }) => keepBeforeUpgrade(path)),
+    Effect.mapError(
+      ({ reason }) => new DatabaseUnusable({ database: path, reason, advice: "It is not upgraded without a backup." }),
+    ),
+  )
+
+const migrate = ({ orm, native }: Opened, path: string) => {
+  const step = <A>(work: () => Promise<A>) =>
+    Effect.tryPromise({
+      try: work,
+      catch: (cause) => {
+        const error = classify("open", cause)
+        return error instanceof Locked ? error : unusable(path, cause)
+      },
+    })
+  return Effect.gen(function* () {
+    const executed = yield* step(async () => {
+      configure(native)
+      native.exec("BEGIN IMMEDIATE")
+      return (await orm.migrator.getExecuted()).map(({ name }) => name)
+    })
+    const found = unknownMigration(executed)
+    if (found !== undefined) return yield* new DatabaseTooNew({ database: path, found, known: migrations.at(-1)!.name })
+    if (needsUpgrade(executed)) yield* backUp(path)
+    yield* step(async () => {
+      await orm.migrator.up()
+      native.exec(`${assignDatabaseId()}; COMMIT`)
+    })
+  }).pipe(Effect.onError(() => Effect.sync(() => void (native.inTransaction && native.exec("ROLLBACK")))))
 }
 
 /** Opens the database, creates what is missing (folder, file, tables) and brings it up to date. */
@@ -98,17 +101,7 @@ export const open = Effect.fn("Storage.open")(function* (
 ): Effect.fn.Return<Opened, OpenError, Scope.Scope> {
   yield* makeFolder(path)
   const opened = yield* connect(path)
-  yield* Effect.tryPromise({
-    try: async () => {
-      configure(opened.native)
-      await migrate(opened.orm, opened.native, path)
-    },
-    catch: (cause) => {
-      if (cause instanceof DatabaseTooNew) return cause
-      const error = classify("open", cause)
-      return error instanceof Locked ? error : unusable(path, cause)
-    },
-  }).pipe(
+  yield* migrate(opened, path).pipe(
     whileLocked("open"),
     Effect.catchTag("StorageError", (error) =>
       Effect.fail(new DatabaseUnusable({ database: path, reason: error.reason, advice: advise("SQLITE_BUSY") })),

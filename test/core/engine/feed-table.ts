@@ -69,6 +69,7 @@ export class FeedTable implements Written {
 
   readonly layer: Layer.Layer<Storage> = Layer.mock(Storage, {
     database: "sqlite",
+    generation: 0,
     feedPage: ({ network, monitor, kinds, after, upTo, limit, standing }) =>
       this.#read(() => {
         this.pages++

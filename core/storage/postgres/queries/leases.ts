@@ -13,10 +13,11 @@ const clockOf = ({ session }: Group): Effect.Effect<number, QueryFailed> =>
 export const claim = Effect.fnUntraced(function* (
   group: Group,
   lease: Lease,
+  generation: number,
 ): Effect.fn.Return<Exit.Exit<Owner, Held>, QueryFailed> {
   const { session, network } = group
   const exists = (yield* session.all(sql.exists, [network.id])).length > 0
-  const claimed = network.claim(lease, yield* clockOf(group), exists)
+  const claimed = network.claim(lease, yield* clockOf(group), exists, generation)
   if (Result.isFailure(claimed)) return Exit.fail(claimed.failure)
   yield* group.forgetNumbers
   return Exit.succeed(claimed.success)

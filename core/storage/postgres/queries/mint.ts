@@ -42,7 +42,7 @@ const lives = Effect.fnUntraced(function* (
     matches.flatMap((match, i): ReadonlyArray<readonly [NewMatch, number]> => {
       const last = known.get(i)
       if (last === undefined) return [[match, network.firstLife(match.cursor)]]
-      return last.ended === 1 ? [[match, last.life + 1]] : []
+      return last.ended === 1 ? [[match, network.lifeAfter(last.life)]] : []
     }),
   )
 })

@@ -95,6 +95,7 @@ describe("a source", () => {
     Effect.gen(function* () {
       const minting = Layer.mock(Storage, {
         database: "sqlite",
+        generation: 0,
         mint: () => Effect.succeed({ rows: [], feedPosition: 0, shown: 0 }),
       })
       const services = (yield* Layer.build(minting)).pipe(

@@ -1,0 +1,30 @@
+import type { Effect, Scope } from "effect"
+import type { OpenError } from "../open-error.ts"
+import type { MaintenanceFailed } from "./error.ts"
+
+export type MaintenanceError = MaintenanceFailed | OpenError
+
+/** The operations of the maintenance commands on one database. */
+export interface Database {
+  /** Its address, without secrets. */
+  readonly name: string
+  /** Writes a backup, also while a server runs. Returns the tables of other programs that it leaves out. */
+  readonly backUp: (
+    file: string,
+    options: { readonly beforeUpgrade: boolean },
+  ) => Effect.Effect<ReadonlyArray<string>, MaintenanceError>
+  /** Rewrites the tables without free space. Returns their sizes in bytes. */
+  readonly vacuum: Effect.Effect<{ readonly before: number; readonly after: number }, MaintenanceError>
+  /** The path next to which a restore of this backup writes its files. */
+  readonly workPlace: (file: string) => Effect.Effect<string, MaintenanceError>
+  /** Keeps servers out until the scope closes, and fails if one is running. What it holds is preserved as `keepAs`. */
+  readonly lockForRestore: (keepAs: string) => Effect.Effect<Target, MaintenanceError, Scope.Scope>
+}
+
+/** A database that is about to be replaced. */
+export interface Target {
+  /** If it is `readable`, its backup has been written. If it is `unreadable`, `replace` renames it. */
+  readonly state: "empty" | "readable" | "unreadable"
+  /** Replaces its rows with those of a work file, atomically. Returns the work file's tables that it leaves out. */
+  readonly replace: (work: string) => Effect.Effect<ReadonlyArray<string>, MaintenanceError>
+}

@@ -1,0 +1,93 @@
+/*
+ * A backup is an SQLite database, whichever database it was made from, followed by a line with its SHA-256. SQLite
+ * ignores bytes after the last page, so any SQLite tool can read it.
+ */
+import { Effect } from "effect"
+import { createHash } from "node:crypto"
+import { createReadStream, existsSync } from "node:fs"
+import { appendFile, chmod, mkdtemp, open, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises"
+import { dirname, join } from "node:path"
+import { isGone, makeHolder } from "../holder.ts"
+import { attempt, MaintenanceFailed } from "./error.ts"
+
+const MARK = "\nblockwatcher backup sha256 "
+const TRAILER_BYTES = MARK.length + 64
+const SMALLEST_PAGE = 512
+const WORK_FOLDER = ".blockwatcher-partial-"
+
+const trailerFor = async (path: string, bytes: number): Promise<string> => {
+  const hash = createHash("sha256")
+  for await (const chunk of createReadStream(path, { end: bytes - 1 })) hash.update(chunk as Buffer)
+  return MARK + hash.digest("hex")
+}
+
+const readTrailer = async (path: string, size: number): Promise<string> =>
+  size <= TRAILER_BYTES ? "" : (await createReadStream(path, { start: size - TRAILER_BYTES }).toArray()).join("")
+
+const flush = async (path: string): Promise<void> => {
+  const handle = await open(path)
+  await handle.sync().finally(() => handle.close())
+}
+
+/** Removes the work folders of commands that were killed. */
+const removeAbandoned = async (parent: string): Promise<void> => {
+  for (const name of await readdir(parent)) {
+    if (!name.startsWith(WORK_FOLDER)) continue
+    // A folder that is unreadable belongs to another user, or is just being created.
+    const holder = await readFile(join(parent, name, "holder"), "utf8").catch(() => "")
+    if (isGone(holder)) await rm(join(parent, name), { recursive: true, force: true })
+  }
+}
+
+/** A path for a temporary database next to `path`, in a private folder that is removed with the scope. */
+export const workFile = Effect.fnUntraced(function* (path: string) {
+  const parent = dirname(path)
+  const what = `write to the folder ${parent}`
+  yield* attempt(what, () => removeAbandoned(parent))
+  const folder = yield* Effect.acquireRelease(
+    attempt(what, () => mkdtemp(join(parent, WORK_FOLDER))),
+    (made) => Effect.promise(() => rm(made, { recursive: true, force: true })),
+  )
+  yield* attempt(what, () => writeFile(join(folder, "holder"), makeHolder()))
+  return join(folder, "copy.db")
+})
+
+/** Moves a finished work file into place, atomically and durably. Only its owner can read it. */
+export const publish = async (work: string, path: string): Promise<void> => {
+  await chmod(work, 0o600)
+  await flush(work)
+  await rename(work, path)
+  await flush(dirname(path))
+}
+
+const isReplaceable = async (path: string): Promise<boolean> => {
+  if (!existsSync(path)) return true
+  const found = await stat(path)
+  return found.isFile() && (found.size === 0 || (await readTrailer(path, found.size)).startsWith(MARK))
+}
+
+/** Writes a backup of the database that `copyTo` creates. It replaces an earlier backup, but no other file. */
+export const writeBackup = Effect.fnUntraced(function* <A, E>(
+  path: string,
+  copyTo: (work: string) => Effect.Effect<A, E>,
+) {
+  if (!(yield* attempt(`read ${path}`, () => isReplaceable(path)))) {
+    return yield* new MaintenanceFailed({ reason: `${path} exists and is not a backup. Name another file` })
+  }
+  const work = yield* workFile(path)
+  const result = yield* copyTo(work)
+  yield* attempt(`write ${path}`, async () => {
+    await appendFile(work, await trailerFor(work, (await stat(work)).size))
+    await publish(work, path)
+  })
+  return result
+}, Effect.scoped)
+
+/** Whether the checksum is right. A plain SQLite file, which consists of whole pages, has none and passes. */
+export const checksumHolds = (path: string): Effect.Effect<boolean, MaintenanceFailed> =>
+  attempt(`read ${path}`, async () => {
+    const { size } = await stat(path)
+    const trailer = await readTrailer(path, size)
+    if (!trailer.startsWith(MARK)) return size % SMALLEST_PAGE === 0
+    return trailer === (await trailerFor(path, size - TRAILER_BYTES))
+  })

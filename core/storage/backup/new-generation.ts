@@ -1,0 +1,61 @@
+import { type Cursor, minCursor, startOf } from "../../model/cursor.ts"
+import { firstNumber, GENERATION, RESET_RECORD, RESTORED_RECORD } from "../generation.ts"
+import { type Native, rows } from "../sqlite/native.ts"
+import { column, raiseLastKey } from "./sqlite-file.ts"
+import { COUNTERS, GENERATED_KEYS } from "./tables.ts"
+
+/** Renumbers a network's feed so that its oldest item comes right after `first`. */
+const moveFeed = (native: Native, network: string, first: number): void => {
+  const [oldest] = column<number>(
+    native,
+    `SELECT min(oldest) FROM (SELECT feed_position + 1 AS oldest FROM pipelines WHERE network = ?
+      UNION ALL SELECT min(coalesce(position, ended_position)) FROM matches WHERE network = ?)`,
+    network,
+    network,
+  )
+  const by = first + 1 - oldest!
+  for (const update of [
+    `UPDATE matches SET position = position + ${by}, ended_position = ended_position + ${by}`,
+    `UPDATE feed_trims SET position = position + ${by}`,
+    `UPDATE pipelines SET feed_position = feed_position + ${by}`,
+  ]) {
+    native.prepare(`${update} WHERE network = ?`).run(network)
+  }
+}
+
+/** Moves all numbers above those of earlier generations. */
+export const startGeneration = (native: Native, generation: number): void => {
+  const first = firstNumber(generation)
+  const setCounter = native.prepare("INSERT OR REPLACE INTO counters (name, value) VALUES (?, ?)")
+  setCounter.run(GENERATION, generation)
+  for (const name of COUNTERS) setCounter.run(name, first)
+  for (const { table } of GENERATED_KEYS) raiseLastKey(native, table, first)
+  for (const network of column(native, "SELECT network FROM pipelines")) moveFeed(native, network, first)
+  // Lives in a journal gap grow with `invalidations`, and must stay below those of the next generation.
+  native.exec(`UPDATE pipelines SET epoch = ${first}, invalidations = min(invalidations, 1)`)
+}
+
+/** Records that a network may have delivered more than the database knows. */
+export const markRestored = (native: Native, network: string): void => {
+  // These may have been sent since, so a reorganisation must retract them.
+  native
+    .prepare("UPDATE deliveries SET state = 'offered' WHERE network = ? AND settled_at IS NULL AND state = 'pending'")
+    .run(network)
+  native.prepare("DELETE FROM source_records WHERE network = ? AND record_key = ?").run(network, RESET_RECORD)
+  const { primary, secondary } = startOf(0)
+  native
+    .prepare("INSERT OR IGNORE INTO source_records VALUES (?, ?, '', ?, ?)")
+    .run(network, RESTORED_RECORD, primary, secondary)
+}
+
+/** The cursor after which a network continues to read. Null if it has not started. */
+export const resumeCursor = (native: Native, network: string): Cursor | null => {
+  const cursors = rows<readonly [number, number]>(
+    native,
+    `SELECT minted_primary, minted_secondary FROM pipelines WHERE network = ? AND minted_primary IS NOT NULL
+      UNION ALL SELECT from_primary, from_secondary FROM invalidations WHERE network = ?`,
+  )
+    .all(network, network)
+    .map(([primary, secondary]) => ({ primary, secondary }))
+  return cursors.length === 0 ? null : cursors.reduce(minCursor)
+}

@@ -1,0 +1,65 @@
+import type { NativeClient } from "../postgres/native.ts"
+import { storable } from "../postgres/text.ts"
+import type { Native } from "../sqlite/native.ts"
+import { column, query } from "./postgres-client.ts"
+import { columnsOf, counterOf, lastKeyOf, raiseLastKey, tablesOf } from "./sqlite-file.ts"
+import { COUNTERS, COUNTS_TABLE, GENERATED_KEYS, TABLES } from "./tables.ts"
+
+/** Rows in memory at a time. */
+const BATCH = 500
+
+const keySequence = ({ table, key }: (typeof GENERATED_KEYS)[number]) => `pg_get_serial_sequence('${table}', '${key}')`
+
+/** The highest number that may have been used. A value of a sequence reserves the numbers up to the next one. */
+const lastNumber = async (client: NativeClient, sequence: string): Promise<number> => {
+  const [last] = await column<number | null>(
+    client,
+    `SELECT pg_sequence_last_value(seqrelid) + seqincrement - 1 FROM pg_sequence WHERE seqrelid = to_regclass(${sequence})`,
+  )
+  return last ?? 0
+}
+
+/** Copies PostgreSQL's rows to an SQLite database with the same migrations. Call it in a transaction of each. */
+export const exportRows = async (client: NativeClient, prefix: string, to: Native): Promise<void> => {
+  const tables = tablesOf(to).filter((table) => TABLES.includes(table))
+  to.exec("DELETE FROM counters")
+  for (const table of tables) {
+    const columns = columnsOf(to, table)
+    const insert = to.prepare(`INSERT INTO ${table} VALUES (${columns.map(() => "?").join()})`)
+    await query(client, `DECLARE exported NO SCROLL CURSOR FOR SELECT ${columns.join()} FROM ${prefix}${table}`)
+    while (true) {
+      const batch = await query(client, `FETCH ${BATCH} FROM exported`)
+      for (const row of batch) insert.run(...row)
+      if (batch.length < BATCH) break
+    }
+    await query(client, "CLOSE exported")
+  }
+  for (const name of COUNTERS) {
+    to.prepare("UPDATE counters SET value = ? WHERE name = ?").run(await lastNumber(client, `'numbers_${name}'`), name)
+  }
+  for (const keyed of GENERATED_KEYS) {
+    if (tables.includes(keyed.table)) raiseLastKey(to, keyed.table, await lastNumber(client, keySequence(keyed)))
+  }
+}
+
+/** Replaces PostgreSQL's rows with those of an SQLite database with the same migrations. Call it in a transaction. */
+export const importRows = async (client: NativeClient, from: Native): Promise<void> => {
+  await query(client, `TRUNCATE ${[...TABLES, COUNTS_TABLE].join()}`)
+  for (const table of TABLES) {
+    const batch: Array<unknown> = []
+    const insert = () =>
+      query(
+        client,
+        `INSERT INTO ${table} OVERRIDING SYSTEM VALUE SELECT * FROM json_populate_recordset(NULL::${table}, $1)`,
+        JSON.stringify(batch.splice(0), (_, value: unknown) => (typeof value === "string" ? storable(value) : value)),
+      )
+    for (const row of from.prepare(`SELECT * FROM ${table}`).iterate()) if (batch.push(row) === BATCH) await insert()
+    await insert()
+  }
+  // A rollback does not undo setval, so a sequence must never be lowered.
+  const raise = async (sequence: string, last: number) => {
+    if (last > (await lastNumber(client, sequence))) await query(client, `SELECT setval(${sequence}, ${last})`)
+  }
+  for (const name of COUNTERS) await raise(`'numbers_${name}'`, counterOf(from, name)!)
+  for (const keyed of GENERATED_KEYS) await raise(keySequence(keyed), lastKeyOf(from, keyed.table))
+}

@@ -1,0 +1,115 @@
+import { Effect, Redacted, Schedule, type Scope } from "effect"
+import { migrations, unknownMigration } from "../migrations/index.ts"
+import { DatabaseTooNew } from "../open-error.ts"
+import { shownAddress } from "../postgres/address.ts"
+import type { NativeClient } from "../postgres/native.ts"
+import { connect, MIGRATING, unusable } from "../postgres/open.ts"
+import type { Database, MaintenanceError, Target } from "./database.ts"
+import { attempt, inUse, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
+import { writeBackup } from "./file.ts"
+import { column, migrationsOf, query, tablesOf } from "./postgres-client.ts"
+import { exportRows, importRows } from "./postgres-rows.ts"
+import { tablesOf as tablesOfFile, useFile } from "./sqlite-file.ts"
+import { BEFORE_UPGRADE, isForeign, TABLES } from "./tables.ts"
+
+/** A server always has a connection, because it listens for notifications. The URL may set another application name. */
+const SERVERS = `SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()
+  AND application_name IN ('blockwatcher', current_setting('application_name'))`
+
+export const postgresDatabase = (url: Redacted.Redacted): Database => {
+  const name = shownAddress(Redacted.value(url))
+
+  /** Closing the connection ends its transaction and releases its locks. */
+  const session = Effect.gen(function* () {
+    const { orm, pool } = yield* connect(url, "migrations")
+    const client = yield* Effect.acquireRelease(
+      Effect.tryPromise({ try: () => pool.connect(), catch: (cause) => unusable(Redacted.value(url), cause) }),
+      (acquired) => Effect.sync(() => acquired.release(true)),
+    )
+    // A lost connection also fails the next statement, which reports it.
+    client.on("error", () => {})
+    return { orm, client }
+  })
+
+  const lock = Effect.tap(session, ({ client }) =>
+    attempt(`lock ${name}`, async () => {
+      // A server that starts meanwhile waits for this lock.
+      const [locked] = await column<number>(client, `SELECT pg_try_advisory_lock(${MIGRATING})::integer`)
+      return locked === 1 && (await query(client, SERVERS)).length === 0
+    }).pipe(
+      // The connections of a server that has just exited take a moment to close.
+      Effect.repeat({ until: (isAlone) => isAlone, schedule: Schedule.passthrough(Schedule.spaced(100)), times: 20 }),
+      Effect.flatMap((isAlone) => (isAlone ? Effect.void : Effect.fail(inUse(name)))),
+    ),
+  )
+
+  const copyTo = Effect.fnUntraced(function* (client: NativeClient, prefix: string, work: string) {
+    const executed = yield* attempt(`read ${name}`, async () => {
+      await query(client, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
+      return migrationsOf(client, prefix)
+    })
+    if (executed.length === 0) return yield* prefix === "" ? missing(name) : neverUpgraded(name)
+    const found = unknownMigration(executed)
+    if (found !== undefined) return yield* new DatabaseTooNew({ database: name, found, known: migrations.at(-1)!.name })
+    const { native, orm } = yield* useFile(work, {})
+    return yield* attempt(`copy ${name}`, async () => {
+      native.exec("BEGIN")
+      await orm.migrator.up({ migrations: executed })
+      await exportRows(client, prefix, native)
+      native.exec("COMMIT")
+      await query(client, "COMMIT")
+      return (await tablesOf(client)).filter(isForeign)
+    })
+  }, Effect.scoped)
+
+  const lockForRestore = Effect.fnUntraced(function* (
+    keepAs: string,
+  ): Effect.fn.Return<Target, MaintenanceError, Scope.Scope> {
+    const { orm, client } = yield* lock
+    const isEmpty = (yield* attempt(`read ${name}`, () => migrationsOf(client))).length === 0
+    if (!isEmpty) {
+      yield* writeBackup(keepAs, (work) => copyTo(client, "", work)).pipe(
+        Effect.mapError((cause) => {
+          const why = cause._tag === "DatabaseTooNew" ? "a newer version wrote it" : cause.message
+          const reason = `database ${name} is not replaced, because no copy of it can be kept: ${why}. You can restore into an empty database instead`
+          return new MaintenanceFailed({ reason, cause })
+        }),
+      )
+    }
+    const replace = Effect.fnUntraced(function* (work: string) {
+      const { native } = yield* useFile(work)
+      return yield* attempt(`write ${name}`, async () => {
+        await orm.migrator.up()
+        await query(client, "BEGIN")
+        await query(client, "SET LOCAL synchronous_commit = on")
+        await importRows(client, native)
+        await query(client, "COMMIT")
+        return tablesOfFile(native).filter(isForeign)
+      })
+    }, Effect.scoped)
+    return { state: isEmpty ? "empty" : "readable", replace }
+  })
+
+  const vacuum = Effect.gen(function* () {
+    const { client } = yield* lock
+    const tables = (yield* attempt(`read ${name}`, () => tablesOf(client))).filter((table) => TABLES.includes(table))
+    if (tables.length === 0) return yield* missing(name)
+    const size = async () => (await column<number>(client, "SELECT pg_database_size(current_database())"))[0]!
+    return yield* attempt(`vacuum ${name}`, async () => {
+      const before = await size()
+      await query(client, `VACUUM FULL ${tables.join()}`)
+      return { before, after: await size() }
+    })
+  }).pipe(Effect.scoped)
+
+  return {
+    name,
+    backUp: Effect.fnUntraced(function* (file, { beforeUpgrade }) {
+      const { client } = yield* session
+      return yield* writeBackup(file, (work) => copyTo(client, beforeUpgrade ? BEFORE_UPGRADE : "", work))
+    }, Effect.scoped),
+    vacuum,
+    workPlace: Effect.succeed,
+    lockForRestore,
+  }
+}

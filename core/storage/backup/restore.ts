@@ -1,0 +1,110 @@
+import { Clock, Effect } from "effect"
+import type { Cursor } from "../../model/cursor.ts"
+import { GENERATION, generationAt, restoredAt } from "../generation.ts"
+import { unknownMigration } from "../migrations/index.ts"
+import type { Native } from "../sqlite/native.ts"
+import type { Database } from "./database.ts"
+import { attempt, isDamage, MaintenanceFailed } from "./error.ts"
+import { checksumHolds, workFile } from "./file.ts"
+import { markRestored, resumeCursor, startGeneration } from "./new-generation.ts"
+import { column, counterOf, isIntact, migrationsOf, snapshot, useFile } from "./sqlite-file.ts"
+import { continuesBackup, type TakenOver, takeOver } from "./take-over.ts"
+
+/**
+ * - `auto`: take over the progress of the replaced database if possible, and otherwise start a new generation.
+ * - `move`: nothing has run since the backup, so no new generation is needed.
+ * - `new-generation`: take over nothing.
+ */
+export type RestoreMode = "auto" | "move" | "new-generation"
+
+export interface RestoredNetwork {
+  readonly id: string
+  /** Where it was in the backup. Null if it had not started. */
+  readonly cursor: Cursor | null
+  /** Whether it is unknown what it delivered after the backup. */
+  readonly isLost: boolean
+}
+
+export interface Restored {
+  readonly networks: ReadonlyArray<RestoredNetwork>
+  readonly isNewGeneration: boolean
+  readonly takenOver: TakenOver | null
+  /** The file that holds the replaced database. */
+  readonly keptAs: string | null
+  /** An embedding program's tables that are in the backup and were not restored. */
+  readonly leftOut: ReadonlyArray<string>
+}
+
+/** Checks a backup, and copies it to a work file with the current migrations. */
+const unpack = Effect.fnUntraced(function* (file: string, place: string) {
+  const damaged = new MaintenanceFailed({ reason: `${file} is damaged or is not a backup. Restore another backup` })
+  if (!(yield* checksumHolds(file))) return yield* damaged
+  const work = yield* workFile(place)
+  yield* Effect.gen(function* () {
+    const { native } = yield* useFile(file)
+    const executed = yield* attempt(`read ${file}`, () => (isIntact(native) ? migrationsOf(native) : []))
+    if (executed.length === 0) return yield* damaged
+    const newer = unknownMigration(executed)
+    if (newer !== undefined) {
+      const reason = `${file} holds migration '${newer}' of a newer version. Restore it with that version`
+      return yield* new MaintenanceFailed({ reason })
+    }
+    yield* snapshot(native, file, work)
+    const { orm } = yield* useFile(work)
+    yield* attempt(`migrate the copy of ${file}`, () => orm.migrator.up())
+  }).pipe(
+    Effect.mapError((error) => (isDamage(error) ? damaged : error)),
+    Effect.scoped,
+  )
+  return work
+})
+
+/** Turns the copy of a backup into the restored database. */
+const prepare = (native: Native, replaced: string | null, mode: RestoreMode, generation: number) => {
+  const inBackup = column(native, "SELECT id FROM networks ORDER BY id").map((id) => ({
+    id,
+    cursor: resumeCursor(native, id),
+  }))
+  if (replaced !== null) native.prepare("ATTACH ? AS replaced").run(replaced)
+  native.exec("BEGIN")
+  const takenOver = replaced !== null && continuesBackup(native) ? takeOver(native) : null
+  const isAllLost = takenOver === null && mode !== "move"
+  const networks = inBackup.map((network) => ({
+    ...network,
+    isLost: takenOver === null ? isAllLost : !takenOver.networks.includes(network.id),
+  }))
+  const lost = networks.filter(({ isLost }) => isLost)
+  const isNewGeneration = isAllLost || lost.length > 0
+  if (isNewGeneration) {
+    const last = counterOf(native, GENERATION) ?? 0
+    if (generation <= last) {
+      throw new RangeError(`the clock is not after ${new Date(restoredAt(last)).toISOString()}, so ids could repeat`)
+    }
+    startGeneration(native, generation)
+  }
+  for (const { id } of lost) markRestored(native, id)
+  // The owners in the backup are gone, and the next server need not wait for their leases.
+  native.exec(`UPDATE pipelines SET epoch = epoch + 1, lease_owner = NULL, lease_until = 0;
+    UPDATE blockwatcher_action_deliveries SET lease_until = 0 WHERE state = 'running';
+    COMMIT`)
+  return { networks, isNewGeneration, takenOver }
+}
+
+/** Restores a backup. All work is done on a copy, and the database changes in one atomic step at the end. */
+export const restore = Effect.fnUntraced(function* (database: Database, file: string, mode: RestoreMode) {
+  const place = yield* database.workPlace(file)
+  const work = yield* unpack(file, place)
+  const now = yield* Clock.currentTimeMillis
+  const keepAs = `${place}.replaced-${new Date(now).toISOString().replaceAll(/[-:.]/g, "")}`
+  const target = yield* database.lockForRestore(keepAs)
+  const generation = generationAt(now)
+  const prepared = yield* Effect.gen(function* () {
+    const replaced = target.state === "readable" && mode !== "new-generation" ? yield* unpack(keepAs, place) : null
+    const { native } = yield* useFile(work)
+    return yield* attempt(`restore ${file}`, () => prepare(native, replaced, mode, generation))
+  }).pipe(Effect.scoped)
+  // Another restore in the same second would start the same generation.
+  if (prepared.isNewGeneration) yield* Effect.sleep(restoredAt(generation) + 1 - (yield* Clock.currentTimeMillis))
+  const leftOut = yield* target.replace(work)
+  return { ...prepared, keptAs: target.state === "empty" ? null : keepAs, leftOut } satisfies Restored
+}, Effect.scoped)

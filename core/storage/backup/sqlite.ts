@@ -1,0 +1,136 @@
+import { Effect, Exit, Scope } from "effect"
+import { existsSync, statSync } from "node:fs"
+import { chown, link, mkdir, realpath, rename, rm, stat } from "node:fs/promises"
+import { dirname } from "node:path"
+import { unknownMigration } from "../migrations/index.ts"
+import type { Opened } from "../sqlite/connect.ts"
+import { isLock } from "../sqlite/error.ts"
+import type { Native } from "../sqlite/native.ts"
+import type { Database, Target } from "./database.ts"
+import { attempt, inUse, isDamage, type MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
+import { publish, writeBackup } from "./file.ts"
+import {
+  beforeUpgradeFile,
+  isIntact,
+  lastKeyOf,
+  migrationsOf,
+  raiseLastKey,
+  snapshot,
+  tablesOf,
+  useFile,
+} from "./sqlite-file.ts"
+import { COUNTS_TABLE, GENERATED_KEYS, isForeign, TABLES } from "./tables.ts"
+
+/** Every connection to a WAL database holds a shared lock, even an idle one, so this fails while a server runs. */
+const lock = Effect.fnUntraced(function* (path: string) {
+  const opened = yield* useFile(path, { fileMustExist: true, timeout: 0 })
+  yield* attempt(`lock ${path}`, () => {
+    opened.native.exec("PRAGMA main.locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE; ROLLBACK; PRAGMA synchronous = FULL")
+  }).pipe(Effect.mapError((error) => (isLock(error.cause) ? inUse(path) : error)))
+  return opened
+})
+
+const backUp = Effect.fnUntraced(function* (path: string, file: string) {
+  if (!existsSync(path)) return yield* missing(path)
+  yield* writeBackup(
+    file,
+    Effect.fnUntraced(function* (work) {
+      const { native } = yield* useFile(path)
+      if ((yield* attempt(`read ${path}`, () => migrationsOf(native))).length === 0) return yield* missing(path)
+      yield* snapshot(native, path, work)
+    }, Effect.scoped),
+  )
+  return []
+})
+
+const vacuum = Effect.fnUntraced(function* (path: string) {
+  if (!existsSync(path)) return yield* missing(path)
+  const { native } = yield* lock(path)
+  const size = () => {
+    native.pragma("wal_checkpoint(TRUNCATE)")
+    return statSync(path).size
+  }
+  return yield* attempt(`vacuum ${path}`, () => {
+    const before = size()
+    native.exec("PRAGMA auto_vacuum = INCREMENTAL; VACUUM")
+    return { before, after: size() }
+  })
+}, Effect.scoped)
+
+/** Replaces the rows in one transaction, so that the tables of an embedding program stay as they are. */
+const replaceRows = Effect.fnUntraced(function* ({ native, orm }: Opened, path: string, work: string) {
+  const source = (yield* useFile(work)).native
+  return yield* attempt(`write ${path}`, async () => {
+    native.prepare("ATTACH ? AS source").run(work)
+    // After a failure, closing the connection rolls back.
+    native.exec("BEGIN")
+    await orm.migrator.up()
+    for (const table of [...TABLES, COUNTS_TABLE]) native.exec(`DELETE FROM main.${table}`)
+    for (const table of TABLES) native.exec(`INSERT INTO main.${table} SELECT * FROM source.${table}`)
+    for (const { table } of GENERATED_KEYS) raiseLastKey(native, table, lastKeyOf(source, table))
+    native.exec("COMMIT")
+    return tablesOf(source).filter(isForeign)
+  })
+}, Effect.scoped)
+
+/** The path never disappears in between, because a server would then start with an empty database. */
+const replaceFile = (path: string, keepAs: string, work: string) =>
+  attempt(`write ${path}`, async () => {
+    const exists = existsSync(path)
+    const file = exists ? await realpath(path) : path
+    if (process.getuid?.() === 0) {
+      // The server's user must be able to open a database that root restored.
+      const { uid, gid } = await stat(exists ? file : dirname(file))
+      await chown(work, uid, gid)
+    }
+    if (exists) await link(file, keepAs)
+    // SQLite would apply the old file's log to the new file.
+    for (const log of ["-wal", "-journal"]) if (existsSync(file + log)) await rename(file + log, keepAs + log)
+    await rm(`${file}-shm`, { force: true })
+    await publish(work, file)
+    return []
+  })
+
+const isReadable = (native: Native): boolean =>
+  tablesOf(native).length > 0 && unknownMigration(migrationsOf(native)) === undefined && isIntact(native)
+
+const lockForRestore = Effect.fnUntraced(function* (
+  path: string,
+  keepAs: string,
+): Effect.fn.Return<Target, MaintenanceFailed, Scope.Scope> {
+  if (!existsSync(path)) {
+    // A missing file cannot be locked, and a server may create it meanwhile.
+    const replace = (work: string) => (existsSync(path) ? Effect.fail(inUse(path)) : replaceFile(path, keepAs, work))
+    return { state: "empty", replace }
+  }
+  const locked = yield* Scope.fork(yield* Effect.scope)
+  const opened = yield* lock(path).pipe(
+    Effect.flatMap((held) => attempt(`read ${path}`, () => (isReadable(held.native) ? held : null))),
+    Effect.catchIf(isDamage, () => Effect.succeed(null)),
+    Scope.provide(locked),
+  )
+  if (opened === null) {
+    const replace = (work: string) => Effect.andThen(Scope.close(locked, Exit.void), replaceFile(path, keepAs, work))
+    return { state: "unreadable", replace }
+  }
+  const replace = (work: string) => replaceRows(opened, path, work)
+  if (migrationsOf(opened.native).length === 0) return { state: "empty", replace }
+  yield* writeBackup(keepAs, (work) => snapshot(opened.native, path, work))
+  return { state: "readable", replace }
+})
+
+export const sqliteDatabase = (path: string): Database => ({
+  name: path,
+  backUp: (file, { beforeUpgrade }) => {
+    if (!beforeUpgrade) return backUp(path, file)
+    const kept = beforeUpgradeFile(path)
+    return existsSync(kept) ? backUp(kept, file) : Effect.fail(neverUpgraded(path))
+  },
+  vacuum: vacuum(path),
+  workPlace: () =>
+    attempt(`create the folder of ${path}`, async () => {
+      await mkdir(dirname(path), { recursive: true })
+      return existsSync(path) ? realpath(path) : path
+    }),
+  lockForRestore: (keepAs) => lockForRestore(path, keepAs),
+})

@@ -1,0 +1,52 @@
+/** The tables whose rows belong to the network in their `network` column. */
+export const NETWORK_TABLES = [
+  "pipelines",
+  "anchors",
+  "source_records",
+  "invalidations",
+  "feed_trims",
+  "gate_hits",
+  "matches",
+  "deliveries",
+  "blockwatcher_events",
+]
+
+export const RESOURCE_TABLES = ["networks", "monitors", "sinks"]
+
+/** What actions have done, keyed by a hash of the delivery. */
+export const ACTION_RECORD_TABLES = [
+  "blockwatcher_handled_deliveries",
+  "blockwatcher_provider_calls",
+  "blockwatcher_runs",
+]
+
+/** The tables whose rows are copied between databases. */
+export const TABLES = [
+  ...NETWORK_TABLES,
+  ...RESOURCE_TABLES,
+  ...ACTION_RECORD_TABLES,
+  "blockwatcher_action_deliveries",
+  "seeds",
+  "counters",
+]
+
+/** Triggers fill it while `deliveries` is copied. */
+export const COUNTS_TABLE = "dead_letter_counts"
+
+export const MIGRATIONS_TABLE = "mikro_orm_migrations"
+
+/** The prefix of the tables in which PostgreSQL keeps the rows from before the last upgrade. */
+export const BEFORE_UPGRADE = "before_upgrade_"
+
+/** Row numbers. SQLite takes them from `counters`, and PostgreSQL from the sequences `numbers_<name>`. */
+export const COUNTERS = ["match", "delivery", "died", "hit"]
+
+/** The tables with a key that the database generates. */
+export const GENERATED_KEYS = [
+  { table: "blockwatcher_events", key: "seq" },
+  { table: "blockwatcher_action_deliveries", key: "pk" },
+]
+
+/** Whether a table belongs to an embedding program. */
+export const isForeign = (table: string): boolean =>
+  ![...TABLES, COUNTS_TABLE, MIGRATIONS_TABLE].includes(table) && !table.startsWith(BEFORE_UPGRADE)

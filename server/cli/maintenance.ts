@@ -1,0 +1,67 @@
+import { Console, Effect } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { readEnvironment } from "../environment.ts"
+import { CommandFailed } from "./client/command-failed.ts"
+import { describeRestore } from "./restore-report.ts"
+
+const flag = (name: string, description: string) =>
+  Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
+
+const file = Argument.String("file").pipe(Argument.withDescription("The backup file."))
+
+/** The database of BLOCKWATCHER_DATABASE_URL. Its driver is loaded lazily to keep --help fast. */
+const loadDatabase = Effect.gen(function* () {
+  const { database } = yield* readEnvironment()
+  if (database.kind === "memory") {
+    return yield* new CommandFailed({
+      reason: "BLOCKWATCHER_DATABASE_URL is memory:. Name an SQLite file or a PostgreSQL database",
+    })
+  }
+  const loaded = yield* Effect.promise(async () =>
+    database.kind === "sqlite"
+      ? (await import("../../core/storage/backup/sqlite.ts")).sqliteDatabase(database.path)
+      : (await import("../../core/storage/backup/postgres.ts")).postgresDatabase(database.url),
+  )
+  // These commands are safe to kill. A graceful stop would wait for SQLite, and exit with 0 although nothing was done.
+  process.removeAllListeners("SIGINT").removeAllListeners("SIGTERM")
+  return loaded
+})
+
+export const backup = Command.make(
+  "backup",
+  { file, beforeUpgrade: flag("before-upgrade", "Writes the backup that the last upgrade kept.") },
+  Effect.fnUntraced(function* ({ file, beforeUpgrade }) {
+    const database = yield* loadDatabase
+    const leftOut = yield* database.backUp(file, { beforeUpgrade })
+    yield* Console.log(`Backed up ${database.name} to ${file}.`)
+    if (leftOut.length > 0) yield* Console.log(`Tables of other programs are not included: ${leftOut.join(", ")}.`)
+  }),
+).pipe(Command.withDescription("Writes a backup of the database. The server can keep running."))
+
+export const restore = Command.make(
+  "restore",
+  {
+    file,
+    move: flag("move", "Confirms that no server has run since the backup, so that ids and feed positions stay valid."),
+    newGeneration: flag("new-generation", "Takes over nothing from the database that is replaced."),
+  },
+  Effect.fnUntraced(function* ({ file, move, newGeneration }) {
+    if (move && newGeneration) return yield* new CommandFailed({ reason: "use --move or --new-generation, not both" })
+    const database = yield* loadDatabase
+    const { restore } = yield* Effect.promise(() => import("../../core/storage/backup/restore.ts"))
+    const restored = yield* restore(database, file, move ? "move" : newGeneration ? "new-generation" : "auto")
+    yield* Console.log([`Restored ${file} into ${database.name}.`, ...describeRestore(restored)].join("\n"))
+  }),
+).pipe(Command.withDescription("Restores a backup into the database. Stop the server first."))
+
+const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`
+
+export const vacuum = Command.make(
+  "vacuum",
+  {},
+  Effect.fnUntraced(function* () {
+    const database = yield* loadDatabase
+    const { before, after } = yield* database.vacuum
+    yield* Console.log(`Vacuumed ${database.name} from ${megabytes(before)} to ${megabytes(after)}.`)
+  }),
+).pipe(Command.withDescription("Returns the database's free space to the file system. Stop the server first."))

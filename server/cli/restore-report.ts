@@ -1,0 +1,34 @@
+import { nextOf } from "../../core/model/cursor.ts"
+import type { Restored, RestoredNetwork } from "../../core/storage/backup/restore.ts"
+
+const describeNetwork = ({ id, cursor, isLost }: RestoredNetwork, { takenOver }: Restored): string => {
+  if (isLost) {
+    return cursor === null
+      ? 'had not started in the backup. Receivers must check all its matches. If its start is "latest", set a block.'
+      : `reads again from block ${nextOf(cursor)}. Receivers must check their matches from block ${nextOf(cursor)} on.`
+  }
+  if (takenOver === null) return cursor === null ? "has not started." : `continues at block ${nextOf(cursor)}.`
+  const continues = "continues where the replaced database stopped."
+  if (cursor === null || !takenOver.changed.includes(id)) return continues
+  return (
+    `${continues} Its monitors were changed after the backup. To deliver what they missed, start the server and run: ` +
+    `blockwatcher recheck --network ${id} --from ${nextOf(cursor)}`
+  )
+}
+
+/** What an operator must know after a restore, as lines. */
+export function* describeRestore(restored: Restored): Iterable<string> {
+  const { networks, isNewGeneration, takenOver, keptAs, leftOut } = restored
+  if (keptAs !== null) yield `The replaced database is kept as ${keptAs}.`
+  for (const network of networks) yield `Network ${network.id} ${describeNetwork(network, restored)}`
+  if (takenOver !== null && takenOver.added.length > 0) {
+    yield `Resources that were created after the backup are kept: ${takenOver.added.join(", ")}.`
+  }
+  if (leftOut.length > 0) yield `Tables of other programs were not restored: ${leftOut.join(", ")}.`
+  if (!isNewGeneration) return
+  yield "What was delivered after the backup is unknown, so a new generation starts:"
+  yield "  Matches that still hold are delivered again, with the same match id and a new delivery id."
+  yield '  Matches that were orphaned since are not retracted. Sinks with "resets": true get a reset.'
+  yield "  Subscribers get STALE_POSITION for their old positions."
+  yield '  Action deliveries that could repeat a provider call are parked as "restored".'
+}
