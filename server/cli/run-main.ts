@@ -10,6 +10,7 @@ const SAME_SIGNAL_MS = 500
  * SIGINT and SIGTERM shut down gracefully and exit with 0; a second signal exits immediately.
  */
 export const runMain = <E>(program: Effect.Effect<void, E>): void => {
+  surviveOutputErrors()
   let first: number | null = null
   for (const [signal, code] of [
     ["SIGINT", 130],
@@ -27,6 +28,19 @@ export const runMain = <E>(program: Effect.Effect<void, E>): void => {
       teardown: (exit, onExit) => onExit(Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause) ? 0 : 1),
     }),
   )
+}
+
+/**
+ * Without a listener, any write to a full disk or a closed pipe ends the process, even a warning of Node or a plugin. A
+ * command whose output was lost still fails, unless its reader left on purpose, as `head` does.
+ */
+const surviveOutputErrors = () => {
+  process.stderr.on("error", () => {})
+  process.stdout.on("error", ({ code, message }: NodeJS.ErrnoException) => {
+    if (code === "EPIPE" || process.exitCode === 1) return
+    process.exitCode = 1
+    console.error(`blockwatcher: cannot write to standard output: ${message}`)
+  })
 }
 
 const report = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {

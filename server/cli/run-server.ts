@@ -1,6 +1,8 @@
-import { Console, Deferred, Effect, Layer } from "effect"
+import { Deferred, Effect, Layer } from "effect"
 import type { Environment } from "../environment.ts"
 import { GraphqlServer } from "../http.ts"
+import { printBanner } from "../logging/layer.ts"
+import { seedStatusLayer } from "../seed-status.ts"
 import { followSeeds } from "../seeds.ts"
 import type { TracingEnvironment } from "../tracing/environment.ts"
 import { banner } from "./banner.ts"
@@ -27,7 +29,7 @@ export const runServer = <E>(
       const { url } = yield* GraphqlServer
       if (environment.seedsDir !== null) yield* followSeeds(environment.seedsDir)
       yield* Deferred.succeed(ready, undefined)
-      yield* Console.log(banner({ url, environment, ...(devnet === undefined ? {} : { devnet }) }))
+      yield* printBanner(banner({ url, environment, ...(devnet === undefined ? {} : { devnet }) }))
       return yield* Effect.never
     }).pipe(
       Effect.onInterrupt(() => forceEnd(environment.drainTimeoutMs + GRACE_MS)),
@@ -40,6 +42,7 @@ export const runServer = <E>(
           allowedOrigins: environment.allowedOrigins,
           closeTimeoutMs: environment.drainTimeoutMs * REQUEST_SHARE,
         }).pipe(
+          Layer.provideMerge(seedStatusLayer),
           Layer.provideMerge(makeEngine(Deferred.await(ready))),
           // Closed last, so that the drain is traced too.
           Layer.provide(environment.tracing === null ? Layer.empty : loadTracing(environment.tracing)),

@@ -58,11 +58,17 @@ const guard = (pid: number): ChildProcess => {
 /** Starts a Node program with bundled dependencies. Does not wait for it. */
 export const launchNode = (
   args: ReadonlyArray<string>,
-  options: { readonly cwd: string; readonly env: Readonly<Record<string, string>> },
+  options: {
+    readonly cwd: string
+    readonly env: Readonly<Record<string, string>>
+    /** A command that prepares something and then executes its further arguments. */
+    readonly wrapper?: ReadonlyArray<string> | undefined
+  },
 ): Effect.Effect<Process, never, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.gen(function* () {
-      const child = spawn(process.execPath, [...fromBundle(), ...args], {
+      const [command, ...rest] = [...(options.wrapper ?? []), process.execPath, ...fromBundle(), ...args]
+      const child = spawn(command!, rest, {
         cwd: options.cwd,
         env: { PATH: process.env["PATH"] ?? "", NODE_COMPILE_CACHE: COMPILE_CACHE, ...options.env },
         stdio: ["ignore", "pipe", "pipe"],
@@ -122,10 +128,16 @@ export const launchNode = (
  */
 export const launchServe = (
   variables: Readonly<Record<string, string>>,
-  options: { readonly cwd?: string; readonly env?: Readonly<Record<string, string>>; readonly program?: string } = {},
+  options: {
+    readonly cwd?: string
+    readonly env?: Readonly<Record<string, string>>
+    readonly program?: string
+    readonly wrapper?: ReadonlyArray<string>
+  } = {},
 ): Effect.Effect<Server, never, Scope.Scope> =>
   launchNode(options.program === undefined ? [BIN, "serve"] : [options.program], {
     cwd: options.cwd ?? tmpdir(),
+    wrapper: options.wrapper,
     env: {
       BLOCKWATCHER_PORT: "0",
       ...Object.fromEntries(Object.entries(variables).map(([name, value]) => [`BLOCKWATCHER_${name}`, value])),

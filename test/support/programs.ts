@@ -62,6 +62,7 @@ export const PROGRAMS = {
     apt: "chromium-headless-shell",
     playwright: "chromium-headless-shell",
   },
+  promtool: { commands: ["promtool"], apt: "prometheus" },
 } satisfies Record<string, Program>
 
 export type ProgramName = keyof typeof PROGRAMS

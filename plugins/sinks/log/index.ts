@@ -1,5 +1,6 @@
 import { Effect, Schema } from "effect"
 import { SinkPlugin } from "../../../core/plugin/sink.ts"
+import { LogSinkWriter } from "./writer.ts"
 
 const severities = { debug: "Debug", info: "Info", warn: "Warn", error: "Error" } as const
 
@@ -14,9 +15,9 @@ export default SinkPlugin.make({
   name: "log",
   config: LogConfig,
   make: ({ level }) => {
-    const log = Effect.logWithLevel(severities[level])
+    const log = (body: string) => LogSinkWriter.use((write) => write(severities[level], body))
     return Effect.succeed({
-      timeoutMs: 1_000,
+      timeoutMs: 5_000,
       deliver: (_event, { id, body, nonce }) =>
         log(body).pipe(Effect.annotateLogs(nonce === null ? { delivery: id } : { delivery: id, attempt: nonce })),
     })

@@ -1,0 +1,37 @@
+import { Effect, type LogLevel, Result } from "effect"
+import { type Parsed, readVariable } from "../environment-reader.ts"
+import type { LogFormat } from "./formats.ts"
+
+const LEVEL = "BLOCKWATCHER_LOG_LEVEL"
+const FORMAT = "BLOCKWATCHER_LOG_FORMAT"
+
+export const LOG_VARIABLES = [LEVEL, FORMAT]
+
+export interface LogSettings {
+  readonly level: LogLevel.Severity
+  readonly format: LogFormat
+}
+
+const oneOf =
+  <A extends string>(...values: ReadonlyArray<A>) =>
+  (text: string): Parsed<A> => {
+    const found = values.find((value) => value.toLowerCase() === text.toLowerCase())
+    return found === undefined
+      ? Result.fail(`expected one of ${values.join(", ").toLowerCase()}`)
+      : Result.succeed(found)
+  }
+
+/** Adds invalid values to `problems`, and uses the defaults in their place. */
+export const readLogSettings = (problems: Array<string>) =>
+  Effect.all({
+    level: readVariable<LogLevel.Severity>(problems, {
+      name: LEVEL,
+      parse: oneOf("Debug", "Info", "Warn", "Error"),
+      byDefault: "Info",
+    }),
+    format: readVariable<LogFormat>(problems, {
+      name: FORMAT,
+      parse: oneOf("pretty", "logfmt", "json"),
+      byDefault: process.stdout.isTTY ? "pretty" : "logfmt",
+    }),
+  })

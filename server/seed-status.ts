@@ -1,0 +1,31 @@
+import { Clock, Context, Effect, Layer } from "effect"
+import type { Problem } from "../core/model/problem.ts"
+import { makeTrouble } from "../core/plugin/trouble.ts"
+
+export interface RefusedSeeds {
+  /** In ms since 1970. */
+  readonly since: number
+  readonly problems: ReadonlyArray<Problem>
+}
+
+/** Whether the seed files on disk are refused. The default is for programs that follow no seed files. */
+export const SeedStatus = Context.Reference<{
+  readonly refused: Effect.Effect<RefusedSeeds | null>
+  /** Records the problems of the latest read; none if the files were accepted. */
+  readonly report: (problems: ReadonlyArray<Problem>) => Effect.Effect<void>
+}>("blockwatcher/SeedStatus", { defaultValue: () => ({ refused: Effect.succeed(null), report: () => Effect.void }) })
+
+export const seedStatusLayer = Layer.effect(
+  SeedStatus,
+  Effect.map(makeTrouble(), (setTrouble) => {
+    let refused: RefusedSeeds | null = null
+    return {
+      refused: Effect.sync(() => refused),
+      report: (problems: ReadonlyArray<Problem>) =>
+        Effect.map(Clock.currentTimeMillis, (now) => {
+          refused = problems.length === 0 ? null : { since: refused?.since ?? now, problems }
+          setTrouble(refused === null ? null : "seeds_refused")
+        }),
+    }
+  }),
+)
