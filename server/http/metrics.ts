@@ -1,8 +1,9 @@
-import { Clock, Effect, Metric } from "effect"
+import { Clock, Effect, Fiber, Metric } from "effect"
 import { PrometheusMetrics } from "effect/observability"
 import { Actions } from "../../core/actions/actions.ts"
 import { Blockwatcher } from "../../core/services/blockwatcher.ts"
 import { Resources } from "../../core/services/resources.ts"
+import { ofProcess } from "./process-metrics.ts"
 
 /** The text format of Prometheus, version 0.0.4. */
 export const METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8"
@@ -11,6 +12,12 @@ const state = (network: string, name: string) =>
   Metric.gauge("blockwatcher_network_state", {
     description: "1 for the state that a network is in.",
     attributes: { network, state: name },
+  })
+
+const networkError = (network: string) =>
+  Metric.gauge("blockwatcher_network_error", {
+    description: "1 while a network has an error, else 0.",
+    attributes: { network },
   })
 
 const deadLetters = (network: string) =>
@@ -65,17 +72,19 @@ const formatted = <E, R>(update: Effect.Effect<void, E, R>): Effect.Effect<strin
     ),
   )
 
-/** The network and sink gauges that are read at scrape time. */
-const ofNetworks = Effect.gen(function* () {
+const ofDeadLetters = Effect.gen(function* () {
   const networks = yield* Effect.flatMap(Resources, (resources) => resources.networks)
-  for (const network of networks) {
-    yield* Metric.update(state(network.id, network.state), 1)
-    yield* Metric.update(deadLetters(network.id), network.deadLetterCount)
-  }
+  for (const { id, deadLetterCount } of networks) yield* Metric.update(deadLetters(id), deadLetterCount)
+})
+
+/** The network and sink gauges. They come from memory, so they are there during a database outage. */
+const ofHealth = Effect.gen(function* () {
   const { health } = yield* Blockwatcher
-  const { sinks, networks: networksHealth } = yield* health
+  const { sinks, networks } = yield* health
   for (const sink of sinks) yield* Metric.update(sinkState(sink.id, sink.state), 1)
-  for (const { id, owes, orphans = [] } of networksHealth) {
+  for (const { id, state: name, error, owes, orphans = [] } of networks) {
+    yield* Metric.update(state(id, name), 1)
+    yield* Metric.update(networkError(id), error === null ? 0 : 1)
     for (const { sink, matches } of orphans) yield* Metric.update(orphaned(id, sink), matches)
     for (const { sink, deliveries, oldestSeconds } of owes) {
       yield* Metric.update(backlog(id, sink), deliveries)
@@ -96,12 +105,31 @@ const ofActions = Effect.gen(function* () {
   }
 })
 
-/** All metrics. If a database is unavailable, its gauges are omitted and the others are still served. */
+/** Well within Prometheus's default scrape timeout of 10 s. */
+const DATABASE_WAIT = "4 seconds"
+
+/** Omits the gauges if their database fails or hangs. */
+const fromDatabase = <E, R>(update: Effect.Effect<void, E, R>): Effect.Effect<string, never, R> =>
+  // Detached, because a timeout would wait for a transaction that cannot be interrupted.
+  Effect.flatMap(Effect.forkDetach(formatted(update)), (fiber) =>
+    Fiber.join(fiber).pipe(
+      Effect.timeout(DATABASE_WAIT),
+      Effect.orElseSucceed(() => ""),
+      Effect.ensuring(Effect.sync(() => fiber.interruptUnsafe())),
+    ),
+  )
+
+/** All metrics, in the text format. */
 export const metricsBody = Effect.map(
-  Effect.all([
-    PrometheusMetrics.format(),
-    Effect.catchTag(formatted(ofNetworks), "StorageError", () => Effect.succeed("")),
-    Effect.catchTag(formatted(ofActions), "StoreFailed", () => Effect.succeed("")),
-  ]),
+  Effect.all(
+    [
+      PrometheusMetrics.format(),
+      formatted(ofProcess),
+      formatted(ofHealth),
+      fromDatabase(ofDeadLetters),
+      fromDatabase(ofActions),
+    ],
+    { concurrency: "unbounded" },
+  ),
   (parts) => parts.join(""),
 )

@@ -1,6 +1,7 @@
 import { type EntityManager, LockMode } from "@mikro-orm/postgresql"
 import { Clock, Effect, Layer, PubSub, Redacted, type Scope, Stream } from "effect"
 import { GENERATION, inGeneration } from "../generation.ts"
+import { withMetrics } from "../metrics.ts"
 import { Storage } from "../storage.ts"
 import type { ResourceChanges } from "../stored.ts"
 import { connection as makeConnection } from "./connection.ts"
@@ -96,7 +97,7 @@ const make = Effect.fnUntraced(function* (
   const prune = makePrune()
   const { retract, remember } = makeRetract()
 
-  return Storage.of({
+  const storage = Storage.of({
     database: "postgres",
     generation,
     orm: (options) => openOrm(opened, options),
@@ -175,6 +176,11 @@ const make = Effect.fnUntraced(function* (
     offerRetractions: (owner, sink, limit) =>
       writeAs("offerRetractions", owner, (group) => requeueDeadRetractions(group, sink, limit), once),
   })
+  const size = read("size", (session) => session.say("SELECT pg_database_size(current_database())"))
+  return yield* withMetrics(
+    storage,
+    Effect.map(size, ([row]) => Number(row![0])),
+  )
 })
 
 export const layer = (url: string | Redacted.Redacted): Layer.Layer<Storage, OpenError> =>

@@ -1,5 +1,7 @@
+import { statSync } from "node:fs"
 import { Clock, Effect, Layer, PubSub, type Scope, Stream } from "effect"
 import { GENERATION, inGeneration } from "../generation.ts"
+import { withMetrics } from "../metrics.ts"
 import { Storage } from "../storage.ts"
 import { connection as makeConnection } from "./connection.ts"
 import { makeDeadLetterReads, makeDeadLetterWrites } from "./queries/dead-letters.ts"
@@ -22,6 +24,8 @@ import { makeInvalidationRead, makeRetract } from "./queries/retract.ts"
 import { makeWriter } from "./writer.ts"
 
 const at = <A, E>(f: (now: number) => Effect.Effect<A, E>) => Effect.flatMap(Clock.currentTimeMillis, f)
+
+const sizeOf = (file: string): number => statSync(file, { throwIfNoEntry: false })?.size ?? 0
 
 const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storage["Service"], OpenError, Scope.Scope> {
   const connection = makeConnection(yield* open(path))
@@ -56,7 +60,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
   const letters = makeDeadLetterWrites(native)
   const { emitOwed } = makeOutboxBacklog(native)
 
-  return Storage.of({
+  const storage = Storage.of({
     database: "sqlite",
     generation,
     orm: (options) => openOrm(connection, path, options),
@@ -136,6 +140,10 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     offerRetractions: (owner, sink, limit) =>
       writeAs("offerRetractions", owner, (_, network) => letters.requeueDeadRetractions(network, sink, limit)),
   })
+  return yield* withMetrics(
+    storage,
+    Effect.try(() => sizeOf(path) + sizeOf(`${path}-wal`)),
+  )
 })
 
 /**

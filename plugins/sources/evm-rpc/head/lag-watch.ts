@@ -1,4 +1,5 @@
 import { Clock, Effect, Metric, Result, type Scope } from "effect"
+import { makeTrouble } from "../../../../core/plugin/trouble.ts"
 import type { Chain } from "../reading/chain.ts"
 import { isUsable, type Nodes, type RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
@@ -40,6 +41,8 @@ export const makeLagWatch = Effect.fnUntraced(function* (
 
   yield* exposeAge(() => pace.stillFor(clock.currentTimeMillisUnsafe()))
 
+  const setTrouble = yield* makeTrouble()
+
   /** Benches the polled node if it still lacks a block that `other` has. */
   const benchIfLagging = Effect.fnUntraced(function* (by: RpcNode, head: number, other: RpcNode, block: number) {
     const again = yield* Effect.result(nodes.on(by, () => chain.headersOn(by, [])))
@@ -53,6 +56,7 @@ export const makeLagWatch = Effect.fnUntraced(function* (
     nodes
       .on(other, () => chain.headersOn(other, [block]))
       .pipe(
+        Effect.tap(({ latest }) => Effect.sync(() => other.trouble.lags(pace.isTrailing(latest.number)))),
         Effect.map(({ headers }) => headers[0]!),
         Effect.orElseSucceed(() => null),
       )
@@ -70,6 +74,9 @@ export const makeLagWatch = Effect.fnUntraced(function* (
     const now = clock.currentTimeMillisUnsafe()
     const head = latest.number
     const isHigher = pace.polled(head, now)
+    by.trouble.lags(pace.isTrailing(head))
+    // Only a poll shows that the chain is silent: without polls, the head also stands still.
+    setTrouble(pace.isSilent(now) && !pace.isTrailing(head) ? "chain_silent" : null)
     if (isHigher || newest === null) {
       newest = { head, by }
       checkAfterMs = pace.suspiciousMs

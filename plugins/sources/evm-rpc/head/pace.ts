@@ -13,6 +13,9 @@ const ERROR_MS = 60_000
 const ERROR_UNKNOWN_PACE_MS = 300_000
 const ERROR_BLOCKS = 10
 
+/** Metrics show a silent chain sooner than the error does, because alert rules add their own wait. */
+const SILENT_MS = 5_000
+
 /** The weight of each new block in the moving average of the block time. */
 const WEIGHT = 0.2
 
@@ -78,6 +81,17 @@ export class HeadPace {
   /** The time without a new block after which an error is reported. */
   get errorAfterMs(): number {
     return this.#msPerBlock === null ? ERROR_UNKNOWN_PACE_MS : Math.max(ERROR_MS, ERROR_BLOCKS * this.#msPerBlock)
+  }
+
+  isSilent(now: number): boolean {
+    const after =
+      this.#msPerBlock === null ? ERROR_UNKNOWN_PACE_MS : Math.max(SILENT_MS, ERROR_BLOCKS * this.#msPerBlock)
+    return this.stillFor(now) >= after
+  }
+
+  /** Whether a head lags the highest one by more than is normal. */
+  isTrailing(head: number): boolean {
+    return head < this.#highest - this.toleratedBlocks
   }
 
   /** How many blocks a node may lag the others. */

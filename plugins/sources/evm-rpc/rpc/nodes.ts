@@ -1,15 +1,18 @@
 import { Clock, Effect, Metric, Option, Result, type Scope } from "effect"
 import { type SourceError, SourceRefused, SourceUnavailable } from "../../../../core/plugin/error.ts"
+import { makeTrouble } from "../../../../core/plugin/trouble.ts"
 import { readQuantity } from "../wire/values.ts"
 import type { RpcClient } from "./client.ts"
 import { RpcFailure } from "./errors.ts"
 import { afterFailure, afterSuccess, type Health, healthy, inOrderOfHealth, isNodeFault } from "./health.ts"
 import { LogTraits } from "./log-traits.ts"
+import { NodeTrouble } from "./node-trouble.ts"
 import { RangeLimit } from "./range.ts"
 
 /** A node with what was learned about it. */
 export interface RpcNode {
   readonly client: RpcClient
+  readonly trouble: NodeTrouble
   health: Health
   readonly range: RangeLimit
   /** The node has no blocks before this one. */
@@ -124,8 +127,10 @@ export const makeNodes = Effect.fnUntraced(function* (
   maxRange: number,
 ): Effect.fn.Return<Nodes, never, Scope.Scope> {
   const scope = yield* Effect.scope
-  const list = clients.map((client): RpcNode => ({
+  const troubles = yield* Effect.forEach(clients, ({ label }) => makeTrouble({ node: label }))
+  const list = clients.map((client, i): RpcNode => ({
     client,
+    trouble: new NodeTrouble(troubles[i]!),
     health: healthy,
     range: new RangeLimit(maxRange),
     lowest: 0,
@@ -161,6 +166,7 @@ export const makeNodes = Effect.fnUntraced(function* (
   })
 
   const recordFailure = Effect.fnUntraced(function* (node: RpcNode, failure: RpcFailure) {
+    node.trouble.answered(failure)
     if (failure.lowest !== undefined) node.lowest = Math.max(node.lowest, failure.lowest)
     if (!isNodeFault(failure.kind)) return
     if (failure.kind === "unreachable") node.chainId = null // another node may answer there next time
@@ -182,6 +188,7 @@ export const makeNodes = Effect.fnUntraced(function* (
       yield* recordFailure(node, result.failure)
       return yield* result.failure
     }
+    node.trouble.answered(null)
     // An answer to a request sent before the node was benched does not end the benching.
     const isOlder = node.health.benchedUntil > benchedUntil
     if (!node.isLagging && !isOlder) node.health = afterSuccess(node.health)
@@ -197,12 +204,15 @@ export const makeNodes = Effect.fnUntraced(function* (
     const others = list.filter((other) => other !== node && isUsable(other))
     if (others.some(({ head }) => node.head < head - CAUGHT_UP_BLOCKS)) return false
     node.isLagging = false
+    node.trouble.lags(false)
     return true
   })
 
   /** Checks in the background whether a node has recovered, so that no request waits for one that is down. */
   const probe = Effect.fnUntraced(function* (node: RpcNode) {
     const result = yield* Effect.result(Effect.timeoutOption(isBack(node), PROBE_TIMEOUT))
+    if (Result.isFailure(result)) node.trouble.answered(result.failure)
+    else if (Option.isSome(result.success) && !isWrong(node)) node.trouble.answered(null)
     const back = Result.isSuccess(result) && Option.getOrElse(result.success, () => false)
     const now = yield* Clock.currentTimeMillis
     if (back) node.health = { ...node.health, benched: false }
@@ -281,6 +291,7 @@ export const makeNodes = Effect.fnUntraced(function* (
 
   const bench: Nodes["bench"] = Effect.fnUntraced(function* (node, reason, isLagging = false) {
     node.isLagging ||= isLagging
+    if (isLagging) node.trouble.lags(true)
     const now = yield* Clock.currentTimeMillis
     node.health = afterFailure(node.health, now)
     yield* Metric.update(Metric.withAttributes(timesBenched, { node: node.client.label }), 1)

@@ -27,6 +27,9 @@ const TIMEOUT_MS = 30_000
 const MAX_BYTES = 256 * 2 ** 20
 const MAX_REASON = 400
 
+/** These tell the cause, whatever the body says. */
+const NAMED_STATUSES = new Set([401, 403, 429])
+
 const retryAfter = (response: HttpResponse, now: number): number | undefined => {
   const text = response.headers["retry-after"]
   if (text === undefined) return undefined
@@ -92,7 +95,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
     const wait = retryAfter(response, now)
     return new RpcFailure({
       ...found,
-      reason: `${label}: ${method}: ${response.status === 429 ? "HTTP 429: " : ""}${clean(text)}${typeof code === "number" ? ` (code ${code})` : ""}`,
+      reason: `${label}: ${method}: ${NAMED_STATUSES.has(response.status) ? `HTTP ${response.status}: ` : ""}${clean(text)}${typeof code === "number" ? ` (code ${code})` : ""}`,
       ...(wait === undefined ? {} : { retryAfterMs: wait }),
     })
   }
@@ -120,6 +123,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
     const hasResult = item["result"] !== undefined
     if (hasError && (item["id"] === id || item["id"] === null || item["id"] === undefined))
       return Result.fail(answerError(response, item["error"], method, now))
+    if (NAMED_STATUSES.has(response.status)) return Result.fail(transportError(response, method, now))
     if (item["id"] !== id)
       return Result.fail(
         failure("malformed", `${method}: the answer has the id ${JSON.stringify(item["id"])}, not ${id}`),

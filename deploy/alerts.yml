@@ -1,0 +1,228 @@
+# Prometheus alert rules for blockwatcher. See docs/monitoring.md.
+# One fault raises one alert: the "unless" lines keep a rule quiet while another one names the cause.
+groups:
+  - name: blockwatcher-nodes
+    rules:
+      - alert: BlockwatcherNodeDown
+        expr: blockwatcher_trouble_start_time_seconds{cause="node_down"}
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.node }} of {{ $labels.network }} does not answer properly."
+          description: "Check the node, or add another to urls. The network stops while it has no working node."
+
+      - alert: BlockwatcherNodeBehind
+        expr: blockwatcher_trouble_start_time_seconds{cause="node_behind"}
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.node }} of {{ $labels.network }} lags the chain."
+          description: "Let the node catch up, or replace it in urls."
+
+      - alert: BlockwatcherNodeRefusingKey
+        expr: blockwatcher_trouble_start_time_seconds{cause="node_refusing_key"}
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.node }} of {{ $labels.network }} refuses the key."
+          description: "Renew the key in the node's URL or secret file."
+
+      - alert: BlockwatcherNodeRateLimited
+        expr: blockwatcher_trouble_start_time_seconds{cause="node_rate_limited"}
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.node }} of {{ $labels.network }} reports an exceeded quota."
+          description: "Set requests_per_second, raise the quota, or add another node."
+
+      - alert: BlockwatcherChainSilent
+        expr: blockwatcher_trouble_start_time_seconds{cause="chain_silent"}
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node of {{ $labels.network }} has a new block."
+          description: "Compare the head with a block explorer. If the chain moves, all its nodes are stuck."
+
+  - name: blockwatcher-sinks
+    rules:
+      - alert: BlockwatcherSinkSlow
+        expr: |
+          blockwatcher_trouble_start_time_seconds{cause="sink_slow"}
+          unless on (job, instance, sink) blockwatcher_sink_state{state!="RUNNING"}
+          unless (blockwatcher_trouble_start_time_seconds{module="log"} and on (job, instance) blockwatcher_trouble_start_time_seconds{cause=~"log_.*"})
+          and on (job, instance, sink) blockwatcher_owed_deliveries
+          unless on (job, instance) blockwatcher_trouble_start_time_seconds{cause=~"database_.*"}
+          unless on (job, instance) increase(blockwatcher_event_loop_blocked_seconds_total[5m]) > 5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Sink {{ $labels.sink }} is slow, and deliveries wait."
+          description: "Check the receiver, raise the sink's concurrency, or give it a DURABLE buffer."
+
+      - alert: BlockwatcherSinkRefusing
+        expr: |
+          blockwatcher_trouble_start_time_seconds{cause="sink_refusing"}
+          unless on (job, instance, sink) blockwatcher_sink_state{state!="RUNNING"}
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Sink {{ $labels.sink }} refuses deliveries."
+          description: "The log has the receiver's answer. Fix the secret, URL or template, then replay the dead letters."
+
+      - alert: BlockwatcherSinkDown
+        expr: |
+          blockwatcher_trouble_start_time_seconds{cause="sink_down"}
+          unless on (job, instance, sink) blockwatcher_sink_state{state!="RUNNING"}
+          unless (blockwatcher_trouble_start_time_seconds{module="log"} and on (job, instance) blockwatcher_trouble_start_time_seconds{cause=~"log_.*"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Sink {{ $labels.sink }} fails or cannot be reached."
+          description: "Check the receiver. Deliveries that use up their retries become dead letters."
+
+      - alert: BlockwatcherSinkPaused
+        expr: blockwatcher_sink_state{state="PAUSED"}
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Sink {{ $labels.sink }} is paused."
+          description: "Call resumeSink. Without a DURABLE buffer, its deliveries become dead letters until then."
+
+      - alert: BlockwatcherSinkFailed
+        expr: blockwatcher_sink_state{state="FAILED"}
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Sink {{ $labels.sink }} cannot start."
+          description: "The sink's error in the API says why."
+
+  - name: blockwatcher-process
+    rules:
+      - alert: BlockwatcherDown
+        expr: up{job="blockwatcher"} == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped."
+          description: "Check that the process runs, and that Prometheus sends the API token."
+
+      - alert: BlockwatcherDatabaseLocked
+        expr: blockwatcher_trouble_start_time_seconds{cause="database_locked"}
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The database of {{ $labels.instance }} is locked."
+          description: "End the other connection's transaction. Networks wait and lose nothing."
+
+      - alert: BlockwatcherDatabaseDown
+        expr: blockwatcher_trouble_start_time_seconds{cause="database_down"}
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The database of {{ $labels.instance }} is unavailable."
+          description: "Check the database server or the disk. Networks wait and lose nothing."
+
+      - alert: BlockwatcherDatabaseDiskFull
+        expr: blockwatcher_trouble_start_time_seconds{cause="database_disk_full"}
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The database disk of {{ $labels.instance }} is full."
+          description: "Free or add space. Networks continue without a restart."
+
+      - alert: BlockwatcherLogDiskFull
+        expr: blockwatcher_trouble_start_time_seconds{cause="log_disk_full"}
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The log disk of {{ $labels.instance }} is full."
+          description: "Free space. Until then, log lines are dropped and log sinks fail."
+
+      - alert: BlockwatcherLogUnwritable
+        expr: blockwatcher_trouble_start_time_seconds{cause="log_unwritable"}
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The log of {{ $labels.instance }} cannot be written."
+          description: "Check the program that reads standard output. Until then, log lines are dropped and log sinks fail."
+
+      - alert: BlockwatcherEventLoopBlocked
+        expr: increase(blockwatcher_event_loop_blocked_seconds_total[5m]) > 5
+        labels: { severity: warning }
+        annotations:
+          summary: "The event loop of {{ $labels.instance }} was blocked for more than 5 s in 5 minutes."
+          description: "Look for CPU throttling, a slow disk under SQLite, or synchronous work in a plugin."
+
+      - alert: BlockwatcherSeedsRefused
+        expr: blockwatcher_trouble_start_time_seconds{cause="seeds_refused"}
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refuses its seed files, and its next start will fail."
+          description: "The query refusedSeeds lists the problems."
+
+  - name: blockwatcher-consequences
+    rules:
+      - alert: BlockwatcherNetworkFailed
+        expr: blockwatcher_network_state{state="FAILED"}
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Network {{ $labels.network }} has stopped."
+          description: "The network's error in the API says why."
+
+      - alert: BlockwatcherNetworkError
+        expr: |
+          blockwatcher_network_error == 1
+          unless on (job, instance, network) blockwatcher_network_state{state="FAILED"}
+          unless on (job, instance, network) blockwatcher_trouble_start_time_seconds
+          unless on (job, instance) blockwatcher_trouble_start_time_seconds{cause=~"database_.*"}
+          unless on (job, instance, network) (blockwatcher_owed_deliveries and on (job, instance, sink) blockwatcher_trouble_start_time_seconds)
+          unless on (job, instance) blockwatcher_sink_state{state="FAILED"}
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "Network {{ $labels.network }} has an error that no other alert explains."
+          description: "The network's error in the API says why."
+
+      - alert: BlockwatcherBacklogOld
+        expr: |
+          blockwatcher_owed_oldest_seconds > 3600
+          unless on (job, instance) blockwatcher_trouble_start_time_seconds{cause=~"database_.*"}
+          unless on (job, instance, sink) blockwatcher_trouble_start_time_seconds
+          unless on (job, instance, sink) blockwatcher_sink_state{state!="RUNNING"}
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Deliveries to {{ $labels.sink }} have waited for over an hour."
+          description: "Check the sink's throttle and concurrency, and whether the network is paused."
+
+      - alert: BlockwatcherDeadLetters
+        expr: |
+          blockwatcher_dead_letters > 0
+          unless on (job, instance) blockwatcher_trouble_start_time_seconds{cause=~"sink_.*"}
+          unless on (job, instance) blockwatcher_sink_state{state!="RUNNING"}
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Network {{ $labels.network }} has {{ $value }} dead letters."
+          description: "Replay or discard them with blockwatcher dead-letters."
+
+      - alert: BlockwatcherOrphanedMatches
+        expr: |
+          blockwatcher_orphaned_matches > 0
+          unless on (job, instance) blockwatcher_trouble_start_time_seconds{cause=~"database_.*"}
+          unless on (job, instance, sink) blockwatcher_trouble_start_time_seconds
+          unless on (job, instance, sink) blockwatcher_sink_state{state!="RUNNING"}
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "The receiver of {{ $labels.sink }} may hold matches that are not canonical."
+          description: "Call offerRetractions."
+
+      - alert: BlockwatcherJournalGap
+        expr: increase(blockwatcher_journal_gap_total[1h]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A rollback of {{ $labels.network }} went deeper than the journal."
+          description: "Some matches may not be retracted. The log names the blocks that receivers must check."

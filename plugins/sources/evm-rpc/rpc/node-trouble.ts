@@ -1,0 +1,38 @@
+import type { SetTrouble, TroubleCause } from "../../../../core/plugin/trouble.ts"
+import type { RpcFailure } from "./errors.ts"
+import { isNodeFault } from "./health.ts"
+
+const REFUSED_KEY = /HTTP 40[13]|unauthori[sz]ed|authenticat|forbidden|access denied|\bapi[ -]?key\b|project id/i
+
+/** Null if the failure concerns only one request. */
+const causeOf = ({ kind, reason }: RpcFailure): TroubleCause | null => {
+  if (kind === "quota") return "node_rate_limited"
+  if (!isNodeFault(kind) && kind !== "wrong-chain") return null
+  return REFUSED_KEY.test(reason) ? "node_refusing_key" : "node_down"
+}
+
+/** Tells the metrics what is wrong with a node. A node that fails is not also reported as lagging. */
+export class NodeTrouble {
+  readonly #set: SetTrouble
+  #failure: TroubleCause | null = null
+  #lags = false
+
+  constructor(set: SetTrouble) {
+    this.#set = set
+  }
+
+  /** Records how a request ended; null if it succeeded. */
+  answered(failure: RpcFailure | null): void {
+    this.#failure = failure === null ? null : causeOf(failure)
+    this.#report()
+  }
+
+  lags(lags: boolean): void {
+    this.#lags = lags
+    this.#report()
+  }
+
+  #report(): void {
+    this.#set(this.#failure ?? (this.#lags ? "node_behind" : null))
+  }
+}

@@ -1,0 +1,33 @@
+import type { Problem } from "../../../core/model/problem.ts"
+import { type RefusedSeeds, SeedStatus } from "../../seed-status.ts"
+import { builder } from "../builder.ts"
+import { run } from "../run.ts"
+
+const SeedProblem = builder.objectRef<Problem>("SeedProblem").implement({
+  description: "A problem in a seed file.",
+  fields: (t) => ({
+    path: t.exposeString("path", { description: "The file, and the place in it." }),
+    message: t.exposeString("message", { description: "What is wrong." }),
+  }),
+})
+
+const RefusedSeedsType = builder.objectRef<RefusedSeeds>("RefusedSeeds").implement({
+  description: "Changed seed files that were not applied. The next start fails on them.",
+  fields: (t) => ({
+    since: t.expose("since", { type: "DateTime", description: "When they were first refused." }),
+    problems: t.expose("problems", { type: [SeedProblem], description: "All problems of the current files." }),
+  }),
+})
+
+builder.queryField("refusedSeeds", (t) =>
+  t.field({
+    type: RefusedSeedsType,
+    nullable: true,
+    description: "Set from when this process refuses changed seed files until they are fixed.",
+    resolve: (_, __, context) =>
+      run(
+        context,
+        SeedStatus.use(({ refused }) => refused),
+      ),
+  }),
+)
