@@ -1,11 +1,38 @@
 import { Effect } from "effect"
+import type { FeedPage, MatchItem } from "../storage/feed-item.ts"
 import { Storage } from "../storage/storage.ts"
 import { InvalidPosition } from "../definitions/error.ts"
 import type { MatchesRequest, MatchPage } from "./item.ts"
+import { PageSize } from "./page-size.ts"
 import { aheadOf, decodePosition, encodePosition, type ItemFilter, newestOf, OLDEST, staleness } from "./position.ts"
+import { awaitSlice } from "./time-slices.ts"
 import { matchView } from "./view.ts"
 
 const MAX_PAGE = 1000
+
+/** The positions that one query may cover. After a rewind, it may have to skip a retracted match at each of them. */
+const SPAN = 2048
+
+/** Reads up to `limit` unretracted matches in short steps. */
+const readStanding = Effect.fnUntraced(function* (page: Omit<FeedPage, "kinds"> & { readonly upTo: number }) {
+  const storage = yield* Storage
+  const size = new PageSize(MAX_PAGE)
+  const found: Array<MatchItem> = []
+  for (let { after } = page; after < page.upTo && found.length < page.limit;) {
+    yield* awaitSlice
+    const upTo = Math.min(after + SPAN, page.upTo)
+    const limit = Math.min(size.limit, page.limit - found.length)
+    const items = yield* storage.feedPage({ ...page, kinds: ["match"], standing: true, after, upTo, limit })
+    size.adaptTo(items)
+    found.push(...items.filter((item) => item.kind === "match"))
+    after = items.length === limit ? items.at(-1)!.position : upTo
+    if (items.length > 0 || after === page.upTo) continue
+    // An index skips what was pruned or belongs to other monitors.
+    const [next] = yield* storage.feedPage({ ...page, kinds: ["match"], after, limit: 1 })
+    after = next === undefined ? page.upTo : next.position - 1
+  }
+  return found
+})
 
 /**
  * A page of the feed's unretracted matches, ordered by network id and then oldest first. The first page records the
@@ -28,13 +55,11 @@ export const matchesPage = Effect.fn("Feed.matches")(function* (request: Matches
   for (const [id, upTo] of Array.from(bound).toSorted(([a], [b]) => (a < b ? -1 : 1))) {
     const after = positions.get(id) ?? 0
     if (after >= upTo) continue
-    const stored = yield* storage.feedPage({
+    const stored = yield* readStanding({
       network: id,
-      kinds: ["match"],
       after,
       upTo,
       limit: first - items.length + 1,
-      standing: true,
       ...(monitor === undefined ? {} : { monitor }),
     })
     for (const item of stored) {
@@ -42,7 +67,7 @@ export const matchesPage = Effect.fn("Feed.matches")(function* (request: Matches
         hasNextPage = true
         break
       }
-      if (item.kind !== "match") continue
+      yield* awaitSlice
       positions.set(id, item.position)
       items.push({ cursor: encodePosition(network, positions, bound), match: matchView(item) })
     }

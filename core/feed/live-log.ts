@@ -1,5 +1,6 @@
 import type { StoredFeedItem } from "../storage/feed-item.ts"
 import type { Advance } from "./hub.ts"
+import { sizeOf } from "./page-size.ts"
 import { Signal } from "./signal.ts"
 import { SharedItem } from "./view.ts"
 
@@ -77,5 +78,3 @@ export class LiveLog {
     this.floors.set(stored.network, stored.position)
   }
 }
-
-const sizeOf = (item: StoredFeedItem): number => (item.kind === "match" ? item.payload.length : 0)

@@ -32,7 +32,9 @@ const readNew = Effect.fnUntraced(function* (announcements: Announcements, log: 
         const items = yield* storage.feedPage({ network, kinds: ["match", "retracted"], after, upTo, limit: page })
         const full = items.length === page
         log.append(network, items, full ? items.at(-1)!.position : upTo)
-        if (full) further.push([network, upTo])
+        if (!full) continue
+        further.push([network, upTo])
+        yield* Effect.yieldNow
       }
       log.changed.notify()
       lagging = further

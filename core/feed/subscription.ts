@@ -4,7 +4,9 @@ import { Storage } from "../storage/storage.ts"
 import type { StalePosition } from "../definitions/error.ts"
 import type { FeedItem } from "./item.ts"
 import type { LiveLog } from "./live-log.ts"
+import { PageSize, sizeOf, STEP_SIZE } from "./page-size.ts"
 import { encodePosition, type ItemFilter, type Positions, staleness, wouldShow } from "./position.ts"
+import { awaitSlice } from "./time-slices.ts"
 import { SharedItem } from "./view.ts"
 
 /** Where a subscription starts, fixed at the time it was opened. */
@@ -22,6 +24,7 @@ export class Subscription {
   readonly #log: LiveLog
   readonly #filter: ItemFilter
   readonly #page: number
+  readonly #pageSize: PageSize
   /** How far each network was read, including filtered items. */
   readonly #positions: Map<string, number>
   /** The token of the last item returned, initially that of the start. */
@@ -37,6 +40,7 @@ export class Subscription {
     this.#log = log
     this.#filter = filter
     this.#page = page
+    this.#pageSize = new PageSize(page)
     this.#positions = new Map(accepted.positions)
     this.#token = encodePosition(filter.network, this.#positions)
     this.#checkpointsAfter = accepted.checkpointsAfter
@@ -46,6 +50,7 @@ export class Subscription {
   readonly pull: Effect.Effect<readonly [FeedItem, ...Array<FeedItem>], StalePosition | StorageError, Storage> =
     Effect.gen({ self: this }, function* () {
       while (true) {
+        yield* awaitSlice
         const changed = this.#log.changed.next
         this.#join()
         const items = this.#next === null ? yield* this.#pageFromStorage() : this.#takeFromLog(this.#next)
@@ -72,7 +77,12 @@ export class Subscription {
   #takeFromLog(from: number): Array<FeedItem> {
     const items: Array<FeedItem> = []
     let next = from
-    while (next < this.#log.end && items.length < this.#page) this.#take(this.#log.at(next++), items)
+    for (let size = 0; next < this.#log.end && items.length < this.#page && size < STEP_SIZE; next++) {
+      const item = this.#log.at(next)
+      const taken = items.length
+      this.#take(item, items)
+      if (items.length > taken) size += sizeOf(item.stored)
+    }
     this.#next = next
     return items
   }
@@ -98,12 +108,13 @@ export class Subscription {
     const after = this.#positions.get(network)
     const { monitor, kinds } = this.#filter
     if (kinds.length > 0) {
+      const { limit } = this.#pageSize
       const stored = yield* storage.feedPage({
         network,
         kinds,
         after: after ?? 0,
         upTo,
-        limit: this.#page,
+        limit,
         ...(monitor === undefined ? {} : { monitor }),
       })
       if (after !== undefined) {
@@ -111,8 +122,10 @@ export class Subscription {
         const stale = staleness(this.#positions, this.#filter, yield* storage.feedStates(network))
         if (stale !== null) return yield* stale
       }
+      this.#pageSize.adaptTo(stored)
+      yield* awaitSlice
       for (const item of stored) this.#take(new SharedItem(item), items)
-      if (stored.length === this.#page) return items
+      if (stored.length === limit) return items
     }
     this.#positions.set(network, upTo)
     return items

@@ -1,6 +1,8 @@
 import { Effect, Stream } from "effect"
 import { GraphQLError } from "graphql"
+import { awaitSlice } from "../../core/feed/time-slices.ts"
 import { type EngineError, fromCause } from "./errors.ts"
+import { paced } from "./paced.ts"
 import type { Services, WithServices } from "./services.ts"
 
 /** Runs a resolver's effect. A known failure rejects with its GraphQLError, a defect with a masked one. */
@@ -13,6 +15,9 @@ export const run = async <A>(
   return outcome
 }
 
+/** Like `run`, for the read of a page. Many of them at once take turns. */
+export const readPage: typeof run = (context, effect) => run(context, Effect.andThen(awaitSlice, effect))
+
 /**
  * Runs a subscription's effect and returns its stream as an async iterable. A failure of the effect rejects the
  * subscribe operation; one of the stream ends the subscription with its error. Ending the iteration ends the stream.
@@ -22,8 +27,9 @@ export const subscribe = async <A>(
   effect: Effect.Effect<Stream.Stream<A, EngineError>, EngineError | GraphQLError, Services>,
 ): Promise<AsyncIterable<A>> => {
   const stream = await run(context, effect)
-  return Stream.toAsyncIterableWith(
+  const items = Stream.toAsyncIterableWith(
     Stream.catchCause(stream, (cause) => Stream.fromEffect(Effect.flip(fromCause(cause)))),
     context.services,
   )
+  return paced(context, items)
 }

@@ -4,7 +4,8 @@ import type { CallView, DeliveriesFilter, DeliveryView } from "../../../core/act
 import { builder } from "../builder.ts"
 import type { WithServices } from "../services.ts"
 import { defined, pageSize } from "../input.ts"
-import { run } from "../run.ts"
+import { pacedList } from "../paced.ts"
+import { readPage, run } from "../run.ts"
 import { DeliveryKindType } from "./dead-letter.ts"
 import { PageInfoType } from "./page-info.ts"
 
@@ -177,7 +178,7 @@ const ActionDeliveryConnectionType = builder.objectRef<Page>("ActionDeliveryConn
     edges: t.field({
       type: [ActionDeliveryEdgeType],
       description: "Oldest first. The store `runtime` comes before the program's own.",
-      resolve: ({ deliveries }) => [...deliveries],
+      resolve: ({ deliveries }, _, context) => pacedList(context, deliveries),
     }),
     pageInfo: t.field({
       type: PageInfoType,
@@ -221,7 +222,7 @@ builder.queryFields((t) => ({
     resolve: (_, { state, action, store, first, after }, context) => {
       const limit = pageSize(first)
       const filter = defined({ state, action, store })
-      return run(
+      return readPage(
         context,
         Actions.use((actions) => actions.list({ ...filter, limit, after: after ?? null })).pipe(
           Effect.map(({ deliveries, next }) => ({ deliveries: shown(context, deliveries), next, filter })),

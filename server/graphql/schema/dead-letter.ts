@@ -2,7 +2,8 @@ import { type DeadLetter, type DeadLetterPage, DeadLetters } from "../../../core
 import { matchBody, retractedBody } from "../../../core/model/sink-event.ts"
 import { builder } from "../builder.ts"
 import { defined, pageSize } from "../input.ts"
-import { run } from "../run.ts"
+import { pacedList } from "../paced.ts"
+import { readPage } from "../run.ts"
 import { CursorType } from "./cursor.ts"
 import { PageInfoType } from "./page-info.ts"
 
@@ -82,7 +83,7 @@ const DeadLetterConnectionType = builder.objectRef<DeadLetterPage>("DeadLetterCo
     edges: t.field({
       type: [DeadLetterEdgeType],
       description: "Oldest first.",
-      resolve: (page) => [...page.items],
+      resolve: (page, _, context) => pacedList(context, page.items),
     }),
     pageInfo: t.field({
       type: PageInfoType,
@@ -112,7 +113,7 @@ builder.queryField("deadLetters", (t) =>
     },
     resolve: (_, { network, sink, monitor, kind, ended, first, after }, context) => {
       const size = pageSize(first)
-      return run(
+      return readPage(
         context,
         DeadLetters.use((letters) =>
           letters.list({

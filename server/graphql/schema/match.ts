@@ -2,6 +2,7 @@ import { Feed, type MatchPage } from "../../../core/services/feed.ts"
 import { type MatchView, Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { blockNumber, defined, pageSize, toDefinition } from "../input.ts"
+import { pacedList } from "../paced.ts"
 import { run } from "../run.ts"
 import { CursorType } from "./cursor.ts"
 import { MonitorInput } from "./monitor.ts"
@@ -37,7 +38,11 @@ const MatchEdgeType = builder.objectRef<MatchPage["items"][number]>("MatchEdge")
 const MatchConnectionType = builder.objectRef<MatchPage>("MatchConnection").implement({
   description: "A page of matches.",
   fields: (t) => ({
-    edges: t.field({ type: [MatchEdgeType], description: "Oldest first.", resolve: (page) => [...page.items] }),
+    edges: t.field({
+      type: [MatchEdgeType],
+      description: "Oldest first.",
+      resolve: (page, _, context) => pacedList(context, page.items),
+    }),
     pageInfo: t.field({
       type: PageInfoType,
       description: "Where the page ends. Subscribe with the last page's `endCursor` to continue without a gap.",

@@ -1,0 +1,76 @@
+import { Clock, Effect } from "effect"
+
+/** Short, because a sink without concurrency needs a few turns of the event loop for each delivery. */
+const MIN_SLICE_NS = 300_000
+const MAX_SLICE_NS = 5_000_000
+
+/** How many waiting readers may be woken in one slice. */
+const WAKES = 64
+
+/**
+ * Gives all readers together one time slice per turn of the event loop, first come, first served. SQLite and sockets with
+ * free buffer space respond synchronously, so a reader would otherwise never give way to timers and I/O.
+ */
+export class TimeSlices {
+  static readonly #all = new WeakMap<Clock.Clock, TimeSlices>()
+
+  /** Runtimes in one process share its event loop, and so its slices. */
+  static of(clock: Clock.Clock): TimeSlices {
+    const slices = TimeSlices.#all.get(clock) ?? new TimeSlices(() => Number(clock.monotonicTimeNanosUnsafe()))
+    TimeSlices.#all.set(clock, slices)
+    return slices
+  }
+
+  readonly #now: () => number
+  readonly #waiting: Array<() => void> = []
+  /** The end of this turn's slice; null if it has not begun. */
+  #endsAt: number | null = null
+  #pausedAt = 0
+
+  private constructor(now: () => number) {
+    this.#now = now
+  }
+
+  /** Whether a reader may take another small step now. If not, it must `wait`. */
+  hasTime(): boolean {
+    if (this.#endsAt !== null) return this.#now() < this.#endsAt
+    this.#endsAt = this.#now() + MIN_SLICE_NS
+    this.#schedule()
+    return true
+  }
+
+  /** Calls `resume` in a later slice. */
+  wait(resume: () => void): void {
+    this.#waiting.push(resume)
+  }
+
+  /** Node runs the promises of each immediate before the next one, so each reader is woken after the last has stopped. */
+  readonly #schedule = (): void => {
+    this.#pausedAt = this.#now()
+    setImmediate(this.#begin)
+    for (let i = Math.min(this.#waiting.length, WAKES); i > 1; i--) setImmediate(this.#wake)
+    setImmediate(this.#end)
+  }
+
+  readonly #begin = (): void => {
+    const now = this.#now()
+    // Longer after a busy turn, so that readers are not starved either.
+    this.#endsAt = now + Math.min(Math.max((now - this.#pausedAt) / 2, MIN_SLICE_NS), MAX_SLICE_NS)
+    this.#waiting.shift()?.()
+  }
+
+  readonly #wake = (): void => {
+    if (this.hasTime()) this.#waiting.shift()?.()
+  }
+
+  readonly #end = (): void => {
+    if (this.#waiting.length > 0) this.#schedule()
+    else this.#endsAt = null
+  }
+}
+
+/** Waits until readers have time. Run it before each step of a read that can be long. */
+export const awaitSlice: Effect.Effect<void> = Clock.clockWith((clock) => {
+  const slices = TimeSlices.of(clock)
+  return Effect.callback((resume) => (slices.hasTime() ? resume(Effect.void) : slices.wait(() => resume(Effect.void))))
+})
