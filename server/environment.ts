@@ -8,12 +8,12 @@ import {
   parseDirectoryName,
   parseHost,
   parseInteger,
-  parseToken,
 } from "./environment-values.ts"
 import type { Database } from "./environment-values.ts"
 import { readVariable, type Variable } from "./environment-reader.ts"
 import { parseOrigins } from "./http/origins.ts"
 import { isServiceLink } from "./service-links.ts"
+import { parseTokenSetting } from "./token-file.ts"
 import { readTracing, type TracingEnvironment } from "./tracing/environment.ts"
 
 /** The server's configuration. */
@@ -102,7 +102,7 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
     seedsDir: yield* directory("SEEDS_DIR", defaults.seedsDir),
     journalDepth: yield* read("JOURNAL_DEPTH", parseInteger(1, 1_000_000_000), 1024),
     feedRetention: yield* read("FEED_RETENTION", parseInteger(1, 1_000_000_000), 100_000),
-    apiToken: yield* read<Redacted.Redacted | null>("API_TOKEN", parseToken, null),
+    apiToken: yield* read<Redacted.Redacted | null>("API_TOKEN", parseTokenSetting, null),
     allowedOrigins: yield* read("ALLOWED_ORIGINS", parseOrigins, []),
     scriptsDir: yield* directory("SCRIPTS_DIR", null),
     egressAllow: yield* read<ReadonlyArray<string>>("EGRESS_ALLOW", parseCidrs, []),

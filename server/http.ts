@@ -11,7 +11,7 @@ import { actionsHealth, canServe, healthBody, isReady } from "./http/health.ts"
 import { metricsBody, METRICS_TYPE } from "./http/metrics.ts"
 import { handleCors } from "./http/origins.ts"
 import { sendJson, sendRefusal, sendText } from "./http/reply.ts"
-import { tokenCheck, unauthenticated } from "./http/token.ts"
+import { makeApiToken, unauthenticated } from "./http/token.ts"
 import { makeWebSocketEndpoint, type WebSocketEndpoint } from "./http/websocket.ts"
 
 /** The server could not listen. */
@@ -41,7 +41,7 @@ export interface GraphqlServerOptions {
   readonly host: string
   /** 0 picks a free port. */
   readonly port: number
-  /** Null lets anyone who can reach the server use it. */
+  /** Null lets anyone who can reach the server use it. `file:PATH` follows the token in that file. */
   readonly token: Redacted.Redacted | null
   /** The origins whose pages may call the API, such as `https://app.example.com`, or `*`. Needs a token. */
   readonly allowedOrigins?: ReadonlyArray<string>
@@ -69,7 +69,7 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   const blockwatcher = yield* Blockwatcher
   const hasToken = options.token !== null
   const yoga = makeYoga(services)
-  const checkToken = tokenCheck(options.token)
+  const { check: checkToken, watch: watchToken } = makeApiToken(options.token)
   const { allowedOrigins = [] } = options
   const guardOptions = { loopback: isLoopback(options.host), hasToken, allowedOrigins }
   const webSocket = makeWebSocketEndpoint({ yoga, services, checkToken, guard: guardOptions })
@@ -133,6 +133,14 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
     if (request.url?.split("?", 1)[0] === GRAPHQL_PATH) return webSocket.upgrade(request, socket, head)
     socket.end("HTTP/1.1 404 Not Found\r\nconnection: close\r\n\r\n")
   })
+
+  const endRevokedSubscriptions = () => {
+    webSocket.closeRevoked()
+    for (const response of open) {
+      if (isEventStream(response) && !checkToken(response.req.headers.authorization)) response.destroy()
+    }
+  }
+  yield* Effect.forkScoped(watchToken(endRevokedSubscriptions))
 
   const deadLetters = yield* DeadLetters
   yield* Effect.acquireRelease(listen(server, options), () =>

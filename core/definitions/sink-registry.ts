@@ -1,5 +1,6 @@
-import { Effect, Exit, Result, Scope } from "effect"
+import { Clock, Effect, Exit, Result, Scope } from "effect"
 import type { SinkDefinition } from "../model/resource.ts"
+import { SinkSecret } from "../delivery/resend/sink-secret.ts"
 import { SinkHandle, type SinkRuntime } from "../delivery/sink-handle.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { Egress } from "../plugin/egress.ts"
@@ -28,8 +29,10 @@ export interface SinkRegistry {
   readonly build: (stored: Stored<SinkDefinition>) => Effect.Effect<Effect.Effect<void>>
   /** Builds the sink and swaps it in. */
   readonly put: (stored: Stored<SinkDefinition>) => Effect.Effect<void>
-  /** The FAILED sinks whose secret files have changed since they were built. */
-  readonly failedWithNewSecrets: Effect.Effect<ReadonlyArray<string>>
+  /** The sinks whose secret files have changed since they were built. */
+  readonly withNewSecrets: Effect.Effect<ReadonlyArray<string>>
+  /** Rebuilds a running sink with its current secrets. If that fails, it keeps the old ones. */
+  readonly rotate: (id: string) => Effect.Effect<void>
   readonly remove: (id: string) => Effect.Effect<void>
 }
 
@@ -66,8 +69,7 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return
   /** Handles of sinks that have deliveries but no definition. */
   const missingHandles = new Map<string, SinkHandle>()
 
-  const build = Effect.fnUntraced(function* (stored: Stored<SinkDefinition>) {
-    const { definition } = stored
+  const instantiate = Effect.fnUntraced(function* (definition: SinkDefinition) {
     const scope = yield* Scope.fork(parent)
     const files = trackSecretFiles(secrets)
     const { runtime, error } = yield* buildRuntime(definition).pipe(
@@ -75,6 +77,27 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return
       Effect.provideService(Secrets, files.secrets),
       Effect.provideContext(context),
     )
+    if (runtime === null || files.isEmpty()) return { scope, files, runtime, error }
+    const secret = new SinkSecret(yield* Clock.currentTimeMillis)
+    return { scope, files, runtime: { ...runtime, sink: secret.observe(runtime.sink), secret }, error }
+  })
+
+  const rotate = Effect.fnUntraced(function* (id: string) {
+    const entry = entries.get(id)
+    if (entry === undefined) return
+    const { scope, files, runtime, error } = yield* instantiate(entry.stored.definition)
+    if (error === null) {
+      yield* swapIn(entry.stored, scope, files, runtime, null)
+      return yield* Effect.logInfo(`sink ${id} uses its changed secret files`)
+    }
+    entry.files = files
+    yield* Scope.close(scope, Exit.void)
+    yield* Effect.logWarning(`sink ${id} keeps its old secrets: ${error}`)
+  })
+
+  const build = Effect.fnUntraced(function* (stored: Stored<SinkDefinition>) {
+    const { definition } = stored
+    const { scope, files, runtime, error } = yield* instantiate(definition)
     if (error !== null) yield* Effect.logError(`sink ${definition.id} is FAILED: ${error}`)
     return swapIn(stored, scope, files, runtime, error)
   })
@@ -119,10 +142,12 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return
       Math.max(0, ...[...entries.values()].map(({ handle }) => handle.runtime?.sink.timeoutMs ?? 0)),
     build,
     put,
-    failedWithNewSecrets: Effect.gen(function* () {
-      const failed = [...entries].filter(([, { handle }]) => handle.error !== null)
-      return (yield* Effect.filter(failed, ([, { files }]) => files.haveChanged)).map(([id]) => id)
+    withNewSecrets: Effect.gen(function* () {
+      const watched = [...entries].filter(([, { files }]) => !files.isEmpty())
+      const changed = yield* Effect.filter(watched, ([, { files }]) => files.haveChanged, { concurrency: 64 })
+      return changed.map(([id]) => id)
     }),
+    rotate,
     remove: Effect.fnUntraced(function* (id: string) {
       const entry = entries.get(id)
       if (entry === undefined) return

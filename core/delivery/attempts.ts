@@ -1,4 +1,4 @@
-import { Cause, Effect, Exit, Fiber, Option, Random, type Tracer } from "effect"
+import { Cause, Clock, Effect, Exit, Fiber, Option, Random, type Tracer } from "effect"
 import type { Retry } from "../model/policy.ts"
 import type { SinkEvent } from "../model/sink-event.ts"
 import { type DeliveryError, Transient } from "../plugin/error.ts"
@@ -7,6 +7,7 @@ import { inSpan } from "../plugin/tracing.ts"
 import { backoffMs } from "./backoff.ts"
 import type { Draining } from "./draining.ts"
 import type { HeldLease } from "./lease.ts"
+import { isUnauthorized, type SinkSecret } from "./resend/sink-secret.ts"
 
 /** How the attempts of one delivery ended. */
 export type DeliveryResult =
@@ -127,7 +128,12 @@ export interface Attempts<E> {
   readonly before: (isLast: boolean) => Effect.Effect<DeliveryError | null, E> | null
   /** Called after each failed attempt that will be retried. */
   readonly onRetry: (reason: string, attempt: number) => Effect.Effect<void>
+  /** With it, a refusal of the secret is retried until its wait ends, whatever the retry policy says. */
+  readonly secret?: SinkSecret | undefined
 }
+
+/** How often a refused secret is tried again, in case the receiver learns it late. */
+const REFUSED_RETRY_MS = 5_000
 
 /**
  * Delivers one event with its sink's retry policy. Fails only if `before` does. Returns `GivenUp` if a drain begins
@@ -137,9 +143,10 @@ export const deliverWithRetry = Effect.fnUntraced(function* <E>(
   sink: Sink,
   event: SinkEvent,
   delivery: Omit<Delivery, "attempt">,
-  { trace, retry, earlier, lease, draining, before, onRetry }: Attempts<E>,
+  { trace, retry, earlier, lease, draining, before, onRetry, secret }: Attempts<E>,
 ): Effect.fn.Return<DeliveryResult, E> {
   let made = 0
+  let secretDueAt: number | null = null
   for (let attempt = earlier + 1; ; attempt++) {
     const first = before(attempt >= retry.maxAttempts)
     let failure = first === null ? null : yield* Effect.raceFirst(Effect.as(draining.begun, null), first)
@@ -155,6 +162,18 @@ export const deliverWithRetry = Effect.fnUntraced(function* <E>(
     }
     if (failure === null) return { _tag: "Delivered", attempts: made }
     const reason = reasonOf(failure)
+    if (secret !== undefined && isUnauthorized(failure)) {
+      const now = yield* Clock.currentTimeMillis
+      secretDueAt ??= secret.waitUntil(now)
+      if (now < secretDueAt) {
+        yield* onRetry(`waiting for a new secret: ${failure.reason}`, attempt)
+        yield* Effect.raceFirst(Effect.sleep(Math.min(secretDueAt - now, REFUSED_RETRY_MS)), draining.begun)
+        if (draining.isBegun) return { _tag: "GivenUp", attempts: made }
+        attempt--
+        continue
+      }
+      secret.gaveUp(now)
+    }
     const rejected = failure._tag === "Permanent" || failure._tag === "TooLarge"
     if (rejected || attempt >= retry.maxAttempts) return { _tag: "Dead", attempts: made, reason, rejected, failure }
     yield* onRetry(reason, attempt)

@@ -1,6 +1,7 @@
 import { Deferred, Effect } from "effect"
 import type { Aggregate, Retry, Throttle } from "../model/policy.ts"
 import type { Sink } from "../plugin/sink.ts"
+import type { SinkSecret } from "./resend/sink-secret.ts"
 
 /** A built sink with its policies, shared by the workers of all networks. */
 export interface SinkRuntime {
@@ -10,6 +11,8 @@ export interface SinkRuntime {
   readonly aggregate: Aggregate | null
   /** The maximum number of concurrent deliveries per network. */
   readonly concurrency: number
+  /** Only if the sink has `file:` secrets. */
+  readonly secret?: SinkSecret
 }
 
 /**

@@ -148,7 +148,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       }
       const trace = { network: owner.network, sink, parents: () => spansOf(unit) }
       const before = (isLast: boolean) => resendBefore(unit, runtime, isLast)
-      const terms = { trace, retry, earlier, lease, draining, before, onRetry }
+      const terms = { trace, retry, earlier, lease, draining, before, onRetry, secret: runtime.secret }
       return Effect.onExit(deliverWithRetry(watched, event, delivery, terms), (exit) =>
         Effect.sync(() => {
           inFlight.delete(own)

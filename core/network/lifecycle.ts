@@ -48,6 +48,7 @@ import { RestartDelay } from "./restart-delay.ts"
 import { describeRollback, makeRollback, storeInvalidation } from "./rollback.ts"
 import { makeRetractions, type RetractionTask } from "./send-retractions.ts"
 import { makeSourceCache, SourceCache } from "./source-cache.ts"
+import { watchSourceSecrets } from "./source-secrets.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
 /** What API calls may do with a network's rows while this process owns it. */
@@ -260,6 +261,7 @@ export const makeLifecycle = Effect.gen(function* () {
     yield* reloadMonitors
     yield* deliverOutboxBacklog
     yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention))
+    yield* Effect.forkScoped(watchSourceSecrets)
     yield* Effect.forkScoped(watchBacklogs(network, (counts) => Object.assign(condition, counts)))
     const states = Effect.gen(function* () {
       while (yield* nextState(replays)) continue

@@ -1,3 +1,4 @@
+import type { SecretFiles } from "../definitions/secret-files.ts"
 import type { CheckpointView, NetworkState } from "../definitions/views.ts"
 import { NetworkStatus } from "../delivery/status.ts"
 import type { Cursor } from "../model/cursor.ts"
@@ -41,6 +42,10 @@ export class NetworkCondition {
   paused = false
   /** Counts writes of the pause flag, to recognise a read that is out of date. */
   pauseChanges = 0
+  /** The secret files that the source was last built from. */
+  secretFiles: SecretFiles | null = null
+  /** Counts their changes. Each restarts the source. */
+  secretChanges = 0
   /** Why the network is FAILED. The next refresh tries again. */
   failure: string | null = null
   /** The fault that the network is recovering from. */

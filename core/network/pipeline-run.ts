@@ -61,7 +61,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const { network, catalog, sinks, condition, mailbox, publishInterests } = yield* SupervisedNetwork
   const { status } = condition
   const cache = yield* SourceCache
-  /** The revision of the network that the source was started with; null while the source is stopped. */
+  /** The revision of the network and secrets that the source was started with; null while the source is stopped. */
   let revision: string | null = null
   const source = yield* makeSourceSlot(runSource(pipeline), mailbox.send({ _tag: "SourceEnded" }))
 
@@ -98,7 +98,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
     }
     const failed = condition.failure !== null
     condition.failure = null
-    const current = catalog.networks.get(network)?.revision ?? null
+    const current = `${catalog.networks.get(network)?.revision} ${condition.secretChanges}`
     // Once its start is resolved, a network keeps reading even without monitors.
     const begun = pipeline.minted() !== null
     if (readiness._tag === "Waiting" && !(readiness.idle && begun)) return yield* stopSource

@@ -1,4 +1,5 @@
 import { Clock, Effect, Latch, Metric, Result, Schedule } from "effect"
+import { trackSecretFiles } from "../definitions/secret-files.ts"
 import { OwnedNetwork } from "../delivery/owned-network.ts"
 import type { NetworkStatus } from "../delivery/status.ts"
 import { untilStored } from "../delivery/until-stored.ts"
@@ -9,6 +10,7 @@ import { decodeConfig } from "../plugin/decode-config.ts"
 import { PluginRefused, type SourceRefused } from "../plugin/error.ts"
 import { makeInTime } from "../plugin/make-in-time.ts"
 import { Plugins } from "../plugin/registry.ts"
+import { Secrets } from "../plugin/secrets.ts"
 import type { Resume, Source, SourceRecord } from "../plugin/source.ts"
 import { withinNone } from "../plugin/tracing.ts"
 import { Storage } from "../storage/storage.ts"
@@ -38,6 +40,13 @@ export const buildSource = Effect.fnUntraced(function* (definition: NetworkDefin
     return yield* new PluginRefused({ reason })
   }
   return yield* makeInTime(plugin.make(config.success))
+})
+
+/** Builds the source, and records which secret files to watch. */
+export const buildTrackedSource = Effect.fnUntraced(function* (definition: NetworkDefinition) {
+  const { condition } = yield* SupervisedNetwork
+  condition.secretFiles = trackSecretFiles(yield* Secrets)
+  return yield* Effect.provideService(buildSource(definition), Secrets, condition.secretFiles.secrets)
 })
 
 /** Source records per database read. */
@@ -77,10 +86,10 @@ export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const cache = yield* SourceCache
   const { definition, revision } = catalog.networks.get(network)!
   // A pause and a resume rebuild the source, and so reload its secrets, even if both happen during one rollback.
-  const key = `${revision} ${condition.pauseChanges}`
+  const key = `${revision} ${condition.pauseChanges} ${condition.secretChanges}`
   condition.status.reading = false
   return yield* cache
-    .run(key, buildSource(definition), (source) => Effect.scoped(runOnce(pipeline, source)))
+    .run(key, buildTrackedSource(definition), (source) => Effect.scoped(runOnce(pipeline, source)))
     .pipe(
       Effect.provideService(Metric.CurrentMetricAttributes, { network }),
       Effect.annotateSpans("blockwatcher.network", network),

@@ -28,6 +28,7 @@ import { Feed } from "./feed.ts"
 import { FeedHub } from "../feed/hub.ts"
 import { type HostSink, hostDefinition, hostPlugin, isHostSink } from "../definitions/host-sink.ts"
 import type { Orphans } from "../network/orphans.ts"
+import { resendRefusedLetters } from "./refused-letters.ts"
 import { Resources } from "./resources.ts"
 import { type SeedFile, Seeds } from "./seeds.ts"
 import { sinkActivity } from "./views-of.ts"
@@ -194,6 +195,7 @@ const start = Effect.fnUntraced(function* (
           ),
         ),
       )
+  yield* Effect.forkScoped(resendRefusedLetters)
   return Blockwatcher.of({
     health: Effect.gen(function* () {
       // A health check must return in time even if the database hangs.

@@ -16,6 +16,7 @@ import { makeHolder } from "../storage/holder.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
 import { persistently } from "../delivery/repeat-forever.ts"
 import { monitorEntry, syncResources } from "../definitions/resource-sync.ts"
+import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
 import { makeSinkPauses } from "../definitions/sink-pauses.ts"
 import { makeSinkRegistry, type SinkRegistry } from "../definitions/sink-registry.ts"
 import { makeSupervisor, type Supervisor } from "../network/supervisor.ts"
@@ -94,7 +95,7 @@ export class Engine extends Context.Service<
 /** How many times a change is retried after losing a race with another process. */
 const STALE_TRIES = 5
 
-/** How often to poll for changes by other processes and for changed secret files. */
+/** How often to poll for changes by other processes. */
 const SYNC_EVERY = "1 second"
 
 /** How long to wait for fibers that still run after the drain. */
@@ -335,10 +336,13 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     yield* refresh(catalog.networksOfSink(id))
   })
 
-  const watchSecrets = Effect.sleep(SYNC_EVERY).pipe(
-    Effect.andThen(sinks.failedWithNewSecrets),
-    Effect.flatMap(retrySinks),
-    persistently("check the secret files of FAILED sinks"),
+  const useNewSecrets = (id: string) =>
+    Effect.suspend(() => (sinks.handle(id).error === null ? sinks.rotate(id) : retry("sink", id)))
+
+  const watchSecrets = Effect.sleep(CHECK_SECRETS_EVERY).pipe(
+    Effect.andThen(sinks.withNewSecrets),
+    Effect.flatMap(Effect.forEach((id) => writer.withPermits(1)(Effect.uninterruptible(useNewSecrets(id))))),
+    persistently("check the secret files of sinks"),
   )
   yield* Effect.forkIn(watchSecrets, scope)
 

@@ -15,6 +15,7 @@ const PING_INTERVAL_MS = 12_000
 
 interface Extra {
   readonly request: IncomingMessage
+  readonly socket: WebSocket
   /** Whether the connection presented the token. If not, each operation must. */
   authorized: boolean
 }
@@ -34,12 +35,28 @@ const authorizationIn = (fields: Record<string, unknown>): unknown => {
   return name === undefined ? undefined : fields[name]
 }
 
+/** Sends the messages of one time slice with one system call. A subscription waits while its client's buffer is full. */
+const sender =
+  (socket: WebSocket, stream: Duplex) =>
+  (message: string): Promise<void> | void => {
+    if (socket.readyState !== socket.OPEN) return
+    if (stream.writableCorked === 0) {
+      stream.cork()
+      process.nextTick(() => stream.uncork())
+    }
+    if (stream.writableLength < stream.writableHighWaterMark) return socket.send(message)
+    // A failed write closes the socket, which ends its subscriptions.
+    return new Promise((resolve) => socket.send(message, () => resolve()))
+  }
+
 /** GraphQL over WebSocket by the graphql-transport-ws protocol. */
 export interface WebSocketEndpoint {
   /** Handles an HTTP upgrade request. */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
   /** Closes every connection with "going away", which ends its subscriptions. Clients may reconnect. */
   readonly close: () => void
+  /** Closes the connections whose token is no longer valid. */
+  readonly closeRevoked: () => void
   /** Destroys the remaining connections. */
   readonly terminate: () => void
 }
@@ -53,18 +70,26 @@ export const makeWebSocketEndpoint = (options: {
   const { yoga, services, checkToken } = options
   const log = Effect.runForkWith(services)
   const sockets = new WebSocketServer({ noServer: true, maxPayload: MAX_MESSAGE_BYTES, handleProtocols })
+  /** The first valid `authorization` value of each connection. */
+  const credentials = new WeakMap<WebSocket, unknown>()
+
+  const authorize = (socket: WebSocket, authorization: unknown): boolean => {
+    const isValid = checkToken(authorization)
+    if (isValid && !credentials.has(socket)) credentials.set(socket, authorization)
+    return isValid
+  }
 
   const operations = makeServer<ConnectionInitMessage["payload"], Extra>({
     execute: (args) => (args.rootValue as Operation).execute(args),
     subscribe: (args) => (args.rootValue as Operation).subscribe(args),
     onConnect: (context) => {
       const presented = authorizationIn(context.connectionParams ?? {}) ?? context.extra.request.headers.authorization
-      context.extra.authorized = checkToken(presented)
+      context.extra.authorized = authorize(context.extra.socket, presented)
       return context.extra.authorized || presented === undefined
     },
     onSubscribe: async (context, _, payload) => {
       // GraphiQL has no connection parameters: its headers come with each operation.
-      if (!context.extra.authorized && !checkToken(authorizationIn(headersOf(payload)))) {
+      if (!context.extra.authorized && !authorize(context.extra.socket, authorizationIn(headersOf(payload)))) {
         return [new GraphQLError(unauthenticated.message, { extensions: { code: unauthenticated.code } })]
       }
       try {
@@ -107,17 +132,11 @@ export const makeWebSocketEndpoint = (options: {
     const closed = operations.opened(
       {
         protocol: socket.protocol,
-        // Resolves when the bytes left this process, so that a subscription waits for a slow client.
-        send: (message) =>
-          new Promise((resolve, reject) => {
-            if (socket.readyState !== socket.OPEN) return resolve()
-            socket.send(message, (error) =>
-              error == null || socket.readyState !== socket.OPEN ? resolve() : reject(error),
-            )
-          }),
+        send: sender(socket, request.socket),
         close: (code, reason) => socket.close(code, reason),
         onMessage: (handle) => {
           socket.on("message", (data) => {
+            if (socket.readyState !== socket.OPEN) return
             handle(String(data)).catch((error: unknown) => {
               log(maskDefect(Cause.die(error)).log)
               socket.close(CloseCode.InternalServerError, "Internal server error")
@@ -125,7 +144,7 @@ export const makeWebSocketEndpoint = (options: {
           })
         },
       },
-      { request, authorized: false },
+      { request, socket, authorized: false },
     )
     socket.once("close", (code, reason) => {
       clearInterval(pings)
@@ -146,6 +165,13 @@ export const makeWebSocketEndpoint = (options: {
     },
     close: () => {
       for (const socket of sockets.clients) socket.close(1001, "Going away")
+    },
+    closeRevoked: () => {
+      for (const socket of sockets.clients) {
+        if (credentials.has(socket) && !checkToken(credentials.get(socket))) {
+          socket.close(CloseCode.Forbidden, "The API token has changed")
+        }
+      }
     },
     terminate: () => {
       for (const socket of sockets.clients) socket.terminate()

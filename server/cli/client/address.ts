@@ -1,7 +1,8 @@
 import { isIPv6 } from "node:net"
 import { Config, Console, Effect, Option, type Redacted, Result } from "effect"
-import { displayed, parseHost, parseInteger, parseToken } from "../../environment-values.ts"
+import { displayed, parseHost, parseInteger } from "../../environment-values.ts"
 import { EnvironmentRefused } from "../../environment.ts"
+import { currentToken, parseTokenSetting } from "../../token-file.ts"
 import { ignoredServiceLink, isServiceLink } from "../../service-links.ts"
 
 /** The URL and API token of a running server. */
@@ -38,7 +39,7 @@ export const readAddress = Effect.fnUntraced(function* (url: Option.Option<strin
     if (isServiceLink(variable, text)) return yield* Effect.as(Console.error(ignoredServiceLink(variable, text)), null)
     return take(variable, displayed(name, text), parse(text))
   })
-  const token = yield* read("API_TOKEN", parseToken)
+  const token = yield* read("API_TOKEN", (text) => Result.flatMap(parseTokenSetting(text), currentToken))
   if (Option.isSome(url)) {
     const named = take("--url", JSON.stringify(url.value), parseUrl(url.value))
     if (named !== null && problems.length === 0) return { url: named, token } satisfies Address

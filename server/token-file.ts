@@ -1,0 +1,28 @@
+import { readFileSync } from "node:fs"
+import { Redacted, Result } from "effect"
+import { parseToken } from "./environment-values.ts"
+
+/** The path in an API token of the form `file:PATH`; null for any other token. */
+export const tokenPath = (token: Redacted.Redacted): string | null =>
+  /^file:(.+)$/.exec(Redacted.value(token))?.[1] ?? null
+
+/** The token itself, or the one that its file holds now. */
+export const currentToken = (token: Redacted.Redacted): Result.Result<Redacted.Redacted, string> => {
+  const path = tokenPath(token)
+  if (path === null) return Result.succeed(token)
+  return Result.try({
+    try: () => readFileSync(path, "utf8").trim(),
+    catch: (cause) =>
+      `the file ${path} cannot be read (${(cause as NodeJS.ErrnoException).code}); check its path and permissions`,
+  }).pipe(
+    Result.flatMap((text) =>
+      Result.mapError(parseToken(text), () => `the file ${path} must hold one token of printable ASCII characters`),
+    ),
+  )
+}
+
+/** Parses BLOCKWATCHER_API_TOKEN. A reference is checked but kept, so that the server can follow the file. */
+export const parseTokenSetting = (text: string): Result.Result<Redacted.Redacted, string> => {
+  const setting = Redacted.make(text)
+  return tokenPath(setting) === null ? parseToken(text) : Result.map(currentToken(setting), () => setting)
+}
