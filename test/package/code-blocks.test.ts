@@ -1,0 +1,112 @@
+import { execFileSync } from "node:child_process"
+import { readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { buildSchema, parse, validate } from "graphql"
+import * as Jsonc from "jsonc-parser"
+import { parseAllDocuments } from "yaml"
+import manifest from "../../package.json" with { type: "json" }
+import { SURFACE } from "../released/surface.ts"
+import { type CodeBlock, codeBlocks } from "../support/code-blocks.ts"
+import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
+import { startReceiver } from "../support/receiver.ts"
+
+// `npm run test:installs` type-checks and runs the programs, and selector-docs.test.ts checks the selectors.
+
+const root = join(import.meta.dirname, "../..")
+
+/** Code of another language inside shell blocks. */
+const inShell = (language: string, pattern: RegExp): Array<CodeBlock> =>
+  codeBlocks("sh").flatMap(({ place, code }) =>
+    [...code.matchAll(pattern)].map(([, inner]) => ({ place, language, code: inner! })),
+  )
+
+const DATA = [...codeBlocks("json", "jsonc", "yaml"), ...inShell("json", /<<'JSON'\n([^]*?)\nJSON$/gm)]
+
+const valuesOf = ({ language, code }: CodeBlock): Array<Record<string, unknown>> => {
+  if (language === "json") return [JSON.parse(code)].flat()
+  if (language === "jsonc") {
+    const errors: Array<Jsonc.ParseError> = []
+    const value = Jsonc.parse(code, errors, { allowTrailingComma: true })
+    assert.deepStrictEqual(errors, [])
+    return [value].flat()
+  }
+  return parseAllDocuments(code).flatMap((document) => {
+    assert.deepStrictEqual(document.errors, [])
+    return document.toJS()
+  })
+}
+
+/** Every documented resource as a seed file. Pages reuse ids, so later resources are renamed. */
+const seedFiles = (): Record<string, object> => {
+  const files: Record<string, object> = {}
+  const taken = new Set<string>()
+  for (const block of DATA) {
+    for (const value of valuesOf(block)) {
+      if (!("id" in value && ("module" in value || "selector" in value))) continue
+      const isNetwork = /^(evm-|ticker)/.test(String(value["module"]))
+      const folder = "selector" in value ? "monitors" : isNetwork ? "networks" : "sinks"
+      const name = `${block.place.replaceAll(/\W/g, "-")}-${value["id"]}`
+      files[`seeds/${folder}/${name}.json`] = taken.has(`${folder}/${value["id"]}`) ? { ...value, id: name } : value
+      taken.add(`${folder}/${value["id"]}`)
+    }
+  }
+  return files
+}
+
+describe("in the docs,", () => {
+  const schema = buildSchema(readFileSync(join(root, "schema.graphql"), "utf8"))
+
+  it.for([...codeBlocks("graphql"), ...inShell("graphql", /"query":"([^"]+)"/g)])(
+    "the GraphQL at $place fits the schema",
+    ({ code }) => assert.deepStrictEqual(validate(schema, parse(code)).map(String), []),
+  )
+
+  it.for(DATA)("the $language at $place parses", (block) => assert.isNotEmpty(valuesOf(block)))
+
+  it.for(codeBlocks("sh"))("the shell code at $place parses", ({ code }) =>
+    assert.doesNotThrow(() => execFileSync("sh", ["-n"], { input: code })),
+  )
+
+  it.live("every command, flag and npm script exists", () =>
+    Effect.gen(function* () {
+      const known = yield* SURFACE["commands and flags"](root)
+      for (const { place, code } of inShell("sh", /npm run ([\w:-]+)/g)) assert.property(manifest.scripts, code, place)
+      for (const { place, code } of inShell("sh", /^(?:\w+=\S+ )*(?:npx )?(blockwatcher [^#|\n]+)/gm)) {
+        const words = code.split(/ +/)
+        const hasSubcommands = known.some((line) => new RegExp(`^blockwatcher ${words[1]} \\w`).test(line))
+        const command = words.slice(0, hasSubcommands ? 3 : 2).join(" ")
+        const flags = words.filter((word) => /^--(?!help|log-level)/.test(word))
+        for (const used of [command, ...flags.map((flag) => `${command} ${flag}`)]) assert.include(known, used, place)
+      }
+    }),
+  )
+
+  it.live("every network, monitor and sink passes blockwatcher check", () =>
+    Effect.gen(function* () {
+      const folder = yield* temporaryFolder
+      const { origin } = yield* startReceiver()
+      const seeds = JSON.stringify(seedFiles()).replaceAll(/(?<=")https:\/\/[\w.-]+/g, origin)
+      const plugins = codeBlocks("ts").filter(({ code }) => /^export default \w+Plugin/m.test(code))
+      yield* writeFiles(folder, JSON.parse(seeds))
+      yield* writeFiles(folder, Object.fromEntries(plugins.map(({ code }, i) => [`plugins/${i}.ts`, code])))
+      writeFileSync(join(folder, "page.sh"), "#!/bin/sh\n", { mode: 0o755 })
+      const secret = (name: string) => {
+        if (name.includes("SIGNING")) return `whsec_${Buffer.alloc(32, 1).toString("base64")}`
+        return `${name.includes("WS_") ? origin.replace("http", "ws") : origin}/${name}`
+      }
+      const env = {
+        ...Object.fromEntries([...seeds.matchAll(/env:(\w+)/g)].map(([, name]) => [name, secret(name!)])),
+        BLOCKWATCHER_SEEDS_DIR: "seeds",
+        BLOCKWATCHER_PLUGINS_DIR: "plugins",
+        BLOCKWATCHER_SCRIPTS_DIR: ".",
+      }
+      const { ended, output } = yield* launchNode([join(root, manifest.bin.blockwatcher), "check"], {
+        cwd: folder,
+        env,
+      })
+      assert.strictEqual(yield* ended, 0, output.stdout + output.stderr)
+    }),
+  )
+})

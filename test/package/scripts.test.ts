@@ -1,0 +1,51 @@
+import { spawnSync } from "node:child_process"
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import manifest from "../../package.json" with { type: "json" }
+import { temporaryFolder } from "../support/process.ts"
+
+const root = join(import.meta.dirname, "../..")
+
+const locked = Object.values<{ bin?: Record<string, string>; os?: string; cpu?: string; resolved?: string }>(
+  JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")).packages,
+)
+
+describe("npm ci", () => {
+  it("installs Node for Linux, macOS and Windows", () => {
+    assert.sameMembers(
+      locked.filter(({ bin }) => bin?.["node"]).map(({ os, cpu }) => `${os} ${cpu}`),
+      ["linux x64", "linux arm64", "darwin x64", "darwin arm64", "win32 x64"],
+    )
+  })
+
+  it("works with any registry, because the lockfile names none", () => {
+    assert.isEmpty(locked.filter(({ resolved }) => resolved?.includes("://")))
+  })
+
+  it.live("does not build the package", () =>
+    Effect.gen(function* () {
+      // A build would fail in this empty folder.
+      const cwd = yield* temporaryFolder
+      const env = { npm_lifecycle_event: "prepare", npm_config_local_prefix: cwd }
+      assert.strictEqual(spawnSync(process.execPath, [join(root, "tools/build.js")], { cwd, env }).status, 0)
+    }),
+  )
+})
+
+describe("the npm scripts", () => {
+  it("use only programs that npm ci installs, and syntax that every shell has", () => {
+    const programs = locked.flatMap(({ bin }) => Object.keys(bin ?? {}))
+    for (const command of Object.values(manifest.scripts).flatMap((script) => script.split(" && "))) {
+      assert.include(programs, command.split(" ")[0])
+      assert.match(command, /^[\w ./:=-]+$/)
+    }
+  })
+
+  it("get an exec that passes on arguments and the exit code, for shells without one", () => {
+    const command = ["node", "-e", "console.log(process.argv[1]); process.exitCode = 3", "two words"]
+    const { status, stdout } = spawnSync(process.execPath, [join(root, "tools/node/exec.js"), ...command])
+    assert.deepStrictEqual([status, String(stdout)], [3, "two words\n"])
+  })
+})
