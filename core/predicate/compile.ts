@@ -8,13 +8,14 @@ import { Budget, MAX_TREE_DEPTH } from "./limits.ts"
 import { comprehension, isComprehension, listLiteral } from "./lists.ts"
 import { literal } from "./literals.ts"
 import { arithmetic, choice, logic, negation, not } from "./operators.ts"
-import { type Node, problemAt } from "./syntax.ts"
+import { type Node, positionOf, problemAt } from "./syntax.ts"
 import { type CelType, type Purpose, aTypeNamed } from "./types.ts"
 
 /** A compiled expression. Reset `budget` before each run. */
 export interface Program {
   readonly code: Code
   readonly budget: Budget
+  readonly warnings: ReadonlyArray<string>
 }
 
 const expressionOf = (compiler: Compiler, node: Node, scope: Scope, expected: CelType | undefined): Expression => {
@@ -70,6 +71,7 @@ export const compileTree = (
   { name, accepts, accepted }: Purpose,
 ): Program | { readonly problems: ReadonlyArray<Problem> } => {
   const found: Array<{ readonly offset: number; readonly message: string }> = []
+  const warnings = new Set<string>()
   let nodes = 0
   let depth = 0
   let tooDeep = false
@@ -77,6 +79,7 @@ export const compileTree = (
     shape,
     budget: new Budget(),
     nodes: () => nodes,
+    warn: (node, message) => void warnings.add(`${positionOf(node)}: ${message}`),
     refuse: (node, message) => {
       found.push({ offset: node.pos, message })
       return impossible
@@ -98,7 +101,7 @@ export const compileTree = (
   if (type.kind !== "unknown" && !accepts(type)) {
     compiler.refuse(root, `${name} is ${aTypeNamed(type)}; it must be ${accepted}`)
   }
-  if (found.length === 0) return { code, budget: compiler.budget }
+  if (found.length === 0) return { code, budget: compiler.budget, warnings: [...warnings] }
   const inOrder = found.toSorted((a, b) => a.offset - b.offset)
   return { problems: inOrder.map(({ offset, message }) => problemAt(root.input, offset, message)) }
 }

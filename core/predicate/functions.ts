@@ -4,10 +4,10 @@ import { PredicateFailure } from "./failure.ts"
 import { stepsOfString } from "./limits.ts"
 import { hexPart } from "./literals.ts"
 import { comprehensionNames } from "./lists.ts"
-import type { Node, NodeOf } from "./syntax.ts"
+import { excerpt, type Node, type NodeOf } from "./syntax.ts"
 import { BOOL, type CelType, DOUBLE, INT, STRING, isText, nameOf } from "./types.ts"
 
-type Kind = "bool" | "int" | "double" | "string" | "list"
+type Kind = "bool" | "int" | "double" | "string" | "bytes" | "list"
 
 /** One overload of a function; a method's receiver is its first parameter. */
 interface Overload {
@@ -44,6 +44,8 @@ const sizeOfText = (text: string): bigint => {
   return BigInt(size)
 }
 
+const sizeOfBytes = (hex: string): bigint => BigInt((hex.length - 2) >> 1)
+
 const sizeOfList = (list: ReadonlyArray<unknown>): bigint => BigInt(list.length)
 
 const slice = (text: string, from: Int, to: Int = text.length): string => {
@@ -63,6 +65,8 @@ const OVERLOADS: ReadonlyArray<Overload> = [
   functionOf("size", "list", INT, sizeOfList),
   methodOf("size", ["string"], INT, sizeOfText),
   methodOf("size", ["list"], INT, sizeOfList),
+  functionOf("byteLength", "bytes", INT, sizeOfBytes),
+  methodOf("byteLength", ["bytes"], INT, sizeOfBytes),
   methodOf("startsWith", ["string", "string"], BOOL, (text: string, part: string) => text.startsWith(part)),
   methodOf("endsWith", ["string", "string"], BOOL, (text: string, part: string) => text.endsWith(part)),
   methodOf("contains", ["string", "string"], BOOL, (text: string, part: string) => text.includes(part)),
@@ -95,6 +99,7 @@ const OVERLOADS: ReadonlyArray<Overload> = [
 ]
 
 const REFUSED: { readonly [name: string]: string } = {
+  not: "'not' is written !, as in !(a == b)",
   dyn: "dyn() would switch the type check off",
   matches: "matches() is not available; startsWith(), endsWith() and contains() search in text",
 }
@@ -151,6 +156,10 @@ export const functionCall = (compiler: Compiler, node: NodeOf<"call" | "rcall">,
       candidate.parameters.length === types.length &&
       types.every((type, i) => accepts(candidate.parameters[i] as Kind, type)),
   )
+  if (name === "size" && types[0]?.kind === "bytes") {
+    const meaning = "size() of bytes counts the characters of their hex text, including 0x, so it is never 0"
+    compiler.warn(node, `${meaning}; to count bytes, write byteLength(${excerpt(nodes[0]!)})`)
+  }
   if (overload !== undefined) return { type: overload.result, code: call(compiler, overload, values) }
   const [receiver, ...rest] = types.map(nameOf)
   const tried = method ? `${receiver}.${name}(${rest.join(", ")})` : `${name}(${types.map(nameOf).join(", ")})`

@@ -11,6 +11,8 @@ export interface CompiledKey {
    * use their canonical form. Throws `PredicateFailure`.
    */
   readonly keyOf: (fields: Fields) => string
+  /** What is valid but probably a mistake, with line and column. */
+  readonly warnings?: ReadonlyArray<string>
 }
 
 /** Keys are indexed and compared bytewise, so they must be short and valid in every database. */
@@ -42,8 +44,8 @@ export const compileKey = (
   source: string,
   shape: EventShape,
 ): CompiledKey | { readonly problems: ReadonlyArray<Problem> } => {
-  const keyOf = compileProgram(source, shape, PURPOSE, (value) =>
+  const program = compileProgram(source, shape, PURPOSE, (value) =>
     typeof value === "string" ? keyOfText(value) : String(value),
   )
-  return typeof keyOf === "function" ? { keyOf } : keyOf
+  return "problems" in program ? program : { keyOf: program.evaluate, warnings: program.warnings }
 }

@@ -8,6 +8,8 @@ export { PredicateFailure } from "./failure.ts"
 export interface CompiledPredicate {
   /** Whether the event satisfies the predicate. Throws `PredicateFailure`. */
   readonly evaluate: (fields: Fields) => boolean
+  /** What is valid but probably a mistake, with line and column. */
+  readonly warnings?: ReadonlyArray<string>
 }
 
 const PURPOSE: Purpose = {
@@ -24,7 +26,5 @@ export const predicateSyntax = (source: string): ReadonlyArray<Problem> => synta
 export const compilePredicate = (
   source: string,
   shape: EventShape,
-): CompiledPredicate | { readonly problems: ReadonlyArray<Problem> } => {
-  const evaluate = compileProgram(source, shape, PURPOSE, (value) => value as boolean)
-  return typeof evaluate === "function" ? { evaluate } : evaluate
-}
+): CompiledPredicate | { readonly problems: ReadonlyArray<Problem> } =>
+  compileProgram(source, shape, PURPOSE, (value) => value as boolean)

@@ -30,13 +30,15 @@ export const compileProgram = <A>(
   shape: EventShape,
   purpose: Purpose,
   finish: (value: unknown) => A,
-): ((fields: Fields) => A) | { readonly problems: ReadonlyArray<Problem> } => {
+):
+  | { readonly evaluate: (fields: Fields) => A; readonly warnings: ReadonlyArray<string> }
+  | { readonly problems: ReadonlyArray<Problem> } => {
   const tree = parse(source, purpose)
   if ("problem" in tree) return { problems: [tree.problem] }
   const program = compileTree(tree, shape, purpose)
   if ("problems" in program) return program
-  const { code, budget } = program
-  return (fields) => {
+  const { code, budget, warnings } = program
+  const evaluate = (fields: Fields) => {
     budget.reset()
     try {
       return finish(code(fields))
@@ -44,4 +46,5 @@ export const compileProgram = <A>(
       throw failureOf(error)
     }
   }
+  return { evaluate, warnings }
 }

@@ -1,5 +1,6 @@
 import { type ASTNode, Environment, ParseError } from "@marcbachmann/cel-js"
 import type { Problem } from "../model/problem.ts"
+import { foreignSyntax } from "./foreign-syntax.ts"
 import { MAX_LIST, MAX_NESTING, MAX_NODES, MAX_SOURCE } from "./limits.ts"
 import type { Purpose } from "./types.ts"
 
@@ -66,6 +67,12 @@ export const parse = (
     return environment.parse(source).ast
   } catch (error) {
     if (!(error instanceof ParseError)) throw error
-    return { problem: problemAt(source, error.range?.start ?? 0, explain(error.summary, name)) }
+    const offset = error.range?.start ?? 0
+    const foreign = foreignSyntax(source)
+    // The parser stops at the first mistake, which may be of another kind.
+    const isExplained = foreign.some(({ start, end }) => start <= offset && offset <= end)
+    const own = isExplained ? [] : [{ start: offset, message: explain(error.summary, name) }]
+    const messages = [...own, ...foreign].map(({ start, message }) => `${position(source, start)}: ${message}`)
+    return { problem: { path: "", message: messages.join("; ") } }
   }
 }
