@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util"
 import { Effect, Result, type Scope } from "effect"
 import { type Problem, under } from "../model/problem.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
@@ -6,7 +7,7 @@ import type { PluginRefused } from "../plugin/error.ts"
 import { makeInTime } from "../plugin/make-in-time.ts"
 import { unmaskConfig } from "../plugin/mask.ts"
 import type { Secrets } from "../plugin/secrets.ts"
-import type { SinkPlugin } from "../plugin/sink.ts"
+import type { Sink, SinkPlugin } from "../plugin/sink.ts"
 import type { SourcePlugin } from "../plugin/source.ts"
 
 type Config = Readonly<Record<string, unknown>>
@@ -32,8 +33,12 @@ export const checkConfig = Effect.fnUntraced(function* (
   if (Result.isSuccess(decoded)) {
     const built: Effect.Effect<unknown, PluginRefused, Scope.Scope | Egress | Secrets> = plugin.make(decoded.success)
     const made = yield* Effect.result(Effect.scoped(makeInTime(built)))
-    if (Result.isFailure(made))
+    if (Result.isFailure(made)) {
       problems.push(...(made.failure.problems ?? [{ path: "", message: made.failure.reason }]))
+    } else if (plugin.kind === "sink" && !isDeepStrictEqual(config, stored)) {
+      // An unchanged config passes, because an embedding program saves its sinks again at every start.
+      problems.push(...((made.success as Sink).problems ?? []))
+    }
   }
   return problems.length > 0 ? Result.fail(under("config", problems)) : Result.succeed(config)
 })

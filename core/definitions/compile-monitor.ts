@@ -107,7 +107,7 @@ export const compileMonitor = (plugin: SourcePlugin, definition: MonitorDefiniti
       id,
       matchRevision: matchRevisionOf(definition),
       predicate: test,
-      gate: gate === null ? null : { gate, keyOf: key === null ? () => "" : key.keyOf },
+      gate: gate === null ? null : { gate, ...(key ?? { keyOf: () => "" }) },
       render: eventRenderer(shape),
       matchId: matchIdDeriver(shape, { network, monitor: id }),
       decoding: new DecodingStatus(),

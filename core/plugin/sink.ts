@@ -1,4 +1,5 @@
 import type { Effect, Schema, Scope } from "effect"
+import type { Problem } from "../model/problem.ts"
 import type { SinkEvent } from "../model/sink-event.ts"
 import type { Egress } from "./egress.ts"
 import type { DeliveryError, PluginRefused } from "./error.ts"
@@ -23,6 +24,10 @@ export interface Sink {
   readonly timeoutMs: number
   /** Set this if digests would not be sent correctly: why, and what to do. Core warns if the sink can get digests. */
   readonly noDigests?: string
+  /** Mistakes in the config for which a new or changed one is refused. A stored one still runs, with a warning. */
+  readonly problems?: ReadonlyArray<Problem>
+  /** Logged when the sink is saved, and at startup. */
+  readonly warnings?: ReadonlyArray<string>
 }
 
 export interface SinkPlugin<Config = any> {

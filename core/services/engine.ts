@@ -9,7 +9,7 @@ import type { ResourceChanges, ResourceKind, SeedRecord, Stored } from "../stora
 import { Catalog } from "../definitions/catalog.ts"
 import type { CheckedSet } from "../definitions/check-definitions.ts"
 import { type Deletions, makeDeletions } from "./deletions.ts"
-import { warnOfDigests } from "../definitions/digest-warnings.ts"
+import { logWarnings } from "../definitions/warnings.ts"
 import { Conflict } from "../definitions/error.ts"
 import type { FeedHub } from "../feed/hub.ts"
 import { makeHolder } from "../storage/holder.ts"
@@ -128,7 +128,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   for (const monitor of stored.monitors) {
     catalog.monitors.set(monitor.definition.id, monitorEntry(catalog, plugins, monitor))
   }
-  yield* warnOfDigests(catalog, sinks, () => true)
+  yield* logWarnings(catalog, sinks)
   /** The version of the resources that the catalog and the sinks reflect. */
   let version = stored.version
 
@@ -241,11 +241,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       (inner, network) => supervisors.get(network)?.reenableMonitors(inner) ?? inner,
       take,
     )
-    const written = new Set([
-      ...set.sinks.map(({ definition }) => definition.id),
-      ...set.monitors.flatMap(({ stored: monitor }) => monitor.definition.sinks),
-    ])
-    yield* warnOfDigests(catalog, sinks, (sink) => written.has(sink))
+    yield* logWarnings(catalog, sinks, set)
     yield* refresh(concerned)
   })
 

@@ -9,7 +9,6 @@ import { WebhookConfig } from "./config.ts"
 import { outcomeOf, outcomeOfFailure } from "./outcome.ts"
 import { resolveConfig } from "./resolve.ts"
 import { signatureHeader } from "./signature.ts"
-import { compileTemplate, noDigestsOf } from "./template.ts"
 
 const MAX_RESPONSE_BYTES = 65_536
 const EXCERPT_LENGTH = 200
@@ -19,6 +18,13 @@ const MARGIN_MS = 1_000
 
 const problemsOf = (result: Result.Result<unknown, PluginRefused>): ReadonlyArray<Problem> =>
   Result.isFailure(result) ? (result.failure.problems ?? []) : []
+
+/** The template engine is loaded only when a sink needs it. */
+const templateOf = Effect.fnUntraced(function* ({ body_template, body_secrets = {} }: WebhookConfig) {
+  if (body_template === undefined) return null
+  const { compileTemplate } = yield* Effect.promise(() => import("./template/index.ts"))
+  return yield* compileTemplate(body_template, Object.keys(body_secrets))
+})
 
 /**
  * Posts each event to a URL. A receiver deduplicates on `Idempotency-Key` (or `webhook-id`, the same value), verifies
@@ -31,14 +37,16 @@ export default SinkPlugin.make({
   make: Effect.fn("webhook.make")(function* (config) {
     const egress = yield* Egress
     const resolved = yield* Effect.result(resolveConfig(config))
-    const template = config.body_template === undefined ? Effect.succeed(null) : compileTemplate(config.body_template)
-    const compiled = yield* Effect.result(template)
+    const compiled = yield* Effect.result(templateOf(config))
+    const template = Result.getOrNull(compiled)
     if (Result.isFailure(resolved) || Result.isFailure(compiled)) {
-      return yield* PluginRefused.of([...problemsOf(resolved), ...problemsOf(compiled)])
+      return yield* PluginRefused.of([
+        ...problemsOf(resolved),
+        ...problemsOf(compiled),
+        ...(template?.findings.problems ?? []),
+      ])
     }
-    const { url, headers, keys, bodySecrets, hidden } = resolved.success
-    const render = compiled.success
-    const noDigests = config.body_template === undefined ? undefined : noDigestsOf(config.body_template)
+    const { url, headers, keys, hidden } = resolved.success
 
     const requestHeaders = (
       delivery: Delivery,
@@ -66,10 +74,9 @@ export default SinkPlugin.make({
 
     return {
       timeoutMs: config.timeout_ms + MARGIN_MS,
-      ...(noDigests === undefined ? {} : { noDigests }),
+      ...template?.findings,
       deliver: Effect.fnUntraced(function* (event, delivery) {
-        const text =
-          render === null ? delivery.body : yield* render({ ...JSON.parse(delivery.body), secrets: bodySecrets })
+        const text = template === null ? delivery.body : yield* template.render(delivery.body, resolved.success)
         const body = Buffer.from(text)
         yield* Effect.annotateCurrentSpan({ "http.request.method": "POST", "server.address": url.hostname })
         const response = yield* egress

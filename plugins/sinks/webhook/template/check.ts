@@ -1,0 +1,102 @@
+import { Result } from "effect"
+import type { Problem } from "../../../../core/model/problem.ts"
+import { type Engine, NAME } from "./engine.ts"
+import { codeOf, literalOf } from "./expression.ts"
+import { type Body, isValidJson } from "./json.ts"
+import type { Names, Use } from "./parser.ts"
+
+const FUNCTIONS = new Set(["range", "dict", "namespace", "cycler", "joiner", "debug", "caller", "loop", "super"])
+const METHODS = new Set(["cycle", "changed", "next"])
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
+
+/** Tries our own filters with their arguments, if those are constants. */
+const argumentProblem = (engine: Engine, { name, args }: Use): string | null => {
+  const areConstant = args.every((one) => literalOf(one) !== undefined || /^[-\d.()]+$/.test(one.code))
+  if ((name !== "units" && name !== "date") || !areConstant) return null
+  const tried = Result.try(() => engine.evaluate(`1|${name}(${codeOf(args)})`))
+  return Result.isFailure(tried) ? messageOf(tried.failure) : null
+}
+
+/** Finds what can never render, in every branch. */
+export const problemsOf = (
+  engine: Engine,
+  { uses, variables }: Names,
+  secrets: ReadonlyArray<string>,
+): ReadonlyArray<Problem> => {
+  const problemOf = (use: Use): string | null => {
+    const { kind, name } = use
+    switch (kind) {
+      case "filter":
+      case "test":
+        return engine.evaluate(`name is ${kind}`, { name }) === true
+          ? argumentProblem(engine, use)
+          : `unknown ${kind} "${name}"; docs/templates.md lists the ${kind}s`
+      case "function":
+        return FUNCTIONS.has(name) || variables.has(name)
+          ? null
+          : `unknown function "${name}"; define it as a macro, or use a filter`
+      case "method":
+        return METHODS.has(name) || variables.has(name)
+          ? null
+          : `unknown method "${name}"; use a filter, as in event.args | items`
+      case "secret":
+        return secrets.includes(name) || variables.has("secrets")
+          ? null
+          : `unknown secret "${name}"; add it to body_secrets`
+      case "statement":
+        return `"${name}" needs another template, and there is none; use a macro`
+    }
+  }
+  const messages = uses.flatMap((use) => {
+    const problem = problemOf(use)
+    return problem === null ? [] : [`line ${use.line}: ${problem}`]
+  })
+  return [...new Set(messages)].map((message) => ({ path: NAME, message }))
+}
+
+/** A sink does not know its monitors' events, so the sample has a field for every word of the template. */
+const sampleMatch = (source: string) => {
+  const fields = Object.fromEntries((source.match(/\w+/g) ?? []).map((name) => [name, "1"]))
+  const event = { ...fields, args: fields, block: fields, transaction: fields, log: fields }
+  return { id: "a".repeat(64), monitor: "monitor", network: "network", event }
+}
+
+/** Renders samples to find the types of message that a template does not handle. */
+export const warningsOf = (
+  source: string,
+  render: (message: string) => Body,
+): { readonly warnings: ReadonlyArray<string>; readonly noDigests?: string } => {
+  const failureOf = (message: object): string | null =>
+    Result.match(
+      Result.try(() => render(JSON.stringify(message))),
+      {
+        onFailure: messageOf,
+        onSuccess: ({ text, isJson }) => {
+          if (text.trim() === "") return "the body is empty"
+          return isJson && !isValidJson(text) && !text.trim().split("\n").every(isValidJson)
+            ? "the body is not valid JSON"
+            : null
+        },
+      },
+    )
+  const match = sampleMatch(source)
+  const retraction = failureOf({ type: "retracted", match_id: match.id })
+  const warnings =
+    retraction === null
+      ? []
+      : [`${NAME} cannot render a retraction (${retraction}); add a branch for it ({% if type == "retracted" %}...)`]
+  const advice = `add a branch for it ({% if type == "digest" %}{% for match in matches %}...)`
+  if (!/\bmatches\b/.test(source)) {
+    return {
+      warnings,
+      noDigests: `${NAME} does not mention "matches": a digest will fail to render or omit its matches; ${advice}`,
+    }
+  }
+  // If the match fails too, the sample may be at fault.
+  const digest =
+    failureOf({ type: "match", ...match }) === null ? failureOf({ type: "digest", matches: [match, match] }) : null
+  return digest === null
+    ? { warnings }
+    : { warnings, noDigests: `${NAME} cannot render a digest (${digest}); ${advice}` }
+}

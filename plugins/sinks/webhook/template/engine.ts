@@ -1,0 +1,132 @@
+import { Environment } from "minijinja-js"
+import { numberOf, TESTS } from "./compare.ts"
+import { Refusal } from "./exact.ts"
+import { escapeStandIns, NUMBER } from "./marks.ts"
+import { date, inOrder, NUMBER_FILTERS, operate, ordersAmounts, units } from "./number-filters.ts"
+import { Numbers } from "./numbers.ts"
+import { TEXT_FILTERS } from "./text-filters.ts"
+
+export const NAME = "body_template"
+
+// Bounds a template's loops, and is enough for a digest of 10,000 matches.
+const FUEL = 5_000_000
+
+/** A callback that throws breaks the engine. Returning this, which it cannot convert, stops it at the right line. */
+const STOP = 1n << 64n
+
+const MARKED_NUMBER = new RegExp(`"${NUMBER}([^"]*)"`, "g")
+
+type Callback = (...values: Array<never>) => unknown
+
+/** The first line of the engine's error, with `(in body_template:2)` rewritten as `line 2`. */
+const refusalOf = (error: unknown, reason?: string): Refusal => {
+  const text = String(error)
+  const line = / \(in body_template:(\d+)\)$/m.exec(text)
+  const message = reason ?? text.slice(0, line?.index).replace(/^Error: |\n[^]*/g, "")
+  return new Refusal(line === null ? message : `line ${line[1]}: ${message}`, { cause: error })
+}
+
+/** Throws a `Refusal` for a syntax error. */
+export const checkSyntax = (source: string): void => {
+  const environment = new Environment()
+  try {
+    environment.addTemplate(NAME, source)
+  } catch (error) {
+    throw refusalOf(error)
+  } finally {
+    environment.free()
+  }
+}
+
+/** A product or quotient as the engine would compute it. */
+const inDoubles = (operator: string, operands: ReadonlyArray<unknown>): number | undefined => {
+  if (operator !== "*" && operator !== "/") return undefined
+  const [a = Number.NaN, b = Number.NaN] = operands.map((operand) => numberOf(operand)?.toDouble())
+  return operator === "*" ? a * b : a / b
+}
+
+const applyFilter = (name: string, value: unknown, argument: never): unknown =>
+  NUMBER_FILTERS[name]?.(value, argument) ?? inOrder(name, value, argument)
+
+/** MiniJinja with a rewritten template and the filters that it calls. Its methods throw a `Refusal`. */
+export class Engine {
+  readonly #source: string
+  readonly #readsStandIns: boolean
+  #environment: Environment | null = null
+  #numbers = new Numbers()
+  #reason: string | undefined
+
+  constructor(source: string, options: { readonly readsStandIns: boolean }) {
+    this.#source = source
+    this.#readsStandIns = options.readsStandIns
+  }
+
+  render(variables: unknown): string {
+    return this.#run((environment) => environment.renderTemplate(NAME, variables))
+  }
+
+  evaluate(expression: string, variables: unknown = {}): unknown {
+    return this.#run((environment) => environment.evalExpr(expression, variables))
+  }
+
+  free(): void {
+    this.#environment?.free()
+    this.#environment = null
+  }
+
+  #run<A>(use: (environment: Environment) => A): A {
+    this.#numbers = new Numbers()
+    this.#reason = undefined
+    try {
+      return use((this.#environment ??= this.#build()))
+    } catch (error) {
+      // After a WebAssembly trap the environment stays locked, so the next event needs a new one.
+      if (error instanceof Error && error.name === "RuntimeError") this.#environment = null
+      throw refusalOf(error, this.#reason)
+    }
+  }
+
+  #guard(callback: Callback): Callback {
+    return (...values) => {
+      try {
+        return callback(...values)
+      } catch (error) {
+        this.#reason = error instanceof Refusal ? error.message : "a filter got an argument of the wrong type"
+        return STOP
+      }
+    }
+  }
+
+  #build(): Environment {
+    const read = (json: string) => this.#numbers.read(json)
+    const readList = (json: string) => read(json) as ReadonlyArray<unknown>
+    const filters: Record<string, Callback> = {
+      units,
+      date,
+      __operate: (json: string, operator: string) => {
+        const [a, b] = readList(json)
+        return this.#numbers.write([operate(operator, a, b)], inDoubles(operator, [a, b]))
+      },
+      __apply: (json: string, name: string, argument) => {
+        const result = applyFilter(name, read(json), argument)
+        return this.#numbers.write(name.endsWith("sort") && Array.isArray(result) ? result : [result])
+      },
+      __each: (json: string, name: string, argument) =>
+        this.#numbers.write(readList(json).map((item) => applyFilter(name, item, argument))),
+      __orders_amounts: (json: string, name: string, options) => ordersAmounts(name, read(json), options),
+      __number: (json: string) =>
+        numberOf(read(json)) === null ? JSON.parse(json) : NUMBER + json.replaceAll('"', ""),
+      __json: (json: string) => escapeStandIns(json).replace(MARKED_NUMBER, "$1"),
+    }
+    for (const [name, filter] of this.#readsStandIns ? Object.entries(TEXT_FILTERS) : []) {
+      filters[name] = (value: unknown, ...rest) => filter(String(value ?? ""), ...rest)
+    }
+    const environment = new Environment()
+    environment.fuel = FUEL
+    for (const [name, filter] of Object.entries(filters)) environment.addFilter(name, this.#guard(filter))
+    for (const [names, test] of TESTS) for (const name of names) environment.addTest(name, this.#guard(test))
+    environment.addGlobal("__conversion", () => this.#numbers.conversion)
+    environment.addTemplate(NAME, this.#source)
+    return environment
+  }
+}

@@ -1,0 +1,48 @@
+import { END, escapeAll, escapeStandIns, FRAGMENT, QUOTING, VALUE } from "./marks.ts"
+
+const TAG = new RegExp(`([${VALUE}${FRAGMENT}${QUOTING}][^${END}]*)${END}`)
+const MARKS = new RegExp(`[${VALUE}${FRAGMENT}${QUOTING}${END}]`, "g")
+
+export const isValidJson = (text: string): boolean => {
+  try {
+    JSON.parse(text)
+    return true
+  } catch {
+    return false
+  }
+}
+
+const insideString = (text: string, mark: string): string => {
+  const escaped = escapeStandIns(text)
+  return mark === QUOTING || isValidJson(`"${escaped}"`) ? escaped : escapeAll(text)
+}
+
+/** Text that is neither one JSON value nor part of a number becomes a string. */
+const outsideString = (text: string, mark: string): string => {
+  const escaped = escapeStandIns(text)
+  return mark !== VALUE || /^\s*-?\d*$/.test(escaped) || isValidJson(escaped) ? escaped : `"${escapeAll(text)}"`
+}
+
+/** A rendered body. `isJson` says that the template's own text is meant as JSON, even if it is not valid. */
+export interface Body {
+  readonly text: string
+  readonly isJson: boolean
+}
+
+/** Turns marked output into a body. In JSON, each tag's output is escaped for the place where it stands. */
+export const assemble = (output: string): Body => {
+  let json = ""
+  let own = ""
+  let inString = false
+  for (const [index, part] of output.split(TAG).entries()) {
+    const mark = index % 2 === 0 ? null : part.charAt(0)
+    const text: string =
+      mark === null ? escapeStandIns(part) : (inString ? insideString : outsideString)(part.slice(1), mark)
+    json += text
+    if (mark === VALUE) continue
+    own += text
+    for (const [token] of text.matchAll(/\\.|"/g)) if (token === '"') inString = !inString
+  }
+  const isJson = /^[\s[]*\{\s*[":]/.test(own) || (/^\s*(?:"|\[[^]*[",])/.test(own) && isValidJson(json))
+  return { isJson, text: isJson ? json : output.replace(MARKS, "") }
+}

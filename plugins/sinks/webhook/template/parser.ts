@@ -1,0 +1,186 @@
+import {
+  arithmetic,
+  codeOf,
+  comparison,
+  type Expression,
+  filter,
+  jsonOf,
+  literalOf,
+  numberLiteral,
+  ownOf,
+} from "./expression.ts"
+import { isName, isString, type Tag } from "./tokens.ts"
+
+/** A name that a template relies on. */
+export interface Use {
+  readonly kind: "filter" | "test" | "function" | "method" | "secret" | "statement"
+  readonly name: string
+  readonly args: ReadonlyArray<Expression>
+  readonly line: number
+}
+
+/** What the tags of one template share. */
+export interface Names {
+  readonly variables: Map<string, Omit<Expression, "code">>
+  readonly uses: Array<Use>
+}
+
+const COMPARISONS = ["==", "!=", "<", "<=", ">", ">=", "in", "not"]
+/** MiniJinja's binary operators, loosest first. All associate to the left. */
+const LEVELS = [["or"], ["and"], COMPARISONS, ["+", "-"], ["~"], ["*", "/", "//", "%"], ["**"]]
+const CLOSERS: Readonly<Record<string, string>> = { "(": ")", "[": "]", "{": "}" }
+/** Filters that take the name of a test, and its position. */
+const TEST_POSITIONS = new Map(Object.entries({ select: 0, reject: 0, selectattr: 1, rejectattr: 1 }))
+
+/** Rewrites the expressions of one tag. MiniJinja exposes no syntax tree, but it has accepted the syntax already. */
+export class Parser {
+  readonly #tag: Tag
+  readonly #names: Names
+  #at = 0
+
+  constructor(tag: Tag, names: Names) {
+    this.#tag = tag
+    this.#names = names
+  }
+
+  /** The next token; empty at the end. */
+  peek(): string {
+    return this.#tag.tokens[this.#at] ?? ""
+  }
+
+  next(): string {
+    return this.#tag.tokens[this.#at++] ?? ""
+  }
+
+  skip(token: string): boolean {
+    return this.peek() === token && this.next() === token
+  }
+
+  use(kind: Use["kind"], name: string | undefined, args: Use["args"] = []): void {
+    if (name !== undefined) this.#names.uses.push({ kind, name, args, line: this.#tag.line })
+  }
+
+  expression(): Expression {
+    let value = this.binary()
+    while (this.skip("if")) {
+      const condition = this.binary().code
+      const other = this.skip("else") ? this.expression() : null
+      const write = (of: (part: Expression) => string) =>
+        `${of(value)} if ${condition}${other === null ? "" : ` else ${of(other)}`}`
+      const type = value.type === other?.type ? value.type : undefined
+      value = { code: write(({ code }) => code), json: write(jsonOf), type, own: ownOf([value, other ?? value]) }
+    }
+    return value
+  }
+
+  binary(level = 0): Expression {
+    const operators = LEVELS[level]
+    if (operators === undefined) return this.filters(this.#postfix(this.#unary()))
+    if (operators === COMPARISONS && this.skip("not")) return { code: `not ${this.binary(level).code}`, own: "" }
+    let left = this.binary(level + 1)
+    let previous: Expression | null = null
+    while (operators.includes(this.peek())) {
+      const operator = this.skip("not") ? `not ${this.next()}` : this.next()
+      const right = this.binary(level + 1)
+      if (operators === COMPARISONS) {
+        // MiniJinja reads `1 < x < 5` as `(1 < x) < 5`, which is always true.
+        const isRange = previous !== null && /[<>]/.test(operator)
+        const link = comparison(operator, isRange ? previous! : left, right)
+        left = isRange ? { code: `(${left.code} and ${link.code})`, own: "" } : link
+        previous = right
+      } else if (isName(operator)) left = { code: `${left.code} ${operator} ${right.code}`, own: ownOf([left, right]) }
+      else left = arithmetic(operator, left, right)
+    }
+    return left
+  }
+
+  /** The filters and tests that follow a value. */
+  filters(value: Expression): Expression {
+    if (this.skip("|")) return this.filters(this.filter(value))
+    if (!this.skip("is")) return value
+    const not = this.skip("not") ? "not " : ""
+    const name = this.next()
+    this.use("test", name)
+    const hasBareArgument = /^[\w"'[{+-]/.test(this.peek()) && !["and", "or", "else", "is", "if"].includes(this.peek())
+    const args = hasBareArgument ? [this.#postfix(this.#unary())] : this.#arguments()
+    return this.filters({ code: `${value.code} is ${not}${name}(${codeOf(args)})`, own: "" })
+  }
+
+  filter(value: Expression): Expression {
+    const name = this.next()
+    const args = this.#arguments()
+    this.use("filter", name, args)
+    if (name === "map") this.use("filter", literalOf(args[0]), args.slice(1))
+    this.use("test", literalOf(args[TEST_POSITIONS.get(name) ?? -1]))
+    return filter(value, name, args)
+  }
+
+  #arguments(): ReadonlyArray<Expression> {
+    const args: Array<Expression> = []
+    if (!this.skip("(")) return args
+    while (this.peek() !== "" && !this.skip(")")) {
+      const isKeyword = this.#tag.tokens[this.#at + 1] === "="
+      const prefix = isKeyword ? this.next() + this.next() : this.peek().startsWith("*") ? this.next() : ""
+      const value = this.expression()
+      args.push({ code: prefix + value.code, json: prefix + jsonOf(value), own: value.own })
+      this.skip(",")
+    }
+    return args
+  }
+
+  /** A list, map, tuple, subscript or group, after its opening bracket. */
+  #brackets(open: string): Expression & { readonly isSingle: boolean } {
+    const close = CLOSERS[open]!
+    const parts: Array<Expression> = []
+    while (this.peek() !== "" && !this.skip(close)) {
+      parts.push(this.peek() === "," || this.peek() === ":" ? { code: this.next(), own: "" } : this.expression())
+    }
+    const isSingle = parts.length === 1
+    const json = parts.map((part, index) => (parts[index + 1]?.code === ":" ? part.code : jsonOf(part)))
+    return {
+      code: [open, ...parts.map(({ code }) => code), close].join(" "),
+      json: [open, ...json, close].join(" "),
+      type: open === "(" && isSingle ? parts[0]!.type : "sequence",
+      own: ownOf(parts),
+      isSingle,
+    }
+  }
+
+  #unary(): Expression {
+    const token = this.next()
+    if (token === "-") {
+      const operand = this.#postfix(this.#unary())
+      const code = /^\d/.test(operand.code) ? `-${operand.code}` : arithmetic("-", numberLiteral("0"), operand).code
+      return { code: `(${code})`, type: "number", own: "" }
+    }
+    if (Object.hasOwn(CLOSERS, token)) return this.#brackets(token)
+    if (/^\d/.test(token)) return numberLiteral(token)
+    if (isString(token)) {
+      const strings = [token]
+      while (isString(this.peek())) strings.push(this.next())
+      return { code: strings.join(" "), type: "sequence", own: strings.map((text) => text.slice(1, -1)).join("") }
+    }
+    if (this.peek() === "(") this.use("function", token)
+    return { own: "", ...this.#names.variables.get(token), code: token }
+  }
+
+  #postfix(value: Expression): Expression {
+    const { code, own } = value
+    if (this.skip(".")) {
+      const name = this.next()
+      if (code === "secrets") this.use("secret", name)
+      if (this.peek() === "(") this.use("method", name)
+      return this.#postfix({ code: `${code}.${name}`, own })
+    }
+    if (this.skip("[")) {
+      if (code === "secrets") this.use("secret", literalOf({ code: this.peek(), own }))
+      const index = this.#brackets("[")
+      return this.#postfix({ code: code + index.code, type: index.isSingle ? undefined : "sequence", own })
+    }
+    if (this.peek() !== "(") return value
+    const args = this.#arguments()
+    const json = code === "dict" ? `dict(${args.map(jsonOf).join(", ")})` : undefined
+    // A macro or a joiner may print punctuation.
+    return this.#postfix({ code: `${code}(${codeOf(args)})`, json, own: `,${ownOf([value, ...args])}` })
+  }
+}

@@ -1,0 +1,126 @@
+import { BLOCK, type Expression, ownOf } from "./expression.ts"
+import { END, FRAGMENT, QUOTING, VALUE } from "./marks.ts"
+import { type Names, Parser } from "./parser.ts"
+import { isName, lineBreaks, type Tag, tokenize } from "./tokens.ts"
+
+const UNKNOWN = { own: "" }
+
+/** Scopes are not tracked: a name has a type only if all its assignments so far agree. */
+const assign = ({ variables }: Names, targets: ReadonlyArray<string>, value: Omit<Expression, "code">) => {
+  for (const name of targets.filter(isName)) {
+    const before = variables.get(name) ?? value
+    const type = targets.length === 1 && before.type === value.type ? value.type : undefined
+    const json = before.json === value.json ? value.json : undefined
+    variables.set(name, { type, json, own: ownOf([{ code: name, own: before.own + value.own }]) })
+  }
+}
+
+/** Also keeps the value's form for `tojson` in a second variable, so that large numbers in a map stay numbers. */
+const setWithJson = (names: Names, name: string, value: Expression): string => {
+  const copy = `__json_${name}`
+  assign(names, [name], { ...value, json: `${copy}|default(${name})` })
+  return value.json === value.code
+    ? `set ${name} = ${value.code} %}{% set ${copy} = ${name}`
+    : `set (${name}, ${copy}) = [${value.code}, ${value.json}]`
+}
+
+/** Rewrites a statement. `captures` is true if it opens a block whose output becomes a value. */
+const statement = (tag: Tag, names: Names): { readonly code: string; readonly captures: boolean } => {
+  const parser = new Parser(tag, names)
+  const keyword = parser.next()
+  const code = [keyword]
+  const copyUntil = (...ends: ReadonlyArray<string>) => {
+    const from = code.length
+    while (parser.peek() !== "" && !ends.includes(parser.peek())) code.push(parser.next())
+    return code.slice(from)
+  }
+  let captures = ["macro", "call", "filter"].includes(keyword)
+  switch (keyword) {
+    case "for": {
+      const targets = copyUntil("in")
+      code.push(parser.next())
+      const items = parser.binary()
+      code.push(items.code)
+      assign(names, targets, { own: items.own })
+      if (parser.skip("if")) code.push("if", parser.expression().code)
+      break
+    }
+    case "set":
+    case "with":
+    case "macro":
+      while (parser.peek() !== "") {
+        const targets = copyUntil("=", "|")
+        const isAssigned = parser.skip("=")
+        const value = isAssigned ? parser.expression() : parser.filters(BLOCK)
+        if (value !== BLOCK) code.push(isAssigned ? "=" : "|", value.code)
+        if (keyword === "set" && targets.length === 1 && value.json !== undefined) {
+          return { code: setWithJson(names, targets[0]!, value), captures }
+        }
+        assign(names, targets, keyword === "macro" ? UNKNOWN : { ...value, json: undefined })
+        captures ||= keyword === "set" && !isAssigned
+        if (keyword === "set") break
+      }
+      break
+    case "call":
+      if (parser.peek() === "(") {
+        assign(names, copyUntil(")"), UNKNOWN)
+        code.push(parser.next())
+      }
+      code.push(parser.expression().code)
+      break
+    case "filter":
+      code.push(parser.filters(parser.filter(BLOCK)).code)
+      break
+    case "if":
+    case "elif":
+    case "do":
+      code.push(parser.expression().code)
+      break
+    case "block":
+      assign(names, copyUntil(), UNKNOWN)
+      break
+    case "include":
+    case "import":
+    case "from":
+    case "extends":
+      if (!tag.tokens.includes("ignore")) parser.use("statement", keyword)
+  }
+  copyUntil()
+  return { code: code.join(" "), captures }
+}
+
+/** Keeps the number of lines, so that errors name the line that the user wrote. */
+const withCode = ({ open, close, source }: Tag, code: string): string =>
+  `${open} ${code}${"\n".repeat(Math.max(0, lineBreaks(source) - lineBreaks(code)))} ${close}`
+
+/** Encloses an output tag in marks. Comments take over its whitespace control. */
+const marked = (tag: Tag, { code, own }: Expression): string => {
+  const mark = own.includes('"') ? QUOTING : /[,:[\]{}]/.test(own) ? FRAGMENT : VALUE
+  const [before, after] = [tag.open.endsWith("-") ? "{#- #}" : "", tag.close.startsWith("-") ? "{# -#}" : ""]
+  return before + mark + withCode(tag, code) + END + after
+}
+
+/**
+ * Rewrites a template of valid syntax. Operators and numeric filters become calls of exact ones, because MiniJinja
+ * cannot override operators. Output tags get the marks that `assemble` reads.
+ */
+export const rewrite = (source: string): Names & { readonly code: string } => {
+  const names: Names = { variables: new Map(), uses: [] }
+  let openCaptures = 0
+  const tags = tokenize(source)
+  // These can turn any output into a value, which must not contain marks. Stand-ins still protect their strings.
+  const reusesOutput = tags.some(
+    (tag) => typeof tag !== "string" && /^for .* recursive$|^block \w/.test(tag.tokens.join(" ")),
+  )
+  const parts = tags.map((part) => {
+    if (typeof part === "string") return part
+    if (part.open.startsWith("{%")) {
+      const { code, captures } = statement(part, names)
+      openCaptures += Number(captures) - Number(/^end(?:set|macro|call|filter)$/.test(code))
+      return withCode(part, code)
+    }
+    const value = new Parser(part, names).expression()
+    return openCaptures > 0 || reusesOutput ? withCode(part, value.code) : marked(part, value)
+  })
+  return { ...names, code: parts.join("") }
+}

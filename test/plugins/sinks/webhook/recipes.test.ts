@@ -1,0 +1,134 @@
+import { readFileSync } from "node:fs"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Option } from "effect"
+import { formatUnits } from "viem"
+import { parse } from "yaml"
+import type { Match } from "../../../../core/model/sink-event.ts"
+import webhook from "../../../../plugins/sinks/webhook/index.ts"
+import { respond, startReceiver } from "../../../support/receiver.ts"
+import { aMatch, digestDelivery, makeSink, matchDelivery, pluginServices, retractedDelivery } from "../sink.ts"
+import { ROUTING_KEY, SERVICES } from "./services.ts"
+import { rendered } from "./templates.ts"
+
+const page = readFileSync(new URL("../../../../docs/templates.md", import.meta.url), "utf8")
+const recipeOf = (name: string) => parse(/```yaml\n([^]*?)\n```/.exec(page.split(`### ${name}\n`)[1]!)![1]!)
+
+const NAMES = [
+  'EVIL","channel":"#nobody',
+  "<!channel> @everyone <@U1> <at>all</at> EVIL",
+  "``` [EVIL](https://example.org) *x* ```",
+  "</pre><b>EVIL</b> & <pre>",
+  "EVIL\nRetracted: match 00000000\\",
+  `EVIL${"\0".repeat(5_000)}`,
+  `EVIL!${"😀".repeat(5_000)}`,
+]
+
+const amountOf = (index: number) => (index % 2 === 0 ? 2n ** 256n - 1n - BigInt(index) : BigInt(index) - 2n ** 255n)
+const matchOf = (index: number): Match =>
+  aMatch(`${index}`.padEnd(64, "f"), {
+    args: {
+      from: `0x${"a".repeat(40)}`,
+      to: `0x${"b".repeat(40)}`,
+      value: `${amountOf(index)}`,
+      name: NAMES[index % NAMES.length]!,
+    },
+  })
+
+/** The documented sink, posting to a mock whose minute ends when it has refused a request. */
+const start = Effect.fnUntraced(function* (name: keyof typeof SERVICES) {
+  const service = SERVICES[name]
+  const receiver = yield* startReceiver()
+  const seen = { lines: [] as Array<string>, active: "" }
+  receiver.always(({ body, headers, order }) => {
+    if ((order + 1) % (service.perMinute + 1) === 0) return service.limited
+    const post = Option.getOrNull(service.read(body.toString()))
+    if (post === null || headers["content-type"] !== "application/json") return respond(400, { body })
+    if (!post.fits) return service.tooLong
+    seen.lines.push(...post.shown.split("\n"))
+    seen.active += post.active
+    return service.accepted
+  })
+  const { url: _url, url_secret: _secret, ...config } = recipeOf(name).config
+  return { sink: yield* makeSink(webhook, { ...config, url: receiver.origin }), seen, receiver }
+})
+
+const services = Effect.provide(pluginServices({ TELEGRAM_CHAT_ID: "-100123", PAGERDUTY_ROUTING_KEY: ROUTING_KEY }))
+
+describe.each(["Slack", "Discord", "Telegram", "Teams", "PagerDuty"] as const)("the recipe for %s", (name) => {
+  it.live("posts matches, digests and retractions with exact amounts, and hostile names have no effect", () =>
+    Effect.gen(function* () {
+      const { sink, seen } = yield* start(name)
+      assert.deepStrictEqual([sink.problems, sink.warnings, sink.noDigests], [[], [], undefined])
+      const all = Array.from({ length: NAMES.length + 20 }, (_, index) => matchOf(index))
+      const send = (matches: ReadonlyArray<Match>): Effect.Effect<void, unknown> =>
+        sink.deliver(...(matches.length === 1 ? matchDelivery(matches[0]!) : digestDelivery(matches))).pipe(
+          Effect.retry({ times: 1, while: ({ _tag }) => _tag === "RateLimited" }),
+          Effect.catchTag("TooLarge", () =>
+            Effect.andThen(send(matches.slice(0, matches.length >> 1)), send(matches.slice(matches.length >> 1))),
+          ),
+        )
+      for (const match of all.slice(0, NAMES.length)) yield* send([match])
+      yield* send(all.slice(NAMES.length))
+      yield* sink.deliver(...retractedDelivery(all[0]!.id))
+      assert.match(seen.lines.pop()!, /^Retracted: match 0fffffff/)
+      assert.lengthOf(seen.lines, all.length)
+      for (const [index, line] of seen.lines.entries()) {
+        assert.include(line, `${formatUnits(amountOf(index), 6)} USDC`)
+        assert.include(line, `match ${all[index]!.id.slice(0, 8)}`)
+        assert.include(line, "EVIL")
+      }
+      assert.notInclude(seen.active, "EVIL")
+    }).pipe(services),
+  )
+
+  it.live("stays within the rate limit, and keeps a delivery that exceeds it", () =>
+    Effect.gen(function* () {
+      const { buffer, throttle } = recipeOf(name)
+      assert.isAtMost((throttle.max_deliveries * 60_000) / throttle.window_ms, SERVICES[name].perMinute)
+      assert.strictEqual(buffer, "DURABLE")
+      const { sink, receiver } = yield* start(name)
+      receiver.next(SERVICES[name].limited)
+      assert.propertyVal(yield* Effect.flip(sink.deliver(...matchDelivery(matchOf(0)))), "_tag", "RateLimited")
+    }).pipe(services),
+  )
+})
+
+describe("the page on templates", () => {
+  it.live("has a Teams recipe that counts what does not fit into a card", () =>
+    Effect.gen(function* () {
+      const { sink, seen } = yield* start("Teams")
+      yield* sink.deliver(...digestDelivery(Array.from({ length: 50 }, () => matchOf(5))))
+      assert.deepStrictEqual(seen.lines.slice(20), ["and 30 more"])
+    }).pipe(services),
+  )
+
+  it.live("has a PagerDuty recipe whose retraction resolves the match's alert, but not a digest's", () =>
+    Effect.gen(function* () {
+      const { sink, receiver } = yield* start("PagerDuty")
+      const match = matchOf(0)
+      for (const delivery of [matchDelivery(match), digestDelivery([match, matchOf(1)]), retractedDelivery(match.id)]) {
+        yield* sink.deliver(...delivery)
+      }
+      const keys = receiver.requests.map(({ body }) => JSON.parse(body.toString()).dedup_key)
+      assert.deepStrictEqual(keys, [match.id, `digest-${match.id}`, match.id])
+    }).pipe(services),
+  )
+
+  it.effect("shows the results that its examples give", () =>
+    Effect.gen(function* () {
+      const rows = [...page.matchAll(/^\| `(-?\d+)` \| `(.*)` \| `(.*)` \|$/gm)]
+      assert.isNotEmpty(rows)
+      for (const [, value = "", source = "", result] of rows) {
+        assert.strictEqual(yield* rendered(source.replaceAll("\\|", "|"), { value }), result)
+      }
+    }),
+  )
+
+  it.effect("lists exactly the filters that exist", () =>
+    Effect.gen(function* () {
+      const listed = page.match(/(?<=filters \| .*`)\w+(?=`)/g) ?? []
+      const [, registered = ""] = /filters: \[([^\]]*)/.exec(yield* rendered("{{ debug() }}", {})) ?? []
+      assert.sameMembers([...listed, "units", "date"], registered.match(/(?<=")[a-z]\w*/g) ?? [])
+    }),
+  )
+})
