@@ -10,6 +10,7 @@ import { guard, isJson, isLoopback, notJson } from "./http/guard.ts"
 import { actionsHealth, canServe, healthBody, isReady } from "./http/health.ts"
 import { metricsBody, METRICS_TYPE } from "./http/metrics.ts"
 import { handleCors } from "./http/origins.ts"
+import { watchEventLoop } from "./http/process-metrics.ts"
 import { sendJson, sendRefusal, sendText } from "./http/reply.ts"
 import { makeApiToken, unauthenticated } from "./http/token.ts"
 import { makeWebSocketEndpoint, type WebSocketEndpoint } from "./http/websocket.ts"
@@ -67,6 +68,7 @@ export class GraphqlServer extends Context.Service<
 const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   const services = yield* Effect.context<Services | Blockwatcher>()
   const blockwatcher = yield* Blockwatcher
+  yield* watchEventLoop
   const hasToken = options.token !== null
   const yoga = makeYoga(services)
   const { check: checkToken, watch: watchToken } = makeApiToken(options.token)

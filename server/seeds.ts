@@ -5,6 +5,7 @@ import { changesOf } from "../core/plugin/file-changes.ts"
 import { Resources } from "../core/services/resources.ts"
 import { type SeedFile, Seeds } from "../core/services/seeds.ts"
 import type { StorageError } from "../core/storage/error.ts"
+import { SeedStatus } from "./seed-status.ts"
 import { jsonPart, readDirectory, type SeedsDirectory, snapshotOf } from "./seeds-directory.ts"
 
 const listed = (heading: string, problems: ReadonlyArray<Problem>): string =>
@@ -57,7 +58,11 @@ export const readSeeds = (directory: string) => Effect.flatMap(read(directory, [
 export const checkSeeds = (directory: string) => Effect.tap(readSeeds(directory), check)
 
 const applyAll = Effect.fnUntraced(function* (content: SeedsDirectory, origin: string) {
-  yield* apply(yield* filesOf(content))
+  const { report } = yield* SeedStatus
+  yield* Effect.flatMap(filesOf(content), apply).pipe(
+    Effect.tapErrorTag("SeedsRefused", ({ problems }) => report(problems)),
+  )
+  yield* report([])
   yield* Effect.logInfo(`applied ${content.files.length} seed files of ${origin}`)
 })
 

@@ -9,6 +9,7 @@ import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
 import type { Stored } from "../storage/stored.ts"
 import { type SecretFiles, trackSecretFiles } from "./secret-files.ts"
+import { withSinkMetrics } from "./sink-metrics.ts"
 
 interface SinkEntry {
   stored: Stored<SinkDefinition>
@@ -51,7 +52,8 @@ const buildRuntime = Effect.fnUntraced(function* (
     return { runtime: null, error: config.failure.map(({ path, message }) => `config.${path}: ${message}`).join("; ") }
   }
   const { retry, throttle, aggregate, concurrency } = definition
-  return yield* Effect.match(makeInTime(plugin.make(config.success)), {
+  const built = Effect.flatMap(makeInTime(plugin.make(config.success)), (sink) => withSinkMetrics(sink, definition))
+  return yield* Effect.match(built, {
     onFailure: ({ reason }) => ({ runtime: null, error: reason }),
     onSuccess: (sink) => ({ runtime: { sink, retry, throttle, aggregate, concurrency }, error: null }),
   })
