@@ -161,27 +161,34 @@ export const startServe = Effect.fnUntraced(function* (...args: Parameters<typeo
 /** A started server, whose GraphQL is at `url`. */
 export type StartedServer = Effect.Success<ReturnType<typeof startServe>>
 
-/** Polls a value until it passes the check. Dies with the last value on a timeout. */
-export const waitFor = <A, E, R>(
-  what: string,
-  look: Effect.Effect<A, E, R>,
-  isRight: (value: A) => boolean,
-  withinMs = PATIENCE_MS,
-): Effect.Effect<A, E, R> =>
-  Effect.suspend(() => {
-    const deadline = Date.now() + withinMs
-    const again: Effect.Effect<A, E, R> = Effect.flatMap(look, (value) => {
-      if (isRight(value)) return Effect.succeed(value)
-      return Date.now() > deadline
-        ? Effect.die(new Error(`never came true: ${what}; at last there was ${JSON.stringify(value)}`))
-        : Effect.andThen(Effect.sleep(LOOK_AGAIN_MS), again)
+const pollAtLeastEvery =
+  (longestPauseMs: number) =>
+  <A, E, R>(
+    what: string,
+    look: Effect.Effect<A, E, R>,
+    isRight: (value: A) => boolean,
+    withinMs = PATIENCE_MS,
+  ): Effect.Effect<A, E, R> =>
+    Effect.gen(function* () {
+      const deadline = Date.now() + withinMs
+      for (let pauseMs = LOOK_AGAIN_MS; ; pauseMs = Math.min(pauseMs * 1.5, longestPauseMs)) {
+        const value = yield* look
+        if (isRight(value)) return value
+        if (Date.now() > deadline)
+          return yield* Effect.die(new Error(`never came true: ${what}; at last there was ${JSON.stringify(value)}`))
+        yield* Effect.sleep(pauseMs)
+      }
     })
-    return again
-  })
+
+/**
+ * Polls a value until it passes the check. Dies with the last value on a timeout. The pauses grow, because most looks
+ * are requests that take CPU time from the server under test.
+ */
+export const waitFor = pollAtLeastEvery(200)
 
 /** Waits until a condition holds. */
 export const waitUntil = (what: string, condition: () => boolean, withinMs = PATIENCE_MS): Effect.Effect<void> =>
-  Effect.asVoid(waitFor(what, Effect.sync(condition), (holds) => holds, withinMs))
+  Effect.asVoid(pollAtLeastEvery(LOOK_AGAIN_MS)(what, Effect.sync(condition), (holds) => holds, withinMs))
 
 /** A folder that is removed with the scope. */
 export const temporaryFolder: Effect.Effect<string, never, Scope.Scope> = Effect.acquireRelease(

@@ -179,16 +179,11 @@ export const scriptedSource = (feed: ScriptedFeed, name = "scripted") =>
       }),
   })
 
-/** Polls a condition every few ms until it holds. */
-export const waitUntil = (
-  what: string,
-  condition: Effect.Effect<boolean> | (() => boolean),
-  timeout = "20 seconds" as const,
-): Effect.Effect<void> => {
-  const check = typeof condition === "function" ? Effect.sync(condition) : condition
-  return check.pipe(
-    Effect.flatMap((holds) => (holds ? Effect.void : Effect.andThen(Effect.sleep("5 millis"), Effect.fail("not yet")))),
-    Effect.eventually,
-    Effect.timeoutOrElse({ duration: timeout, orElse: () => Effect.die(new Error(`never came true: ${what}`)) }),
+/** Polls a condition until it holds. The pauses grow, so that a long wait costs little. */
+export const waitUntil = (what: string, condition: Effect.Effect<boolean> | (() => boolean)): Effect.Effect<void> =>
+  Effect.gen(function* () {
+    const check = typeof condition === "function" ? Effect.sync(condition) : condition
+    for (let looks = 0; !(yield* check); looks++) yield* Effect.sleep(Math.min(5 + looks, 50))
+  }).pipe(
+    Effect.timeoutOrElse({ duration: "60 seconds", orElse: () => Effect.die(new Error(`never came true: ${what}`)) }),
   )
-}

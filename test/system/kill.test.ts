@@ -55,7 +55,7 @@ const seeds = (chain: TokenChain, receiver: Receiver) => {
     "networks/net.json": {
       id: "net",
       module: "evm-rpc",
-      config: { chain_id: CHAIN_ID, urls: [chain.url], confirmations: 0, start: "latest", poll_interval_ms: 20 },
+      config: { chain_id: CHAIN_ID, urls: [chain.url], confirmations: 0, start: "latest", poll_interval_ms: 60 },
     },
     "monitors/all.json": { id: "all", network: "net", selector: transferSelector, sinks: ["every", "both"] },
     "monitors/large.json": {

@@ -51,7 +51,7 @@ export const setUpWorld = Effect.fnUntraced(function* (databaseUrl?: string) {
     "networks/net.json": {
       id: "net",
       module: "evm-rpc",
-      config: { chain_id: 1, urls: [node.url], confirmations: 0, start: 1, poll_interval_ms: 20 },
+      config: { chain_id: 1, urls: [node.url], confirmations: 0, start: 1, poll_interval_ms: 80 },
     },
     "monitors/all.json": {
       id: "all",

@@ -58,7 +58,7 @@ const setUp = Effect.gen(function* () {
     "networks/net.json": {
       id: "net",
       module: "evm-rpc",
-      config: { chain_id: CHAIN_ID, urls: [chain.url], confirmations: 0, start: first, poll_interval_ms: 20 },
+      config: { chain_id: CHAIN_ID, urls: [chain.url], confirmations: 0, start: first, poll_interval_ms: 60 },
     },
     "monitors/all.json": { id: "all", network: "net", selector: transferSelector, sinks: [] },
   })

@@ -41,13 +41,19 @@ const importedByProgram = async (): Promise<ReadonlyArray<string>> => {
 
 /** Redirects all imports of bundled packages to the bundle. */
 const register = (entries: Readonly<Record<string, string>>, inside: ReadonlyArray<string>): string => `
-import { registerHooks } from "node:module"
+import { flushCompileCache, registerHooks } from "node:module"
 const entries = new Map(Object.entries(${JSON.stringify(entries)}).map(([name, file]) => [name, new URL(file, import.meta.url).href]))
 const inside = new Set(${JSON.stringify(inside)})
+const root = new URL("../../../../", import.meta.url).href
+// Node writes its compile cache on exit, which a killed server never reaches.
+setInterval(flushCompileCache, 1000).unref()
 registerHooks({
   resolve(specifier, context, next) {
     const url = entries.get(specifier)
     if (url !== undefined) return { url, format: "module", shortCircuit: true }
+    // The sources name their files exactly, and Node's lookup of them takes a sixth of a start.
+    if (specifier.startsWith(".") && specifier.endsWith(".ts") && context.parentURL?.startsWith(root))
+      return { url: new URL(specifier, context.parentURL).href, format: "module-typescript", shortCircuit: true }
     const found = next(specifier, context)
     // A second copy would have a state of its own.
     if (inside.has(found.url)) throw new Error(specifier + " is in the bundle, but the program does not import it")

@@ -1,5 +1,4 @@
 import { execFile } from "node:child_process"
-import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { promisify } from "node:util"
@@ -15,7 +14,7 @@ const PROGRAM = [
   "plugins/sinks/webhook/index.ts",
 ]
 
-/** Loads the program once to fill Node's compile cache, which a killed server does not write. */
+/** Loads the program once to fill Node's compile cache, so that the first servers do not all compile it. */
 const compile = async (): Promise<void> => {
   const imports = PROGRAM.map((file) => `import ${JSON.stringify(pathToFileURL(join(root, file)).href)}`)
   const told = ["--conditions=blockwatcher-source", "--input-type=module", "-e", imports.join("\n")]
@@ -27,5 +26,5 @@ const compile = async (): Promise<void> => {
 /** Before all tests: makes the bundle that the servers of the tests start from. */
 export default async (): Promise<void> => {
   process.env[BUNDLE] = await bundlePackages()
-  if (!existsSync(COMPILE_CACHE)) await compile()
+  await compile()
 }

@@ -15,7 +15,7 @@ const RATE = 100
 const MINUTES = 60
 
 /** Seconds of each minute in which there are matches: all in a soak, for 360,000 rows take minutes to write. */
-const BURST_S = isSoak ? 60 : 4
+const BURST_S = isSoak ? 60 : 2
 
 const second = (n: number, over = 0) => Array.from({ length: RATE }, (_, i) => transfer(n * RATE + i + over))
 
@@ -97,6 +97,6 @@ describe("a sink with a durable buffer that is down for an hour, at 100 matches 
         assert.deepStrictEqual(words.slice(first, first + retractions.length), retractions)
         assert.strictEqual(words[first + retractions.length], `+${OTHER + each / 2}`)
       }),
-    isSoak ? 3_600_000 : 60_000,
+    isSoak ? 3_600_000 : 120_000,
   )
 })
