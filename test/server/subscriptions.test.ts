@@ -317,6 +317,9 @@ describe("a subscription over server-sent events", () => {
 
 describe("a server that closes", () => {
   it("sends clients away so that they reconnect, and leaves no stream", async () => {
+    await server.close()
+    // A server that waited for its clients would outlast the test.
+    server = await serveFake({ closeTimeoutMs: 3_600_000 })
     let code = 0
     const webSocket = subscribe(server.url, MATCHES, {}, { onClose: (closed) => (code = closed) })
     const item = failure(webSocket.next())
@@ -327,9 +330,7 @@ describe("a server that closes", () => {
     })
     const rest = events.text().catch(() => "cut")
     await until(() => server.engine.running === 2, "both streams run")
-    const started = Date.now()
     await server.close()
-    assert.isBelow(Date.now() - started, 1_500)
     await item
     assert.strictEqual(code, 1001)
     assert.notInclude(await rest, "event: complete")

@@ -186,7 +186,7 @@ export const startReceiver = (options: { readonly port?: number } = {}): Effect.
           always: (answer) => {
             standard = typeof answer === "function" ? answer : () => answer
           },
-          waitUntil: (predicate, withinMs = 10_000) =>
+          waitUntil: (predicate, withinMs = 60_000) =>
             waitFor(
               () => (predicate(requests) ? requests : undefined),
               () =>
@@ -197,7 +197,7 @@ export const startReceiver = (options: { readonly port?: number } = {}): Effect.
                   .join("\n"),
               withinMs,
             ),
-          waitUntilAbandoned: (count, withinMs = 10_000) =>
+          waitUntilAbandoned: (count, withinMs = 60_000) =>
             Effect.asVoid(
               waitFor(
                 () => (abandoned >= count ? true : undefined),

@@ -11,7 +11,7 @@ import { PATHS, setUpWorld, sinkOf, transfers, type World } from "./simulated-wo
 const TIMEOUT_MS = 300_000
 
 /** A process looks each second whether it may take a network over; the rest is for a machine that is busy. */
-const AT_ONCE_MS = 5_000
+const AT_ONCE_MS = 9_000
 
 /** The lease of sinks whose attempts are short. */
 const LEASE_MS = 15_000

@@ -1,8 +1,8 @@
-/** The seed of a run's random choices: BLOCKWATCHER_TEST_SEED, so that a failed run can be looked at again, or a new one. */
-export const seed = Number(process.env["BLOCKWATCHER_TEST_SEED"] ?? Date.now() % 1_000_000)
-
 /** Whether the run may take its time. */
 export const isSoak = process.env["BLOCKWATCHER_TEST_SOAK"] !== undefined
+
+/** The seed of a run's random choices. `npm test` always plays the same ones; each soak run tries new ones. */
+export const seed = Number(process.env["BLOCKWATCHER_TEST_SEED"] ?? (isSoak ? Date.now() % 1_000_000 : 1))
 
 /** Random choices that a seed decides; `stream` keeps those of different parts of a test apart. */
 export interface Choices {

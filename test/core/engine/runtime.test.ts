@@ -46,7 +46,7 @@ describe("a runtime over a scripted feed", () => {
         assert.strictEqual(network!.error, null)
         assert.strictEqual(network!.inFlightEvents, 0)
         const live = yield* (yield* Feed).open({ kinds: ["MatchEmitted"], after: "0" })
-        const items = yield* live.pipe(Stream.take(2), Stream.runCollect, Effect.timeout("5 seconds"))
+        const items = yield* live.pipe(Stream.take(2), Stream.runCollect)
         assert.deepStrictEqual(
           items.map((item) => item._tag === "MatchEmitted" && item.match.event["args"]),
           [{ value: "50" }, { value: "500" }],

@@ -3,6 +3,7 @@ import { once } from "node:events"
 import { type AddressInfo, createServer as createTcpServer } from "node:net"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
+import { TestClock } from "effect/testing"
 import { type WebSocket, WebSocketServer } from "ws"
 import { Egress, type EgressPolicy, type SocketRequest } from "../../../core/plugin/egress.ts"
 import { respond, startReceiver } from "../../support/receiver.ts"
@@ -110,17 +111,19 @@ describe("a WebSocket through Egress", () => {
     }).pipe(Effect.scoped, Effect.provide(local)),
   )
 
-  it.live("that is idle stays open while pings are answered, and is over when they are not", () =>
+  it.effect("that is idle stays open while pings are answered, and is over when they are not", () =>
     Effect.gen(function* () {
-      let pings = 0
-      const { url } = yield* served((socket) => socket.on("ping", () => pings++))
+      // The message follows the pong, so the clock moves on only after the pong has arrived.
+      const { url } = yield* served((socket) => socket.on("ping", () => socket.send("pinged")))
       const socket = yield* open(url, { idleMs: 20 })
-      const outcome = yield* Effect.timeoutOption(socket.receive, "300 millis")
-      assert.strictEqual(outcome._tag, "None")
-      assert.isAtLeast(pings, 3)
+      for (const idleMs of [20, 40, 40]) {
+        yield* TestClock.adjust(idleMs)
+        assert.strictEqual(yield* socket.receive, "pinged")
+      }
 
       const dead = yield* served((socket) => socket.pause())
       const deaf = yield* open(dead.url, { idleMs: 20 })
+      yield* TestClock.adjust(40)
       assert.match((yield* Effect.flip(deaf.receive)).reason, /no data received for 40 ms/)
     }).pipe(Effect.scoped, Effect.provide(local)),
   )

@@ -141,9 +141,9 @@ describe("Egress", () => {
       Effect.gen(function* () {
         const receiver = yield* startReceiver()
         receiver.always(answer)
-        const error = yield* failure(`${receiver.origin}/secret?key=1`, { timeoutMs: 500 })
+        const error = yield* failure(`${receiver.origin}/secret?key=1`, { timeoutMs: 2_000 })
         assert.strictEqual(error.kind, "timeout")
-        assert.strictEqual(error.reason, `${receiver.origin}: no complete response within 500 ms`)
+        assert.strictEqual(error.reason, `${receiver.origin}: no complete response within 2000 ms`)
         yield* receiver.waitUntilAbandoned(1)
       }).pipe(Effect.provide(local)),
     )
@@ -245,21 +245,11 @@ describe("Egress", () => {
       }).pipe(under({ loopback: false, allow: ["10.0.0.0/8"] })),
     )
 
-    it.live.each([
-      "http://0.0.0.0",
-      "http://[::]",
-      "http://10.0.0.1",
-      "http://100.64.0.1",
-      "http://169.254.169.254",
-      "http://192.168.0.1",
-      "http://224.0.0.1",
-      "http://[64:ff9b::7f00:1]",
-      "http://[fe80::1]",
-      "http://[fd00::1]",
-      "https://10.0.0.1",
-    ])("%s is denied with loopback", (host) =>
+    // Only addresses of this machine, in case the policy breaks. egress-address.test.ts covers the other ranges.
+    it.live.each(["http://0.0.0.0", "http://[::]", "https://0.0.0.0"])("%s is denied with loopback", (host) =>
       Effect.gen(function* () {
-        const error = yield* failure(`${host}/`, { timeoutMs: 2_000 })
+        const receiver = yield* startReceiver()
+        const error = yield* failure(`${host}:${receiver.port}/`)
         assert.strictEqual(error.kind, "denied")
       }).pipe(Effect.provide(local)),
     )

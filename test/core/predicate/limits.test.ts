@@ -1,12 +1,13 @@
 import { assert, describe, it } from "@effect/vitest"
 import { compiled, eventWith, failureOf, holds, problemsOf } from "./support.ts"
 
-const FAST_MS = 1000
+/** CPU time, which other processes do not lengthen. */
+const MOST_MICROS = 2_000_000
 
 const within = <A>(run: () => A): A => {
-  const start = performance.now()
+  const start = process.threadCpuUsage()
   const result = run()
-  assert.isBelow(performance.now() - start, FAST_MS)
+  assert.isBelow(process.threadCpuUsage(start).user, MOST_MICROS)
   return result
 }
 

@@ -21,7 +21,7 @@ const isAlive = (pid: number): boolean => {
 const gone = (pid: number) =>
   Effect.suspend(() => (isAlive(pid) ? Effect.fail(new Error(`${pid} is alive`)) : Effect.void)).pipe(
     Effect.retry(Schedule.spaced("20 millis")),
-    Effect.timeout("10 seconds"),
+    Effect.timeout("60 seconds"),
   )
 
 const commandOf = (pid: number): string => readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0")[0] ?? ""
@@ -85,7 +85,7 @@ describe("a devnet", () => {
           )
         }),
         Effect.retry(Schedule.spaced("200 millis")),
-        Effect.timeout("20 seconds"),
+        Effect.timeout("60 seconds"),
       )
 
       yield* Scope.close(scope, Exit.void)

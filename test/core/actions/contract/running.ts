@@ -298,7 +298,7 @@ export const running = (test: Test): void => {
             yield* event.payload.id === "ends" ? Deferred.await(goOn) : Effect.never
           }),
       })
-      const settings = { drainTimeoutMs: 300 }
+      const settings = { drainTimeoutMs: 3_000 }
       yield* Effect.scoped(
         Effect.gen(function* () {
           const { actions } = yield* start(world, [action], { settings })

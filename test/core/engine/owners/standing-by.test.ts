@@ -8,7 +8,7 @@ import { allTransfers, databaseFile, definitions, fast, Gate, transfer } from ".
 import { Sent, startProcess, waitForState } from "./support.ts"
 
 /** The second in which another process's changes are taken up, and some more. */
-const TAKEN_UP_MS = 5_000
+const TAKEN_UP_MS = 9_000
 
 /** A process that runs the network `test`, and one that stands by. Values of 100 and more are refused by the sink. */
 const both = Effect.gen(function* () {

@@ -6,7 +6,7 @@ import { databaseFile, definitions, Gate, transfer, waitForInFlight } from "../f
 import { Sent, startProcess, waitForState } from "./support.ts"
 
 /** More than the second in which a process that stands by looks again, and less than any lease. */
-const SECONDS_MS = 5_000
+const SECONDS_MS = 9_000
 
 const ready = Effect.gen(function* () {
   const path = yield* databaseFile

@@ -11,7 +11,7 @@ const KIND_PAIRS = Array.from({ length: KINDS }, (_, a) =>
 
 /** One pair alone, run again and again, because its moments are not those of the first time. */
 const only = process.env["BLOCKWATCHER_TEST_PAIR"]
-/** Every pair in a soak, several times over; a random quarter in a plain run. */
+/** Every pair in a soak, several times over; a quarter, chosen by the seed, in a plain run. */
 const PAIRS =
   only === undefined
     ? isSoak

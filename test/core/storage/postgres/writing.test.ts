@@ -150,18 +150,25 @@ describe("writing", () => {
           const held = yield* Effect.forkChild(
             execute(
               url,
-              "begin; select 1 from pipelines where network = 'blocked' for update; select pg_sleep(1); commit",
-            ),
+              "begin; select 1 from pipelines where network = 'blocked' for update; select pg_sleep(100)",
+            ).pipe(Effect.exit),
           )
           yield* waitFor(
             "the row is locked",
-            execute(url, "select 1 from pg_stat_activity where query like '%pg_sleep(1)%' and wait_event = 'PgSleep'"),
+            execute(
+              url,
+              "select 1 from pg_stat_activity where datname = current_database() and wait_event = 'PgSleep'",
+            ),
             (rows) => rows.length > 0,
           )
           const waiting = yield* Effect.forkChild(storage.mint(blocked, batch([match(at(1))])))
           yield* storage.mint(free, batch([match(at(1))]))
           assert.lengthOf(yield* owed(storage, "free"), 1)
           assert.lengthOf(yield* owed(storage, "blocked"), 0)
+          yield* execute(
+            url,
+            "select pg_cancel_backend(pid) from pg_stat_activity where datname = current_database() and wait_event = 'PgSleep'",
+          )
           yield* Fiber.join(held)
           yield* Fiber.join(waiting)
           assert.lengthOf(yield* owed(storage, "blocked"), 1)
