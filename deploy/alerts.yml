@@ -6,7 +6,7 @@ groups:
       - alert: BlockwatcherNodeDown
         expr: blockwatcher_trouble_start_time_seconds{cause="node_down"}
         for: 2m
-        labels: { severity: warning }
+        labels: { severity: critical }
         annotations:
           summary: "Node {{ $labels.node }} of {{ $labels.network }} does not answer properly."
           description: "Check the node, or add another to urls. The network stops while it has no working node."
@@ -82,7 +82,7 @@ groups:
 
       - alert: BlockwatcherSinkPaused
         expr: blockwatcher_sink_state{state="PAUSED"}
-        for: 10m
+        for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Sink {{ $labels.sink }} is paused."
@@ -161,6 +161,7 @@ groups:
           summary: "{{ $labels.instance }} refuses its seed files, and its next start will fail."
           description: "The query refusedSeeds lists the problems."
 
+  # A rule that yields to other alerts waits longer than they do.
   - name: blockwatcher-consequences
     rules:
       - alert: BlockwatcherNetworkFailed
@@ -174,11 +175,12 @@ groups:
       - alert: BlockwatcherNetworkError
         expr: |
           blockwatcher_network_error == 1
-          unless on (job, instance, network) blockwatcher_network_state{state="FAILED"}
-          unless on (job, instance, network) blockwatcher_trouble_start_time_seconds
-          unless on (job, instance) blockwatcher_trouble_start_time_seconds{cause=~"database_.*"}
-          unless on (job, instance, network) (blockwatcher_owed_deliveries and on (job, instance, sink) blockwatcher_trouble_start_time_seconds)
-          unless on (job, instance) blockwatcher_sink_state{state="FAILED"}
+          unless on (job, instance, network) ALERTS{alertstate="firing", alertname=~"Blockwatcher(Node.*|ChainSilent|NetworkFailed)"}
+          unless on (job, instance) ALERTS{alertstate="firing", alertname=~"Blockwatcher(Database.*|Log.*|SinkFailed)"}
+          unless on (job, instance, network) (
+            blockwatcher_owed_deliveries
+            and on (job, instance, sink) ALERTS{alertstate="firing", alertname=~"BlockwatcherSink.*"}
+          )
         for: 10m
         labels: { severity: critical }
         annotations:
@@ -188,9 +190,8 @@ groups:
       - alert: BlockwatcherBacklogOld
         expr: |
           blockwatcher_owed_oldest_seconds > 3600
-          unless on (job, instance) blockwatcher_trouble_start_time_seconds{cause=~"database_.*"}
-          unless on (job, instance, sink) blockwatcher_trouble_start_time_seconds
-          unless on (job, instance, sink) blockwatcher_sink_state{state!="RUNNING"}
+          unless on (job, instance, sink) ALERTS{alertstate="firing", alertname=~"BlockwatcherSink.*"}
+          unless on (job, instance) ALERTS{alertstate="firing", alertname=~"Blockwatcher(Database.*|Log.*)"}
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -200,8 +201,7 @@ groups:
       - alert: BlockwatcherDeadLetters
         expr: |
           blockwatcher_dead_letters > 0
-          unless on (job, instance) blockwatcher_trouble_start_time_seconds{cause=~"sink_.*"}
-          unless on (job, instance) blockwatcher_sink_state{state!="RUNNING"}
+          unless on (job, instance) ALERTS{alertstate="firing", alertname=~"Blockwatcher(Sink.*|Log.*)"}
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -211,9 +211,8 @@ groups:
       - alert: BlockwatcherOrphanedMatches
         expr: |
           blockwatcher_orphaned_matches > 0
-          unless on (job, instance) blockwatcher_trouble_start_time_seconds{cause=~"database_.*"}
-          unless on (job, instance, sink) blockwatcher_trouble_start_time_seconds
-          unless on (job, instance, sink) blockwatcher_sink_state{state!="RUNNING"}
+          unless on (job, instance, sink) ALERTS{alertstate="firing", alertname=~"BlockwatcherSink.*"}
+          unless on (job, instance) ALERTS{alertstate="firing", alertname=~"Blockwatcher(Database.*|Log.*)"}
         for: 10m
         labels: { severity: critical }
         annotations:
