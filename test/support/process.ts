@@ -47,7 +47,7 @@ const UP = /open (http\S+)/
 
 /** Kills the group of `pid` when this process exits for any reason, which closes the pipe. */
 const guard = (pid: number): ChildProcess => {
-  const watcher = spawn("/bin/sh", ["-c", 'read -r _; kill -9 -- "-$0"', `${pid}`], {
+  const watcher = spawn("/bin/sh", ["-c", 'read -r _; kill -9 "-$0"', `${pid}`], {
     stdio: ["pipe", "ignore", "ignore"],
     detached: true,
   })
