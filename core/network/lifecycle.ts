@@ -36,6 +36,7 @@ import { FeedHub } from "../feed/hub.ts"
 import type { Cursor } from "../model/cursor.ts"
 import { makeReplays, type Replays } from "../replays/replays.ts"
 import { describeHolder } from "../storage/holder.ts"
+import { Shutdown } from "../storage/shutdown.ts"
 import { type DeliveryRow, type Invalidation, type Owner, Storage } from "../storage/storage.ts"
 import { watchBacklogs } from "./backlog.ts"
 import type { Command } from "./mailbox.ts"
@@ -92,6 +93,8 @@ const isFenced = (cause: Cause.Cause<NetworkFault>): boolean =>
 export const makeLifecycle = Effect.gen(function* () {
   const supervised = yield* SupervisedNetwork
   const { network, sinks, condition, mailbox, metrics, drainTimeoutMs } = supervised
+  const shutdown = yield* Shutdown
+  const drainMs = () => shutdown.limit(drainTimeoutMs)
   const { status } = condition
   const storage = yield* Storage
   const hub = yield* FeedHub
@@ -171,14 +174,14 @@ export const makeLifecycle = Effect.gen(function* () {
     const command = yield* Effect.raceFirst(Effect.as(Fiber.await(fiber), null), stayIn({ _tag: state }))
     yield* task.stop
     // An API call is waiting for the change, so attempts in flight are interrupted and repeated later.
-    const graceMs = command?._tag === "Change" && condition.ending !== "leave" ? 0 : drainTimeoutMs
+    const graceMs = command?._tag === "Change" && condition.ending !== "leave" ? 0 : drainMs()
     const exit = yield* Effect.timeoutOption(Fiber.await(fiber), graceMs)
     return yield* Option.isSome(exit) ? exit.value : Effect.as(Fiber.interrupt(fiber), false)
   })
 
   const rollingBack = Effect.fnUntraced(function* (replays: Replays, invalidation: Invalidation) {
     // A replay in flight could otherwise arrive after the retraction of its match.
-    yield* replays.drain(drainTimeoutMs)
+    yield* replays.drain(drainMs())
     condition.rollback = describeRollback(invalidation.from)
     yield* Effect.logInfo(`${condition.rollback}: ${invalidation.cause}`)
     const rollback = yield* makeRollback(invalidation, supervised.journalDepth())
@@ -186,7 +189,7 @@ export const makeLifecycle = Effect.gen(function* () {
   })
 
   const finishing = Effect.fnUntraced(function* (replays: Replays) {
-    yield* replays.drain(drainTimeoutMs)
+    yield* replays.drain(drainMs())
     isFinished = yield* retractIn("Finishing", yield* makeRetractions("deletion"))
   })
 
@@ -212,22 +215,22 @@ export const makeLifecycle = Effect.gen(function* () {
       return Effect.all([run.drain(deadlineMs, leaveAfter), replays.drain(deadlineMs)], { concurrency: 2 })
     }
     if (command._tag === "Change") {
-      yield* drainAll(command.drains ? drainTimeoutMs : 0, null)
+      yield* drainAll(command.drains ? drainMs() : 0, null)
     } else if (command._tag === "Rewind" || command._tag === "SourceEnded") {
       const from = command._tag === "Rewind" ? command.from : yield* storeInvalidation(run.reorganisation()!)
       condition.rollback = describeRollback(from)
-      yield* drainAll(drainTimeoutMs, from)
+      yield* drainAll(drainMs(), from)
     } else if (command._tag === "Stop") {
       // After a shutdown the source finds the reorganisation again. A deleted network has no next run.
       const found = condition.ending === "finish" ? run.reorganisation() : null
-      const [isDrained] = yield* drainAll(drainTimeoutMs, found === null ? null : yield* storeInvalidation(found))
+      const [isDrained] = yield* drainAll(drainMs(), found === null ? null : yield* storeInvalidation(found))
       if (isDrained) return
       yield* Effect.logWarning(
         `not everything was delivered within ${drainTimeoutMs} ms; the rest is sent at the next start`,
       )
     } else {
       // A pause: only the attempts in flight finish, and replays continue.
-      yield* run.drain(drainTimeoutMs, beforeAll)
+      yield* run.drain(drainMs(), beforeAll)
     }
   })
 
@@ -265,7 +268,7 @@ export const makeLifecycle = Effect.gen(function* () {
     yield* Effect.forkScoped(watchBacklogs(network, (counts) => Object.assign(condition, counts)))
     const states = Effect.gen(function* () {
       while (yield* nextState(replays)) continue
-      yield* replays.drain(drainTimeoutMs)
+      yield* replays.drain(drainMs())
     })
     yield* Effect.raceFirst(states, lease.keep(owner, status))
     yield* releaseNetwork(owner)

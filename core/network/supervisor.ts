@@ -7,6 +7,7 @@ import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import { NotOwner, type StorageError } from "../storage/error.ts"
+import { onExpiry } from "../storage/shutdown.ts"
 import { type NewInvalidation, Storage } from "../storage/storage.ts"
 import { makeLifecycle, type Tenure } from "./lifecycle.ts"
 import { makeMailbox } from "./mailbox.ts"
@@ -81,6 +82,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
     Effect.annotateLogs({ network }),
     Effect.forkScoped,
   )
+  yield* onExpiry(() => fiber.interruptUnsafe())
 
   const refresh = Effect.suspend(() => {
     // Publish at once, so that everything fetched after a mutation returns is matched by the new monitors.

@@ -11,6 +11,7 @@ import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
 import type { Plugin } from "../plugin/sink.ts"
 import { StorageError } from "../storage/error.ts"
+import { closingWithin } from "../storage/shutdown.ts"
 import { Storage } from "../storage/storage.ts"
 import {
   actionsDefinition,
@@ -134,7 +135,7 @@ export class Blockwatcher extends Context.Service<
     )
     // Fresh, so that two runtimes in one program share nothing. The cast is needed because TypeScript cannot tell that
     // Storage is the only runtime service in the generic R2.
-    return Layer.fresh(runtime) as Layer.Layer<
+    return Layer.fresh(closingWithin(Layer.fresh(runtime), settings.drainTimeoutMs)) as Layer.Layer<
       Layer.Success<typeof runtime>,
       Layer.Error<typeof runtime>,
       Requirements<A> | Exclude<R2, Storage>

@@ -7,11 +7,10 @@ import { followSeeds } from "../seeds.ts"
 import type { TracingEnvironment } from "../tracing/environment.ts"
 import { banner } from "./banner.ts"
 import type { Engine } from "./engine.ts"
+import { stoppingWithin } from "./stop.ts"
 
 /** The share of the drain timeout that in-flight requests get at shutdown. */
 const REQUEST_SHARE = 0.25
-/** The time between the drain timeout and a forced exit. */
-const GRACE_MS = 2_000
 
 /**
  * Runs the engine, the seed files and the control plane until interrupted, then drains. Networks start only after the
@@ -32,7 +31,6 @@ export const runServer = <E>(
       yield* printBanner(banner({ url, environment, ...(devnet === undefined ? {} : { devnet }) }))
       return yield* Effect.never
     }).pipe(
-      Effect.onInterrupt(() => forceEnd(environment.drainTimeoutMs + GRACE_MS)),
       Effect.scoped,
       Effect.provide(
         GraphqlServer.layer({
@@ -48,6 +46,7 @@ export const runServer = <E>(
           Layer.provide(environment.tracing === null ? Layer.empty : loadTracing(environment.tracing)),
         ),
       ),
+      stoppingWithin(environment.drainTimeoutMs),
     ),
   )
 
@@ -57,18 +56,5 @@ const loadTracing = (environment: TracingEnvironment) =>
     Effect.map(
       Effect.promise(() => import("../tracing/layer.ts")),
       ({ tracingLayer }) => tracingLayer(environment),
-    ),
-  )
-
-const forceEnd = (afterMs: number) =>
-  Effect.logInfo("shutting down: finishing what is in flight (signal again to exit immediately)").pipe(
-    Effect.andThen(
-      Effect.sync(() => {
-        // A plain timer, so that the exit does not depend on the Effect runtime.
-        setTimeout(() => {
-          console.error(`blockwatcher did not finish within ${afterMs} ms; forcing an exit`)
-          process.exit(1)
-        }, afterMs).unref()
-      }),
     ),
   )

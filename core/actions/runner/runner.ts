@@ -1,4 +1,5 @@
 import { Clock, Effect, Fiber, FiberSet, Latch, Scope } from "effect"
+import { Shutdown } from "../../storage/shutdown.ts"
 import { persistently } from "../../delivery/repeat-forever.ts"
 import type { Claim } from "../store/claim.ts"
 import type { StoreFailed } from "../store/error.ts"
@@ -165,7 +166,7 @@ export const startRunner = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer((exit) =>
     Effect.gen(function* () {
       yield* Fiber.interrupt(loops)
-      yield* Effect.timeoutOption(FiberSet.awaitEmpty(runs), options.drainTimeoutMs)
+      yield* Effect.timeoutOption(FiberSet.awaitEmpty(runs), (yield* Shutdown).limit(options.drainTimeoutMs))
       // Detached, so that an uninterruptible action cannot block the program's exit.
       const closing = yield* Effect.forkDetach(Scope.close(own, exit))
       yield* Effect.timeoutOption(Fiber.await(closing), CLOSE_MS)

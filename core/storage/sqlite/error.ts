@@ -1,5 +1,6 @@
 import { Effect, Schedule, Schema } from "effect"
 import { StorageError } from "../error.ts"
+import { Shutdown } from "../shutdown.ts"
 
 /** Another connection holds the lock at this moment. */
 export class Locked extends Schema.TaggedError<Locked>()("Locked", { reason: Schema.String }) {}
@@ -37,6 +38,7 @@ export const classify = (operation: string, cause: unknown): StorageError | Lock
 const backoff = Schedule.min([Schedule.exponential("1 millis"), Schedule.spaced("40 millis")]).pipe(
   Schedule.jittered,
   Schedule.upTo({ duration: "5 seconds" }),
+  Schedule.while(() => Shutdown.useSync(({ expired }) => !expired.isOpen())),
 )
 
 /** Retries for about five seconds while another connection holds the lock. Fails with the driver's error. */
