@@ -1,6 +1,7 @@
 import { isIP } from "node:net"
 import { Redacted, Result } from "effect"
 import ipaddr from "ipaddr.js"
+import { databaseName } from "../core/storage/postgres/address.ts"
 import type { Parsed } from "./environment-reader.ts"
 
 /** The variables through which the devnet command passes its node URLs to seed files. */
@@ -26,7 +27,7 @@ export const parseDatabase = (text: string): Parsed<Database> => {
 }
 
 const parsePostgres = (text: string): Parsed<Database> =>
-  /^postgres(ql)?:\/\//.test(text) && URL.canParse(text) && new URL(text).pathname.length > 1
+  /^postgres(ql)?:\/\//.test(text) && databaseName(text) !== ""
     ? Result.succeed({ kind: "postgres", url: Redacted.make(text) })
     : Result.fail(
         "expected postgres://USER:PASSWORD@HOST:PORT/DATABASE; characters such as @ : / # ? in the password are written as %40 %3A %2F %23 %3F",

@@ -41,7 +41,7 @@ const ids = (): Ids => {
   }
 }
 
-const freePort = async (): Promise<number> => {
+export const freePort = async (): Promise<number> => {
   const server = createServer()
   server.listen(0, "127.0.0.1")
   await once(server, "listening")
@@ -91,6 +91,11 @@ export class Postgres {
     return server
   }
 
+  /** Holds its Unix socket and its `data` directory. */
+  get folder(): string {
+    return this.#folder
+  }
+
   get #data(): string {
     return join(this.#folder, "data")
   }
@@ -104,7 +109,7 @@ export class Postgres {
   async resume(): Promise<void> {
     const settings = {
       listen_addresses: "127.0.0.1",
-      unix_socket_directories: "",
+      unix_socket_directories: this.#folder,
       port: this.port,
       fsync: "off",
       full_page_writes: "off",

@@ -63,6 +63,8 @@ export const PROGRAMS = {
     playwright: "chromium-headless-shell",
   },
   promtool: { commands: ["promtool"], apt: "prometheus" },
+  pgbouncer: { commands: ["pgbouncer"], apt: "pgbouncer" },
+  openssl: { commands: ["openssl"], apt: "openssl", conda: "openssl" },
 } satisfies Record<string, Program>
 
 export type ProgramName = keyof typeof PROGRAMS

@@ -3,7 +3,9 @@ import { migrations, unknownMigration } from "../migrations/index.ts"
 import { DatabaseTooNew } from "../open-error.ts"
 import { shownAddress } from "../postgres/address.ts"
 import type { NativeClient } from "../postgres/native.ts"
-import { connect, MIGRATING, unusable } from "../postgres/open.ts"
+import { openEndpoint } from "../postgres/endpoint.ts"
+import { connect, MIGRATING } from "../postgres/open.ts"
+import { unusable } from "../postgres/unusable.ts"
 import type { Database, MaintenanceError, Target } from "./database.ts"
 import { attempt, inUse, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
 import { writeBackup } from "./file.ts"
@@ -21,7 +23,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
 
   /** Closing the connection ends its transaction and releases its locks. */
   const session = Effect.gen(function* () {
-    const { orm, pool } = yield* connect(url, "migrations")
+    const { orm, pool } = yield* connect(yield* openEndpoint(url), "migrations")
     const client = yield* Effect.acquireRelease(
       Effect.tryPromise({ try: () => pool.connect(), catch: (cause) => unusable(Redacted.value(url), cause) }),
       (acquired) => Effect.sync(() => acquired.release(true)),

@@ -73,11 +73,23 @@ export const sessionOn = (client: NativeClient): Session => {
 }
 
 export const connection = ({ orm, pool }: Opened): Connection => {
-  // After a failure or interrupt, the connection may still be running a statement, so it must not be reused.
-  const client: Effect.Effect<PooledClient, QueryFailed, Scope.Scope> = Effect.acquireRelease(
-    Effect.tryPromise({ try: () => pool.connect(), catch: queryFailed }),
-    (acquired, exit) => Effect.sync(() => acquired.release(Exit.isFailure(exit))),
-  )
+  const client = Effect.suspend((): Effect.Effect<PooledClient, QueryFailed, Scope.Scope> => {
+    let acquired: PooledClient | undefined
+    let isClosed = false
+    const acquire = async () => {
+      acquired = await pool.connect()
+      // The pool cannot cancel a request, so one that was interrupted returns its connection itself.
+      if (isClosed) acquired.release()
+      return acquired
+    }
+    return Effect.addFinalizer((exit) =>
+      Effect.sync(() => {
+        isClosed = true
+        // After a failure or interrupt, the connection may still be running a statement, so it must not be reused.
+        acquired?.release(Exit.isFailure(exit))
+      }),
+    ).pipe(Effect.andThen(Effect.tryPromise({ try: acquire, catch: queryFailed })))
+  })
   const session = Effect.map(client, sessionOn)
 
   const transaction = <A>(

@@ -1,4 +1,4 @@
-import { Deferred, Effect, Option, PubSub, Queue, Redacted, Schedule, type Scope, Stream } from "effect"
+import { Deferred, Effect, Option, PubSub, Queue, Schedule, type Scope, Stream } from "effect"
 import { type Session, sessionOn } from "./connection.ts"
 import { type QueryFailed, queryFailed } from "./error.ts"
 import type { Opened } from "./open.ts"
@@ -39,7 +39,6 @@ const read = (payload: string): FeedPosition => {
  */
 export const makeFeedNotifications = Effect.fn("Storage.growth")(function* ({
   pool,
-  url,
 }: Opened): Effect.fn.Return<FeedNotifications, never, Scope.Scope> {
   const hub = yield* PubSub.sliding<FeedPosition>(KEPT)
   const grown = yield* Queue.sliding<FeedPosition>(KEPT)
@@ -48,7 +47,7 @@ export const makeFeedNotifications = Effect.fn("Storage.growth")(function* ({
     const lost = yield* Deferred.make<never, QueryFailed>()
     const lose = (cause: unknown) => Deferred.doneUnsafe(lost, Effect.fail(queryFailed(cause)))
     const client = yield* Effect.acquireRelease(
-      Effect.sync(() => new pool.Client(clientOptions(Redacted.value(url), "rows"))),
+      Effect.sync(() => new pool.Client(clientOptions("rows"))),
       (made) => Effect.ignore(Effect.tryPromise(() => made.end())),
     )
     client.on("error", (error) => lose(error))

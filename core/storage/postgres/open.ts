@@ -5,12 +5,13 @@ import { keepBeforeUpgrade } from "../backup/postgres-client.ts"
 import { entities } from "../entities/index.ts"
 import { assignDatabaseId } from "../generation.ts"
 import { migrations, needsUpgrade, unknownMigration } from "../migrations/index.ts"
-import { DatabaseTooNew, DatabaseUnusable, type OpenError } from "../open-error.ts"
+import { DatabaseTooNew, type DatabaseUnusable, type OpenError } from "../open-error.ts"
 import { databaseName, shownAddress } from "./address.ts"
 import { closeOrm } from "./close-orm.ts"
-import { queryFailed } from "./error.ts"
+import { type Endpoint, openEndpoint } from "./endpoint.ts"
 import type { NativeClient, NativePool } from "./native.ts"
 import { clientOptions, type ClientUse } from "./session.ts"
+import { unusable } from "./unusable.ts"
 
 export interface Opened {
   readonly orm: MikroORM
@@ -23,26 +24,8 @@ type OnConnect = (client: NativeClient) => void
 /** An arbitrary advisory lock key that other programs are unlikely to use. */
 export const MIGRATING = 7_042_651_931
 
-const advise = (code: string): string => {
-  if (code.startsWith("28"))
-    return "Check the user and the password, and that the server accepts this user from this host."
-  if (code === "3D000") return "Create the database (CREATE DATABASE …), or name another one."
-  if (code === "42501") return "Let this user create tables in the database (GRANT CREATE ON SCHEMA public TO …)."
-  if (code === "53300")
-    return "The server has no connection left: raise its max_connections, or close other connections."
-  if (code === "53100") return "The server's disk is full: make room on it."
-  if (code === "25006") return "The server is read-only, for example a standby: use the primary server."
-  if (code === "57P03") return "The server is starting or shutting down: try again in a moment."
-  return "Check that the server runs at this address and can be reached from here."
-}
-
-export const unusable = (url: string, cause: unknown): DatabaseUnusable => {
-  const { code, reason } = queryFailed(cause)
-  return new DatabaseUnusable({ database: shownAddress(url), reason, advice: advise(code) })
-}
-
 export const connect = (
-  url: Redacted.Redacted,
+  { url, Client }: Endpoint,
   use: ClientUse,
   onConnect?: OnConnect,
 ): Effect.Effect<Opened, DatabaseUnusable, Scope.Scope> =>
@@ -53,7 +36,8 @@ export const connect = (
           entities,
           dbName: databaseName(Redacted.value(url)),
           driverOptions: {
-            ...clientOptions(Redacted.value(url), use),
+            ...clientOptions(use),
+            Client,
             ...(onConnect === undefined ? {} : { onConnect }),
           },
           extensions: [Migrator],
@@ -92,14 +76,15 @@ const migrate = async ({ orm, pool, url }: Opened): Promise<void> => {
  * Migrates over separate connections without timeouts, because altering large tables can take long. An interrupt
  * destroys them, so that an unresponsive server cannot keep the program from exiting.
  */
-const migrated = Effect.fnUntraced(function* (url: Redacted.Redacted) {
+const migrated = Effect.fnUntraced(function* (endpoint: Endpoint) {
+  const { url } = endpoint
   const clients = new Set<NativeClient>()
   let isGivenUp = false
   const takeNote: OnConnect = (client) => {
     clients.add(client)
     if (isGivenUp) client.connection.stream.destroy()
   }
-  yield* connect(url, "migrations", takeNote).pipe(
+  yield* connect(endpoint, "migrations", takeNote).pipe(
     Effect.flatMap((opened) =>
       Effect.tryPromise({
         try: () => migrate(opened),
@@ -119,13 +104,7 @@ const migrated = Effect.fnUntraced(function* (url: Redacted.Redacted) {
 export const open = Effect.fn("Storage.open")(function* (
   url: Redacted.Redacted,
 ): Effect.fn.Return<Opened, OpenError, Scope.Scope> {
-  if (databaseName(Redacted.value(url)) === "") {
-    return yield* new DatabaseUnusable({
-      database: shownAddress(Redacted.value(url)),
-      reason: "its address names no database",
-      advice: "Write it as postgres://user:password@host:port/database, with special characters percent-encoded.",
-    })
-  }
-  yield* migrated(url)
-  return yield* connect(url, "rows")
+  const endpoint = yield* openEndpoint(url)
+  yield* migrated(endpoint)
+  return yield* connect(endpoint, "rows")
 })

@@ -10,14 +10,17 @@ import type { Opened } from "./open.ts"
 import { clientOptions } from "./session.ts"
 
 /** A MikroORM for a program's entities, with its own connections. */
-export const openOrm = ({ url }: Opened, options: OrmOptions): Effect.Effect<MikroORM, StorageError, Scope.Scope> =>
+export const openOrm = (
+  { url, pool }: Opened,
+  options: OrmOptions,
+): Effect.Effect<MikroORM, StorageError, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.tryPromise({
       try: () =>
         DatabaseOrm.init({
           ...options,
           dbName: databaseName(Redacted.value(url)),
-          driverOptions: clientOptions(Redacted.value(url), "program"),
+          driverOptions: { ...clientOptions("program"), Client: pool.Client },
         }),
       catch: (cause) => classify("orm", queryFailed(cause)),
     }),

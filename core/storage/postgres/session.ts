@@ -49,8 +49,10 @@ const onConnect: Readonly<Record<ClientUse, object>> = {
   program: { onConnect: startProgramSession },
 }
 
-export const clientOptions = (url: string, use: ClientUse) => ({
-  connectionString: url,
+/** Without an application name, which a pooler would set on a shared session. */
+export const probeOptions = { connectionTimeoutMillis: CONNECT_MS, query_timeout: SILENCE_MS }
+
+export const clientOptions = (use: ClientUse) => ({
   application_name: "blockwatcher",
   connectionTimeoutMillis: CONNECT_MS,
   keepAlive: true,
