@@ -1,0 +1,40 @@
+# blockwatcher with PostgreSQL. See docs/deployment.md.
+services:
+  blockwatcher:
+    build: ..
+    restart: unless-stopped
+    # Reaps the processes that script sinks leave behind.
+    init: true
+    # Longer than the drain timeout of 20 s. Docker's default is 10 s.
+    stop_grace_period: 30s
+    read_only: true
+    tmpfs: [/tmp]
+    cap_drop: [ALL]
+    ports: ["127.0.0.1:4000:4000"]
+    # Also holds the secrets that seeds refer to as env:NAME.
+    env_file: .env
+    environment:
+      BLOCKWATCHER_API_TOKEN: ${BLOCKWATCHER_API_TOKEN:?set it in deploy/.env}
+      BLOCKWATCHER_DATABASE_URL: postgres://blockwatcher@postgres/blockwatcher
+      PGPASSWORD: ${POSTGRES_PASSWORD:?set it in deploy/.env}
+      BLOCKWATCHER_SEEDS_DIR: /seeds
+    volumes: ["./seeds:/seeds:ro"]
+    depends_on:
+      postgres:
+        condition: service_healthy
+
+  postgres:
+    image: postgres:18
+    restart: unless-stopped
+    environment:
+      POSTGRES_USER: blockwatcher
+      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?set it in deploy/.env}
+    volumes: ["postgres:/var/lib/postgresql"]
+    healthcheck:
+      # Over TCP, because the temporary server of the first start only listens on its socket.
+      test: [CMD, pg_isready, --host=127.0.0.1, --username=blockwatcher]
+      interval: 5s
+      retries: 12
+
+volumes:
+  postgres:
