@@ -22,6 +22,7 @@ export const runChain = Effect.fnUntraced(function* (
   announcements: HeadAnnouncements,
   run: SourceRun<Selector>,
 ): Effect.fn.Return<SourceOutcome, SourceRefused, Scope.Scope> {
+  announcements.runBegins()
   const watch = yield* makeLagWatch(chain, nodes, config.poll_interval_ms)
   const ahead = new RangesAhead(chain, nodes, yield* Effect.scope, config.requests_per_second)
   const follower = new Follower({ chain, nodes, config, announcements, watch, ahead, run })
@@ -54,6 +55,5 @@ export const runChain = Effect.fnUntraced(function* (
       if (step._tag === "Idle") yield* follower.wait
     }
   })
-  const auditing = Effect.andThen(follower.audit?.compare ?? Effect.void, Effect.never)
-  return yield* Effect.raceAllFirst([follow, auditing, follower.agreement.watch])
+  return yield* Effect.raceAllFirst([follow, follower.audit?.compare ?? Effect.never, follower.agreement.watch])
 })

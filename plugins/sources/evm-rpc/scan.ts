@@ -12,7 +12,7 @@ import { RangesAhead } from "./reading/ranges-ahead.ts"
 import { Factories } from "./routing/factories.ts"
 import { routingOf } from "./routing/routing.ts"
 import { waitAfter } from "./rpc/backoff.ts"
-import type { RpcFailure } from "./rpc/errors.ts"
+import { type RpcFailure, unavailable } from "./rpc/errors.ts"
 import type { Nodes } from "./rpc/nodes.ts"
 import type { Selector } from "./selectors/selector.ts"
 
@@ -96,7 +96,7 @@ const scanOnce = (
             while: ({ _tag }) => _tag === "RpcFailure",
             schedule: Schedule.exponential("200 millis"),
           }),
-          Effect.catchTag("RpcFailure", ({ reason }) => Effect.fail(new SourceUnavailable({ reason }))),
+          Effect.catchTag("RpcFailure", unavailable),
         )
     }
   })
@@ -129,7 +129,7 @@ const scanOnce = (
         ),
         Stream.catchTag("RpcFailure", (failure: RpcFailure) => {
           const count = at > begin ? 1 : failures + 1
-          if (count >= ATTEMPTS) return Stream.fail(new SourceUnavailable({ reason: failure.reason }))
+          if (count >= ATTEMPTS) return Stream.fromEffect(unavailable(failure))
           return Stream.unwrap(Effect.as(Effect.sleep(waitAfter(count, failure.retryAfterMs)), pull(count)))
         }),
         Stream.concat(Stream.suspend(() => (at > begin ? pull(0) : Stream.empty))),

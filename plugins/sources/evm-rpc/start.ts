@@ -1,18 +1,16 @@
 import { Effect } from "effect"
 import { type Cursor, startOf } from "../../../core/model/cursor.ts"
-import { type SourceError, type SourceRefused, SourceUnavailable } from "../../../core/plugin/error.ts"
+import type { SourceError, SourceRefused } from "../../../core/plugin/error.ts"
 import type { ConfiguredStart } from "../../../core/plugin/source.ts"
 import { type Config, readStart } from "./config.ts"
 import { proveHead } from "./head/proven-head.ts"
 import type { Chain } from "./reading/chain.ts"
 import { findFirstBlock } from "./reading/first-block.ts"
-import type { RpcFailure } from "./rpc/errors.ts"
+import { type RpcFailure, unavailable } from "./rpc/errors.ts"
 import type { Nodes } from "./rpc/nodes.ts"
 
 const isMissing = (error: RpcFailure | SourceRefused): boolean =>
   error._tag === "RpcFailure" && error.kind === "missing"
-
-const unavailable = ({ reason }: RpcFailure) => Effect.fail(new SourceUnavailable({ reason }))
 
 /** Normalises `start`, so that replacing "earliest" with 0 does not count as a change. */
 export const configuredStart = (config: Config): ConfiguredStart => {

@@ -28,6 +28,9 @@ const LAG = 3
 /** Attempts before a block is skipped because no node serves its emitted version. */
 const TRIES = 5
 
+/** The waits while no node has block receipts. They double, because the method is usually missing for good. */
+const ASK_AGAIN_MS = { first: 200, longest: 600_000 }
+
 const omitted = Metric.counter("blockwatcher_rpc_omitted_logs_total", {
   description: "Logs that a node left out of its answer and that the audit found",
   incremental: true,
@@ -89,7 +92,7 @@ export class Audit {
 
   /** Queues an emitted batch. */
   add(read: ReadBatch, from: number, after: Cursor): Effect.Effect<void> {
-    if (this.#error !== null || read.routing.logs.filters.length === 0) return Effect.void
+    if (read.routing.logs.filters.length === 0) return Effect.void
     this.#queue.add(emittedRange(read, from, after))
     this.#arrived.openUnsafe()
     if (!this.#queue.isFull) return Effect.void
@@ -100,8 +103,8 @@ export class Audit {
     return this.#skip(this.#queue.dropOldest(), "the audit lags too far")
   }
 
-  /** Runs the audit. Ends only if no node supports receipts. */
-  readonly compare: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
+  /** Runs the audit. */
+  readonly compare: Effect.Effect<never> = Effect.gen({ self: this }, function* () {
     for (;;) {
       // After a failure, go block by block to isolate the one that cannot be compared.
       const due = this.#queue.next(this.#failures === 0 ? AT_ONCE * REQUESTS : 1, this.#highest)
@@ -110,8 +113,11 @@ export class Audit {
         yield* this.#arrived.await
         continue
       }
+      if (this.#failures > 0) this.#forgetRefusals()
       const result = yield* Effect.result(this.#compareBlocks(due))
       if (Result.isSuccess(result)) {
+        if (this.#error !== null) yield* Effect.logInfo("the audit is on again")
+        this.#error = null
         this.#failures = 0
         this.#queue.advance(due)
         if (!this.#queue.isFull) this.#room.openUnsafe()
@@ -119,8 +125,11 @@ export class Audit {
       }
       this.#room.openUnsafe()
       const { failure } = result
-      if (this.#withReceipts.length === 0) return yield* this.#turnOff
       this.#failures++
+      if (this.#withReceipts.length === 0) {
+        yield* this.#waitForReceipts()
+        continue
+      }
       if (failure._tag === "RpcFailure" && !isTransient(failure) && this.#failures >= TRIES) {
         this.#failures = 0
         this.#queue.advance(due)
@@ -139,15 +148,24 @@ export class Audit {
     )
   }
 
-  get #turnOff(): Effect.Effect<void> {
-    this.#error = "the audit is off: no node answers eth_getBlockReceipts; add one that does to urls, or remove audit"
-    return Effect.logWarning(this.#error)
+  /** Waits while no node has block receipts. A single refusal is not reported. */
+  readonly #waitForReceipts = Effect.fnUntraced(function* (this: Audit) {
+    if (this.#failures > 1 && this.#error === null) {
+      this.#error = "the audit is off: no node answers eth_getBlockReceipts; add one that does to urls, or remove audit"
+      yield* Effect.logWarning(this.#error)
+    }
+    yield* Effect.sleep(Math.min(ASK_AGAIN_MS.longest, ASK_AGAIN_MS.first * 2 ** (this.#failures - 1)))
+  })
+
+  /** A refusal of block receipts may have been transient, so a retry asks every node again. */
+  #forgetRefusals(): void {
+    for (const node of this.#nodes.list) if (node.blockReceipts === "lacks") node.blockReceipts = "unknown"
   }
 
   #skip(blocks: number, why: string): Effect.Effect<void> {
     return Effect.andThen(
       Metric.update(unaudited, blocks),
-      Effect.logWarning(`the audit skips ${blocks} blocks: ${why}`),
+      this.#error === null ? Effect.logWarning(`the audit skips ${blocks} blocks: ${why}`) : Effect.void,
     )
   }
 

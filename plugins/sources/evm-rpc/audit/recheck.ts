@@ -1,6 +1,6 @@
 import { Effect, Option, Result, Stream } from "effect"
 import { startOf } from "../../../../core/model/cursor.ts"
-import { type SourceError, SourceUnavailable } from "../../../../core/plugin/error.ts"
+import type { SourceError } from "../../../../core/plugin/error.ts"
 import type { Anchor, RecheckedPiece, RecheckRequest } from "../../../../core/plugin/source.ts"
 import { nearBatch } from "../reading/batches.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
@@ -8,7 +8,7 @@ import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
 import { Factories } from "../routing/factories.ts"
 import { Routing } from "../routing/routing.ts"
 import { waitAfter } from "../rpc/backoff.ts"
-import { isTransient, RpcFailure } from "../rpc/errors.ts"
+import { isTransient, RpcFailure, unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 import type { Header } from "../wire/header.ts"
@@ -119,7 +119,7 @@ export const recheckChain = (
     if (Result.isSuccess(result)) return result.success
     const { failure } = result
     if (failure._tag === "SourceRefused") return yield* failure
-    if (isTransient(failure)) return yield* new SourceUnavailable({ reason: failure.reason })
+    if (isTransient(failure)) return yield* unavailable(failure)
     if (from === to) return [{ to, batch: null, problem: `not read: ${failure.reason}` }]
     const middle = Math.floor((from + to) / 2)
     return [...(yield* readOrSplit(from, middle)), ...(yield* readOrSplit(middle + 1, to))]

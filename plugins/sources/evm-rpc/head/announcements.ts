@@ -84,6 +84,11 @@ export class HeadAnnouncements {
     return this.#silent.await
   }
 
+  /** Called when a run begins: no announcement causes its first poll. */
+  runBegins(): void {
+    this.#isEarly = false
+  }
+
   opened(): void {
     this.#isOpen = true
     this.#unannounced = 0

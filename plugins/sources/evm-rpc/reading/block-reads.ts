@@ -40,6 +40,17 @@ export const headerAt = (node: RpcNode, answer: Answer, number: number): Effect.
 export const headerOfTag = (node: RpcNode, answer: Answer): Effect.Effect<Header | null, RpcFailure> =>
   Effect.flatMap(Effect.fromResult(answer), (block) => node.client.read(() => readHeader(block)))
 
+/** Fetches a header. Null if the node returns none, or fails in a way that `meansAbsent` accepts. */
+export const headerOrNull = (
+  node: RpcNode,
+  call: Call,
+  meansAbsent: (failure: RpcFailure) => boolean,
+): Effect.Effect<Header | null, RpcFailure> =>
+  node.client.call(call).pipe(
+    Effect.flatMap((block) => node.client.read(() => readHeader(block))),
+    Effect.catchIf(meansAbsent, () => Effect.succeed(null)),
+  )
+
 /** The newest block, which every node has. */
 export const latestHeader = Effect.fnUntraced(function* (
   node: RpcNode,

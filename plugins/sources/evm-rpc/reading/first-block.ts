@@ -1,24 +1,17 @@
 import { Effect, Result } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
-import type { Call } from "../rpc/client.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
-import { blockByHash, blockByNumber, fetchLatestHeader, headerOfTag, lacks } from "./block-reads.ts"
+import { blockByHash, blockByNumber, fetchLatestHeader, headerOrNull, lacks } from "./block-reads.ts"
 
 /** The start is stored permanently, so a block counts as absent only after this many retries. */
 const RETRIES = 3
 const RETRY_AFTER = "100 millis"
 
-/** Also null for most errors: nodes use any message and HTTP status for a block that they lack. */
-const headerOrNull = (node: RpcNode, call: Call): Effect.Effect<Header | null, RpcFailure> =>
-  node.client.call(call).pipe(
-    Effect.flatMap((block) => headerOfTag(node, Result.succeed(block))),
-    Effect.catchIf(
-      ({ kind }) => kind !== "unreachable" && kind !== "quota" && kind !== "malformed",
-      () => Effect.succeed(null),
-    ),
-  )
+/** Nodes use any message and HTTP status for a block that they lack. */
+const mayMeanAbsent = ({ kind }: RpcFailure): boolean =>
+  kind !== "unreachable" && kind !== "quota" && kind !== "malformed"
 
 /** A block whose predecessor by number the node did not return. */
 const bisect = Effect.fnUntraced(function* (node: RpcNode, present: Header) {
@@ -26,7 +19,7 @@ const bisect = Effect.fnUntraced(function* (node: RpcNode, present: Header) {
   let lowest = present
   while (lowest.number - absent > 1) {
     const middle = absent === 0 ? 1 : Math.floor((absent + lowest.number) / 2)
-    const header = yield* headerOrNull(node, blockByNumber(middle))
+    const header = yield* headerOrNull(node, blockByNumber(middle), mayMeanAbsent)
     if (header?.number === middle) lowest = header
     else absent = middle
   }
@@ -37,9 +30,9 @@ const bisect = Effect.fnUntraced(function* (node: RpcNode, present: Header) {
 const earlierThan = Effect.fnUntraced(function* (node: RpcNode, block: Header) {
   for (let i = 0; i < RETRIES && block.number > 0; i++) {
     if (i > 0) yield* Effect.sleep(RETRY_AFTER)
-    const parent = yield* headerOrNull(node, blockByHash(block.parentHash))
+    const parent = yield* headerOrNull(node, blockByHash(block.parentHash), mayMeanAbsent)
     // Only a block that is served by number can be read.
-    const header = yield* headerOrNull(node, blockByNumber(parent?.number ?? block.number - 1))
+    const header = yield* headerOrNull(node, blockByNumber(parent?.number ?? block.number - 1), mayMeanAbsent)
     if (header !== null && header.number < block.number) return header
     // That proves nothing if the node refuses every block at present.
     if ((yield* node.client.call(blockByNumber(block.number))) === null) return yield* lacks(node, block.number)
@@ -48,7 +41,7 @@ const earlierThan = Effect.fnUntraced(function* (node: RpcNode, block: Header) {
 })
 
 const oldestAt = Effect.fnUntraced(function* (node: RpcNode): Effect.fn.Return<Header, RpcFailure> {
-  const genesis = yield* headerOrNull(node, blockByNumber(0))
+  const genesis = yield* headerOrNull(node, blockByNumber(0), mayMeanAbsent)
   if (genesis?.number === 0) return genesis
   let present = yield* fetchLatestHeader(node)
   while (true) {

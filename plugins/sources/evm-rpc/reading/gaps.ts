@@ -1,18 +1,9 @@
 import { Effect, Result } from "effect"
-import type { Answer, Call } from "../rpc/client.ts"
+import type { Answer } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
-import {
-  blockByHash,
-  blockByNumber,
-  blockNumbers,
-  changed,
-  fetchLatestHeader,
-  headerAt,
-  headerOfTag,
-  lacks,
-} from "./block-reads.ts"
+import { blockByHash, blockByNumber, fetchLatestHeader, headerAt, headerOrNull } from "./block-reads.ts"
 
 /*
  * Some chains skip block numbers. A height is skipped only if a later block names an earlier one as its parent: a node that
@@ -43,20 +34,17 @@ const skippedHeight = (number: number, { hash, timestamp }: Header): Header => (
 export const isBlock = ({ hash, parentHash }: Header): boolean => hash !== parentHash
 
 /** Nodes answer a skipped height with null or with an error of their own wording. */
-const mayBeSkipped = (answer: Answer): boolean =>
-  Result.isSuccess(answer) ? answer.success === null : ["missing", "refused"].includes(answer.failure.kind)
+const mayMeanSkipped = ({ kind }: RpcFailure): boolean => kind === "missing" || kind === "refused"
 
-const headerOrNull = Effect.fnUntraced(function* (node: RpcNode, call: Call) {
-  const answer = yield* Effect.result(node.client.call(call))
-  return mayBeSkipped(answer) ? null : yield* headerOfTag(node, answer)
-})
+const mayBeSkipped = (answer: Answer): boolean =>
+  Result.isSuccess(answer) ? answer.success === null : mayMeanSkipped(answer.failure)
 
 /** Finds a block after `height` whose previous height is empty. Uses exponential search, because most gaps are short. */
 const blockAfter = Effect.fnUntraced(function* (node: RpcNode, height: number, bound: Header) {
   let [low, high] = [height, bound]
   for (let step = 1; high.number - low > 1; step *= 2) {
     const probe = Math.min(low + step, Math.floor((low + high.number) / 2))
-    const found = yield* headerOrNull(node, blockByNumber(probe))
+    const found = yield* headerOrNull(node, blockByNumber(probe), mayMeanSkipped)
     if (found?.number === probe) high = found
     else low = probe
   }
@@ -67,7 +55,7 @@ const blockAfter = Effect.fnUntraced(function* (node: RpcNode, height: number, b
 const oldestBlocks = new WeakMap<RpcNode, Header>()
 
 const parentOf = Effect.fnUntraced(function* (node: RpcNode, child: Header) {
-  const parent = yield* headerOrNull(node, blockByHash(child.parentHash))
+  const parent = yield* headerOrNull(node, blockByHash(child.parentHash), mayMeanSkipped)
   return parent?.hash === child.parentHash && parent.number < child.number ? parent : null
 })
 
@@ -77,7 +65,7 @@ const linkOver = Effect.fnUntraced(
     const oldest = oldestBlocks.get(node)
     if (oldest !== undefined && height < oldest.number && (yield* parentOf(node, oldest)) === null) {
       // It may also have been reorganised away since.
-      if ((yield* headerOrNull(node, blockByNumber(oldest.number)))?.hash === oldest.hash) return null
+      if ((yield* headerOrNull(node, blockByNumber(oldest.number), mayMeanSkipped))?.hash === oldest.hash) return null
     }
     let bound = latest ?? (yield* fetchLatestHeader(node))
     while (bound.number > height) {
@@ -119,33 +107,3 @@ export const heightReader = (node: RpcNode, latest?: Header) => {
 export const isOfSkippedHeight = Effect.fnUntraced(function* (node: RpcNode, answer: Answer, number: number) {
   return mayBeSkipped(answer) && (yield* linkOver(node, number, undefined)) !== null
 })
-
-/** Reads the answers for consecutive heights, and checks that each links to the one before. */
-export const readLinkedHeaders = Effect.fnUntraced(function* (
-  node: RpcNode,
-  answers: ReadonlyArray<Answer>,
-  from: number,
-): Effect.fn.Return<ReadonlyArray<Header>, RpcFailure> {
-  const heightAt = heightReader(node)
-  const found: Array<Header> = []
-  for (const [i, answer] of answers.entries()) {
-    const next = yield* heightAt(answer, from + i)
-    if (next === null) return yield* lacks(node, from + i)
-    if (i > 0 && found[i - 1]!.hash !== next.parentHash)
-      return yield* changed(node, `block ${next.number} does not follow block ${next.number - 1}`)
-    found.push(next)
-  }
-  return found
-})
-
-/** The calls for the headers `from` to `to`. */
-export const callsForHeaders = (from: number, to: number): ReadonlyArray<Call> =>
-  blockNumbers(from, to).map(blockByNumber)
-
-/** The headers `from` to `to`, skipped heights included, each linked to the one before. */
-export const headersInRange = (
-  node: RpcNode,
-  from: number,
-  to: number,
-): Effect.Effect<ReadonlyArray<Header>, RpcFailure> =>
-  Effect.flatMap(node.client.batch(callsForHeaders(from, to)), (answers) => readLinkedHeaders(node, answers, from))

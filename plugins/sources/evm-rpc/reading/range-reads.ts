@@ -7,7 +7,7 @@ import type { Header } from "../wire/header.ts"
 import type { Log } from "../wire/logs.ts"
 import { chainChanged } from "./block-reads.ts"
 import { type Block, blocksInRange } from "./blocks.ts"
-import { headersInRange } from "./gaps.ts"
+import { headersInRange } from "./header-ranges.ts"
 import { askForRange, logsOfRange, type RangeOfLogs } from "./logs/reads.ts"
 
 /** The blocks `from` to `to`, both included. */

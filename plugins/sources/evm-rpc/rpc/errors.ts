@@ -1,4 +1,5 @@
-import { Schema } from "effect"
+import { Effect, Schema } from "effect"
+import { SourceUnavailable } from "../../../../core/plugin/error.ts"
 
 /**
  * Why a call failed.
@@ -62,6 +63,10 @@ export class RpcFailure extends Schema.TaggedError<RpcFailure>()("RpcFailure", {
     return this.reason
   }
 }
+
+/** Reports a failed call to the runtime. */
+export const unavailable = (cause: RpcFailure): Effect.Effect<never, SourceUnavailable> =>
+  Effect.fail(new SourceUnavailable({ reason: cause.reason, cause }))
 
 /** An error as a node returned it. `code` is null for a plain HTTP error. */
 export interface NodeError {

@@ -1,9 +1,9 @@
 import { Clock, Effect, Metric, Option, Result, type Scope } from "effect"
-import { type SourceError, SourceRefused, SourceUnavailable } from "../../../../core/plugin/error.ts"
+import { type SourceError, SourceRefused } from "../../../../core/plugin/error.ts"
 import { makeTrouble } from "../../../../core/plugin/trouble.ts"
 import { readQuantity } from "../wire/values.ts"
 import type { RpcClient } from "./client.ts"
-import { RpcFailure } from "./errors.ts"
+import { RpcFailure, unavailable } from "./errors.ts"
 import { afterFailure, afterSuccess, type Health, healthy, inOrderOfHealth, isNodeFault } from "./health.ts"
 import { LogTraits } from "./log-traits.ts"
 import { NodeTrouble } from "./node-trouble.ts"
@@ -304,7 +304,7 @@ export const makeNodes = Effect.fnUntraced(function* (
     yield* use(() => Effect.void)
     for (const node of list)
       if (node.chainId === null) yield* Effect.forkIn(Effect.ignore(on(node, () => Effect.void)), scope)
-  }).pipe(Effect.catchTag("RpcFailure", ({ reason }) => Effect.fail(new SourceUnavailable({ reason }))))
+  }).pipe(Effect.catchTag("RpcFailure", unavailable))
 
   const preferred = Effect.sync(() => order({})[0] ?? list[0]!)
 
