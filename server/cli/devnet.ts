@@ -1,13 +1,18 @@
 import { join } from "node:path"
-import { ConfigProvider, Effect, Option, type Scope } from "effect"
+import { Config, ConfigProvider, Effect, Layer, Option, type Scope } from "effect"
 import { Command, Flag } from "effect/cli"
+import type { SinkEvent } from "../../core/model/sink-event.ts"
+import { LogSinkWriter } from "../../plugins/sinks/log/writer.ts"
 import type { DevnetError } from "../devnet/error.ts"
+import { ReorgSchedule } from "../devnet/reorg-schedule.ts"
 import type { SimulatedOptions } from "../devnet/simulated/devnet.ts"
 import { DEVNET_URLS } from "../environment-values.ts"
 import { type EnvironmentDefaults, readEnvironment } from "../environment.ts"
+import { printBanner } from "../logging/layer.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { loadServer } from "./load-server.ts"
 import { packageRoot } from "./package-root.ts"
+import { shortLines } from "./short-lines.ts"
 
 /** Each run has a new chain, which makes earlier data useless, so the database is in memory by default. */
 const defaultsWith = (seeds: string): EnvironmentDefaults => ({
@@ -53,6 +58,18 @@ const startSimulated = Effect.fnUntraced(function* (
   return running
 })
 
+/** Log sinks print short lines, unless the user chose a log format. */
+const shortOutput = Layer.effect(
+  LogSinkWriter,
+  Effect.gen(function* () {
+    const inFull = yield* LogSinkWriter
+    const format = yield* Config.String("BLOCKWATCHER_LOG_FORMAT").pipe(Config.withDefault(""))
+    const short: typeof inFull = (level, body) =>
+      level === "Debug" ? inFull(level, body) : printBanner(shortLines(JSON.parse(body) as SinkEvent))
+    return format === "" ? short : inFull
+  }),
+)
+
 export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }) =>
   Effect.gen(function* () {
     if (!simulated && (Option.isSome(faults) || Option.isSome(seed)))
@@ -69,5 +86,5 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
     return yield* runServer(environment, engineLayer(environment), node).pipe(
       Effect.provide(ConfigProvider.layerAdd(offered, { asPrimary: true })),
     )
-  }).pipe(Effect.scoped),
+  }).pipe(Effect.scoped, Effect.provideService(ReorgSchedule, { dueAt: 0 }), Effect.provide(shortOutput)),
 ).pipe(Command.withDescription("Runs the server with a local chain, continuous token transfers and the example seeds."))

@@ -2,6 +2,7 @@ import { Deferred, Effect, Layer } from "effect"
 import type { Environment } from "../environment.ts"
 import { GraphqlServer } from "../http.ts"
 import { printBanner } from "../logging/layer.ts"
+import { StatusLine } from "../logging/status-line.ts"
 import { seedStatusLayer } from "../seed-status.ts"
 import { followSeeds } from "../seeds.ts"
 import type { TracingEnvironment } from "../tracing/environment.ts"
@@ -29,6 +30,7 @@ export const runServer = <E>(
       if (environment.seedsDir !== null) yield* followSeeds(environment.seedsDir)
       yield* Deferred.succeed(ready, undefined)
       yield* printBanner(banner({ url, environment, ...(devnet === undefined ? {} : { devnet }) }))
+      if (devnet !== undefined) yield* StatusLine.use((pin) => pin(`open ${url} in a browser; Ctrl-C stops`))
       return yield* Effect.never
     }).pipe(
       Effect.scoped,

@@ -20,8 +20,8 @@ const HOLDERS = 5
 // States are pruned so that a devnet that runs for days neither grows nor leaves files behind.
 const ARGS = ["--chain-id", String(CHAIN_ID), "--block-time", "1", "--prune-history", "1000"]
 
-/** Long enough to inspect a match first, and short enough to see a retraction within two minutes. */
-const REORG_PERIOD: ReorgPeriod = { least: 60_000, most: 90_000 }
+/** Long enough to inspect a match first, and short enough to see a retraction within 30 seconds. */
+const REORG_PERIOD: ReorgPeriod = { least: 18_000, most: 22_000 }
 
 /** Like `startDevnet`, with a custom time between reorganisations. */
 export const startDevnetThatReorganises: (period: ReorgPeriod) => Effect.Effect<Devnet, DevnetError, Scope.Scope> =

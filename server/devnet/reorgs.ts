@@ -1,5 +1,6 @@
 import { Clock, Effect, Random } from "effect"
 import type { Address, Hex } from "viem"
+import { announceReorg } from "./reorg-schedule.ts"
 import { callOf, movesOf } from "./traffic.ts"
 import type { Wallet } from "./wallet.ts"
 
@@ -19,8 +20,8 @@ interface Call {
 /** A call, and which of the new blocks holds it, counted from 0. */
 type Placed = readonly [call: Call, offset: number]
 
-// The deepest comes first, so that the first reorganisation already retracts a large transfer.
-const DEPTHS = [3, 1, 2] as const
+/** Every third block has a large transfer, and the newest may not be read yet. So this depth retracts a match. */
+const DEPTH = 4
 
 const MINUTE = 60
 
@@ -54,14 +55,9 @@ const callsFrom = Effect.fnUntraced(function* (wallet: Wallet, first: bigint, de
 })
 
 /** Replaces the newest blocks. About half of their transactions are mined again, along with new ones. */
-const reorganise = Effect.fnUntraced(function* (
-  wallet: Wallet,
-  holders: ReadonlyArray<Address>,
-  deepest: number,
-  above: bigint,
-) {
+const reorganise = Effect.fnUntraced(function* (wallet: Wallet, holders: ReadonlyArray<Address>, above: bigint) {
   const head = yield* wallet.attempt((client) => client.getBlockNumber({ cacheTime: 0 }))
-  const depth = Math.min(deepest, Number(head - above))
+  const depth = Math.min(DEPTH, Number(head - above))
   if (depth < 1) return
   const first = head - BigInt(depth - 1)
   const old = yield* callsFrom(wallet, first, depth)
@@ -84,7 +80,7 @@ const reorganise = Effect.fnUntraced(function* (
 })
 
 /**
- * Periodically replaces the newest one to three blocks, but only those after `above`. A failed reorganisation is logged
+ * Periodically replaces the newest blocks, but only those after `above`. A failed reorganisation is logged
  * and skipped.
  */
 export const keepReorganising = Effect.fnUntraced(function* (
@@ -93,9 +89,11 @@ export const keepReorganising = Effect.fnUntraced(function* (
   above: bigint,
   { least, most }: ReorgPeriod,
 ): Effect.fn.Return<never> {
-  for (let count = 0; ; count++) {
-    yield* Effect.sleep(yield* Random.nextIntBetween(least, most))
-    yield* reorganise(wallet, holders, DEPTHS[count % DEPTHS.length]!, above).pipe(
+  while (true) {
+    const waitMs = yield* Random.nextIntBetween(least, most)
+    yield* announceReorg(waitMs)
+    yield* Effect.sleep(waitMs)
+    yield* reorganise(wallet, holders, above).pipe(
       Effect.catchTag("DevnetError", ({ message }) => Effect.logWarning(`${message}; the reorganisation is skipped`)),
     )
   }

@@ -1,8 +1,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http"
 import { promisify } from "node:util"
 import { gzip } from "node:zlib"
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
+import { ReorgSchedule } from "../devnet/reorg-schedule.ts"
 import { GRAPHQL_PATH } from "../graphql/yoga.ts"
+import { COUNTDOWN, COUNTDOWN_HEADER } from "./graphiql-countdown.ts"
 
 const QUERY = `# The current state. Press the run button or
 # Ctrl-Enter. The next tabs follow matches
@@ -87,7 +89,10 @@ const CONTENT_SECURITY_POLICY = [
 /** GraphiQL shifts a tab the first time it is pressed, which loses the click. */
 const TABS_STAY = "<style>.graphiql-tab:focus-within{transform:none!important}</style></head>"
 
-const render = async (hasToken: boolean): Promise<{ readonly plain: Buffer; readonly gzipped: Buffer }> => {
+const render = async (
+  hasToken: boolean,
+  isDevnet: boolean,
+): Promise<{ readonly plain: Buffer; readonly gzipped: Buffer }> => {
   const { renderGraphiQL } = await import("@graphql-yoga/render-graphiql")
   const headers = hasToken ? JSON.stringify({ authorization: "Bearer <the API token>" }, null, 2) : null
   const plain = Buffer.from(
@@ -97,7 +102,7 @@ const render = async (hasToken: boolean): Promise<{ readonly plain: Buffer; read
       subscriptionsProtocol: "WS",
       ...(headers === null ? {} : { defaultHeaders: headers }),
       defaultTabs: [QUERY, SUBSCRIPTION, RETRACTIONS, MUTATION].map((query) => ({ query, headers })),
-    }).replace("</head>", TABS_STAY),
+    }).replace("</head>", (isDevnet ? COUNTDOWN : "") + TABS_STAY),
   )
   return { plain, gzipped: await promisify(gzip)(plain) }
 }
@@ -107,21 +112,24 @@ export const wantsGraphiql = ({ method, headers }: IncomingMessage): boolean =>
   (method === "GET" || method === "HEAD") && (headers.accept ?? "").includes("text/html")
 
 /** Serves the page, which is rendered on first use: the module is large and most servers never need it. */
-export const makeGraphiql = (hasToken: boolean) =>
-  Effect.map(Effect.cached(Effect.promise(() => render(hasToken))), (page) =>
-    Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
-      const { plain, gzipped } = yield* page
-      const compressed = /\bgzip\b/.test(String(request.headers["accept-encoding"] ?? ""))
-      const body = compressed ? gzipped : plain
-      response.writeHead(200, {
-        "content-type": "text/html; charset=utf-8",
-        "content-length": body.byteLength,
-        "content-security-policy": CONTENT_SECURITY_POLICY,
-        "referrer-policy": "no-referrer",
-        "x-content-type-options": "nosniff",
-        vary: "accept, accept-encoding",
-        ...(compressed ? { "content-encoding": "gzip" } : {}),
-      })
-      response.end(request.method === "HEAD" ? undefined : body)
-    }),
-  )
+export const makeGraphiql = Effect.fnUntraced(function* (hasToken: boolean) {
+  const reorg = yield* ReorgSchedule
+  const page = yield* Effect.cached(Effect.promise(() => render(hasToken, reorg !== null)))
+  return Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
+    const { plain, gzipped } = yield* page
+    const compressed = /\bgzip\b/.test(String(request.headers["accept-encoding"] ?? ""))
+    const body = compressed ? gzipped : plain
+    if (reorg !== null)
+      response.setHeader(COUNTDOWN_HEADER, Math.ceil((reorg.dueAt - (yield* Clock.currentTimeMillis)) / 1000))
+    response.writeHead(200, {
+      "content-type": "text/html; charset=utf-8",
+      "content-length": body.byteLength,
+      "content-security-policy": CONTENT_SECURITY_POLICY,
+      "referrer-policy": "no-referrer",
+      "x-content-type-options": "nosniff",
+      vary: "accept, accept-encoding",
+      ...(compressed ? { "content-encoding": "gzip" } : {}),
+    })
+    response.end(request.method === "HEAD" ? undefined : body)
+  })
+})

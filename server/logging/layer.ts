@@ -1,9 +1,11 @@
+import { isatty } from "node:tty"
 import { Cause, Clock, Console, Context, Effect, type Fiber, Layer, Logger, LogLevel, References } from "effect"
 import { LogSinkWriter } from "../../plugins/sinks/log/writer.ts"
 import { entryOf, formats } from "./formats.ts"
 import { makeLogOutput } from "./output.ts"
 import { Repeats } from "./repeats.ts"
 import type { LogSettings } from "./settings.ts"
+import { StatusLine, withStatusLine } from "./status-line.ts"
 
 const BannerWriter = Context.Reference<(text: string) => Effect.Effect<void>>("blockwatcher/BannerWriter", {
   defaultValue: () => Console.log,
@@ -23,8 +25,12 @@ export const logTo = (descriptor: number, settings: LogSettings): Layer.Layer<ne
         format(
           entryOf({ fiber, logLevel, message, cause: Cause.empty, date: new Date(clock.currentTimeMillisUnsafe()) }),
         )
-      const output = yield* makeLogOutput(descriptor, (dropped, reason) =>
+      const plain = yield* makeLogOutput(descriptor, (dropped, reason) =>
         line(own, "Error", `${dropped} log lines were dropped because the log could not be written: ${reason}`),
+      )
+      const output = withStatusLine(
+        plain,
+        settings.format === "pretty" && isatty(descriptor) && process.env["TERM"] !== "dumb",
       )
 
       const repeats = new Repeats()
@@ -38,6 +44,7 @@ export const logTo = (descriptor: number, settings: LogSettings): Layer.Layer<ne
 
       return Context.make(Logger.CurrentLoggers, new Set([logger])).pipe(
         Context.add(References.MinimumLogLevel, settings.level),
+        Context.add(StatusLine, output.pin),
         Context.add(BannerWriter, (text) =>
           Effect.sync(() => output.write(settings.format === "json" ? line(own, "Info", text.trim()) : text)),
         ),

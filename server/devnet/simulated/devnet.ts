@@ -1,6 +1,7 @@
 import { Clock, Effect, Random as EffectRandom, type Scope } from "effect"
 import type { Address } from "viem"
 import { DevnetError } from "../error.ts"
+import { announceReorg } from "../reorg-schedule.ts"
 import { TOKEN_ADDRESS } from "../token.ts"
 import { movesOf } from "../traffic.ts"
 import { FAULT_KINDS } from "./catalog.ts"
@@ -40,8 +41,8 @@ const KEPT_BLOCKS = 10_000
 const FIRST_BLOCKS = 100
 
 /** Blocks between two reorganisations, and how deep they are. */
-const REORG_EVERY = [30, 90] as const
-const REORG_DEPTH = [1, 3] as const
+const REORG_EVERY = [18, 22] as const
+const REORG_DEPTH = [3, 4] as const
 
 /** How many blocks a fault lasts. */
 const FAULT_LASTS = [10, 45] as const
@@ -112,6 +113,7 @@ const keepMining = Effect.fnUntraced(function* (
   const random = new Random(seed, "reorganisations")
   let nextReorg = chain.head.number + random.between(...REORG_EVERY)
   for (;;) {
+    yield* announceReorg((nextReorg - chain.head.number + 1) * blockMs)
     yield* Effect.sleep(blockMs)
     if (chain.head.number >= nextReorg) {
       yield* reorganise(chain, random.between(...REORG_DEPTH))
