@@ -38,6 +38,11 @@ export const parseHost = (text: string): Parsed<string> =>
     ? Result.succeed(text)
     : Result.fail("expected an address or host name of this machine, such as 127.0.0.1 or 0.0.0.0")
 
+export const parseBoolean = (text: string): Parsed<boolean> => {
+  if (/^(true|on|yes|1)$/i.test(text)) return Result.succeed(true)
+  return /^(false|off|no|0)$/i.test(text) ? Result.succeed(false) : Result.fail("expected true or false")
+}
+
 export const parseInteger =
   (minimum: number, maximum: number) =>
   (text: string): Parsed<number> => {

@@ -3,6 +3,7 @@ import { closest } from "./closest.ts"
 import {
   DEVNET_URLS,
   displayed,
+  parseBoolean,
   parseDatabase,
   parseCidrs,
   parseDirectoryName,
@@ -23,6 +24,8 @@ export interface Environment {
   readonly port: number
   /** A folder of additional plugins. */
   readonly pluginsDir: string | null
+  /** Whether changes in that folder take effect without a restart. */
+  readonly pluginsReload: boolean
   readonly seedsDir: string | null
   /** In primaries (blocks). */
   readonly journalDepth: number
@@ -99,6 +102,7 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
     host: yield* read("HOST", parseHost, "127.0.0.1"),
     port: yield* read("PORT", parseInteger(0, 65_535), 4000),
     pluginsDir: yield* directory("PLUGINS_DIR", null),
+    pluginsReload: yield* read("PLUGINS_RELOAD", parseBoolean, true),
     seedsDir: yield* directory("SEEDS_DIR", defaults.seedsDir),
     journalDepth: yield* read("JOURNAL_DEPTH", parseInteger(1, 1_000_000_000), 1024),
     feedRetention: yield* read("FEED_RETENTION", parseInteger(1, 1_000_000_000), 100_000),

@@ -1,7 +1,7 @@
 import { Effect, Schedule, Schema } from "effect"
 import type { Conflict, Refused } from "../core/definitions/error.ts"
 import { Problem } from "../core/model/problem.ts"
-import { changesOf } from "../core/plugin/file-changes.ts"
+import { changesOf } from "../core/plugin/loader/changes.ts"
 import { Resources } from "../core/services/resources.ts"
 import { type SeedFile, Seeds } from "../core/services/seeds.ts"
 import type { StorageError } from "../core/storage/error.ts"

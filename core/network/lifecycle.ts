@@ -174,7 +174,7 @@ export const makeLifecycle = Effect.gen(function* () {
     const command = yield* Effect.raceFirst(Effect.as(Fiber.await(fiber), null), stayIn({ _tag: state }))
     yield* task.stop
     // An API call is waiting for the change, so attempts in flight are interrupted and repeated later.
-    const graceMs = command?._tag === "Change" && condition.ending !== "leave" ? 0 : drainMs()
+    const graceMs = command?._tag === "Change" && !command.drains && condition.ending !== "leave" ? 0 : drainMs()
     const exit = yield* Effect.timeoutOption(Fiber.await(fiber), graceMs)
     return yield* Option.isSome(exit) ? exit.value : Effect.as(Fiber.interrupt(fiber), false)
   })

@@ -24,8 +24,11 @@ export interface Supervisor {
   readonly heldBy: () => string | null
   /** Applies the current definitions of the network, its monitors and its sinks. */
   readonly refresh: Effect.Effect<void>
-  /** Closes the pipeline, runs the change, and reopens the pipeline from the database. */
-  readonly withoutPipeline: <A, E>(change: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  /** Closes the pipeline, runs the change, and reopens it from the database. With `drains`, deliveries finish first. */
+  readonly withoutPipeline: <A, E>(
+    change: Effect.Effect<A, E>,
+    options?: { readonly drains: boolean },
+  ) => Effect.Effect<A, E>
   /** Runs a change that re-enables monitors. No mint records where a monitor took effect in the meantime. */
   readonly reenableMonitors: <A, E>(change: Effect.Effect<A, E>) => Effect.Effect<A, E>
   /** Stores the pause flag. The network acts on it afterwards. */
@@ -103,10 +106,10 @@ export const makeSupervisor = Effect.fnUntraced(function* (
     source: () => condition.source,
     heldBy: () => condition.heldBy,
     refresh,
-    withoutPipeline: <A, E>(change: Effect.Effect<A, E>) =>
+    withoutPipeline: <A, E>(change: Effect.Effect<A, E>, { drains } = { drains: false }) =>
       Effect.gen(function* () {
         const result = yield* Deferred.make<A, E>()
-        yield* mailbox.send({ _tag: "Change", drains: false, apply: Effect.asVoid(Deferred.complete(result, change)) })
+        yield* mailbox.send({ _tag: "Change", drains, apply: Effect.asVoid(Deferred.complete(result, change)) })
         yield* Effect.raceFirst(Effect.exit(Deferred.await(result)), Deferred.await(ended))
         // If the lifecycle ended first, there is no pipeline for the change to disturb.
         return yield* Deferred.isDoneUnsafe(result) ? Deferred.await(result) : change

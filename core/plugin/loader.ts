@@ -1,10 +1,12 @@
+import { existsSync, realpathSync } from "node:fs"
 import { createRequire } from "node:module"
-import { dirname, extname } from "node:path"
+import { dirname, extname, join } from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import { type Duration, Effect, Semaphore } from "effect"
-import { checkPlugin, remedy } from "./loader-check.ts"
-import { listEntries, type PluginEntry } from "./loader-entry.ts"
-import { describeImportError } from "./loader-error.ts"
+import { checkPlugin, remedy } from "./loader/check.ts"
+import { listEntries, type PluginEntry } from "./loader/entry.ts"
+import { describeImportError } from "./loader/error.ts"
+import { stampOf } from "./loader/stamp.ts"
 import type { Plugin } from "./sink.ts"
 
 /** The result of loading one file or folder of a plugin directory. */
@@ -18,37 +20,82 @@ export interface LoadedEntry {
 }
 
 const native = createRequire(import.meta.url)(
-  `./loader-native${extname(import.meta.url)}`,
-) as typeof import("./loader-native.ts")
+  `./loader/native${extname(import.meta.url)}`,
+) as typeof import("./loader/native.ts")
+
+const { graph } = native
+
+const list = (directory: string | URL): ReadonlyArray<PluginEntry> => {
+  const path = directory instanceof URL ? fileURLToPath(directory) : directory
+  try {
+    const entries = listEntries(path)
+    native.addPluginFolder(pathToFileURL(`${realpathSync(path)}/`).href)
+    return entries
+  } catch (error) {
+    return [{ path, name: path, module: { reason: `the plugin directory cannot be read: ${(error as Error).message}` } }]
+  }
+}
 
 /**
  * Imports every plugin in a directory (a path or file URL), with `timeLimit` for each. Never fails: a plugin that does
- * not load yields an entry with a reason. Modules are cached, so a changed file needs a restart.
+ * not load yields an entry with a reason. Modules are cached, so a second call does not see changed files.
  */
 export const loadDirectory = Effect.fn("loadDirectory")(function* (directory: string | URL, timeLimit: Duration.Input) {
-  const path = directory instanceof URL ? fileURLToPath(directory) : directory
-  const entries = yield* Effect.try({ try: () => listEntries(path), catch: (error) => (error as Error).message }).pipe(
-    Effect.match({
-      onFailure: (message): ReadonlyArray<PluginEntry> => [
-        { path, name: path, module: { reason: `the plugin directory cannot be read: ${message}` } },
-      ],
-      onSuccess: (found) => found,
-    }),
-  )
-  return yield* Effect.forEach(entries, (entry) => oneAtATime.withPermit(loadEntry(entry, timeLimit)))
+  return yield* Effect.forEach(list(directory), (entry) => oneAtATime.withPermit(loadEntry(entry, timeLimit, "")))
 })
+
+export interface PluginDirectory {
+  readonly load: Effect.Effect<ReadonlyArray<LoadedEntry>>
+  /** Text that changes whenever the result of `load` may have. */
+  readonly snapshot: () => string
+}
+
+/** Like `loadDirectory`, but each `load` imports a plugin again if any of its files has changed. */
+export const reloadableDirectory = (directory: string | URL, timeLimit: Duration.Input): PluginDirectory => {
+  /** By the JSON of the entry, which changes when a symbolic link gets another target. */
+  const imported = new Map<string, { readonly url: string; readonly loaded: LoadedEntry }>()
+  return {
+    load: Effect.gen(function* () {
+      const entries = new Map(list(directory).map((entry) => [JSON.stringify(entry), entry]))
+      const stale = [...imported].filter(([key, { url }]) => !entries.has(key) || graph.filesOf(url).some(({ path, stamp }) => stampOf(path) !== stamp))
+      for (const [key, { url }] of stale) {
+        graph.forgetRequired(url)
+        imported.delete(key)
+      }
+      const version = graph.newVersion()
+      const all: Array<LoadedEntry> = []
+      for (const [key, entry] of entries) {
+        const known = imported.get(key)
+        const loaded = known?.loaded ?? (yield* oneAtATime.withPermit(loadEntry(entry, timeLimit, version)))
+        all.push(loaded)
+        if (known !== undefined || "reason" in entry.module) continue
+        const url = pathToFileURL(entry.module.file).href + version
+        imported.set(key, { url, loaded })
+        // Installing a package may fix it.
+        for (const folder of "reason" in loaded.plugin ? [entry.module.folder, dirname(entry.path)] : []) {
+          graph.recordImport(url, pathToFileURL(join(folder, "node_modules")).href + version)
+        }
+      }
+      return all
+    }),
+    snapshot: () =>
+      JSON.stringify([list(directory), Array.from(imported.values(), ({ url }) => graph.filesOf(url).map(({ path }) => stampOf(path)))]),
+  }
+}
 
 /** Imports are serialised, because `require` fails for a module that another import is still loading. */
 const oneAtATime = Semaphore.makeUnsafe(1)
 
-const loadEntry = Effect.fnUntraced(function* (entry: PluginEntry, timeLimit: Duration.Input) {
+const loadEntry = Effect.fnUntraced(function* (entry: PluginEntry, timeLimit: Duration.Input, version: string) {
   const { module, path } = entry
   if ("reason" in module) return { source: path, name: entry.name, plugin: module } satisfies LoadedEntry
   const folder = pathToFileURL(`${module.folder}/`).href
   native.addPluginFolder(folder)
   native.addPluginFolder(pathToFileURL(`${dirname(module.file)}/`).href)
+  const url = pathToFileURL(module.file).href + version
+  graph.recordModule(url)
   const plugin = yield* Effect.tryPromise({
-    try: () => native.importNatively(pathToFileURL(module.file).href),
+    try: () => native.importNatively(url),
     catch: (error) => error,
   }).pipe(
     Effect.map((imported) =>
@@ -62,10 +109,7 @@ const loadEntry = Effect.fnUntraced(function* (entry: PluginEntry, timeLimit: Du
         Effect.succeed({ reason: "the import did not end in time; a plugin's file must not wait for anything" }),
     }),
     Effect.catch((error) =>
-      describeImportError(error, module.folder, [
-        module.file,
-        ...native.resolvedBelow(folder).map((url) => fileURLToPath(url)),
-      ]).pipe(Effect.map((reason) => ({ reason }))),
+      describeImportError(error, module.folder, graph.filesOf(url).map(({ path }) => path).filter((file) => existsSync(file))).pipe(Effect.map((reason) => ({ reason }))),
     ),
   )
   return { source: path, name: "reason" in plugin ? entry.name : plugin.name, plugin } satisfies LoadedEntry

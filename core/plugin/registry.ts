@@ -1,26 +1,26 @@
 import { Context, Effect, Layer } from "effect"
-import { checkPlugin } from "./loader-check.ts"
-import { loadDirectory, type LoadedEntry } from "./loader.ts"
+import { type LoadedEntry, loadDirectory, type PluginDirectory, reloadableDirectory } from "./loader.ts"
+import { builtInDirectories } from "./loader/builtin.ts"
+import { changesOf } from "./loader/changes.ts"
+import { checkPlugin } from "./loader/check.ts"
+import { keyOf, type PluginReport, register } from "./loader/register.ts"
 import type { Plugin, SinkPlugin } from "./sink.ts"
 import type { SourcePlugin } from "./source.ts"
-
-/** A plugin that was found, whether or not it loaded. */
-export interface PluginReport {
-  readonly name: string
-  readonly kind: "source" | "sink" | "unknown"
-  /** The file or folder that it came from, `embedded` for one that the host program passed. */
-  readonly source: string
-  readonly error: string | null
-  /** For a source: whether its events have a time, which gates require. Otherwise null. */
-  readonly eventTime: boolean | null
-  /** For a source: whether it can resume where it stopped and be rewound. Otherwise null. */
-  readonly resumable: boolean | null
-}
 
 /** Where plugins come from: values of the host program, then directories (paths or file URLs), in this order. */
 export interface PluginOrigins {
   readonly plugins: ReadonlyArray<Plugin>
   readonly directories: ReadonlyArray<string | URL>
+  /** Whether to follow changes in the directories. */
+  readonly reload?: boolean
+}
+
+/** Plugins that are imported, but not in effect yet. */
+export interface PluginUpdate {
+  readonly added: ReadonlyArray<Plugin>
+  /** New versions of active plugins. */
+  readonly replacing: ReadonlyArray<Plugin>
+  readonly commit: Effect.Effect<void>
 }
 
 /** The plugins that resources can name. */
@@ -29,29 +29,88 @@ export class Plugins extends Context.Service<
   {
     readonly source: (name: string) => SourcePlugin | undefined
     readonly sink: (name: string) => SinkPlugin | undefined
+    /** The same array until an update changes something. */
     readonly reports: ReadonlyArray<PluginReport>
+    /** How many updates have changed something. */
+    readonly version: number
+    /**
+     * Each run of the returned effect waits for a change and imports the changed plugins. Call its result while no
+     * resource can change, to get the update.
+     */
+    readonly updates: (isUsed: (plugin: Plugin) => boolean) => Effect.Effect<() => PluginUpdate>
   }
 >()("blockwatcher/Plugins") {
   /**
    * Loads all plugins. If two have the same kind and name, the first is used. Never fails: a plugin that does not load
    * is logged once and listed in `reports`.
    */
-  static readonly layer = (origins: PluginOrigins): Layer.Layer<Plugins> => Layer.effect(Plugins, loadAll(origins))
+  static readonly layer = (origins: PluginOrigins): Layer.Layer<Plugins> => Layer.effect(Plugins, make(origins))
 }
 
 const IMPORT_LIMIT = "10 seconds"
 
-const loadAll = Effect.fnUntraced(function* ({ plugins, directories }: PluginOrigins) {
-  const loaded = yield* Effect.forEach(directories, (directory) => loadDirectory(directory, IMPORT_LIMIT))
-  const registry = register([...plugins.map(embedded), ...loaded.flat()])
-  yield* Effect.forEach(
-    registry.reports.filter(({ error }) => error !== null),
+const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
+  const isFollowed = (directory: string | URL) => origins.reload === true && !builtInDirectories.some((builtIn) => builtIn === directory)
+  const directories = yield* Effect.forEach(origins.directories, (directory): Effect.Effect<PluginDirectory> =>
+    isFollowed(directory)
+      ? Effect.succeed(reloadableDirectory(directory, IMPORT_LIMIT))
+      : Effect.map(Effect.cached(loadDirectory(directory, IMPORT_LIMIT)), (load) => ({ load, snapshot: () => "" })),
+  )
+  const loadAll = Effect.map(
+    Effect.forEach(directories, ({ load }) => load),
+    (loaded) => [...origins.plugins.map(embedded), ...loaded.flat()],
+  )
+  let current = register(yield* loadAll, [])
+  let version = 0
+  yield* logNewErrors(current.reports, [])
+
+  const updateOf = (entries: ReadonlyArray<LoadedEntry>, isUsed: (plugin: Plugin) => boolean): PluginUpdate => {
+    const before = current
+    const next = register(entries, Array.from(before.active.values(), ({ plugin, source }) => ({ plugin, source, isUsed: isUsed(plugin) })))
+    const changed = [...next.active].flatMap(([key, { plugin }]) => (before.active.get(key)?.plugin === plugin ? [] : [plugin]))
+    const added = changed.filter((plugin) => !before.active.has(keyOf(plugin)))
+    const replacing = changed.filter((plugin) => !added.includes(plugin))
+    const commit = Effect.gen(function* () {
+      if (changed.length === 0 && JSON.stringify(next.reports) === JSON.stringify(before.reports)) return
+      current = next
+      version++
+      for (const plugin of added) yield* logChange(plugin, "loaded")
+      for (const plugin of replacing) yield* logChange(plugin, "replaced")
+      for (const [key, { plugin }] of before.active) if (!next.active.has(key)) yield* logChange(plugin, "removed")
+      yield* logNewErrors(next.reports, before.reports)
+    })
+    return { added, replacing, commit }
+  }
+
+  return Plugins.of({
+    source: (name) => current.active.get(keyOf({ kind: "source", name }))?.plugin as SourcePlugin | undefined,
+    sink: (name) => current.active.get(keyOf({ kind: "sink", name }))?.plugin as SinkPlugin | undefined,
+    get reports() {
+      return current.reports
+    },
+    get version() {
+      return version
+    },
+    updates: (isUsed) => {
+      if (!origins.directories.some(isFollowed)) return Effect.never
+      // Use is part of it, so that a removed plugin goes once its last resource does.
+      const snapshot = Effect.sync(() =>
+        JSON.stringify([directories.map(({ snapshot }) => snapshot()), Array.from(current.active.values(), ({ plugin }) => isUsed(plugin))]),
+      )
+      return changesOf(snapshot, "").pipe(Effect.andThen(loadAll), Effect.map((entries) => () => updateOf(entries, isUsed)))
+    },
+  })
+})
+
+const logChange = ({ kind, name }: Plugin, change: string) => Effect.logInfo(`${kind} plugin ${name} was ${change}`)
+
+const logNewErrors = (reports: ReadonlyArray<PluginReport>, known: ReadonlyArray<PluginReport>) =>
+  Effect.forEach(
+    reports.filter(({ source, error }) => error !== null && !known.some((old) => old.source === source && old.error === error)),
     ({ name, source, error }) =>
       Effect.logWarning(`plugin ${name} was not loaded: ${error}`).pipe(Effect.annotateLogs({ plugin: name, source })),
     { discard: true },
   )
-  return Plugins.of(registry)
-})
 
 const embedded = (plugin: Plugin): LoadedEntry => {
   const checked = checkPlugin(plugin, "a value that was passed in plugins")
@@ -59,28 +118,4 @@ const embedded = (plugin: Plugin): LoadedEntry => {
   return { source: "embedded", name: typeof name === "string" ? name : "embedded", plugin: checked }
 }
 
-/** Indexes plugins by kind and name, and reports on each in the given order. */
-const register = (entries: ReadonlyArray<LoadedEntry>): Plugins["Service"] => {
-  const taken = new Map<string, { readonly plugin: Plugin; readonly source: string }>()
-  const reports = entries.map(({ name, source, plugin }): PluginReport => {
-    if ("reason" in plugin) {
-      return { name, kind: "unknown", source, error: plugin.reason, eventTime: null, resumable: null }
-    }
-    const key = `${plugin.kind} ${plugin.name}`
-    const first = taken.get(key)
-    if (first === undefined) taken.set(key, { plugin, source })
-    const error =
-      first === undefined
-        ? null
-        : `a ${plugin.kind} plugin named ${plugin.name} already exists (${first.source}); choose another name`
-    const { eventTime, resumable } = plugin.kind === "source" ? plugin : { eventTime: null, resumable: null }
-    return { name, kind: plugin.kind, source, error, eventTime, resumable }
-  })
-  return {
-    source: (name) => taken.get(`source ${name}`)?.plugin as SourcePlugin | undefined,
-    sink: (name) => taken.get(`sink ${name}`)?.plugin as SinkPlugin | undefined,
-    reports,
-  }
-}
-
-export type { Plugin }
+export type { Plugin, PluginReport }

@@ -1,9 +1,10 @@
-import type { Effect, Schema, Scope, Stream } from "effect"
+import { type Effect, type Schema, type Scope, Stream } from "effect"
 import type { Cursor } from "../model/cursor.ts"
 import type { AddressFormat, Fields, JsonObject, RecordType } from "../model/fields.ts"
 import type { Problem } from "../model/problem.ts"
+import { type Builder, makeOf } from "./builder.ts"
 import type { Egress } from "./egress.ts"
-import type { PluginRefused, SourceError } from "./error.ts"
+import { type PluginRefused, type SourceError, SourceRefused } from "./error.ts"
 import type { Secrets } from "./secrets.ts"
 
 /** The hash of one primary (on EVM: a block hash). A source uses it to detect a reorganisation when it resumes. */
@@ -235,10 +236,20 @@ export interface SourcePlugin<Config = any, Selector = any> {
 
 const plainAddress: AddressFormat = { parse: (text) => text, format: (canonical) => canonical }
 
+/** A source that is not resumable, and so needs no `scan`. */
+type LiveSource<Selector> = Omit<Source<Selector>, "scan"> & Partial<Pick<Source<Selector>, "scan">>
+
+const withScan = <Selector>(name: string, source: LiveSource<Selector>): Source<Selector> => {
+  if (source.scan !== undefined) return source as Source<Selector>
+  const scan = () => Stream.fail(new SourceRefused({ reason: `${name} cannot read the past: it has no scan` }))
+  return Object.assign(source, { scan })
+}
+
 /** Defines a source plugin. Make the result the file's default export. */
 export const SourcePlugin = {
   make: <Config, Selector>(
-    definition: Pick<SourcePlugin<Config, Selector>, "name" | "config" | "selector" | "describe" | "make"> &
+    definition: Pick<SourcePlugin<Config, Selector>, "name" | "config" | "selector" | "describe"> &
+      (Builder<Config, Source<Selector>> | (Builder<Config, LiveSource<Selector>> & { readonly resumable: false })) &
       Partial<Pick<SourcePlugin<Config, Selector>, "sensitive" | "fixed" | "address" | "eventTime" | "resumable">>,
   ): SourcePlugin<Config, Selector> => ({
     kind: "source",
@@ -248,5 +259,6 @@ export const SourcePlugin = {
     eventTime: true,
     resumable: true,
     ...definition,
+    make: makeOf(definition, (source: LiveSource<Selector>) => withScan(definition.name, source)),
   }),
 }

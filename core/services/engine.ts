@@ -10,6 +10,7 @@ import { Catalog } from "../definitions/catalog.ts"
 import type { CheckedSet } from "../definitions/check-definitions.ts"
 import { type Deletions, makeDeletions } from "./deletions.ts"
 import { logWarnings } from "../definitions/warnings.ts"
+import { followPlugins } from "./plugin-reload.ts"
 import { Conflict } from "../definitions/error.ts"
 import type { FeedHub } from "../feed/hub.ts"
 import { makeHolder } from "../storage/holder.ts"
@@ -354,6 +355,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     persistently("apply the changes of other processes"),
   )
   yield* Effect.forkIn(follow, scope)
+  yield* Effect.forkIn(followPlugins(catalog, sinks, supervisors, writer), scope)
 
   return Engine.of({
     catalog,

@@ -173,7 +173,7 @@ const makeResources = Effect.fnUntraced(function* () {
     networks: Effect.suspend(() => Effect.forEach(catalog.networks.values(), networkOf)),
     monitors: Effect.sync(() => [...catalog.monitors.values()].map(monitorView)),
     sinks: Effect.sync(() => sinks.all().map(sinkOf)),
-    plugins: Effect.succeed(plugins.reports),
+    plugins: Effect.sync(() => plugins.reports),
     putNetwork: Effect.fn("Resources.putNetwork")(function* (input, options = {}) {
       const stored = yield* put(
         "network",

@@ -8,7 +8,7 @@ import {
   type RuntimeOptions,
   type Seeds,
 } from "../../core/index.ts"
-import { builtInDirectories } from "../../core/plugin/loader-builtin.ts"
+import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
 import type { OpenError } from "../../core/storage/open-error.ts"
 import { layerPostgres } from "../../core/storage/postgres.ts"
 import { layerSqlite } from "../../core/storage/sqlite/layer.ts"

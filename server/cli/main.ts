@@ -7,9 +7,11 @@ import { actions } from "./actions.ts"
 import { check } from "./check.ts"
 import { deadLetters } from "./dead-letters.ts"
 import { devnet } from "./devnet.ts"
+import { loadDotEnv } from "./dot-env.ts"
 import { loggingLayer } from "./logging.ts"
 import { backup, restore, vacuum } from "./maintenance.ts"
 import { packageRoot } from "./package-root.ts"
+import { plugin } from "./plugin.ts"
 import { recheck } from "./recheck.ts"
 import { rewind } from "./rewind.ts"
 import { runMain } from "./run-main.ts"
@@ -18,9 +20,24 @@ import { usageLayer } from "./usage.ts"
 
 const { version } = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8")) as { version: string }
 
+// Not through the log: the file can configure the log, and some commands print JSON.
+for (const warning of loadDotEnv()) console.error(`blockwatcher: ${warning}`)
+
 Command.make("blockwatcher").pipe(
   Command.withDescription("Watches chains and delivers what matches, at least once."),
-  Command.withSubcommands([serve, devnet, check, deadLetters, actions, recheck, rewind, backup, restore, vacuum]),
+  Command.withSubcommands([
+    serve,
+    devnet,
+    check,
+    plugin,
+    deadLetters,
+    actions,
+    recheck,
+    rewind,
+    backup,
+    restore,
+    vacuum,
+  ]),
   Command.run({ version }),
   Effect.provide(
     Layer.mergeAll(

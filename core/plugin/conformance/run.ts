@@ -13,22 +13,24 @@ export interface Recorded {
 }
 
 /** The state that a run inherits from earlier runs. */
-interface Resumed extends Pick<Resume, "anchors" | "records" | "start"> {
+export interface Resumed extends Pick<Resume, "anchors" | "records" | "start"> {
   readonly after: Cursor
 }
 
 /**
- * Runs a source from `after` until it has emitted everything up to `until`, then interrupts it. The fake pipeline is
+ * Runs a source from `after` until it has emitted everything up to `until`, or its first event, then interrupts it. The fake pipeline is
  * slow and rejects concurrent calls of `emit`. Each read of the interests returns a new version.
  */
 export const record = Effect.fnUntraced(function* <Selector>(
   source: Source<Selector>,
   set: InterestSet<Selector>,
-  range: Resumed & { readonly until: Cursor },
+  range: Resumed & { readonly until: Cursor | "an event" },
 ) {
   const batches: Array<SourceBatch> = []
   const late: Array<LateBatch> = []
   const done = yield* Deferred.make<void, ReturnType<typeof broken>>()
+  const { until } = range
+  const goal = until === "an event" ? until : `all up to ${formatCursor(until)}`
   let version = 0
   let busy = false
   const wrong = (reason: string) => Deferred.fail(done, broken(reason))
@@ -55,7 +57,8 @@ export const record = Effect.fnUntraced(function* <Selector>(
           yield* Effect.sleep("2 millis")
           busy = false
           batches.push(batch)
-          if (!isAfter(range.until, batch.upTo)) yield* Deferred.succeed(done, undefined)
+          const isReached = until === "an event" ? batch.events.length > 0 : !isAfter(until, batch.upTo)
+ if (isReached) yield* Deferred.succeed(done, undefined)
         }),
         late: (batch) => Effect.sync(() => void late.push(batch)),
         head: (cursor) =>
@@ -68,9 +71,9 @@ export const record = Effect.fnUntraced(function* <Selector>(
       Effect.matchEffect({
         onFailure: (error) => wrong(`run failed: ${describe(error)}`),
         onSuccess: (outcome) =>
-          outcome._tag === "Completed" && batches.at(-1)?.upTo.primary === range.until.primary
+          outcome._tag === "Completed" && until !== "an event" && batches.at(-1)?.upTo.primary === until.primary
             ? Deferred.succeed(done, undefined)
-            : wrong(`run ended as ${outcome._tag} before it had emitted all up to ${formatCursor(range.until)}`),
+            : wrong(`run ended as ${outcome._tag} before it had emitted ${goal}`),
       }),
     ),
   )

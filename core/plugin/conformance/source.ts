@@ -1,4 +1,4 @@
-import { Effect, Stream } from "effect"
+import { Effect, type Scope, Stream } from "effect"
 import { compareCursors, endOf, formatCursor, isAfter, startOf } from "../../model/cursor.ts"
 import {
   accepted,
@@ -13,7 +13,9 @@ import {
   refused,
 } from "./check.ts"
 import { eventsOf, sameEvents, see, type SeenEvent, type Shapes, shapesOf } from "./feed.ts"
-import { record, type Recorded, waitsWhileFull } from "./run.ts"
+import { record, type Recorded, type Resumed, waitsWhileFull } from "./run.ts"
+import type { Egress } from "../egress.ts"
+import type { Secrets } from "../secrets.ts"
 import type { InterestSet, Source, SourcePlugin } from "../source.ts"
 
 export interface SourceConformance {
@@ -23,21 +25,20 @@ export interface SourceConformance {
   readonly config: unknown
   /** Configs that the schema or `make` must refuse. */
   readonly refusedConfigs: ReadonlyArray<unknown>
-  /** JSON of selectors that yield events in the range. */
+  /** JSON of selectors that yield events: in the range, or while the checks run if the source is not resumable. */
   readonly selectors: ReadonlyArray<unknown>
   /** Selectors that the schema or `describe` must refuse. */
   readonly refusedSelectors: ReadonlyArray<unknown>
   /**
    * An inclusive range of at least two primaries that never change and that a run reaches. Each half needs an event.
+   * Required unless the source has `resumable: false`.
    */
-  readonly range: { readonly from: number; readonly to: number }
+  readonly range?: { readonly from: number; readonly to: number }
 }
 
-/** The contract of sources, as checks for any test runner. */
+/** The contract of sources, as checks for any test runner. A source that is not resumable is never asked for the past. */
 export const sourceConformance = (options: SourceConformance): ReadonlyArray<ConformanceCheck> => {
   const { plugin, environment = denyAll, config, refusedConfigs, selectors, refusedSelectors, range } = options
-  const before = startOf(range.from)
-  const end = endOf(range.to)
 
   const build = accepted("the config", plugin.config, config, plugin.sensitive).pipe(
     Effect.flatMap((value): ReturnType<SourcePlugin["make"]> => plugin.make(value)),
@@ -50,32 +51,6 @@ export const sourceConformance = (options: SourceConformance): ReadonlyArray<Con
     )
     const set: InterestSet<unknown> = { version: 1, interests }
     return { source, set, shapes: yield* shapesOf(plugin, set) }
-  })
-
-  const scan = Effect.fnUntraced(function* (
-    source: Source<unknown>,
-    set: InterestSet<unknown>,
-    shapes: Shapes,
-    { from, to } = range,
-  ) {
-    const batches = yield* Stream.runCollect(source.scan({ from, to, interests: set }))
-    const events = yield* eventsOf(batches, startOf(from), shapes)
-    const reached = batches.at(-1)?.upTo ?? startOf(from)
-    yield* must(compareCursors(reached, endOf(to)) === 0, `scan to ${to} ends at ${formatCursor(reached)}`)
-    yield* must(
-      batches.every(({ interests }) => interests === set.version),
-      "scan names another version of the interests than it was given",
-    )
-    return events
-  })
-
-  const ranEvents = Effect.fnUntraced(function* ({ batches, late }: Recorded, after: typeof before, shapes: Shapes) {
-    const found = yield* Effect.forEach(
-      late.flatMap(({ events }) => events),
-      (event) => see(event, shapes),
-    )
-    const unique = new Map([...(yield* eventsOf(batches, after, shapes)), ...found].map((event) => [event.key, event]))
-    return [...unique.values()].filter(({ cursor }) => !isAfter(cursor, end))
   })
 
   return [
@@ -126,6 +101,72 @@ export const sourceConformance = (options: SourceConformance): ReadonlyArray<Con
         yield* must(!isAfter(first, second), `start was ${formatCursor(first)}, then ${formatCursor(second)}`)
       }),
     ),
+    ...(plugin.resumable ? resumableChecks(environment, prepare, range) : liveChecks(environment, prepare)),
+  ]
+}
+
+/** Builds a new source, with the interests to run it for. */
+type Prepare = Effect.Effect<{ readonly source: Source<unknown>; readonly set: InterestSet<unknown>; readonly shapes: Shapes }, unknown, Scope.Scope | Egress | Secrets>
+
+const liveChecks = (environment: ConformanceEnvironment, prepare: Prepare): ReadonlyArray<ConformanceCheck> => {
+  /** Runs a new source until its first event, and returns where the next run resumes. */
+  const runAfter = Effect.fnUntraced(function* (earlier: Resumed | null) {
+    const { source, set, shapes } = yield* prepare
+    const start = yield* source.start
+    const resumed = earlier ?? { after: start, anchors: [], records: [], start }
+    const { batches } = yield* record(source, set, { ...resumed, until: "an event" })
+    yield* eventsOf(batches, resumed.after, shapes)
+    return { ...resumed, after: batches.at(-1)!.upTo, records: batches.flatMap(({ records }) => records ?? []) }
+  }, Effect.scoped)
+
+  return [
+    check("emits consecutive batches with the fields that it describes, and ends promptly when interrupted", environment, runAfter(null)),
+    check("continues after the cursor of the previous run", environment, Effect.flatMap(runAfter(null), runAfter)),
+    check(
+      "waits while the pipeline is full",
+      environment,
+      Effect.gen(function* () {
+        const { source, set } = yield* prepare
+        yield* waitsWhileFull(source, set, yield* source.start)
+      }),
+    ),
+  ]
+}
+
+const resumableChecks = (environment: ConformanceEnvironment, prepare: Prepare, range: SourceConformance["range"]): ReadonlyArray<ConformanceCheck> => {
+  if (range === undefined) {
+    return [check("reads a range", environment, Effect.fail(broken("pass a range, or set resumable: false in the plugin")))]
+  }
+  const before = startOf(range.from)
+  const end = endOf(range.to)
+
+  const scan = Effect.fnUntraced(function* (
+    source: Source<unknown>,
+    set: InterestSet<unknown>,
+    shapes: Shapes,
+    { from, to } = range,
+  ) {
+    const batches = yield* Stream.runCollect(source.scan({ from, to, interests: set }))
+    const events = yield* eventsOf(batches, startOf(from), shapes)
+    const reached = batches.at(-1)?.upTo ?? startOf(from)
+    yield* must(compareCursors(reached, endOf(to)) === 0, `scan to ${to} ends at ${formatCursor(reached)}`)
+    yield* must(
+      batches.every(({ interests }) => interests === set.version),
+      "scan names another version of the interests than it was given",
+    )
+    return events
+  })
+
+  const ranEvents = Effect.fnUntraced(function* ({ batches, late }: Recorded, after: typeof before, shapes: Shapes) {
+    const found = yield* Effect.forEach(
+      late.flatMap(({ events }) => events),
+      (event) => see(event, shapes),
+    )
+    const unique = new Map([...(yield* eventsOf(batches, after, shapes)), ...found].map((event) => [event.key, event]))
+    return [...unique.values()].filter(({ cursor }) => !isAfter(cursor, end))
+  })
+
+  return [
     check(
       "scans a range in order, as batches that follow one another, with the fields that it describes",
       environment,

@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Logger, Schema } from "effect"
-import { builtInDirectories } from "../../../core/plugin/loader-builtin.ts"
+import { builtInDirectories } from "../../../core/plugin/loader/builtin.ts"
 import { Plugins, type PluginOrigins } from "../../../core/plugin/registry.ts"
 import { SinkPlugin } from "../../../core/plugin/sink.ts"
 

@@ -1,6 +1,9 @@
 import { existsSync } from "node:fs"
 import { registerHooks } from "node:module"
-import { builtInDirectories } from "./loader-builtin.ts"
+import { builtInDirectories } from "./builtin.ts"
+import { recordImport, recordRequire, versionOf } from "./graph.ts"
+
+export * as graph from "./graph.ts"
 
 /**
  * The process-wide resolve hook for plugin folders. The loader uses `require` for this file, so Node loads it once and
@@ -9,9 +12,6 @@ import { builtInDirectories } from "./loader-builtin.ts"
 
 /** File URLs, ending in `/`, of the real folders that hold plugins. */
 const folders = new Set<string>()
-
-/** The files resolved inside plugin folders: the candidates when locating a syntax error. */
-const resolved = new Set<string>()
 
 const ours = /^(effect|@effect\/[^/]+|viem|blockwatcher)(\/|$)/
 
@@ -25,8 +25,8 @@ const isInPluginFolder = (url: string): boolean => {
 
 /** Resolves this package's modules relative to this file, which also works in a checkout and without `exports`. */
 const resolveOwn = (specifier: string): string => {
-  if (specifier === "blockwatcher") return new URL(`../index${extension}`, import.meta.url).href
-  if (specifier === "blockwatcher/plugin") return new URL(`./index${extension}`, import.meta.url).href
+  if (specifier === "blockwatcher") return new URL(`../../index${extension}`, import.meta.url).href
+  if (specifier === "blockwatcher/plugin") return new URL(`../index${extension}`, import.meta.url).href
   const name = /^blockwatcher\/plugins\/([\w-]+)$/.exec(specifier)?.[1]
   for (const directory of name === undefined ? [] : builtInDirectories)
     for (const file of [`${name}/index${extension}`, `${name}${extension}`]) {
@@ -47,6 +47,14 @@ const resolveHosted = (specifier: string): string | undefined => {
   }
 }
 
+const runtimeFolders = [new URL("../../", import.meta.url), ...builtInDirectories].map(({ href }) => href)
+
+/** Whether an import is reloaded with its plugin. Installed packages and the runtime are loaded only once. */
+const isOwnFile = (specifier: string, url: string): boolean =>
+  /^([.#/]|file:)/.test(specifier) &&
+  !runtimeFolders.some((folder) => url.startsWith(folder)) &&
+  folders.values().some((folder) => url.startsWith(folder) && !url.includes("node_modules/", folder.length))
+
 registerHooks({
   resolve: (specifier, context, next) => {
     const parent = context.parentURL
@@ -57,11 +65,21 @@ registerHooks({
       const url = name === "blockwatcher" ? resolveOwn(specifier) : resolveHosted(specifier)
       if (url !== undefined) return { url, shortCircuit: true }
     }
+    const track = (url: string): string => {
+      if (!fromPlugin || !isOwnFile(specifier, url)) return url
+      const isRequired = [...context.conditions].includes("require")
+      if (isRequired) recordRequire(parent, specifier)
+      const versioned = isRequired || url.includes("?") ? url : url + versionOf(parent)
+      recordImport(parent, versioned)
+      return versioned
+    }
+    // Before resolving, so that a file that is still missing is tracked too.
+    if (fromPlugin && specifier.startsWith(".")) track(new URL(specifier, parent).href)
     const result = next(specifier, context)
     if (!isInPluginFolder(result.url)) return result
-    resolved.add(result.url)
     // Without a package.json, Node would guess the module type and print a warning.
-    return result.url.endsWith(".ts") ? { ...result, format: "module-typescript" } : result
+    const format = /\.ts(\?|$)/.test(result.url) ? { format: "module-typescript" } : {}
+    return { ...result, ...format, url: track(result.url) }
   },
 })
 
@@ -69,10 +87,6 @@ registerHooks({
 export const addPluginFolder = (url: string): void => {
   folders.add(url)
 }
-
-/** Files below a folder that plugins imported. */
-export const resolvedBelow = (folder: string): ReadonlyArray<string> =>
-  [...resolved].filter((url) => url.startsWith(folder))
 
 /** Node's own `import()`. */
 export const importNatively = (url: string): Promise<{ readonly default?: unknown }> => import(url)

@@ -11,12 +11,14 @@ export const describeImportError = Effect.fnUntraced(function* (
   if (!(error instanceof Error))
     return `the import threw ${typeof error === "string" ? JSON.stringify(error) : `a ${typeof error}`}, not an Error`
   const place = placeIn(error, folder) ?? (error instanceof SyntaxError ? yield* placeOfSyntaxError(files) : undefined)
-  return `${error.name}: ${error.message}${place === undefined ? "" : ` (${place})`}`
+  return `${error.name}: ${withoutVersion(error.message)}${place === undefined ? "" : ` (${place})`}`
 })
+
+const withoutVersion = (text: string): string => text.replaceAll(/\?version=\d+/g, "")
 
 /** A syntax error has its location in the first line of its stack; other errors have it in their frames. */
 const placeIn = (error: Error, folder: string): string | undefined => {
-  const lines = (error.stack ?? "").split("\n")
+  const lines = withoutVersion(error.stack ?? "").split("\n")
   const heading = /^(?:file:\/\/)?(\/.*|[A-Za-z]:\\.*):(\d+)$/.exec(lines[0] ?? "")
   if (heading !== null) return `${decodeURI(heading[1]!)}:${heading[2]}`
   const prefix = pathToFileURL(`${folder}/`).href

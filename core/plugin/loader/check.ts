@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import type { Plugin } from "./sink.ts"
+import type { Plugin } from "../sink.ts"
 
 /** What the default export of a plugin must be. */
 export const remedy = "it must be what SourcePlugin.make({...}) or SinkPlugin.make({...}) returns"

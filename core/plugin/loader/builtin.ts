@@ -3,6 +3,6 @@
  * ones in the published package.
  */
 export const builtInDirectories: ReadonlyArray<URL> = [
-  new URL("../../plugins/sources/", import.meta.url),
-  new URL("../../plugins/sinks/", import.meta.url),
+  new URL("../../../plugins/sources/", import.meta.url),
+  new URL("../../../plugins/sinks/", import.meta.url),
 ]

@@ -1,0 +1,68 @@
+import { spawn } from "node:child_process"
+import { existsSync, globSync } from "node:fs"
+import { extname, join } from "node:path"
+import { Config, Console, Effect, FileSystem, Option } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
+import { CommandFailed } from "./client/command-failed.ts"
+import { filesOf } from "./plugin/templates.ts"
+
+const create = Command.make(
+  "new",
+  {
+    kind: Argument.Literals("kind", ["sink", "source"]).pipe(Argument.withDescription("sink or source.")),
+    name: Argument.String("name").pipe(Argument.withDescription("The name that resources use as their module.")),
+    dir: Flag.String("dir").pipe(
+      Flag.withDescription("The plugin directory. By default BLOCKWATCHER_PLUGINS_DIR, or else my-plugins."),
+      Flag.optional,
+    ),
+  },
+  Effect.fnUntraced(function* ({ kind, name, dir }) {
+    const fileSystem = yield* FileSystem.FileSystem
+    const configured = yield* Config.String("BLOCKWATCHER_PLUGINS_DIR").pipe(Config.withDefault(""))
+    const directory = Option.getOrElse(dir, () => configured) || "my-plugins"
+    const folder = join(directory, name)
+    const reason = nameProblem(name, folder)
+    if (reason !== null) return yield* new CommandFailed({ reason })
+    yield* fileSystem.makeDirectory(folder, { recursive: true })
+    for (const [file, text] of Object.entries(filesOf(kind, name))) yield* fileSystem.writeFileString(join(folder, file), text)
+    return yield* Console.log(
+      [
+        `Wrote the ${kind} plugin ${join(folder, "index.ts")} and its test.`,
+        `  test it  npx blockwatcher plugin test ${quoted(folder)}`,
+        `  load it  BLOCKWATCHER_PLUGINS_DIR=${quoted(directory)} npx blockwatcher serve`,
+        `  use it   in a ${kind === "sink" ? "sink" : "network"}: { "id": "${name}", "module": "${name}", "config": {} }`,
+      ].join("\n"),
+    )
+  }),
+).pipe(Command.withDescription("Writes a working plugin with its conformance test."))
+
+const quoted = (path: string): string => (/\s/.test(path) ? `"${path}"` : path)
+
+const nameProblem = (name: string, folder: string): string | null => {
+  if (!/^[A-Za-z0-9][\w.-]{0,127}$/.test(name)) {
+    return `the name ${JSON.stringify(name)} must be 1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit; use --dir for the directory`
+  }
+  if (builtInDirectories.some((directory) => existsSync(new URL(name, directory)))) return `${name} is a built-in plugin; choose another name`
+  const existing = ["", ".ts", ".js", ".mjs"].map((extension) => folder + extension).find((path) => existsSync(path))
+  return existing === undefined ? null : `${existing} already exists; choose another name`
+}
+
+const TEST_IMPORTS = new URL(`./plugin/test-imports${extname(import.meta.url)}`, import.meta.url).href
+
+const test = Command.make(
+  "test",
+  { folder: Argument.String("folder").pipe(Argument.withDescription("The plugin's folder.")) },
+  Effect.fnUntraced(function* ({ folder }) {
+    const files = globSync("**/*.test.{ts,js,mjs}", { cwd: folder, exclude: ["**/node_modules"] })
+    if (files.length === 0) return yield* new CommandFailed({ reason: `${folder} is not a folder with *.test.ts, .js or .mjs files` })
+    return yield* Effect.callback<void, CommandFailed>((resume, signal) => {
+      const args = [...process.execArgv, "--import", TEST_IMPORTS, "--test", "--test-isolation=none", ...files]
+      spawn(process.execPath, args, { cwd: folder, stdio: "inherit", signal })
+        .on("error", ({ message }) => resume(new CommandFailed({ reason: `the tests cannot start: ${message}` })))
+        .on("exit", (code) => resume(code === 0 ? Effect.void : new CommandFailed({ reason: "the tests failed" })))
+    })
+  }),
+).pipe(Command.withDescription("Runs a plugin's tests with the packages that the server gives it. Nothing needs installing."))
+
+export const plugin = Command.make("plugin").pipe(Command.withDescription("Creates and tests plugins."), Command.withSubcommands([create, test]))

@@ -1,0 +1,114 @@
+/** The files of a new plugin, by name. */
+export const filesOf = (kind: "sink" | "source", name: string): Readonly<Record<string, string>> => ({
+  "package.json": `{ "private": true, "type": "module" }\n`,
+  "index.test.ts": kind === "sink" ? SINK_TEST : SOURCE_TEST,
+  "index.ts": kind === "sink" ? sink(name) : source(name),
+})
+
+const sink = (name: string) => `import { Console, Effect, Schema } from "effect"
+import { SinkPlugin } from "blockwatcher/plugin"
+
+// Prints each delivery. A sink that uses it:
+//   { "id": "${name}", "module": "${name}", "config": {} }
+export default SinkPlugin.make({
+  name: "${name}",
+  config: Schema.Struct({ prefix: Schema.optionalKey(Schema.NonEmptyString) }),
+  // Get Egress (HTTP, WebSocket) and Secrets here, but send nothing yet.
+  make: ({ prefix = "${name}" }) =>
+    Effect.succeed({
+      timeoutMs: 10_000,
+      // One attempt. Fail with Transient for a retry, or with Permanent for a dead letter.
+      // A delivery can repeat, so pass its id to the receiver.
+      deliver: (event, { id, body }) => Console.log(prefix, event.type, id, body),
+    }),
+})
+`
+
+const SINK_TEST = `import { test } from "node:test"
+import { Effect } from "effect"
+import { sinkConformance } from "blockwatcher/plugin"
+import plugin from "./index.ts"
+
+const checks = sinkConformance({
+  plugin,
+  config: { prefix: "test" },
+  refusedConfigs: [{ prefix: "" }],
+  // Add each way in which the receiver fails: { name, config, expected: "Transient" }.
+  failures: [],
+})
+for (const { name, effect } of checks) test(name, () => Effect.runPromise(effect))
+`
+
+const source = (name: string) => `import { Clock, Effect, Schema, Stream } from "effect"
+import { endOf, type InterestSet, type SourceBatch, type SourceEvent, SourcePlugin } from "blockwatcher/plugin"
+
+// Emits one event per second. Replace "newest" and "read" to follow your own stream.
+// A network and a monitor that use it:
+//   { "id": "${name}", "module": "${name}", "config": {} }
+//   { "id": "ticks", "network": "${name}", "selector": { "every": 5 }, "sinks": [] }
+
+const Selector = Schema.Struct({ every: Schema.Int.check(Schema.isGreaterThan(0)) })
+
+/** The most positions in one batch. */
+const BATCH = 500
+
+/** The stream's newest position, such as a block number or an offset. */
+const newest = Effect.map(Clock.currentTimeMillis, (ms) => Math.floor(ms / 1000))
+
+/** All selected events of an inclusive range of positions. Fail with SourceUnavailable for a retry. */
+const read = (from: number, to: number, set: InterestSet<typeof Selector.Type>) =>
+  Effect.sync((): SourceBatch => {
+    const events: Array<SourceEvent> = []
+    for (let tick = from; tick <= to; tick++) {
+      const interests = set.interests.filter(({ selector }) => tick % selector.every === 0).map(({ id }) => id)
+      if (interests.length === 0) continue
+      const cursor = { primary: tick, secondary: 0 }
+      events.push({ cursor, index: 0, interests, time: tick * 1000, fields: () => ({ tick }) })
+    }
+    return { events, upTo: endOf(to), resume: [], interests: set.version }
+  })
+
+export default SourcePlugin.make({
+  name: "${name}",
+  config: Schema.Struct({ poll_interval_ms: Schema.optionalKey(Schema.Int.check(Schema.isGreaterThan(0))) }),
+  selector: Selector,
+  // The fields that predicates can read, and those that identify an event.
+  describe: () => ({ fields: { kind: "record", fields: { tick: { kind: "number" } } }, identity: ["tick"] }),
+  make: ({ poll_interval_ms = 500 }) =>
+    Effect.succeed({
+      start: Effect.map(newest, endOf),
+      run: Effect.fnUntraced(function* ({ resume, interests, emit, head }) {
+        let next = resume.cursor.primary + 1
+        while (true) {
+          const last = yield* newest
+          yield* head(endOf(last))
+          while (next <= last) {
+            const to = Math.min(last, next + BATCH - 1)
+            yield* emit(yield* read(next, to, yield* interests))
+            next = to + 1
+          }
+          yield* Effect.sleep(poll_interval_ms)
+        }
+      }),
+      // If the stream has no history, remove this and set "resumable: false" next to "name".
+      scan: ({ from, to, interests }) => Stream.fromEffect(read(from, to, interests)),
+    }),
+})
+`
+
+const SOURCE_TEST = `import { test } from "node:test"
+import { Effect } from "effect"
+import { sourceConformance } from "blockwatcher/plugin"
+import plugin from "./index.ts"
+
+const checks = sourceConformance({
+  plugin,
+  config: {},
+  refusedConfigs: [{ poll_interval_ms: 0 }],
+  selectors: [{ every: 1 }, { every: 7 }],
+  refusedSelectors: [{ every: 0 }],
+  // Past positions that have events.
+  range: { from: 100, to: 199 },
+})
+for (const { name, effect } of checks) test(name, () => Effect.runPromise(effect))
+`
