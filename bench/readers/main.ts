@@ -1,0 +1,118 @@
+// Measures deliveries and /healthz while subscribers read a long feed from "0".
+// node bench/readers/main.ts [--readers 20] [--items 1000000] [--rate 500] [--transport websocket|sse] [--events]
+import { once } from "node:events"
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
+import { text } from "node:stream/consumers"
+import { parseArgs } from "node:util"
+import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
+import { Console, Effect, Schedule, Schema } from "effect"
+import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
+import { simulatedNode } from "../../server/devnet/simulated/node.ts"
+import { addressOf, TRANSFER, transfer } from "../../server/devnet/simulated/transfer.ts"
+import { startServe, temporaryFolder, waitUntil, writeFiles } from "../../test/support/process.ts"
+import { readFeed } from "./clients.ts"
+import { fillFeed } from "./feed.ts"
+
+const LIMIT_MS = 100
+const BLOCK_MS = 20
+
+const Count = Schema.FiniteFromString.check(Schema.isInt(), Schema.isGreaterThan(0))
+const { readers, items, rate, transport, events } = Schema.decodeUnknownSync(
+  Schema.Struct({
+    readers: Count,
+    items: Count,
+    rate: Count,
+    transport: Schema.Literals(["websocket", "sse"]),
+    events: Schema.Boolean,
+  }),
+)(
+  parseArgs({
+    options: {
+      readers: { type: "string", default: "20" },
+      items: { type: "string", default: "1000000" },
+      rate: { type: "string", default: "500" },
+      transport: { type: "string", default: "websocket" },
+      events: { type: "boolean", default: false },
+    },
+  }).values,
+)
+
+/** Prints the percentiles, and returns whether p99 is within the limit. */
+const report = (name: string, samples: ReadonlyArray<number>) => {
+  const sorted = samples.toSorted((a, b) => a - b)
+  const [p50, p99, max] = [0.5, 0.99, 1].map((share) => Math.round(sorted[Math.ceil(share * sorted.length) - 1]!))
+  return Effect.as(
+    Console.log(`  ${sorted.length} ${name}: p50 ${p50} ms, p99 ${p99} ms, max ${max} ms`),
+    p99! <= LIMIT_MS,
+  )
+}
+
+Effect.gen(function* () {
+  const folder = yield* temporaryFolder
+  yield* fillFeed(`${folder}/rows.db`, items)
+  const chain = new SimulatedChain()
+  const node = yield* simulatedNode(chain)
+  const minedAt = [0]
+  const deliveries: Array<number> = []
+  const health: Array<number> = []
+  const receiver = createServer(async (request, response) => {
+    const { event } = JSON.parse(await text(request))
+    deliveries.push(performance.now() - minedAt[Number(event.block.number)]!)
+    response.end()
+  })
+  yield* Effect.promise(() => once(receiver.listen(0, "127.0.0.1").unref(), "listening"))
+  yield* writeFiles(`${folder}/seeds`, {
+    "networks/live.json": {
+      id: "live",
+      module: "evm-rpc",
+      config: { chain_id: 1, url: node.url, ws_url: node.wsUrl, confirmations: 0, start: 1 },
+    },
+    "monitors/live.json": {
+      id: "live",
+      network: "live",
+      selector: { kind: "event", address: [addressOf(1)], event: TRANSFER },
+      sinks: ["hook"],
+    },
+    "sinks/hook.json": {
+      id: "hook",
+      module: "webhook",
+      config: { url: `http://127.0.0.1:${(receiver.address() as AddressInfo).port}` },
+    },
+  })
+  const { url } = yield* startServe({ DATABASE_URL: `sqlite:${folder}/rows.db`, SEEDS_DIR: `${folder}/seeds` })
+
+  const logs = Array.from({ length: Math.ceil((rate * BLOCK_MS) / 1000) }, (_, i) => transfer(1, 2, 3, i))
+  const mine = Effect.sync(() => {
+    minedAt.push(performance.now())
+    chain.mine(1, logs)
+  })
+  const probe = Effect.promise(async () => {
+    const startedAt = performance.now()
+    await (await fetch(new URL("/healthz", url))).text()
+    health.push(performance.now() - startedAt)
+  })
+  const underLoad = Effect.fnUntraced(function* (name: string, work: Effect.Effect<unknown>) {
+    const [startedAt, firstBlock] = [performance.now(), minedAt.length]
+    yield* Effect.raceAllFirst([
+      work,
+      Effect.repeat(mine, Schedule.fixed(BLOCK_MS)),
+      Effect.repeat(probe, Schedule.fixed(50)),
+    ])
+    yield* Console.log(`${name}: ${((performance.now() - startedAt) / 1000).toFixed(1)} s`)
+    yield* waitUntil("all is delivered", () => deliveries.length >= (minedAt.length - firstBlock) * logs.length)
+    return [
+      yield* report("deliveries, from block to webhook", deliveries.splice(0)),
+      yield* report("/healthz", health.splice(0)),
+    ]
+  })
+
+  yield* underLoad("warm-up", Effect.sleep("5 seconds"))
+  yield* underLoad("without readers", Effect.sleep("5 seconds"))
+  const read = () => readFeed(url, transport, items, events ? "id event" : "id", () => {})
+  const passed = yield* underLoad(
+    `${readers} readers got all ${items} items over ${transport}`,
+    Effect.promise(() => Promise.all(Array.from({ length: readers }, read))),
+  )
+  if (passed.includes(false)) return yield* Effect.fail(`a p99 is above ${LIMIT_MS} ms`)
+}).pipe(Effect.scoped, NodeRuntime.runMain)

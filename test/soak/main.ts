@@ -1,0 +1,127 @@
+// Runs a server under light load with everything that operators do around it. Linux only.
+// node test/soak/main.ts [MINUTES, default 60]
+import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
+import { Console, type Duration, Effect, Schedule, Schema } from "effect"
+import { transports } from "../../bench/readers/clients.ts"
+import { transfer } from "../../server/devnet/simulated/transfer.ts"
+import { accepted, deliveriesAt, heldFaults, heldOnceAfter } from "../support/consumer.ts"
+import { graphqlData } from "../support/graphql.ts"
+import { startDeployment } from "./deployment.ts"
+import { type Sample, takeSample, trendsOf } from "./samples.ts"
+
+const minutes = Schema.decodeSync(Schema.FiniteFromString.check(Schema.isGreaterThanOrEqualTo(1)))(
+  process.argv[2] ?? "60",
+)
+
+/** In a shorter run, growth is reported but is no failure. */
+const STEADY_MINUTES = 20
+
+/** How long anything may take on a very busy machine. */
+const PATIENCE = "5 minutes"
+
+const FEED = `subscription { feed(after: "0") { __typename position ... on MatchEmitted { match { id event } } } }`
+
+Effect.gen(function* () {
+  const { url, pid, exited, database, chain, receiver, keys, mount, backUp } = yield* startDeployment
+  const counts = { reorganisations: 0, rotations: 0, outages: 0, reads: 0, backups: 0, scrapes: 0 }
+  const samples: Array<Sample> = []
+  const headers = () => ({ authorization: `Bearer key-${keys.mounted}` })
+  // A rotation can overtake a request.
+  const ask = <A>(request: () => Promise<A>) =>
+    Effect.tryPromise(request).pipe(Effect.retry({ times: 3, schedule: Schedule.spaced("1 second") }))
+  const poll = <A, E>(look: Effect.Effect<A, E>, until: (value: A) => boolean) =>
+    Effect.repeat(Effect.delay(look, "2 seconds"), { until }).pipe(Effect.timeoutOption(PATIENCE), Effect.andThen(look))
+  const deadLetters = ask(async (): Promise<number> => {
+    return (await graphqlData(url, `{ deadLetters(network: "net") { totalCount } }`, {}, headers())).deadLetters
+      .totalCount
+  })
+
+  let value = 0
+  const logs = () => Array.from({ length: 8 }, () => transfer(1, 2, 3, value++))
+  const mine = Effect.sync(() => {
+    if (chain.head.number % 13 < 12) return chain.mine(1, logs)
+    const depth = 1 + (counts.reorganisations++ % 5)
+    return chain.reorg(depth, { length: depth + 1, logs })
+  })
+
+  /** The old key is revoked first. Every tenth time, the new one comes only after there are dead letters. */
+  const rotate = Effect.gen(function* () {
+    keys.receiver++
+    if (counts.rotations++ % 10 === 0) {
+      if ((yield* poll(deadLetters, (count) => count > 0)) === 0) return yield* Effect.fail("no dead letters were made")
+      counts.outages++
+      yield* Effect.sleep("15 seconds")
+    }
+    keys.node++
+    yield* Effect.sleep("3 seconds")
+    mount(keys.node)
+  })
+
+  /** Reads from "0" to the first live item. A rotation or pruning may end it early. */
+  const read = (transport: keyof typeof transports) =>
+    Effect.callback<void, string>((resume) => {
+      const key = keys.mounted
+      const onMessage = (text: string) => {
+        if (text.includes("CheckpointAdvanced")) counts.reads++
+        else if (text.includes("__typename")) return
+        resume(/CheckpointAdvanced|STALE_POSITION/.test(text) ? Effect.void : Effect.fail(`a reader got ${text}`))
+        close()
+      }
+      const onEnd = () => resume(key === keys.mounted ? Effect.fail("a reader was disconnected") : Effect.void)
+      const close = transports[transport]({ url, query: FEED, headers: headers(), onMessage, onEnd })
+      return Effect.sync(close)
+    }).pipe(Effect.tapError(Console.log), Effect.retry({ times: 1 }))
+
+  const scrape = ask(async () => {
+    const response = await fetch(new URL("/metrics", url), { headers: headers() })
+    if (!(await response.text()).includes("blockwatcher_")) throw new Error(`/metrics answered ${response.status}`)
+    counts.scrapes++
+  })
+
+  const sample = Effect.suspend(() => {
+    samples.push(takeSample(pid, database))
+    const line = { ...samples.at(-1), requests: receiver.requests.length, ...counts }
+    return Console.log(new Date().toISOString(), JSON.stringify(line))
+  })
+
+  const soak = Effect.gen(function* () {
+    yield* poll(Effect.isSuccess(deadLetters), Boolean)
+    const every = <E>(interval: Duration.Input, task: Effect.Effect<unknown, E>) =>
+      Effect.forever(Effect.delay(Effect.timeout(task, PATIENCE), interval))
+    yield* Effect.raceAllFirst([
+      Effect.sleep(minutes * 60_000),
+      every("1 second", mine),
+      every("20 seconds", rotate),
+      every("15 seconds", read("websocket")),
+      every("15 seconds", read("sse")),
+      every(
+        "30 seconds",
+        ask(() => graphqlData(url, "{ matches(first: 1000) { edges { node { id event } } } }", {}, headers())),
+      ),
+      every(
+        "90 seconds",
+        Effect.map(backUp, () => counts.backups++),
+      ),
+      every("5 seconds", scrape),
+      every("15 seconds", sample),
+    ])
+
+    keys.node = ++keys.receiver
+    mount(keys.node)
+    const canonical = chain.canonicalLogs(1).map(({ block, hash, index }) => ({ monitor: "all", block, hash, index }))
+    const differences = yield* poll(
+      Effect.sync(() => heldFaults(heldOnceAfter(deliveriesAt(accepted(receiver.requests), "/hook")), canonical)),
+      (faults) => faults.length === 0,
+    )
+    const trends = trendsOf(samples)
+    yield* Console.table(trends)
+    yield* Console.log(`${canonical.length} canonical matches, ${differences.length} differences at the receiver`)
+    const growing = trends.filter(({ isFlat }) => !isFlat && minutes >= STEADY_MINUTES)
+    const faults = [...differences.slice(0, 20), ...growing.map(({ name }) => `${name} grows`)]
+    yield* faults.length === 0 ? Console.log("PASSED") : Effect.fail(faults.join("\n"))
+  })
+  yield* Effect.raceFirst(
+    soak,
+    Effect.flatMap(exited, ([code, signal]) => Effect.fail(`the server exited: ${code ?? signal}`)),
+  )
+}).pipe(Effect.scoped, NodeRuntime.runMain)
