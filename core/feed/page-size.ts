@@ -1,7 +1,7 @@
 import type { StoredFeedItem } from "../storage/feed-item.ts"
 
 /** The payload that one step of a reader should handle, in UTF-16 code units. */
-export const STEP_SIZE = 128 * 1024
+export const STEP_SIZE = 64 * 1024
 
 const FIRST_PAGE = 32
 

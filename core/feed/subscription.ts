@@ -6,8 +6,9 @@ import type { FeedItem } from "./item.ts"
 import type { LiveLog } from "./live-log.ts"
 import { PageSize, sizeOf, STEP_SIZE } from "./page-size.ts"
 import { encodePosition, type ItemFilter, type Positions, staleness, wouldShow } from "./position.ts"
+import type { RecentPages } from "./recent-pages.ts"
 import { awaitSlice } from "./time-slices.ts"
-import { SharedItem } from "./view.ts"
+import type { SharedItem } from "./view.ts"
 
 /** Where a subscription starts, fixed at the time it was opened. */
 export interface Acceptance {
@@ -22,6 +23,7 @@ export interface Acceptance {
  */
 export class Subscription {
   readonly #log: LiveLog
+  readonly #pages: RecentPages
   readonly #filter: ItemFilter
   readonly #page: number
   readonly #pageSize: PageSize
@@ -36,8 +38,9 @@ export class Subscription {
   readonly #checkpointsAfter: number | null
   readonly #checkpointsSeen = new Map<string, number>()
 
-  constructor(log: LiveLog, filter: ItemFilter, accepted: Acceptance, page: number) {
+  constructor(log: LiveLog, pages: RecentPages, filter: ItemFilter, accepted: Acceptance, page: number) {
     this.#log = log
+    this.#pages = pages
     this.#filter = filter
     this.#page = page
     this.#pageSize = new PageSize(page)
@@ -109,7 +112,7 @@ export class Subscription {
     const { monitor, kinds } = this.#filter
     if (kinds.length > 0) {
       const { limit } = this.#pageSize
-      const stored = yield* storage.feedPage({
+      const page = yield* this.#pages.read({
         network,
         kinds,
         after: after ?? 0,
@@ -122,10 +125,10 @@ export class Subscription {
         const stale = staleness(this.#positions, this.#filter, yield* storage.feedStates(network))
         if (stale !== null) return yield* stale
       }
-      this.#pageSize.adaptTo(stored)
+      this.#pageSize.adaptTo(page.map((item) => item.stored))
       yield* awaitSlice
-      for (const item of stored) this.#take(new SharedItem(item), items)
-      if (stored.length === limit) return items
+      for (const item of page) this.#take(item, items)
+      if (page.length === limit) return items
     }
     this.#positions.set(network, upTo)
     return items

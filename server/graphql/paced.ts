@@ -14,16 +14,45 @@ export async function* pacedList<A>(context: WithServices, items: Iterable<A>): 
 }
 
 /** The same for a subscription. It is no generator, because that could not be ended while it waits for an item. */
-export const paced = <A>(context: WithServices, items: AsyncIterable<A>): AsyncIterableIterator<A> => {
-  const slices = slicesOf(context)
-  const iterator = items[Symbol.asyncIterator]()
-  const inSlice = (result: IteratorResult<A>) =>
-    slices.hasTime() ? result : new Promise<IteratorResult<A>>((resolve) => slices.wait(() => resolve(result)))
-  return {
-    next: () => iterator.next().then(inSlice),
-    return: () => iterator.return!(),
-    [Symbol.asyncIterator]() {
-      return this
-    },
+export class PacedItems<A> implements AsyncIterableIterator<A> {
+  readonly #slices: TimeSlices
+  readonly #chunks: AsyncIterator<ReadonlyArray<A>>
+  #chunk: ReadonlyArray<A> = []
+  #next = 0
+  #isEnded = false
+
+  /** @param chunks none of them is empty */
+  constructor(context: WithServices, chunks: AsyncIterable<ReadonlyArray<A>>) {
+    this.#slices = slicesOf(context)
+    this.#chunks = chunks[Symbol.asyncIterator]()
+  }
+
+  async next(): Promise<IteratorResult<A>> {
+    if (this.#next === this.#chunk.length) {
+      const read = await this.#chunks.next()
+      if (read.done === true) return read
+      this.#chunk = read.value
+      this.#next = 0
+    }
+    if (!this.#slices.hasTime()) await new Promise<void>((resolve) => this.#slices.wait(resolve))
+    return this.#isEnded ? { done: true, value: undefined } : { done: false, value: this.#chunk[this.#next++]! }
+  }
+
+  /** Takes the next item if that needs no wait, and if `render` does not throw. */
+  takeReady(render: (item: A) => string): string | null {
+    if (this.#isEnded || this.#next === this.#chunk.length || !this.#slices.hasTime()) return null
+    const rendered = render(this.#chunk[this.#next]!)
+    this.#next++
+    return rendered
+  }
+
+  async return(): Promise<IteratorResult<A>> {
+    this.#isEnded = true
+    await this.#chunks.return?.()
+    return { done: true, value: undefined }
+  }
+
+  [Symbol.asyncIterator]() {
+    return this
   }
 }

@@ -2,7 +2,7 @@ import { Effect, Stream } from "effect"
 import { GraphQLError } from "graphql"
 import { awaitSlice } from "../../core/feed/time-slices.ts"
 import { type EngineError, fromCause } from "./errors.ts"
-import { paced } from "./paced.ts"
+import { PacedItems } from "./paced.ts"
 import type { Services, WithServices } from "./services.ts"
 
 /** Runs a resolver's effect. A known failure rejects with its GraphQLError, a defect with a masked one. */
@@ -25,11 +25,11 @@ export const readPage: typeof run = (context, effect) => run(context, Effect.and
 export const subscribe = async <A>(
   context: WithServices,
   effect: Effect.Effect<Stream.Stream<A, EngineError>, EngineError | GraphQLError, Services>,
-): Promise<AsyncIterable<A>> => {
+): Promise<PacedItems<A>> => {
   const stream = await run(context, effect)
-  const items = Stream.toAsyncIterableWith(
-    Stream.catchCause(stream, (cause) => Stream.fromEffect(Effect.flip(fromCause(cause)))),
+  const chunks = Stream.toAsyncIterableWith(
+    Stream.catchCause(Stream.chunks(stream), (cause) => Stream.fromEffect(Effect.flip(fromCause(cause)))),
     context.services,
   )
-  return paced(context, items)
+  return new PacedItems(context, chunks)
 }

@@ -1,5 +1,6 @@
 import { Cause, type Context, Effect, Predicate, Struct } from "effect"
 import { createYoga, type Plugin, type YogaServerInstance } from "graphql-yoga"
+import { catchUpOverSse } from "./catch-up.ts"
 import type { GraphqlContext } from "./context.ts"
 import type { Services } from "./services.ts"
 import { isExpected, maskDefect } from "./errors.ts"
@@ -26,8 +27,8 @@ export const makeYoga = (services: Context.Context<Services>): Yoga =>
   createYoga<object, GraphqlContext>({
     schema,
     graphqlEndpoint: GRAPHQL_PATH,
-    context: () => ({ services, views: new Views(services) }),
-    plugins: [ignoreUnknownProperties, limits()],
+    context: () => ({ services, views: new Views(services), subscription: {} }),
+    plugins: [ignoreUnknownProperties, limits(), catchUpOverSse],
     maskedErrors: {
       maskError: (error) => {
         if (isExpected(error)) return error

@@ -1,9 +1,11 @@
 import type { IncomingMessage } from "node:http"
 import type { Duplex } from "node:stream"
 import { type Context as EffectContext, Cause, Effect } from "effect"
-import { type ExecutionArgs, GraphQLError } from "graphql"
+import { type ExecutionArgs, type ExecutionResult, GraphQLError } from "graphql"
 import { CloseCode, type ConnectionInitMessage, handleProtocols, makeServer, type SubscribePayload } from "graphql-ws"
+import { isAsyncIterable } from "graphql-yoga"
 import { type WebSocket, WebSocketServer } from "ws"
+import { catchUp } from "../graphql/catch-up.ts"
 import type { Services } from "../graphql/services.ts"
 import { isExpected, maskDefect } from "../graphql/errors.ts"
 import { MAX_MESSAGE_BYTES, type Yoga } from "../graphql/yoga.ts"
@@ -49,6 +51,32 @@ const sender =
     return new Promise((resolve) => socket.send(message, () => resolve()))
   }
 
+/** Sends the results that are ready each time before graphql-ws asks the executor for another. */
+const withCatchUp = (
+  results: AsyncIterable<ExecutionResult>,
+  id: string,
+  args: ExecutionArgs,
+  { socket, request }: Extra,
+): AsyncIterableIterator<ExecutionResult> => {
+  const iterator = results[Symbol.asyncIterator]()
+  const send = sender(socket, request.socket)
+  const next = catchUp(args)
+  const prefix = `{"id":${JSON.stringify(id)},"type":"next","payload":`
+  return {
+    next: async () => {
+      for (let json = next(); json !== null; json = next()) {
+        const sent = send(`${prefix}${json}}`)
+        if (sent !== undefined) await sent
+      }
+      return iterator.next()
+    },
+    return: () => iterator.return!(),
+    [Symbol.asyncIterator]() {
+      return this
+    },
+  }
+}
+
 /** GraphQL over WebSocket by the graphql-transport-ws protocol. */
 export interface WebSocketEndpoint {
   /** Handles an HTTP upgrade request. */
@@ -82,6 +110,8 @@ export const makeWebSocketEndpoint = (options: {
   const operations = makeServer<ConnectionInitMessage["payload"], Extra>({
     execute: (args) => (args.rootValue as Operation).execute(args),
     subscribe: (args) => (args.rootValue as Operation).subscribe(args),
+    onOperation: ({ extra }, id, _, args, result) =>
+      isAsyncIterable<ExecutionResult>(result) ? withCatchUp(result, id, args, extra) : undefined,
     onConnect: (context) => {
       const presented = authorizationIn(context.connectionParams ?? {}) ?? context.extra.request.headers.authorization
       context.extra.authorized = authorize(context.extra.socket, presented)

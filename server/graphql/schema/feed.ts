@@ -7,6 +7,7 @@ import {
   type MatchRetracted,
 } from "../../../core/services/feed.ts"
 import { builder } from "../builder.ts"
+import type { GraphqlContext } from "../context.ts"
 import { defined } from "../input.ts"
 import { subscribe } from "../run.ts"
 import { CheckpointType } from "./checkpoint.ts"
@@ -70,6 +71,12 @@ const AFTER =
 const isMatchEmitted = (item: FeedItem): item is MatchEmitted => item._tag === "MatchEmitted"
 const isMatchRetracted = (item: FeedItem): item is MatchRetracted => item._tag === "MatchRetracted"
 
+/** All fields of feed items must have synchronous resolvers, because `catchUp` calls them. */
+const subscribeToFeed = async <A>(
+  context: GraphqlContext,
+  open: Parameters<typeof subscribe<A>>[1],
+): Promise<AsyncIterable<A>> => (context.subscription.feed = await subscribe(context, open))
+
 builder.subscriptionFields((t) => {
   const filter = {
     network: t.arg.id({ required: false, description: "Only items of this network." }),
@@ -82,7 +89,7 @@ builder.subscriptionFields((t) => {
       description: "Each match, as it is found.",
       args: filter,
       subscribe: (_, { network, monitor, after }, context) =>
-        subscribe(
+        subscribeToFeed(
           context,
           Feed.use((feed) =>
             feed.open({ ...defined({ network, monitor }), kinds: ["MatchEmitted"], after: after ?? null }),
@@ -95,7 +102,7 @@ builder.subscriptionFields((t) => {
       description: "Each retraction, as it happens.",
       args: filter,
       subscribe: (_, { network, monitor, after }, context) =>
-        subscribe(
+        subscribeToFeed(
           context,
           Feed.use((feed) =>
             feed.open({ ...defined({ network, monitor }), kinds: ["MatchRetracted"], after: after ?? null }),
@@ -119,7 +126,7 @@ builder.subscriptionFields((t) => {
       description: "Matches, retractions and checkpoints in one ordered stream.",
       args: filter,
       subscribe: (_, { network, monitor, after }, context) =>
-        subscribe(
+        subscribeToFeed(
           context,
           Feed.use((feed) =>
             feed.open({

@@ -1,0 +1,65 @@
+import {
+  defaultFieldResolver,
+  type ExecutionArgs,
+  type FieldNode,
+  getArgumentValues,
+  type GraphQLObjectType,
+  type GraphQLOutputType,
+  type GraphQLResolveInfo,
+  isAbstractType,
+  isLeafType,
+  isNonNullType,
+  isObjectType,
+} from "graphql"
+import { collectFields, collectSubfields } from "graphql/execution/collectFields.js"
+import { buildExecutionContext, type ExecutionContext } from "graphql/execution/execute.js"
+
+type Project = (value: unknown) => string
+
+const unsupported = (): never => {
+  throw new Error("this value needs the executor")
+}
+
+/**
+ * Plans a subscription's selection once, where the executor does so for every event. The returned function gives an
+ * event's result as JSON. It covers what feed items need, objects and scalars with synchronous resolvers, and throws at
+ * anything else.
+ */
+export const projectionOf = (args: ExecutionArgs): Project => {
+  const { schema, fragments, variableValues, operation, contextValue } = buildExecutionContext(args) as ExecutionContext
+
+  const ofFields = (parentType: GraphQLObjectType, selected: Map<string, ReadonlyArray<FieldNode>>): Project => {
+    const members = Array.from(selected, ([key, nodes], i): Project => {
+      const prefix = `${i === 0 ? "" : ","}"${key}":`
+      const fieldName = nodes[0]!.name.value
+      if (fieldName === "__typename") return () => `${prefix}"${parentType.name}"`
+      const field = parentType.getFields()[fieldName]!
+      const { resolve = defaultFieldResolver } = field
+      const values = getArgumentValues(field, nodes[0]!, variableValues)
+      const info = { schema, parentType, fieldName } as GraphQLResolveInfo
+      const project = ofType(field.type, nodes, info)
+      return (source) => prefix + project(resolve(source, values, contextValue, info))
+    })
+    return (source) => `${members.reduce((json, member) => json + member(source), "{")}}`
+  }
+
+  const ofType = (type: GraphQLOutputType, nodes: ReadonlyArray<FieldNode>, info: GraphQLResolveInfo): Project => {
+    const isRequired = isNonNullType(type)
+    const project = ofPresent(isRequired ? type.ofType : type, nodes, info)
+    return (value) => (value == null ? (isRequired ? unsupported() : "null") : project(value))
+  }
+
+  const ofPresent: typeof ofType = (type, nodes, info) => {
+    if (isLeafType(type)) return (value) => JSON.stringify(type.serialize(value))
+    if (isObjectType(type)) return ofFields(type, collectSubfields(schema, fragments, variableValues, type, nodes))
+    if (!isAbstractType(type)) return unsupported()
+    const byName = new Map<unknown, Project>(
+      schema.getPossibleTypes(type).map((one) => [one.name, ofPresent(one, nodes, info)]),
+    )
+    return (value) => (byName.get(type.resolveType!(value, contextValue, info, type)) ?? unsupported)(value)
+  }
+
+  const root = schema.getSubscriptionType()!
+  const data = ofFields(root, collectFields(schema, fragments, variableValues, root, operation.selectionSet))
+  return (event) => `{"data":${data(event)}}`
+}
