@@ -1,6 +1,7 @@
 // Measures deliveries and /healthz while subscribers read a long feed from "0".
 // node bench/readers/main.ts [--readers 20] [--items 1000000] [--rate 500] [--transport websocket|sse] [--events]
 import { once } from "node:events"
+import { readFileSync } from "node:fs"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { text } from "node:stream/consumers"
@@ -48,6 +49,9 @@ const report = (name: string, samples: ReadonlyArray<number>) => {
   )
 }
 
+/** The CPU time of a process's main thread, in seconds. */
+const cpuOf = (pid: number) => Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8"), 10) / 1e9
+
 Effect.gen(function* () {
   const folder = yield* temporaryFolder
   yield* fillFeed(`${folder}/rows.db`, items)
@@ -80,7 +84,7 @@ Effect.gen(function* () {
       config: { url: `http://127.0.0.1:${(receiver.address() as AddressInfo).port}` },
     },
   })
-  const { url } = yield* startServe({ DATABASE_URL: `sqlite:${folder}/rows.db`, SEEDS_DIR: `${folder}/seeds` })
+  const { url, pid } = yield* startServe({ DATABASE_URL: `sqlite:${folder}/rows.db`, SEEDS_DIR: `${folder}/seeds` })
 
   const logs = Array.from({ length: Math.ceil((rate * BLOCK_MS) / 1000) }, (_, i) => transfer(1, 2, 3, i))
   const mine = Effect.sync(() => {
@@ -93,13 +97,15 @@ Effect.gen(function* () {
     health.push(performance.now() - startedAt)
   })
   const underLoad = Effect.fnUntraced(function* (name: string, work: Effect.Effect<unknown>) {
-    const [startedAt, firstBlock] = [performance.now(), minedAt.length]
+    const [startedAt, firstBlock, cpu] = [performance.now(), minedAt.length, cpuOf(pid)]
     yield* Effect.raceAllFirst([
       work,
       Effect.repeat(mine, Schedule.fixed(BLOCK_MS)),
       Effect.repeat(probe, Schedule.fixed(50)),
     ])
-    yield* Console.log(`${name}: ${((performance.now() - startedAt) / 1000).toFixed(1)} s`)
+    yield* Console.log(
+      `${name}: ${((performance.now() - startedAt) / 1000).toFixed(1)} s, server CPU ${(cpuOf(pid) - cpu).toFixed(1)} s`,
+    )
     yield* waitUntil("all is delivered", () => deliveries.length >= (minedAt.length - firstBlock) * logs.length)
     return [
       yield* report("deliveries, from block to webhook", deliveries.splice(0)),

@@ -63,6 +63,8 @@ export class RateLimited extends Schema.TaggedError<RateLimited>()("RateLimited"
 export class Permanent extends Schema.TaggedError<Permanent>()("Permanent", {
   reason: Schema.String,
   gone: Schema.optionalKey(Schema.Boolean),
+  /** The receiver refused the credentials (HTTP 401, 403). A sink with `file:` secrets then waits for new ones. */
+  unauthorized: Schema.optionalKey(Schema.Boolean),
 }) {
   override get message() {
     return this.reason

@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises"
 import { places, type Session, type Value } from "./session.ts"
 
 export const deliveryStates = ["waiting", "running", "succeeded", "failed", "parked", "cancelled"] as const
@@ -155,6 +156,8 @@ export const countDeliveries = async (
       const [action, state] = pairs[Number(row["place"])]!
       found.push({ action, state, deliveries: Number(row["deliveries"]), oldest: Number(row["created_at"]) })
     }
+    // SQLite responds synchronously, so the counts of many busy actions would add up to one long pause.
+    if (rows.some((row) => Number(row["deliveries"]) >= COUNTED / 10)) await setImmediate()
   }
   return found
 }

@@ -1,6 +1,5 @@
 import { Effect } from "effect"
-import type { DeliveryError } from "../../plugin/error.ts"
-import { Unauthorized } from "../../plugin/secrets-refused.ts"
+import { type DeliveryError, Permanent } from "../../plugin/error.ts"
 import type { Sink } from "../../plugin/sink.ts"
 
 /** How long deliveries wait for a new secret after the receiver has refused the current one. */
@@ -9,7 +8,8 @@ const WAIT_MS = 60_000
 /** Ends the reason of a refusal, followed by a time. Dead letters are found by it, also after a restart. */
 const MARK = "; sent again when the secret changes, which was read at "
 
-export const isUnauthorized = (error: DeliveryError): boolean => "unauthorized" in error
+export const isUnauthorized = (error: DeliveryError): boolean =>
+  error._tag === "Permanent" && error.unauthorized === true
 
 /** How the receiver responds to one version of a sink's `file:` secrets. All networks share it. */
 export class SinkSecret {
@@ -39,7 +39,7 @@ export class SinkSecret {
         Effect.mapBoth(sink.deliver(event, delivery), {
           onSuccess: () => void this.#accepted++,
           onFailure: (error) =>
-            isUnauthorized(error) ? new Unauthorized({ reason: error.reason + this.#mark }) : error,
+            isUnauthorized(error) ? new Permanent({ reason: error.reason + this.#mark, unauthorized: true }) : error,
         }),
     }
   }

@@ -1,6 +1,5 @@
 import type { HttpFailure, HttpResponse } from "../../../core/plugin/egress.ts"
 import { type DeliveryError, Permanent, RateLimited, TooLarge, Transient } from "../../../core/plugin/error.ts"
-import { Unauthorized } from "../../../core/plugin/secrets-refused.ts"
 
 const SECONDS = /^\d{1,15}$/
 const HTTP_DATE = /^[A-Z][a-z]{2,8}, ?\d/
@@ -42,7 +41,7 @@ export const outcomeOf = (
   const wait = retryAfterMs(response.headers["retry-after"], now) ?? waitInBody(text)
   if (status === 429 || (status === 503 && wait !== null)) return new RateLimited({ reason, retryAfterMs: wait })
   if (status >= 500 || TRANSIENT_BELOW_500.has(status)) return new Transient({ reason })
-  if (status === 401 || status === 403) return new Unauthorized({ reason })
+  if (status === 401 || status === 403) return new Permanent({ reason, unauthorized: true })
   if (status === 410) return new Permanent({ reason, gone: true })
   const isTooLong = isDigest && (status === 400 || status === 422) && TOO_LONG.test(text)
   return status === 413 || isTooLong ? new TooLarge({ reason }) : new Permanent({ reason })

@@ -3,7 +3,6 @@ import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, ConfigProvider, Effect, Logger, Redacted, Schema } from "effect"
 import { Permanent, PluginRefused, SinkPlugin } from "../../../../core/index.ts"
-import { Unauthorized } from "../../../../core/plugin/secrets-refused.ts"
 import { Secrets } from "../../../../core/plugin/secrets.ts"
 import { temporaryFolder } from "../../../support/process.ts"
 import { networkNow, type Runtime, startRuntime } from "../../../support/runtime.ts"
@@ -48,7 +47,7 @@ const setUp = Effect.fnUntraced(function* (kind: "file" | "env" = "file") {
         deliver: (event, delivery) => {
           if (key === remote.key) return a.sink.deliver(event, delivery)
           remote.refused.push(key)
-          return new Unauthorized({ reason: "HTTP 401" })
+          return new Permanent({ reason: "HTTP 401", unauthorized: true })
         },
       })),
   })
@@ -192,7 +191,7 @@ describe("a refused secret", () => {
   it.effect("does not delay the sink for each match that the receiver forbids, but does in a later period", () =>
     Effect.gen(function* () {
       const { a, feed, remote, start } = yield* setUp()
-      const forbidden = new Unauthorized({ reason: "HTTP 403" })
+      const forbidden = new Permanent({ reason: "HTTP 403", unauthorized: true })
       remote.rejects.set("+1", forbidden).set("+3", forbidden)
       feed.append([transfer(1)])
       const runtime = yield* start()
