@@ -15,6 +15,7 @@ import { readVariable, type Variable } from "./environment-reader.ts"
 import { parseOrigins } from "./http/origins.ts"
 import { isServiceLink } from "./service-links.ts"
 import { parseTokenSetting } from "./token-file.ts"
+import { LOG_VARIABLES, readLogSettings } from "./logging/settings.ts"
 import { readTracing, type TracingEnvironment } from "./tracing/environment.ts"
 
 /** The server's configuration. */
@@ -71,7 +72,8 @@ const PREFIX = "BLOCKWATCHER_"
 export const readEnvironment = Effect.fnUntraced(function* (defaults: EnvironmentDefaults = serveDefaults) {
   const problems: Array<string> = []
   // The devnet's variables are read elsewhere.
-  const names: Array<string> = [...DEVNET_URLS]
+  const names: Array<string> = [...DEVNET_URLS, ...LOG_VARIABLES]
+  yield* readLogSettings(problems)
 
   const read = <A>(name: string, parse: Variable<A>["parse"], byDefault: A) => {
     names.push(PREFIX + name)
