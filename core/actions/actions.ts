@@ -91,6 +91,7 @@ const make = Effect.fnUntraced(function* ({
           written,
           registry,
           services,
+          generation: storage.generation,
           holder: makeHolder(),
           ...settings,
           metrics: new ActionMetrics(services),

@@ -21,5 +21,8 @@ export const deliveryKey = (store: string, { pk, event, action }: DeliveryName):
 /** The idempotency key of a delivery's call. `place` is the call's index, from 0. */
 export const callKey = (delivery: string, place: number): string => hashed(delivery, place)
 
+/** The key of the record that a delivery was parked after a restore. */
+export const restoredKey = (delivery: string, generation: number): string => hashed(delivery, "restored", generation)
+
 /** Hashes a call's arguments, ignoring the order of keys. */
 export const argumentsHash = (json: unknown): string => hash("sha256", canonicalJson(json) ?? "", "hex")

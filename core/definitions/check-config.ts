@@ -20,11 +20,13 @@ export const checkConfig = Effect.fnUntraced(function* (
   plugin: SourcePlugin | SinkPlugin,
   written: Config,
   stored: unknown,
+  resets: boolean,
 ): Effect.fn.Return<Result.Result<Config, ReadonlyArray<Problem>>, never, Egress | Secrets> {
   const unmasked = unmaskConfig(written, stored, plugin.sensitive)
   const problems: Array<Problem> = Result.isFailure(unmasked) ? [...unmasked.failure] : []
   const config = Result.isSuccess(unmasked) ? unmasked.success : written
   const decode = (input: Config) => decodeConfig<unknown>(plugin.config, input, plugin.sensitive)
+  const unsupported: Array<Problem> = []
   let decoded = decode(config)
   if (Result.isFailure(decoded)) {
     problems.push(...decoded.failure.filter(({ path }) => !problems.some((known) => known.path === path)))
@@ -39,8 +41,12 @@ export const checkConfig = Effect.fnUntraced(function* (
       // An unchanged config passes, because an embedding program saves its sinks again at every start.
       problems.push(...((made.success as Sink).problems ?? []))
     }
+    if (resets && Result.isSuccess(made) && (made.success as Sink).reset === undefined) {
+      unsupported.push({ path: "resets", message: `is true, but "${plugin.name}" has no reset function; remove it` })
+    }
   }
-  return problems.length > 0 ? Result.fail(under("config", problems)) : Result.succeed(config)
+  const all = [...under("config", problems), ...unsupported]
+  return all.length > 0 ? Result.fail(all) : Result.succeed(config)
 })
 
 /** The fields of a config that have no problem. */

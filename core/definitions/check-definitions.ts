@@ -62,6 +62,7 @@ const missingPlugin = (plugins: Plugins["Service"], kind: "source" | "sink", nam
 /** The parts of a definition that concern its plugin, if they could be decoded. */
 interface PluginParts {
   readonly module?: string
+  readonly resets?: boolean
   readonly config?: Readonly<Record<string, unknown>>
 }
 
@@ -69,13 +70,13 @@ interface PluginParts {
 const checkPlugin = Effect.fnUntraced(function* (
   plugins: Plugins["Service"],
   kind: "source" | "sink",
-  { module, config }: PluginParts,
+  { module, config, resets = false }: PluginParts,
   stored: unknown,
 ): Effect.fn.Return<Result.Result<Config, ReadonlyArray<Problem>>, never, Egress | Secrets> {
   if (module === undefined) return Result.succeed({})
   const plugin = kind === "source" ? plugins.source(module) : plugins.sink(module)
   if (plugin === undefined) return Result.fail([missingPlugin(plugins, kind, module)])
-  return config === undefined ? Result.succeed({}) : yield* checkConfig(plugin, config, stored)
+  return config === undefined ? Result.succeed({}) : yield* checkConfig(plugin, config, stored, resets)
 })
 
 const checkNetwork = Effect.fnUntraced(function* ({ catalog, plugins }: CheckContext, input: unknown) {

@@ -1,11 +1,14 @@
 import { Effect, Schema } from "effect"
 import type { SinkDefinition } from "../model/resource.ts"
-import type { SinkEvent } from "../model/sink-event.ts"
+import type { ResetEvent, SinkEvent } from "../model/sink-event.ts"
 import type { DeliveryError } from "../plugin/error.ts"
 import { type Delivery, SinkPlugin } from "../plugin/sink.ts"
 
 /** A sink's delivery policies as input. Omitted fields use their defaults. */
-type Policies = Pick<typeof SinkDefinition.Encoded, "retry" | "throttle" | "aggregate" | "concurrency" | "buffer">
+type Policies = Pick<
+  typeof SinkDefinition.Encoded,
+  "retry" | "throttle" | "aggregate" | "concurrency" | "buffer" | "resets"
+>
 
 /**
  * A sink that is a function of the host program, with the usual delivery policies. It is identified by its id and lives
@@ -14,6 +17,8 @@ type Policies = Pick<typeof SinkDefinition.Encoded, "retry" | "throttle" | "aggr
 export interface HostSink extends Policies {
   readonly id: string
   readonly deliver: (event: SinkEvent, delivery: Delivery) => Effect.Effect<unknown, DeliveryError>
+  /** Gets the reset after a restore, if `resets` is true. */
+  readonly reset?: (event: ResetEvent, delivery: Delivery) => Effect.Effect<unknown, DeliveryError>
   /** The timeout of one call. Default 30,000. */
   readonly timeoutMs?: number
 }
@@ -31,11 +36,14 @@ export const hostPlugin = (sink: HostSink): SinkPlugin =>
     make: () =>
       Effect.succeed({
         deliver: (event, delivery) => Effect.asVoid(sink.deliver(event, delivery)),
+        ...(sink.reset === undefined
+          ? {}
+          : { reset: (event, delivery) => Effect.asVoid(sink.reset!(event, delivery)) }),
         timeoutMs: sink.timeoutMs ?? 30_000,
       }),
   })
 
 export const hostDefinition = (sink: HostSink): unknown => {
-  const { deliver: _, timeoutMs: __, ...definition } = sink
+  const { deliver: _, reset: __, timeoutMs: ___, ...definition } = sink
   return { ...definition, module: moduleOf(sink), config: {} }
 }

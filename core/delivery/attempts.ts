@@ -1,6 +1,6 @@
 import { Cause, Clock, Effect, Exit, Fiber, Option, Random, type Tracer } from "effect"
 import type { Retry } from "../model/policy.ts"
-import type { SinkEvent } from "../model/sink-event.ts"
+import type { ResetEvent, SinkEvent } from "../model/sink-event.ts"
 import { type DeliveryError, Transient } from "../plugin/error.ts"
 import type { Delivery, Sink } from "../plugin/sink.ts"
 import { inSpan } from "../plugin/tracing.ts"
@@ -43,6 +43,11 @@ export const reasonOf = (error: DeliveryError): string => {
 export const retryAfterOf = (error: DeliveryError): number | null =>
   error._tag === "RateLimited" ? error.retryAfterMs : null
 
+/** The function of a sink that takes this kind of event. */
+interface Target<Event> extends Pick<Sink, "timeoutMs"> {
+  readonly deliver: (event: Event, delivery: Delivery) => Effect.Effect<void, DeliveryError>
+}
+
 /** A defect in the plugin counts as a failed attempt. It must never crash the worker. */
 const failureOf = (cause: Cause.Cause<DeliveryError>): DeliveryError => {
   const failure = Cause.findErrorOption(cause)
@@ -56,9 +61,9 @@ const failureOf = (cause: Cause.Cause<DeliveryError>): DeliveryError => {
  * Makes one attempt with a timeout, and returns null on success. The attempt runs in a detached fiber, so that an
  * uninterruptible sink cannot block its worker.
  */
-const attemptOnce = Effect.fnUntraced(function* (
-  sink: Sink,
-  event: SinkEvent,
+const attemptOnce = Effect.fnUntraced(function* <Event>(
+  sink: Target<Event>,
+  event: Event,
   delivery: Delivery,
 ): Effect.fn.Return<DeliveryError | null> {
   const fiber = yield* Effect.forkDetach(
@@ -85,9 +90,9 @@ export interface DeliveryTrace {
 }
 
 /** Makes one attempt, in its own span if tracing is on. */
-export const attemptOnceInSpan = (
-  target: Sink,
-  event: SinkEvent,
+export const attemptOnceInSpan = <Event extends SinkEvent | ResetEvent>(
+  target: Target<Event>,
+  event: Event,
   delivery: Delivery,
   { network, sink, parents }: DeliveryTrace,
 ): Effect.Effect<DeliveryError | null> =>

@@ -6,6 +6,7 @@ import {
   type Match,
   matchBody,
   retractedBody,
+  retractionId,
   type SinkEvent,
 } from "../model/sink-event.ts"
 import type { DeliveryRow, Digest } from "../storage/storage.ts"
@@ -118,7 +119,7 @@ export interface Sent {
   readonly delivery: { readonly id: string; readonly body: string; readonly nonce: null }
 }
 
-export const toSent = ({ items }: Unit): Sent => {
+export const toSent = ({ items }: Unit, generation = 0): Sent => {
   const { row } = items[0]!
   if (items.length > 1) {
     return {
@@ -126,13 +127,13 @@ export const toSent = ({ items }: Unit): Sent => {
       delivery: { id: idOf(items), body: digestBody(items.map((item) => item.row.payload)), nonce: null },
     }
   }
-  const id = deliveryId(row.matchId, row.life, row.kind)
   if (row.kind === "retracted") {
     return {
       event: { type: "retracted", match_id: row.matchId },
-      delivery: { id, body: retractedBody(row.matchId), nonce: null },
+      delivery: { id: retractionId(row.matchId, row.life, generation), body: retractedBody(row.matchId), nonce: null },
     }
   }
+  const id = deliveryId(row.matchId, row.life, "match")
   return { event: { type: "match", ...matchOf(row) }, delivery: { id, body: matchBody(row.payload), nonce: null } }
 }
 

@@ -40,5 +40,7 @@ export const SinkDefinition = Schema.Struct({
   aggregate: Schema.NullOr(Aggregate).pipe(orElse<typeof Aggregate.Encoded | null>(null)),
   concurrency: between(1, MAX_CONCURRENCY).pipe(orElse(1)),
   buffer: Schema.Literals(["MEMORY", "DURABLE"]).pipe(orElse<"MEMORY" | "DURABLE">("MEMORY")),
+  /** Whether it gets a `reset` after a restore. It has no default, which would change the revision of every stored sink. */
+  resets: Schema.optionalKey(Schema.Boolean),
 })
 export type SinkDefinition = typeof SinkDefinition.Type

@@ -1,4 +1,5 @@
 import { hash } from "node:crypto"
+import type { Cursor } from "./cursor.ts"
 import type { JsonObject } from "./fields.ts"
 
 /** A monitor's hit that passed its gate. `id` is the same whenever the same event is matched again. */
@@ -14,6 +15,13 @@ export type SinkEvent =
   | ({ readonly type: "match" } & Match)
   | { readonly type: "retracted"; readonly match_id: string }
   | { readonly type: "digest"; readonly matches: ReadonlyArray<Match> }
+
+/** Sent after a restore to sinks with `resets`: forget the network's matches after the cursor; those that still hold follow. */
+export interface ResetEvent {
+  readonly type: "reset"
+  readonly network: string
+  readonly after: Cursor
+}
 
 /** The stored form of a match: the JSON of `{id, monitor, network, event}`, byte for byte what every attempt sends. */
 export const encodePayload = (match: Match): string =>
@@ -32,6 +40,13 @@ export const digestBody = (payloads: ReadonlyArray<string>): string =>
 /** Identifies a delivery for its receiver: stable over attempts, different for each life of a match. */
 export const deliveryId = (matchId: string, life: number, kind: "match" | "retracted"): string =>
   `${matchId}${life === 1 ? "" : `-${life}`}${kind === "retracted" ? "-r" : ""}`
+
+/** The delivery id of a retraction. A life from before a restore may already have been retracted under its usual id. */
+export const retractionId = (matchId: string, life: number, generation: number): string =>
+  life > generation ? deliveryId(matchId, life, "retracted") : `${deliveryId(matchId, life, "match")}-${generation}-r`
+
+export const resetId = ({ network, after }: ResetEvent, generation: number): string =>
+  hash("sha256", `reset ${network} ${generation} ${after.primary} ${after.secondary}`, "hex")
 
 /** The delivery id of a digest. It depends only on the members and their lives. */
 export const digestId = (members: ReadonlyArray<{ readonly matchId: string; readonly life: number }>): string =>

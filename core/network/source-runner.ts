@@ -16,6 +16,7 @@ import { withinNone } from "../plugin/tracing.ts"
 import { Storage } from "../storage/storage.ts"
 import { ignoredStart, isStartRecord, startChange } from "./changed-start.ts"
 import type { Mailbox } from "./mailbox.ts"
+import { isRestoreRecord, needsReset, sendResets } from "./resets.ts"
 import { rewindCommand } from "./rewind-command.ts"
 import type { RunningSource } from "./running-source.ts"
 import { SourceCache } from "./source-cache.ts"
@@ -98,7 +99,7 @@ export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
     )
 })
 
-/** Reads what the source needs to resume, and separately the record of the start setting. */
+/** Reads what the source needs to resume, and separately what core's own records say. */
 const readResume = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const storage = yield* Storage
   const { network, status } = yield* OwnedNetwork
@@ -108,9 +109,9 @@ const readResume = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const anchors = yield* storage.anchors(network, cursor.primary, limit).pipe(untilStored(status))
   const all = yield* readRecords
   const row = yield* storage.pipeline(network).pipe(untilStored(status))
-  const records = all.filter((record) => !isStartRecord(record))
+  const records = all.filter((record) => !isStartRecord(record) && !isRestoreRecord(record))
   const resume: Resume = { cursor, anchors, depth, records, start: row?.start ?? null }
-  return { resume, startRecord: all.find(isStartRecord) }
+  return { resume, startRecord: all.find(isStartRecord), isResetDue: needsReset(all) }
 })
 
 /** Applies a changed start if nothing was read yet, which ends this run. Otherwise returns why it has no effect, if so. */
@@ -187,10 +188,11 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
     }
     status.source = null
   }
-  const { resume, startRecord } = yield* readResume(pipeline)
+  const { resume, startRecord, isResetDue } = yield* readResume(pipeline)
   const warning = yield* applyStart(source, resume, startRecord)
   if (warning !== null && warning !== condition.warning) yield* Effect.logWarning(warning)
   condition.warning = warning
+  if (isResetDue) yield* sendResets(resume.cursor)
   const running = yield* publish(pipeline, source)
   /** The first head or batch clears the previous run's error. After that, the source reports its own errors. */
   const showsReading = Effect.sync(() => {

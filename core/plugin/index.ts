@@ -79,4 +79,4 @@ export type {
 } from "../model/fields.ts"
 export { FORM } from "../model/fields.ts"
 export { Problem } from "../model/problem.ts"
-export type { Match, SinkEvent } from "../model/sink-event.ts"
+export type { Match, ResetEvent, SinkEvent } from "../model/sink-event.ts"

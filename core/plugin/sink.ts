@@ -1,6 +1,6 @@
 import type { Effect, Schema, Scope } from "effect"
 import type { Problem } from "../model/problem.ts"
-import type { SinkEvent } from "../model/sink-event.ts"
+import type { ResetEvent, SinkEvent } from "../model/sink-event.ts"
 import type { Egress } from "./egress.ts"
 import type { DeliveryError, PluginRefused } from "./error.ts"
 import type { Secrets } from "./secrets.ts"
@@ -20,6 +20,8 @@ export interface Delivery {
 export interface Sink {
   /** Makes one attempt, and classifies a failure by its error type. Core handles retries, dead letters and metrics. */
   readonly deliver: (event: SinkEvent, delivery: Delivery) => Effect.Effect<void, DeliveryError>
+  /** Like `deliver`, for the reset after a restore. Without it, a definition with `resets` is rejected. */
+  readonly reset?: (event: ResetEvent, delivery: Delivery) => Effect.Effect<void, DeliveryError>
   /** The timeout of one attempt. Core then interrupts it and counts it as `Transient`. */
   readonly timeoutMs: number
   /** Set this if digests would not be sent correctly: why, and what to do. Core warns if the sink can get digests. */

@@ -111,6 +111,14 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
     yield* sinks.remove(id)
   })
 
+  /** The checkpoint with its hash, if one is stored, in the form that a source's `start` takes. */
+  const lastCheckpoint = Effect.fnUntraced(function* (network: string) {
+    const cursor = (yield* storage.pipeline(network))?.checkpoint ?? null
+    if (cursor === null) return null
+    const [anchor] = yield* storage.anchors(network, cursor.primary, 1)
+    return JSON.stringify(anchor?.primary === cursor.primary ? { ...cursor, hash: anchor.hash } : cursor)
+  })
+
   const deleteNetwork = (id: string, { exists, unused }: NetworkCheck, discard: boolean) => {
     const noBacklog = requireNoBacklog(`network "${id}"`, { network: id }, discard)
     const begin = exclusively(
@@ -123,6 +131,7 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
       // A network that was starting may have found another owner meanwhile.
       if (heldBy !== null) return yield* new NotOwner({ network: id, holder: heldBy })
       if (!finished) return yield* unfinished(id)
+      const checkpoint = yield* lastCheckpoint(id)
       yield* exclusively(
         // Another process may have added a monitor meanwhile.
         Effect.all([unused, noBacklog, requireNoRetractions(id)], { discard: true }).pipe(
@@ -130,6 +139,7 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
           Effect.andThen(Effect.sync(() => catalog.networks.delete(id))),
         ),
       )
+      if (checkpoint !== null) yield* Effect.logInfo(`network ${id} is deleted; its last checkpoint was ${checkpoint}`)
     })
     const end = Effect.suspend(() => {
       catalog.deleting.delete(id)

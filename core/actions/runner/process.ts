@@ -10,6 +10,7 @@ import { commitRun, release, settleDelivery } from "./commit.ts"
 import { type Environment, execute } from "./execute.ts"
 import { type Job, shownId } from "./job.ts"
 import type { ActionMetrics, RunOutcome } from "./metrics.ts"
+import { mayRepeatCalls, parkAsRestored } from "./restored.ts"
 
 /** An event this deep in a chain of events is not run. */
 const CHAIN_LIMIT = 16
@@ -24,6 +25,7 @@ const REASON = 1_000
 /** The dependencies for processing a delivery. */
 export interface Running extends Environment {
   readonly registry: Registry
+  readonly generation: number
   readonly metrics: ActionMetrics
   /** Called when a delivery's state changes. */
   readonly changed: (job: Job, state: string, code: Code | null) => Effect.Effect<void>
@@ -86,6 +88,10 @@ const decide = Effect.fnUntraced(function* (
   const payload = subscribed.read({ version, encoding, text })
   if (Result.isFailure(payload)) {
     return yield* endParked(job, running, { code: "payload_unreadable", ...payload.failure })
+  }
+  if (mayRepeatCalls(job, running.registry, running.generation) && (yield* parkAsRestored(job, running.generation))) {
+    yield* running.changed(job, "parked", "restored")
+    return "parked"
   }
   return yield* runUntilOver(job, action, subscribed, payload.success, running, restore)
 })

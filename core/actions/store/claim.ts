@@ -29,6 +29,8 @@ export interface Claimed {
   readonly tenant: string | null
   readonly traceparent: string | null
   readonly depth: number
+  /** The time of its match, or else when it was emitted, in ms. */
+  readonly occurredAt: number
   readonly matchId: string | null
   readonly life: number | null
   readonly kind: "match" | "retracted" | null
@@ -60,7 +62,8 @@ const claimSql = (actions: number): string => `
 
 const eventSql = (count: number, withMatches: boolean): string => `
   select e.seq, e.id, e.type, e.version, e.encoding, e.tenant, e.traceparent, e.depth, e.match_id, e.life, e.kind, e.network,
-    e.emission, ${withMatches ? "coalesce(e.payload, m.payload)" : "e.payload"} as payload
+    e.emission, ${withMatches ? "coalesce(e.payload, m.payload)" : "e.payload"} as payload,
+    ${withMatches ? "coalesce(m.event_time, e.created_at)" : "e.created_at"} as occurred_at
   from blockwatcher_events e${withMatches ? " left join matches m on m.pk = e.match_pk" : ""}
   where e.seq in (${Array.from({ length: count }, () => "?").join(", ")})`
 
@@ -108,6 +111,7 @@ export const claim = async (
         tenant: event["tenant"] as string | null,
         traceparent: event["traceparent"] as string | null,
         depth: Number(event["depth"]),
+        occurredAt: Number(event["occurred_at"]),
         matchId: event["match_id"] as string | null,
         life: numberOf(event["life"]),
         kind: event["kind"] as Claimed["kind"],

@@ -1,5 +1,5 @@
 import { Clock, Context, Effect, Latch, Random, Semaphore, Stream } from "effect"
-import { deliveryId, retractedBody } from "../../model/sink-event.ts"
+import { retractedBody, retractionId } from "../../model/sink-event.ts"
 import { type DeliveryError, RateLimited, Transient } from "../../plugin/error.ts"
 import type { DeadRetraction } from "../../storage/dead-retraction.ts"
 import { type DeliveryRow, Storage } from "../../storage/storage.ts"
@@ -99,7 +99,12 @@ export const makeResender = (sink: string, context: Context.Context<Storage | Ow
     const error = yield* attemptOnceInSpan(
       runtime.sink,
       { type: "retracted", match_id: matchId },
-      { id: deliveryId(matchId, life, "retracted"), body: retractedBody(matchId), nonce: null, attempt: attempts },
+      {
+        id: retractionId(matchId, life, storage.generation),
+        body: retractedBody(matchId),
+        nonce: null,
+        attempt: attempts,
+      },
       { network, sink },
     )
     const state = error === null ? "delivered" : "dead"

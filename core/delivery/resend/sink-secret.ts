@@ -31,9 +31,11 @@ export class SinkSecret {
 
   /** Wraps a sink to count its successes and mark its refusals. */
   observe(sink: Sink): Sink {
-    const { timeoutMs, noDigests } = sink
+    const { timeoutMs, noDigests, reset } = sink
     return {
+      ...sink,
       timeoutMs,
+      ...(reset === undefined ? {} : { reset: reset.bind(sink) }),
       ...(noDigests === undefined ? {} : { noDigests }),
       deliver: (event, delivery) =>
         Effect.mapBoth(sink.deliver(event, delivery), {

@@ -1,5 +1,5 @@
 import { Effect, Schema } from "effect"
-import { SinkPlugin } from "../../../core/plugin/sink.ts"
+import { type Delivery, SinkPlugin } from "../../../core/plugin/sink.ts"
 import { LogSinkWriter } from "./writer.ts"
 
 const severities = { debug: "Debug", info: "Info", warn: "Warn", error: "Error" } as const
@@ -16,10 +16,8 @@ export default SinkPlugin.make({
   config: LogConfig,
   make: ({ level }) => {
     const log = (body: string) => LogSinkWriter.use((write) => write(severities[level], body))
-    return Effect.succeed({
-      timeoutMs: 5_000,
-      deliver: (_event, { id, body, nonce }) =>
-        log(body).pipe(Effect.annotateLogs(nonce === null ? { delivery: id } : { delivery: id, attempt: nonce })),
-    })
+    const deliver = (_event: unknown, { id, body, nonce }: Delivery) =>
+      log(body).pipe(Effect.annotateLogs(nonce === null ? { delivery: id } : { delivery: id, attempt: nonce }))
+    return Effect.succeed({ timeoutMs: 5_000, deliver, reset: deliver })
   },
 })

@@ -2,7 +2,7 @@ import { Config, Effect } from "effect"
 import { type DeliveryError, Permanent, PluginRefused, Transient } from "../../../core/plugin/error.ts"
 import { excerpt } from "../../../core/plugin/secrets-excerpt.ts"
 import { fieldProblems, resolveField } from "../../../core/plugin/secrets-field.ts"
-import { SinkPlugin } from "../../../core/plugin/sink.ts"
+import { type Delivery, SinkPlugin } from "../../../core/plugin/sink.ts"
 import { ScriptConfig } from "./config.ts"
 import { ScriptsDirectory } from "./directory.ts"
 import { locate } from "./locate.ts"
@@ -91,31 +91,30 @@ export default SinkPlugin.make({
       Effect.mapError((error) => new PluginRefused({ reason: `PATH cannot be read: ${error.message}` })),
     )
 
-    return {
-      timeoutMs: config.timeout_ms + MARGIN_MS,
-      deliver: Effect.fnUntraced(function* (_event, delivery) {
-        // A symbolic link may have changed since the sink was built.
-        const { file, directory } = yield* locate(scripts, config.path).pipe(
-          Effect.mapError((problem) => new Transient({ reason: `script: ${problem}` })),
-        )
-        const end = yield* run({
-          file,
-          args: config.args,
-          directory,
-          env: {
-            PATH,
-            ...env,
-            BLOCKWATCHER_DELIVERY_ID: delivery.id,
-            ...(delivery.nonce === null ? {} : { BLOCKWATCHER_ATTEMPT: delivery.nonce }),
-          },
-          input: `${delivery.body}\n`,
-          timeoutMs: config.timeout_ms,
-        })
-        const output =
-          end.kind === "not-started" ? "" : excerpt(end.stderr, { secrets: hidden, limit: EXCERPT_LENGTH, keep: "end" })
-        const failure = outcomeOf(config.path, config.timeout_ms, end, output)
-        if (failure !== null) return yield* failure
-      }),
-    }
+    const deliver = Effect.fnUntraced(function* (_event: unknown, delivery: Delivery) {
+      // A symbolic link may have changed since the sink was built.
+      const { file, directory } = yield* locate(scripts, config.path).pipe(
+        Effect.mapError((problem) => new Transient({ reason: `script: ${problem}` })),
+      )
+      const end = yield* run({
+        file,
+        args: config.args,
+        directory,
+        env: {
+          PATH,
+          ...env,
+          BLOCKWATCHER_DELIVERY_ID: delivery.id,
+          ...(delivery.nonce === null ? {} : { BLOCKWATCHER_ATTEMPT: delivery.nonce }),
+        },
+        input: `${delivery.body}\n`,
+        timeoutMs: config.timeout_ms,
+      })
+      const output =
+        end.kind === "not-started" ? "" : excerpt(end.stderr, { secrets: hidden, limit: EXCERPT_LENGTH, keep: "end" })
+      const failure = outcomeOf(config.path, config.timeout_ms, end, output)
+      if (failure !== null) return yield* failure
+    })
+
+    return { timeoutMs: config.timeout_ms + MARGIN_MS, deliver, reset: deliver }
   }),
 })

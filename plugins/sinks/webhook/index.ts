@@ -1,5 +1,6 @@
 import { Clock, Effect, Result } from "effect"
 import type { Problem } from "../../../core/model/problem.ts"
+import type { ResetEvent, SinkEvent } from "../../../core/model/sink-event.ts"
 import { Egress } from "../../../core/plugin/egress.ts"
 import { PluginRefused } from "../../../core/plugin/error.ts"
 import { excerpt } from "../../../core/plugin/secrets-excerpt.ts"
@@ -72,34 +73,32 @@ export default SinkPlugin.make({
       }
     }
 
-    return {
-      timeoutMs: config.timeout_ms + MARGIN_MS,
-      ...template?.findings,
-      deliver: Effect.fnUntraced(function* (event, delivery) {
-        const text = template === null ? delivery.body : yield* template.render(delivery.body, resolved.success)
-        const body = Buffer.from(text)
-        yield* Effect.annotateCurrentSpan({ "http.request.method": "POST", "server.address": url.hostname })
-        const response = yield* egress
-          .request({
-            method: "POST",
-            url,
-            headers: requestHeaders(delivery, body, yield* Clock.currentTimeMillis, yield* presentTraceparent),
-            body,
-            timeoutMs: config.timeout_ms,
-            maxBytes: MAX_RESPONSE_BYTES,
-            overflow: "truncate",
-          })
-          .pipe(Effect.mapError(outcomeOfFailure))
-        yield* Effect.annotateCurrentSpan("http.response.status_code", response.status)
-        const output = excerpt(Buffer.from(response.body).toString(), {
-          secrets: hidden,
-          limit: EXCERPT_LENGTH,
-          keep: "start",
+    const deliver = Effect.fnUntraced(function* (event: SinkEvent | ResetEvent, delivery: Delivery) {
+      const text = template === null ? delivery.body : yield* template.render(delivery.body, resolved.success)
+      const body = Buffer.from(text)
+      yield* Effect.annotateCurrentSpan({ "http.request.method": "POST", "server.address": url.hostname })
+      const response = yield* egress
+        .request({
+          method: "POST",
+          url,
+          headers: requestHeaders(delivery, body, yield* Clock.currentTimeMillis, yield* presentTraceparent),
+          body,
+          timeoutMs: config.timeout_ms,
+          maxBytes: MAX_RESPONSE_BYTES,
+          overflow: "truncate",
         })
-        const reason = `HTTP ${response.status} from ${url.origin}${output === "" ? "" : `: ${output}`}`
-        const failure = outcomeOf(response, reason, yield* Clock.currentTimeMillis, event.type === "digest")
-        if (failure !== null) return yield* failure
-      }),
-    }
+        .pipe(Effect.mapError(outcomeOfFailure))
+      yield* Effect.annotateCurrentSpan("http.response.status_code", response.status)
+      const output = excerpt(Buffer.from(response.body).toString(), {
+        secrets: hidden,
+        limit: EXCERPT_LENGTH,
+        keep: "start",
+      })
+      const reason = `HTTP ${response.status} from ${url.origin}${output === "" ? "" : `: ${output}`}`
+      const failure = outcomeOf(response, reason, yield* Clock.currentTimeMillis, event.type === "digest")
+      if (failure !== null) return yield* failure
+    })
+
+    return { timeoutMs: config.timeout_ms + MARGIN_MS, ...template?.findings, deliver, reset: deliver }
   }),
 })

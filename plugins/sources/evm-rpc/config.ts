@@ -1,4 +1,5 @@
 import { Effect, Redacted, Schema } from "effect"
+import { Cursor, nextOf } from "../../../core/model/cursor.ts"
 import type { Problem } from "../../../core/model/problem.ts"
 import { PluginRefused } from "../../../core/plugin/error.ts"
 import { SecretReference, Secrets } from "../../../core/plugin/secrets.ts"
@@ -40,9 +41,18 @@ export const hasNodeUrl = Schema.makeFilter((config: { readonly url?: unknown; r
 
 const expectedStart = { message: 'expected "latest", "latest-N", "earliest" or a block number' }
 
+/** The last checkpoint of a deleted network, as it was logged. */
+const Checkpoint = Schema.Struct({
+  primary: between(-1, Number.MAX_SAFE_INTEGER),
+  secondary: Cursor.fields.secondary,
+  hash: Schema.optionalKey(Schema.String.check(Schema.isPattern(/^0x[0-9a-fA-F]{64}$/, { expected: "a block hash" }))),
+})
+export type Checkpoint = typeof Checkpoint.Type
+
 const Start = Schema.Union([
   Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER }, expectedStart)),
   Schema.String.check(Schema.isPattern(/^(latest|earliest|latest-\d{1,15})$/, expectedStart)),
+  Checkpoint,
 ])
 
 const expectedConfirmations = { message: 'expected a number of blocks up to 100000, "safe" or "finalized"' }
@@ -62,7 +72,7 @@ export const Config = Schema.Struct({
   urls: Schema.optionalKey(Schema.NonEmptyArray(urlOrReference(HTTP))),
   ws_url: Schema.optionalKey(urlOrReference(WEB_SOCKET)),
   confirmations: Confirmations.pipe(orElse<number | "safe" | "finalized">(12)),
-  start: Start.pipe(orElse<number | string>("latest")),
+  start: Start.pipe(orElse<typeof Start.Encoded>("latest")),
   poll_interval_ms: between(10, 3_600_000).pipe(orElse(1000)),
   max_block_range: between(1, 1_000_000).pipe(orElse(1000)),
   requests_per_second: Schema.optionalKey(
@@ -141,6 +151,7 @@ export type StartAt =
 
 export const readStart = (start: Config["start"]): StartAt => {
   if (typeof start === "number") return { _tag: "Block", number: start }
+  if (typeof start === "object") return { _tag: "Block", number: nextOf(start) }
   if (start === "earliest") return { _tag: "Block", number: 0 }
   return { _tag: "BeforeHead", blocks: start === "latest" ? 0 : Number(start.slice("latest-".length)) }
 }

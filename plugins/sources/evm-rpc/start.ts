@@ -1,8 +1,8 @@
 import { Effect } from "effect"
-import { type Cursor, startOf } from "../../../core/model/cursor.ts"
-import type { SourceError, SourceRefused } from "../../../core/plugin/error.ts"
+import { type Cursor, formatCursor, startOf } from "../../../core/model/cursor.ts"
+import { type SourceError, SourceRefused } from "../../../core/plugin/error.ts"
 import type { ConfiguredStart } from "../../../core/plugin/source.ts"
-import { type Config, readStart } from "./config.ts"
+import { type Checkpoint, type Config, readStart } from "./config.ts"
 import { proveHead } from "./head/proven-head.ts"
 import type { Chain } from "./reading/chain.ts"
 import { findFirstBlock } from "./reading/first-block.ts"
@@ -12,8 +12,25 @@ import type { Nodes } from "./rpc/nodes.ts"
 const isMissing = (error: RpcFailure | SourceRefused): boolean =>
   error._tag === "RpcFailure" && error.kind === "missing"
 
+const cursorOf = ({ primary, secondary }: Checkpoint): Cursor => ({ primary, secondary })
+
+/** Refuses a checkpoint on an orphaned fork: the new network could not retract what the deleted one delivered. */
+const verifyCheckpoint = Effect.fnUntraced(function* (chain: Chain, { primary, hash }: Checkpoint) {
+  if (hash === undefined) return
+  const [header] = yield* chain.headers(primary, primary).pipe(Effect.catchTag("RpcFailure", unavailable))
+  if (header!.hash === hash.toLowerCase()) return
+  return yield* new SourceRefused({
+    reason:
+      `start names block ${primary} with hash ${hash}, but the node has ${header!.hash} there. If the chain was ` +
+      "reorganised, set start to a block before the fork, and have receivers check their matches from that block on",
+  })
+})
+
 /** Normalises `start`, so that replacing "earliest" with 0 does not count as a change. */
 export const configuredStart = (config: Config): ConfiguredStart => {
+  if (typeof config.start === "object") {
+    return { setting: `after ${formatCursor(config.start)}`, cursor: cursorOf(config.start) }
+  }
   const start = readStart(config.start)
   return start._tag === "Block"
     ? { setting: start.number === 0 ? "earliest" : `${start.number}`, cursor: startOf(start.number) }
@@ -27,6 +44,8 @@ export const resolveStart = Effect.fnUntraced(function* (
   config: Config,
 ): Effect.fn.Return<Cursor, SourceError> {
   yield* nodes.verify
+  if (typeof config.start === "object")
+    return yield* Effect.as(verifyCheckpoint(chain, config.start), cursorOf(config.start))
   const start = readStart(config.start)
   const earliest = findFirstBlock(nodes).pipe(Effect.map(startOf), Effect.catchTag("RpcFailure", unavailable))
   if (start._tag === "Block") return start.number === 0 ? yield* earliest : startOf(start.number)

@@ -127,7 +127,8 @@ export const ActionDeliveryType = builder.objectRef<ShownDelivery>("ActionDelive
         "such action, or no longer subscribes it), `event_chain_limit` (a chain of 16 events, each caused by the " +
         "previous one). PARKED: `outcome_unknown` (resolve it), `payload_unreadable` (the program's event type " +
         "cannot decode it; a program with a higher version of the type retries it), `call_diverged` (the run did " +
-        "not repeat the recorded calls; fix the action, then retry it).",
+        "not repeat the recorded calls; fix the action, then retry it), `restored` (it may have run after the backup " +
+        "that was restored; check with the providers, then retry or cancel it).",
     }),
     reason: t.exposeString("reason", {
       nullable: true,

@@ -129,6 +129,10 @@ export const SinkType = builder.objectRef<SinkView>("Sink").implement({
       description: "Concurrent deliveries per network. Above 1, matches may arrive out of order.",
     }),
     buffer: t.expose("buffer", { type: BufferTypeType, description: "Where deliveries wait." }),
+    resets: t.boolean({
+      description: "Whether it gets a `reset` after a restore.",
+      resolve: (sink) => sink.resets === true,
+    }),
     state: t.expose("state", { type: SinkStateType, description: "The current state." }),
     error: t.exposeString("error", {
       nullable: true,
@@ -179,6 +183,10 @@ const SinkInput = builder.inputType("SinkInput", {
       required: false,
       defaultValue: "MEMORY",
       description: "Where deliveries wait.",
+    }),
+    resets: t.boolean({
+      required: false,
+      description: "Sends a `reset` after a restore. The receiver must understand it.",
     }),
     ifRevision: t.string({ required: false, description: "CONFLICT unless the stored sink has this revision." }),
     validateOnly: t.boolean({

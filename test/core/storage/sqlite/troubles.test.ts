@@ -1,6 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Scope } from "effect"
-import { execFileSync } from "node:child_process"
 import { appendFileSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -9,6 +8,7 @@ import { isAfter } from "../../../../core/model/cursor.ts"
 import { open } from "../../../../core/storage/sqlite/open.ts"
 import { startRuntime, type Runtime } from "../../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { canMount, smallDisk } from "../../../support/small-disk.ts"
 import { definitions, transfer, waitForNetwork } from "../../engine/faults/support.ts"
 import { lettersOf, listener, waitForEnd, waitForWords } from "../../engine/rollback/support.ts"
 
@@ -37,29 +37,9 @@ const locked = Effect.gen(function* () {
   }
 })
 
-const mount = (at: string) => execFileSync("mount", ["-t", "tmpfs", "-o", "size=16m", "none", at], { stdio: "ignore" })
-const unmount = (at: string) => execFileSync("umount", ["-l", at], { stdio: "ignore" })
-
-const canMount = ((): boolean => {
-  const at = mkdtempSync(join(tmpdir(), "blockwatcher-mount-"))
-  try {
-    mount(at)
-    unmount(at)
-    return true
-  } catch {
-    return false
-  } finally {
-    rmSync(at, { recursive: true })
-  }
-})()
-
 /** A disk of its own, filled by another file. */
 const full = Effect.gen(function* () {
-  const disk = yield* folder
-  yield* Effect.acquireRelease(
-    Effect.sync(() => mount(disk)),
-    () => Effect.sync(() => unmount(disk)),
-  )
+  const disk = yield* smallDisk(16)
   const filler = join(disk, "filler")
   return {
     path: join(disk, "test.db"),

@@ -1,0 +1,68 @@
+import { Effect, Random } from "effect"
+import { attemptOnceInSpan, reasonOf, retryAfterOf } from "../delivery/attempts.ts"
+import { backoffMs } from "../delivery/backoff.ts"
+import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { untilStored } from "../delivery/until-stored.ts"
+import { type Cursor, formatCursor } from "../model/cursor.ts"
+import { defaultRetry } from "../model/policy.ts"
+import { type ResetEvent, resetId } from "../model/sink-event.ts"
+import { Transient } from "../plugin/error.ts"
+import type { SourceRecord } from "../plugin/source.ts"
+import { RESET_RECORD, RESTORED_RECORD } from "../storage/generation.ts"
+import { Storage } from "../storage/storage.ts"
+import { SupervisedNetwork } from "./supervised-network.ts"
+
+/** These records are hidden from the source. */
+export const isRestoreRecord = ({ key }: SourceRecord): boolean => key === RESTORED_RECORD || key === RESET_RECORD
+
+export const needsReset = (records: ReadonlyArray<SourceRecord>): boolean =>
+  records.some(({ key }) => key === RESTORED_RECORD) && !records.some(({ key }) => key === RESET_RECORD)
+
+/** Returns null on success. */
+const attemptReset = Effect.fnUntraced(function* (sink: string, event: ResetEvent, attempt: number) {
+  const { generation } = yield* Storage
+  const { network, lease, sinkHandle } = yield* OwnedNetwork
+  const { runtime, paused, error } = sinkHandle(sink)
+  if (paused !== null) return new Transient({ reason: "the sink is paused" })
+  if (runtime?.sink.reset === undefined) return new Transient({ reason: error ?? "its plugin cannot send resets" })
+  const { reset, timeoutMs } = runtime.sink
+  yield* lease.untilCovers(timeoutMs)
+  const delivery = { id: resetId(event, generation), body: JSON.stringify(event), nonce: null, attempt }
+  return yield* attemptOnceInSpan({ deliver: reset.bind(runtime.sink), timeoutMs }, event, delivery, { network, sink })
+})
+
+/** A reset never becomes a dead letter: replayed later, it would make the receiver forget canonical matches. */
+const resetSink = Effect.fnUntraced(function* (sink: string, event: ResetEvent) {
+  const { sinks } = yield* SupervisedNetwork
+  const { status, sinkHandle } = yield* OwnedNetwork
+  for (let attempt = 1; sinks.get(sink)?.definition.resets === true; attempt++) {
+    const { changed, runtime } = sinkHandle(sink)
+    const failure = yield* attemptReset(sink, event, attempt)
+    if (failure === null)
+      return yield* Effect.logInfo(`sink ${sink} accepted the reset after ${formatCursor(event.after)}`)
+    status.source = `waits until sink ${sink} accepts a reset, or "resets" is turned off: ${reasonOf(failure)}`
+    if (attempt === 1) yield* Effect.logWarning(`the network ${status.source}`)
+    const delayMs = backoffMs(runtime?.retry ?? defaultRetry, attempt, yield* Random.next, retryAfterOf(failure))
+    yield* Effect.timeoutOption(changed, delayMs)
+  }
+})
+
+/**
+ * Tells the sinks of a restored network to forget the matches after the cursor at which its source is about to resume.
+ * The source must wait for this, so that no later match can arrive first.
+ */
+export const sendResets = Effect.fnUntraced(function* (after: Cursor) {
+  const storage = yield* Storage
+  const { catalog } = yield* SupervisedNetwork
+  const { network, owner, status } = yield* OwnedNetwork
+  const monitors = [...catalog.monitors.values()].map(({ stored }) => stored.definition)
+  const sinks = new Set(monitors.flatMap((monitor) => (monitor.network === network ? monitor.sinks : [])))
+  yield* Effect.forEach(sinks, (sink) => resetSink(sink, { type: "reset", network, after }), {
+    concurrency: "unbounded",
+  })
+  status.source = null
+  // A rollback to before this cursor removes the record, and so causes another reset. That is needed, because the lost
+  // database may have delivered matches of other forks there too.
+  const records = [{ key: RESET_RECORD, value: "", cursor: after }]
+  yield* storage.changeStart(owner, { moveTo: null, records, forget: [] }).pipe(untilStored(status))
+})
