@@ -7,7 +7,7 @@ import type { Opened } from "../sqlite/connect.ts"
 import { isLock } from "../sqlite/error.ts"
 import type { Native } from "../sqlite/native.ts"
 import type { Database, Target } from "./database.ts"
-import { attempt, inUse, isDamage, type MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
+import { attempt, inUse, isDamage, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
 import { publish, writeBackup } from "./file.ts"
 import {
   beforeUpgradeFile,
@@ -38,6 +38,10 @@ const backUp = Effect.fnUntraced(function* (path: string, file: string) {
       const { native } = yield* useFile(path)
       if ((yield* attempt(`read ${path}`, () => migrationsOf(native))).length === 0) return yield* missing(path)
       yield* snapshot(native, path, work)
+      // A copy that no restore would accept must not replace a good backup.
+      const copy = yield* useFile(work)
+      if (yield* attempt(`check the copy of ${path}`, () => isIntact(copy.native))) return
+      return yield* new MaintenanceFailed({ reason: `database ${path} is damaged. Restore an earlier backup` })
     }, Effect.scoped),
   )
   return []

@@ -34,11 +34,12 @@ const DELETED = `SELECT id FROM main.networks WHERE id NOT IN (SELECT id FROM re
 /** The program's own events have no network. */
 const TAKEN = "(network IS NULL OR network NOT IN temp.deleted)"
 
+const takenActionDeliveries = (schema: string) =>
+  `${schema}.blockwatcher_action_deliveries WHERE event_seq IN (SELECT seq FROM ${schema}.blockwatcher_events WHERE ${TAKEN})`
+
 const takeProgress = (native: Native): void => {
-  const ofEvents = (schema: string) =>
-    `${schema}.blockwatcher_action_deliveries WHERE event_seq IN (SELECT seq FROM ${schema}.blockwatcher_events WHERE ${TAKEN})`
-  native.exec(`DELETE FROM ${ofEvents("main")};
-    INSERT INTO main.blockwatcher_action_deliveries SELECT * FROM ${ofEvents("replaced")}`)
+  native.exec(`DELETE FROM ${takenActionDeliveries("main")};
+    INSERT INTO main.blockwatcher_action_deliveries SELECT * FROM ${takenActionDeliveries("replaced")}`)
   for (const table of NETWORK_TABLES) {
     native.exec(`DELETE FROM main.${table} WHERE ${TAKEN};
       INSERT INTO main.${table} SELECT * FROM replaced.${table} WHERE ${TAKEN}`)

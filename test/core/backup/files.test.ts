@@ -80,6 +80,17 @@ describe("a backup", () => {
     }),
   )
 
+  it.live("of a database with a damaged index fails", () =>
+    Effect.gen(function* () {
+      const path = yield* released
+      sql(path, "INSERT INTO anchors VALUES ('indexed-name', 1, '')")
+      const bytes = readFileSync(path)
+      bytes.write("j", bytes.indexOf("indexed-name"))
+      writeFileSync(path, bytes)
+      assert.include(yield* failure(backUp(onSqlite(path))), "is damaged")
+    }),
+  )
+
   it.live("that is damaged or too new is refused before anything changes", () =>
     Effect.gen(function* () {
       const [path, newer] = [yield* released, yield* released]
