@@ -9,6 +9,7 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
   DUPLICATE_KEY: "this key is repeated; remove one, or separate resources with a line of ---",
   NON_STRING_KEY: 'text that starts with "{" or "[" needs quotes',
   BLOCK_AS_IMPLICIT_KEY: 'check the indentation; text that contains ": " needs quotes',
+  MULTILINE_IMPLICIT_KEY: 'expected "key: value", with an ordinary space after the colon',
   UNEXPECTED_TOKEN: "unexpected text; check the quotes and the indentation",
 }
 
