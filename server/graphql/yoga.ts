@@ -1,4 +1,4 @@
-import { Cause, type Context, Effect, Predicate, Struct } from "effect"
+import { Cause, type Context, Effect, Struct } from "effect"
 import { createYoga, type Plugin, type YogaServerInstance } from "graphql-yoga"
 import { catchUpOverSse } from "./catch-up.ts"
 import type { GraphqlContext } from "./context.ts"
@@ -17,7 +17,7 @@ export type Yoga = YogaServerInstance<object, GraphqlContext>
 /** The GraphQL over HTTP specification requires this. Yoga would refuse the request. */
 const ignoreUnknownProperties: Plugin = {
   onParams: ({ params, setParams }) => {
-    if (Predicate.isObject(params))
+    if (typeof params === "object" && params !== null)
       setParams(Struct.pick(params, ["query", "operationName", "variables", "extensions"]))
   },
 }

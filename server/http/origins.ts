@@ -3,7 +3,7 @@ import { Result } from "effect"
 import type { Parsed } from "../environment-reader.ts"
 
 /** How long a browser may cache a preflight, in seconds. */
-const MAX_AGE = 600
+const MAX_AGE = "600"
 
 /** The origin as browsers send it, or null if the text is more than a scheme, a host and a port. */
 const normalised = (text: string): string | null => {
