@@ -5,6 +5,7 @@ import { formatUnits } from "viem"
 import { parse } from "yaml"
 import type { Match } from "../../../../core/model/sink-event.ts"
 import webhook from "../../../../plugins/sinks/webhook/index.ts"
+import { compileTemplate } from "../../../../plugins/sinks/webhook/template/index.ts"
 import { respond, startReceiver } from "../../../support/receiver.ts"
 import { aMatch, digestDelivery, makeSink, matchDelivery, pluginServices, retractedDelivery } from "../sink.ts"
 import { ROUTING_KEY, SERVICES } from "./services.ts"
@@ -79,6 +80,17 @@ describe.each(["Slack", "Discord", "Telegram", "Teams", "PagerDuty"] as const)("
       }
       assert.notInclude(seen.active, "EVIL")
     }).pipe(services),
+  )
+
+  it.effect("renders a reset in the shape that the service accepts", () =>
+    Effect.gen(function* () {
+      const bodySecrets = { chat_id: "-100123", routing_key: ROUTING_KEY }
+      const { render } = yield* compileTemplate(recipeOf(name).config.body_template, Object.keys(bodySecrets))
+      const reset = { type: "reset", network: "devnet", after: { primary: 1, secondary: 0 } }
+      const body = yield* render(JSON.stringify(reset), { bodySecrets, hidden: [] })
+      assert.isTrue(Option.isSome(SERVICES[name].read(body)), body)
+      assert.include(body, "The database was restored")
+    }),
   )
 
   it.live("stays within the rate limit, and keeps a delivery that exceeds it", () =>

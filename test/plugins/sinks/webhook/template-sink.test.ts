@@ -144,7 +144,7 @@ describe("a chat service's answer", () => {
       const receiver = yield* startReceiver()
       receiver.always(respond(status, { body }))
       const sink = yield* makeSink(webhook, { url: receiver.origin })
-      assert.include(yield* Effect.flip(sink.deliver(...digestDelivery([aMatch("1"), aMatch("2")]))), expected)
+      assert.include<object>(yield* Effect.flip(sink.deliver(...digestDelivery([aMatch("1"), aMatch("2")]))), expected)
     }).pipe(Effect.provide(pluginServices())),
   )
 })
