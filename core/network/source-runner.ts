@@ -87,7 +87,7 @@ export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const cache = yield* SourceCache
   const { definition, revision } = catalog.networks.get(network)!
   // A pause and a resume rebuild the source, and so reload its secrets, even if both happen during one rollback.
-  const key = `${revision} ${condition.pauseChanges} ${condition.secretChanges}`
+  const key = `${revision} ${condition.pauseChanges} ${(yield* Plugins).version} ${condition.secretChanges}`
   condition.status.reading = false
   return yield* cache
     .run(key, buildTrackedSource(definition), (source) => Effect.scoped(runOnce(pipeline, source)))

@@ -1,6 +1,7 @@
 import type { Effect, Schema, Scope } from "effect"
 import type { Problem } from "../model/problem.ts"
 import type { ResetEvent, SinkEvent } from "../model/sink-event.ts"
+import { type Builder, makeOf } from "./builder.ts"
 import type { Egress } from "./egress.ts"
 import type { DeliveryError, PluginRefused } from "./error.ts"
 import type { Secrets } from "./secrets.ts"
@@ -45,8 +46,10 @@ export interface SinkPlugin<Config = any> {
 /** Defines a sink plugin. Make the result the file's default export. */
 export const SinkPlugin = {
   make: <Config>(
-    definition: Pick<SinkPlugin<Config>, "name" | "config" | "make"> & Partial<Pick<SinkPlugin<Config>, "sensitive">>,
-  ): SinkPlugin<Config> => ({ kind: "sink", sensitive: [], ...definition }),
+    definition: Pick<SinkPlugin<Config>, "name" | "config"> &
+      Builder<Config, Sink> &
+      Partial<Pick<SinkPlugin<Config>, "sensitive">>,
+  ): SinkPlugin<Config> => ({ kind: "sink", sensitive: [], ...definition, make: makeOf(definition, (sink) => sink) }),
 }
 
 export type Plugin = SinkPlugin | import("./source.ts").SourcePlugin
