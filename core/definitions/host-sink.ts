@@ -1,7 +1,7 @@
-import { Effect, Schema } from "effect"
+import { Cause, Context, Effect, Predicate, Schema } from "effect"
 import type { SinkDefinition } from "../model/resource.ts"
 import type { ResetEvent, SinkEvent } from "../model/sink-event.ts"
-import type { DeliveryError } from "../plugin/error.ts"
+import { type DeliveryError, Transient } from "../plugin/error.ts"
 import { type Delivery, SinkPlugin } from "../plugin/sink.ts"
 
 /** A sink's delivery policies as input. Omitted fields use their defaults. */
@@ -12,13 +12,14 @@ type Policies = Pick<
 
 /**
  * A sink that is a function of the host program, with the usual delivery policies. It is identified by its id and lives
- * as long as the runtime.
+ * as long as the runtime. `R` is the services of the program that it uses.
  */
-export interface HostSink extends Policies {
+export interface HostSink<R = never> extends Policies {
   readonly id: string
-  readonly deliver: (event: SinkEvent, delivery: Delivery) => Effect.Effect<unknown, DeliveryError>
+  /** Makes one attempt. An error that is not a `DeliveryError` counts as `Transient`. */
+  readonly deliver: (event: SinkEvent, delivery: Delivery) => Effect.Effect<unknown, DeliveryError | Error, R>
   /** Gets the reset after a restore, if `resets` is true. */
-  readonly reset?: (event: ResetEvent, delivery: Delivery) => Effect.Effect<unknown, DeliveryError>
+  readonly reset?: (event: ResetEvent, delivery: Delivery) => Effect.Effect<unknown, DeliveryError | Error, R>
   /** The timeout of one call. Default 30,000. */
   readonly timeoutMs?: number
 }
@@ -28,19 +29,39 @@ export const isHostSink = (sink: object): sink is HostSink => "deliver" in sink 
 
 const moduleOf = ({ id }: HostSink): string => `host:${id}`
 
+const DELIVERY_ERRORS: ReadonlyArray<DeliveryError["_tag"]> = ["Transient", "RateLimited", "Permanent", "TooLarge"]
+
+const isDeliveryError = (error: unknown): error is DeliveryError =>
+  DELIVERY_ERRORS.some((tag) => Predicate.isTagged(error, tag)) && Predicate.hasProperty(error, "reason")
+
+const toDeliveryError = (error: unknown): DeliveryError => {
+  if (isDeliveryError(error)) return error
+  // `Effect.tryPromise` wraps what was thrown in an error with a general message.
+  if (Cause.isUnknownError(error) && error.cause !== undefined) return toDeliveryError(error.cause)
+  return new Transient({ reason: error instanceof Error ? error.message || error.name : String(error) })
+}
+
+const attempt = (call: Effect.Effect<unknown, Error>, services: Context.Context<never>) =>
+  call.pipe(
+    // A replay runs in its caller's fiber, which may lack the program's services.
+    Effect.updateContext((current: Context.Context<never>) => Context.merge(services, current)),
+    Effect.mapError(toDeliveryError),
+    Effect.asVoid,
+  )
+
 /** Wraps a host sink as a plugin. A runtime that lacks the function shows the stored sink as FAILED. */
 export const hostPlugin = (sink: HostSink): SinkPlugin =>
   SinkPlugin.make({
     name: moduleOf(sink),
     config: Schema.Struct({}),
     make: () =>
-      Effect.succeed({
-        deliver: (event, delivery) => Effect.asVoid(sink.deliver(event, delivery)),
+      Effect.map(Effect.context(), (services) => ({
+        deliver: (event, delivery) => attempt(sink.deliver(event, delivery), services),
         ...(sink.reset === undefined
           ? {}
-          : { reset: (event, delivery) => Effect.asVoid(sink.reset!(event, delivery)) }),
+          : { reset: (event, delivery) => attempt(sink.reset!(event, delivery), services) }),
         timeoutMs: sink.timeoutMs ?? 30_000,
-      }),
+      })),
   })
 
 export const hostDefinition = (sink: HostSink): unknown => {

@@ -27,7 +27,8 @@ import { defaultSettings, Engine, type EngineSettings } from "./engine.ts"
 import { type Conflict, Refused } from "../definitions/error.ts"
 import { Feed } from "./feed.ts"
 import { FeedHub } from "../feed/hub.ts"
-import { type HostSink, hostDefinition, hostPlugin, isHostSink } from "../definitions/host-sink.ts"
+import { hostDefinition, hostPlugin, isHostSink } from "../definitions/host-sink.ts"
+import type { ResourceInputs, SinkServices } from "../definitions/inputs.ts"
 import type { Orphans } from "../network/orphans.ts"
 import { resendRefusedLetters } from "./refused-letters.ts"
 import { Resources } from "./resources.ts"
@@ -51,18 +52,14 @@ export interface Health {
 }
 
 /** The options of `Blockwatcher.layer`. */
-export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = never> {
+export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = never, S = never> {
   readonly storage: Layer.Layer<Storage, E>
   /** Plugins of the host program. */
   readonly plugins?: ReadonlyArray<Plugin>
   /** Folders to load more plugins from. */
   readonly pluginDirectories?: ReadonlyArray<string | URL>
   /** Definitions in camelCase, stored in one transaction at start-up. Other stored resources are left alone. */
-  readonly resources?: {
-    readonly networks?: ReadonlyArray<object>
-    readonly monitors?: ReadonlyArray<object>
-    readonly sinks?: ReadonlyArray<object | HostSink>
-  }
+  readonly resources?: ResourceInputs<S>
   /** Seed files, applied at the start before anything runs. */
   readonly seeds?: ReadonlyArray<SeedFile>
   /** The addresses that sources and sinks may connect to. Default: public and loopback. */
@@ -91,15 +88,16 @@ export class Blockwatcher extends Context.Service<
    * A whole runtime: loads what is stored, applies `resources` and `seeds`, starts every network. Closing its scope
    * drains them. Several runtimes can live in one process.
    */
-  static readonly layer = <E, A extends Action = never, E2 = never, R2 = never>(
-    options: RuntimeOptions<E, A, E2, R2>,
+  static readonly layer = <E, A extends Action = never, E2 = never, R2 = never, S = never>(
+    options: RuntimeOptions<E, A, E2, R2, S>,
   ): Layer.Layer<
     Blockwatcher | Resources | Seeds | Feed | DeadLetters | Actions | EventStore,
     E | E2 | EgressPolicyInvalid | DefinitionInvalid | Refused | Conflict | StorageError,
-    Requirements<A> | Exclude<R2, Storage>
+    Requirements<A> | SinkServices<S> | Exclude<R2, Storage>
   > => {
     const settings = { ...defaultSettings, ...options.settings }
-    const hosts = (options.resources?.sinks ?? []).filter(isHostSink)
+    const sinks: ReadonlyArray<object> = options.resources?.sinks ?? []
+    const hosts = sinks.filter(isHostSink)
     const subscribed = subscriptions(options.actions ?? [])
     const foundation = Layer.mergeAll(
       subscribed === undefined ? options.storage : Layer.provide(withOutbox(subscribed), options.storage),
@@ -138,7 +136,7 @@ export class Blockwatcher extends Context.Service<
     return Layer.fresh(closingWithin(Layer.fresh(runtime), settings.drainTimeoutMs)) as Layer.Layer<
       Layer.Success<typeof runtime>,
       Layer.Error<typeof runtime>,
-      Requirements<A> | Exclude<R2, Storage>
+      Requirements<A> | SinkServices<S> | Exclude<R2, Storage>
     >
   }
 }
@@ -153,8 +151,8 @@ const HEALTH_WAIT = "1 second"
 
 const noAnswer = new StorageError({ operation: "pipeline", reason: "no answer within 1 s", retryable: true })
 
-const start = Effect.fnUntraced(function* (
-  options: Pick<RuntimeOptions<unknown, Action>, "resources" | "seeds" | "startAfter" | "actions">,
+const start = Effect.fnUntraced(function* <S>(
+  options: Pick<RuntimeOptions<unknown, Action, never, never, S>, "resources" | "seeds" | "startAfter" | "actions">,
 ) {
   const engine = yield* Engine
   const storage = yield* Storage

@@ -55,7 +55,12 @@ export const receiver = (
         }),
       )
     })
-  const sink: HostSink = { id, retry: { maxAttempts: 3, initialBackoffMs: 1, maxBackoffMs: 2 }, ...rest, deliver }
+  const sink = {
+    id,
+    retry: { maxAttempts: 3, initialBackoffMs: 1, maxBackoffMs: 2 },
+    ...rest,
+    deliver,
+  } satisfies HostSink
   return { told, attempts, words: () => told.map(({ what }) => what), sink }
 }
 

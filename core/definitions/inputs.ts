@@ -1,0 +1,38 @@
+import type { Effect } from "effect"
+import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
+import type { HostSink } from "./host-sink.ts"
+
+/**
+ * Also accepts a definition that was first stored in a variable, where TypeScript widens `"DURABLE"` to `string`. The
+ * values, and the keys of a plugin's JSON, are checked at start-up.
+ */
+type Widened<T> = T extends string
+  ? T | (string & {})
+  : string extends keyof T
+    ? unknown
+    : { readonly [K in keyof T]: Widened<T[K]> }
+
+/** A definition whose keys TypeScript does not know, such as one read from a file. */
+type Untyped = object & { readonly id?: never }
+
+type Callback = "deliver" | "reset"
+
+type PluginSink = Widened<typeof SinkDefinition.Encoded> & { readonly [K in Callback | "timeoutMs"]?: never }
+
+type FunctionSink<R> = Widened<Omit<HostSink, Callback>> &
+  Pick<HostSink<R>, Callback> & { readonly module?: never; readonly config?: never }
+
+type ServicesOf<F> = F extends (...args: never) => infer Result ? Effect.Services<Result> : never
+
+/** The services that the host sinks among `S` use. */
+export type SinkServices<S> = S extends object ? ServicesOf<S[keyof S & Callback]> : never
+
+/** Always `never`, but lets TypeScript infer `S`. A plain `S` would turn off the check for unknown keys. */
+type Inferring<S> = S extends never ? ReadonlyArray<S> : never
+
+/** The resources of an embedding program, in camelCase. `S` is the union of its sinks' types. */
+export interface ResourceInputs<S = never> {
+  readonly networks?: ReadonlyArray<Widened<typeof NetworkDefinition.Encoded> | Untyped>
+  readonly monitors?: ReadonlyArray<Widened<typeof MonitorDefinition.Encoded> | Untyped>
+  readonly sinks?: ReadonlyArray<PluginSink | FunctionSink<NoInfer<SinkServices<S>>> | Untyped> | Inferring<S>
+}
