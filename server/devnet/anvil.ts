@@ -39,7 +39,7 @@ const fromPackage = Effect.try(() => {
 const NOT_FOUND =
   "anvil is not on PATH; install Foundry, run npm install --save-dev @foundry-rs/anvil, or use devnet --simulated"
 
-const program = Effect.catch(fromPackage, ({ cause }) => {
+const program = Effect.catchTag(fromPackage, "UnknownError", ({ cause }) => {
   const folders = process.env["PATH"]?.split(delimiter) ?? []
   const file = folders.map((folder) => join(folder, FILE)).find(existsSync)
   return file === undefined ? Effect.fail(new DevnetError({ reason: NOT_FOUND, cause })) : Effect.succeed(file)

@@ -7,12 +7,13 @@ const PNPM = "pnpm@12.30.1"
 
 export const OLDEST_EFFECT = manifest.peerDependencies.effect.replace("^", "")
 
-const NPM_INSTALL = ["npm", "install", "--no-audit", "--no-fund"] as const
+const NPM_INSTALL = ["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"] as const
 
-/** The documented programs import these too. */
+/** What a project with the documented programs depends on. */
 const companions = (effect: string) => [
   `effect@${effect}`,
   `@effect/platform-node@${effect}`,
+  `@effect/platform-node-shared@${effect}`,
   `@mikro-orm/core@${manifest.dependencies["@mikro-orm/core"]}`,
 ]
 
@@ -35,14 +36,25 @@ export const pack = async (): Promise<string> => {
 }
 
 export const installTarball = (project: Project, tarball: string) =>
-  project.run([...NPM_INSTALL, "--prefer-offline", tarball, ...companions(OLDEST_EFFECT)])
+  project.run([...NPM_INSTALL, tarball, `effect@${OLDEST_EFFECT}`])
 
-export const installFromGit = (project: Project, repository: Project) =>
-  project.run([...NPM_INSTALL, `git+${pathToFileURL(repository.folder)}`, ...companions("4")])
+export const installFromGit = async (project: Project, repository: Project) => {
+  // Refreshes the cached lists of versions, so that the newest is found.
+  await project.run([
+    "npm",
+    "install",
+    "--dry-run",
+    "--prefer-online",
+    "--legacy-peer-deps",
+    "effect@4",
+    "@effect/platform-node@4",
+  ])
+  await project.run([...NPM_INSTALL, `git+${pathToFileURL(repository.folder)}`, ...companions("4")])
+}
 
 export const installWithPnpm = async (project: Project, tarball: string) => {
   const tool = new Project("pnpm-itself")
-  await tool.run([...NPM_INSTALL, "--prefer-offline", PNPM])
+  await tool.run([...NPM_INSTALL, PNPM])
   await project.run([
     tool.path("node_modules/.bin/pnpm"),
     "add",

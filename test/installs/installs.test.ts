@@ -1,14 +1,20 @@
 import { globSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { delimiter, join } from "node:path"
-import { pad, toEventSelector, toHex } from "viem"
-import { assert, beforeAll, describe, it, vi } from "vitest"
+import { it } from "@effect/vitest"
+import { Effect } from "effect"
+import { type Address, pad, toEventSelector, toHex } from "viem"
+import { assert, beforeAll, describe, vi } from "vitest"
 import { Anvil } from "../support/anvil.ts"
 import { codeBlocks } from "../support/code-blocks.ts"
+import { waitUntil } from "../support/process.ts"
+import { startReceiver } from "../support/receiver.ts"
 import { clone, installFromGit, installTarball, installWithPnpm, OLDEST_EFFECT, pack } from "./install.ts"
 import { PATH, Project, root } from "./project.ts"
 
 const COMMAND = "node_modules/.bin/blockwatcher"
+const AMOUNT = 12_345_678_901
+const CONFIRMATIONS = 12
 const GRAPHQL_URL = /http:\S+\/graphql/
 
 const tarball = new Project("tarball")
@@ -24,29 +30,45 @@ const PROGRAMS = codeBlocks("ts", "js").map(({ place, language, code }) => ({
 
 let repository: Project
 let anvil: Anvil
+let emitter: Address
 
+const installs = new Map<Project, Promise<unknown>>()
+
+// The installs run in parallel, and the tests of the faster ones do not wait for the slowest.
 beforeAll(async () => {
   repository = await clone("repository")
-  await Promise.all([
-    installFromGit(git, repository),
-    pack().then((file) => Promise.all([installTarball(tarball, file), installWithPnpm(pnpm, file)])),
-  ])
-  for (const project of [tarball, git, pnpm]) {
+  const packed = pack()
+  installs.set(git, installFromGit(git, repository))
+  installs.set(
+    tarball,
+    packed.then((file) => installTarball(tarball, file)),
+  )
+  installs.set(
+    pnpm,
+    packed.then((file) => installWithPnpm(pnpm, file)),
+  )
+  // The tests that wait for an install report its failure.
+  void Promise.allSettled(installs.values())
+  for (const project of installs.keys()) {
     project.copy("examples/embed.ts", "embed.ts")
     project.copy("examples/plugins", ".")
     for (const { file, code } of PROGRAMS) project.write(file, code.replace(/port: \d+/, "port: 0"))
   }
-}, 900_000)
+})
+
+const afterInstalling = (project: Project) => beforeAll(() => installs.get(project), 900_000)
 
 // A program starts at the newest block, so transfers go on until the tests end.
 beforeAll(async () => {
   anvil = await Anvil.start()
-  const emitter = await anvil.deployEmitter()
+  emitter = await anvil.deployEmitter()
   const topics = [toEventSelector("Transfer(address,address,uint256)"), pad("0x11"), pad("0x22")]
   let sent: Promise<unknown> = Promise.resolve()
   const timer = setInterval(() => {
-    sent = sent.then(() => anvil.emit(emitter, [{ topics, data: pad(toHex(1000)) }]))
-  }, 250)
+    sent = sent
+      .then(() => anvil.emit(emitter, [{ topics, data: pad(toHex(AMOUNT)) }]))
+      .then(() => anvil.mine(CONFIRMATIONS))
+  }, 1000)
   return async () => {
     clearInterval(timer)
     await sent.finally(() => anvil.stop())
@@ -64,12 +86,86 @@ const untilMatch = (url: string) =>
     interval: 250,
   })
 
-describe.concurrent.each([
+describe("the package", () => {
+  afterInstalling(tarball)
+
+  it.concurrent("says to run npm ci when it is packed in a fresh clone", async () => {
+    const { exit, output } = repository.start(["npm", "pack"])
+    assert.strictEqual(await exit, 1)
+    assert.include(output(), "Run `npm ci` first")
+  })
+
+  it.concurrent("exports every built-in plugin", async () => {
+    const names = globSync("plugins/*/*/index.ts", { cwd: root }).map((path) => path.split("/")[2]!)
+    assert.include(names, "evm-mempool")
+    const script = names.map((name) => `console.log((await import("blockwatcher/plugins/${name}")).default.name)`)
+    assert.strictEqual(await tarball.run(["node", "-e", script.join("\n")]), `${names.join("\n")}\n`)
+  })
+
+  it.concurrent("lists its commands", async () => {
+    assert.include(await tarball.run([COMMAND, "--help"]), "serve")
+  })
+
+  it.concurrent("says how to get anvil when devnet finds none", async () => {
+    const { exit, output } = tarball.start([process.execPath, COMMAND, "devnet"], { PATH: "" })
+    assert.strictEqual(await exit, 1)
+    assert.match(output(), /anvil is not on PATH; install Foundry.*--simulated/)
+  })
+
+  it.concurrent("runs devnet on simulated nodes without anvil", async () => {
+    const devnet = tarball.start([process.execPath, COMMAND, "devnet", "--simulated", "--seed", "7"], { PATH: "" })
+    await devnet.until(/--faults some --seed 7/)
+    await untilMatch(await devnet.until(GRAPHQL_URL))
+    await devnet.until(/active faults: /)
+    assert.strictEqual(await devnet.stop(), 0)
+  })
+})
+
+describe("the README's first monitor", () => {
+  afterInstalling(tarball)
+
+  it.live("posts a large transfer to the webhook", () =>
+    Effect.gen(function* () {
+      const receiver = yield* startReceiver()
+      const script = codeBlocks("sh")
+        .find(({ place, code }) => place.startsWith("README.md") && code.includes("my-seeds"))!
+        .code.replace('"chain_id": 1,', '"chain_id": 31337,')
+        .replace(/0x\w{40}/, emitter)
+        .replace(/RPC_URL=\S+/, `RPC_URL=${anvil.url}`)
+        .replace(/WEBHOOK_URL=\S+/, `WEBHOOK_URL=${receiver.origin}`)
+        .replace("npm run", `exec "${tarball.path(COMMAND)}"`)
+      const server = new Project("first-monitor").start(["bash", "-ec", script])
+      yield* Effect.promise(() => server.until(GRAPHQL_URL))
+      yield* waitUntil("the webhook is called", () => receiver.requests.length > 0)
+      assert.include(String(receiver.requests[0]!.body), `"value":"${AMOUNT}"`)
+      assert.strictEqual(yield* Effect.promise(server.stop), 0)
+    }),
+  )
+})
+
+describe("the documented program", () => {
+  afterInstalling(tarball)
+
+  it.concurrent.for(PROGRAMS)("at $place runs", async ({ file, code }) => {
+    // Each has a working directory of its own, for its database.
+    const program = new Project(file).start(["node", tarball.path(file), anvil.url], {
+      RPC_URL: anvil.url,
+      BLOCKWATCHER_API_TOKEN: "a-token-for-the-examples",
+    })
+    if (!code.includes("runMain")) return assert.strictEqual(await program.exit, 0, program.output())
+    await program.until(new RegExp(`${AMOUNT}`))
+    assert.oneOf(await program.stop(), [0, 130, 143])
+  })
+})
+
+describe.each([
+  ["with pnpm next to the oldest effect", pnpm],
   ["from a tarball next to the oldest effect", tarball],
   ["from a git URL next to the newest effect", git],
-  ["with pnpm next to the oldest effect", pnpm],
 ])("the package, installed %s,", (_, project) => {
-  it("holds compiled code with types, and none of the sources", () => {
+  afterInstalling(project)
+
+  it.concurrent("holds compiled code with types, and none of the sources", () => {
     const paths = globSync("**", { cwd: project.path("node_modules/blockwatcher"), exclude: ["node_modules"] })
     assert.includeMembers(paths, [
       "dist/core/index.js",
@@ -88,7 +184,7 @@ describe.concurrent.each([
     )
   })
 
-  it("brings no second Node and no second effect", () => {
+  it.concurrent("brings no second Node and no second effect", () => {
     const copies = (name: string) =>
       globSync(project === pnpm ? `.pnpm/${name}@*` : `{,*/node_modules/,@*/*/node_modules/}${name}`, {
         cwd: project.path("node_modules"),
@@ -99,29 +195,32 @@ describe.concurrent.each([
     if (project === tarball) assert.isEmpty(globSync("node_modules/blockwatcher/node_modules", { cwd: project.folder }))
   })
 
-  it.for(["nodenext", "bundler"])("type-checks the examples and the docs under %s", async (moduleResolution) => {
-    const compilerOptions = {
-      module: moduleResolution === "bundler" ? "preserve" : "nodenext",
-      moduleResolution,
-      target: "esnext",
-      strict: true,
-      noEmit: true,
-      skipLibCheck: true,
-      allowImportingTsExtensions: true,
-      types: ["node"],
-      typeRoots: [join(root, "node_modules/@types")],
-    }
-    project.write(`${moduleResolution}.json`, JSON.stringify({ compilerOptions, include: ["*.ts"] }))
-    assert.strictEqual(await project.run([join(root, "node_modules/.bin/tsc"), "-p", `${moduleResolution}.json`]), "")
-  })
+  it.concurrent.for(["nodenext", "bundler"])(
+    "type-checks the examples and the docs under %s",
+    async (moduleResolution) => {
+      const compilerOptions = {
+        module: moduleResolution === "bundler" ? "preserve" : "nodenext",
+        moduleResolution,
+        target: "esnext",
+        strict: true,
+        noEmit: true,
+        skipLibCheck: true,
+        allowImportingTsExtensions: true,
+        types: ["node"],
+        typeRoots: [join(root, "node_modules/@types")],
+      }
+      project.write(`${moduleResolution}.json`, JSON.stringify({ compilerOptions, include: ["*.ts"] }))
+      assert.strictEqual(await project.run([join(root, "node_modules/.bin/tsc"), "-p", `${moduleResolution}.json`]), "")
+    },
+  )
 
-  it("runs the embedding example, which sees a match on a chain", async () => {
+  it.concurrent("runs the embedding example, which sees a match on a chain", async () => {
     const program = project.start(["node", "embed.ts", anvil.url])
-    await program.until(/Transfer[^]*value: '1000'|"value":\s*"1000"/)
+    await program.until(new RegExp(`Transfer[^]*value\\W+${AMOUNT}`))
     assert.oneOf(await program.stop(), [0, 130, 143])
   })
 
-  it("serves, with TypeScript plugins from a folder that has no packages", async ({ task }) => {
+  it.concurrent("serves, with TypeScript plugins from a folder that has no packages", async ({ task }) => {
     const outside = new Project(`plugins-${task.id}`)
     await rm(outside.path("package.json"))
     outside.copy("examples/plugins", ".")
@@ -134,7 +233,7 @@ describe.concurrent.each([
     assert.strictEqual(await server.stop(), 0)
   })
 
-  it("runs devnet with the anvil on PATH, and stops that with it", async () => {
+  it.concurrent("runs devnet with the anvil on PATH, and stops that with it", async () => {
     // This anvil is a script that starts the real one.
     const devnet = project.start([COMMAND, "devnet"], { PATH: [PATH, join(root, "node_modules/.bin")].join(delimiter) })
     await untilMatch(await devnet.until(GRAPHQL_URL))
@@ -148,51 +247,5 @@ describe.concurrent.each([
         ),
       { timeout: 60_000 },
     )
-  })
-})
-
-describe.concurrent("the package", () => {
-  it("says to run npm ci when it is packed in a fresh clone", async () => {
-    const { exit, output } = repository.start(["npm", "pack"])
-    assert.strictEqual(await exit, 1)
-    assert.include(output(), "Run `npm ci` first")
-  })
-
-  it("exports every built-in plugin", async () => {
-    const names = globSync("plugins/*/*/index.ts", { cwd: root }).map((path) => path.split("/")[2]!)
-    assert.include(names, "evm-mempool")
-    const script = names.map((name) => `console.log((await import("blockwatcher/plugins/${name}")).default.name)`)
-    assert.strictEqual(await pnpm.run(["node", "-e", script.join("\n")]), `${names.join("\n")}\n`)
-  })
-
-  it("lists its commands", async () => {
-    assert.include(await tarball.run([COMMAND, "--help"]), "serve")
-  })
-
-  it("says how to get anvil when devnet finds none", async () => {
-    const { exit, output } = tarball.start([process.execPath, COMMAND, "devnet"], { PATH: "" })
-    assert.strictEqual(await exit, 1)
-    assert.match(output(), /anvil is not on PATH; install Foundry.*--simulated/)
-  })
-
-  it("runs devnet on simulated nodes without anvil", async () => {
-    const devnet = tarball.start([process.execPath, COMMAND, "devnet", "--simulated", "--seed", "7"], { PATH: "" })
-    await devnet.until(/--faults some --seed 7/)
-    await untilMatch(await devnet.until(GRAPHQL_URL))
-    await devnet.until(/active faults: /)
-    assert.strictEqual(await devnet.stop(), 0)
-  })
-})
-
-describe.concurrent("the documented program", () => {
-  it.for(PROGRAMS)("at $place runs", async ({ file, code }) => {
-    // Each has a working directory of its own, for its database.
-    const program = new Project(file).start(["node", git.path(file), anvil.url], {
-      RPC_URL: anvil.url,
-      BLOCKWATCHER_API_TOKEN: "a-token-for-the-examples",
-    })
-    if (!code.includes("runMain")) return assert.strictEqual(await program.exit, 0, program.output())
-    await program.until(/"value":"1000"|1000 were credited/)
-    assert.oneOf(await program.stop(), [0, 130, 143])
   })
 })

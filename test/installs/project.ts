@@ -1,4 +1,4 @@
-import { spawn } from "node:child_process"
+import { type ChildProcess, spawn } from "node:child_process"
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
@@ -22,16 +22,18 @@ const environment: NodeJS.ProcessEnv = {
     ...process.env["PATH"]!.split(delimiter).filter((folder) => !folder.includes("node_modules")),
   ].join(delimiter),
   BLOCKWATCHER_PORT: "0",
+  // This only saves time.
+  NODE_COMPILE_CACHE: join(scratch, "compile-cache"),
 }
 
 export const PATH = environment["PATH"]!
 
 const PATIENCE = { timeout: 100_000 }
 
-const running = new Map<number, Promise<unknown>>()
+const running = new Map<ChildProcess, Promise<unknown>>()
 
 afterAll(async () => {
-  for (const pid of running.keys()) process.kill(-pid, "SIGKILL")
+  for (const child of running.keys()) child.kill("SIGKILL")
   await Promise.all(running.values())
   await rm(scratch, { recursive: true, force: true })
 }, 600_000)
@@ -70,20 +72,19 @@ export class Project {
       cwd: this.folder,
       env: { ...environment, ...env },
       stdio: ["ignore", "pipe", "pipe"],
-      detached: true,
     })
     let written = ""
     for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (written += chunk))
     const output = () => stripVTControlCharacters(written)
     const exit = new Promise<number | null>((resolve, reject) => child.once("close", resolve).once("error", reject))
-    if (child.pid !== undefined) running.set(child.pid, exit)
-    child.once("close", () => running.delete(child.pid!))
+    running.set(child, exit)
+    child.once("close", () => running.delete(child))
     return {
       exit,
       output,
       /** Waits for a text in the output, and returns it. */
       until: async (pattern: RegExp): Promise<string> => {
-        await vi.waitUntil(() => pattern.test(output()) || !running.has(child.pid!), PATIENCE).catch(() => {})
+        await vi.waitUntil(() => pattern.test(output()) || !running.has(child), PATIENCE).catch(() => {})
         const found = pattern.exec(output())
         if (found === null) throw new Error(`${file} ${args.join(" ")} did not print ${pattern}:\n${output()}`)
         return found[0]
