@@ -58,6 +58,8 @@ export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = ne
   readonly plugins?: ReadonlyArray<Plugin>
   /** Folders to load more plugins from. */
   readonly pluginDirectories?: ReadonlyArray<string | URL>
+  /** Whether to load new and changed plugins from those folders while running. Default: false. */
+  readonly reloadPlugins?: boolean
   /** Definitions in camelCase, stored in one transaction at start-up. Other stored resources are left alone. */
   readonly resources?: ResourceInputs<S>
   /** Seed files, applied at the start before anything runs. */
@@ -108,6 +110,7 @@ export class Blockwatcher extends Context.Service<
           ...hosts.map(hostPlugin),
         ],
         directories: options.pluginDirectories ?? [],
+        reload: options.reloadPlugins ?? false,
       }),
       Egress.layer(options.egress ?? { loopback: true, allow: [] }),
       Layer.provide(Secrets.layer, NodeFileSystem.layer),

@@ -54,14 +54,16 @@ export const followPlugins = Effect.fnUntraced(function* (
     )
 })
 
-/** Drains networks concurrently. The last to finish runs the change, and then all continue. */
-const afterDraining = (networks: ReadonlyArray<Supervisor>, change: Effect.Effect<void>): Effect.Effect<void> => {
-  if (networks.length === 0) return change
-  const changed = Latch.makeUnsafe(false)
-  let draining = networks.length
-  const onDrained = Effect.suspend(() => (--draining === 0 ? Effect.ensuring(change, changed.open) : changed.await))
-  return Effect.forEach(networks, (network) => network.withoutPipeline(onDrained, { drains: true }), {
-    concurrency: "unbounded",
-    discard: true,
+/** Drains networks concurrently, and runs the change before any of them continues. */
+const afterDraining = Effect.fnUntraced(function* (networks: ReadonlyArray<Supervisor>, change: Effect.Effect<void>) {
+  const changed = yield* Latch.make(false)
+  const drain = Effect.fnUntraced(function* (network: Supervisor) {
+    const drained = yield* Latch.make(false)
+    yield* Effect.forkScoped(network.withoutPipeline(Effect.andThen(drained.open, changed.await), { drains: true }))
+    yield* drained.await
   })
-}
+  yield* Effect.forEach(networks, drain, { concurrency: "unbounded" }).pipe(
+    Effect.andThen(change),
+    Effect.ensuring(changed.open),
+  )
+}, Effect.scoped)

@@ -28,6 +28,7 @@ const storageLayer = (database: Database): RuntimeOptions<OpenError>["storage"] 
 export const runtimeOptions = (environment: Environment): RuntimeOptions<OpenError> => ({
   storage: storageLayer(environment.database),
   pluginDirectories: [...builtInDirectories, ...(environment.pluginsDir === null ? [] : [environment.pluginsDir])],
+  reloadPlugins: environment.pluginsReload,
   egress: { loopback: isLoopback(environment.host), allow: environment.egressAllow },
   settings: {
     journalDepth: environment.journalDepth,
