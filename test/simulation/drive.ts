@@ -54,7 +54,7 @@ export class Driver {
       mine(world, this.#random, blocks)
       if (takesBack && i === 1 && !hasFired())
         happen(world, this.#random, { _tag: "Reorg", depth: 3, longer: 1, same: false })
-      yield* waitWhile(() => !hasFired() && world.minted < world.chain.head.number, PATIENCE_MS.notice)
+      yield* waitWhile(() => !hasFired() && world.minted < world.confirmed.number, PATIENCE_MS.notice)
     }
     yield* waitFor(
       Effect.suspend(() => (hasFired() ? Effect.succeed(true) : isQuiet(world, this.life))),
@@ -70,12 +70,12 @@ export class Driver {
     yield* this.#carryOut(event)
     if (!settles) return
     world.moods = calm
-    const blocksLeft = () => Math.max(0, world.chain.head.number - world.minted)
+    const blocksLeft = () => Math.max(0, world.confirmed.number - world.minted)
     const isDone = yield* waitAsItFalls(isQuiet(world, this.life), blocksLeft, PATIENCE_MS.quiet)
     if (world.providers === null) return
     if (isDone) yield* findLate(world, this.life)
     // One node is always healthy, but sinks may need longer.
-    else if (world.minted < world.chain.head.number)
+    else if (world.minted < world.confirmed.number)
       world.violation(
         `is not current although a node is well: ${yield* unrest(world, this.life)}, while ${world.providers.wrong}`,
       )
@@ -101,7 +101,7 @@ export class Driver {
     yield* this.life.bury
     world.points.arm({ ...trigger, passing: 1 }, (life) => life.die())
     yield* this.start
-    yield* waitWhile(() => !this.life.isOver && world.minted < world.chain.head.number, PATIENCE_MS.trigger)
+    yield* waitWhile(() => !this.life.isOver && world.minted < world.confirmed.number, PATIENCE_MS.trigger)
     world.points.disarm()
   })
 
@@ -193,7 +193,7 @@ export class Driver {
     for (const event of events) {
       const fork = happen(world, this.#random, event)
       if (fork === null) continue
-      const hash = world.chain.head.hash
+      const hash = world.confirmed.hash
       if (event._tag === "Flip" && event.isSeen) yield* waitFor(this.#hasSeen(hash), PATIENCE_MS.notice)
       flipBack(world, this.#random, fork)
     }
@@ -243,7 +243,7 @@ export class Driver {
     if (isGone) world.gone.add(sink)
     else yield* this.change("pause the sink", ({ resources }) => resources.pauseSink(sink))
     mine(world, this.#random, this.#random.between(1, 6))
-    yield* waitWhile(() => world.minted < world.chain.head.number, PATIENCE_MS.notice)
+    yield* waitWhile(() => world.minted < world.confirmed.number, PATIENCE_MS.notice)
     yield* this.#chain(meanwhile)
     world.gone.delete(sink)
     // This takes effect at once in memory, and is stored a little later.
@@ -297,7 +297,7 @@ export class Driver {
     }
     if (event.change !== "edit") {
       mine(this.#world, this.#random, this.#random.between(1, 5))
-      yield* waitWhile(() => this.#world.minted < this.#world.chain.head.number, PATIENCE_MS.notice)
+      yield* waitWhile(() => this.#world.minted < this.#world.confirmed.number, PATIENCE_MS.notice)
     }
     yield* this.change("put the monitor", ({ resources }) => resources.putMonitor(monitorDefinition(setup)))
   })

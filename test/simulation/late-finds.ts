@@ -127,7 +127,7 @@ export const findLate = Effect.fnUntraced(function* (world: World, life: Life) {
   const due = world.monitors
     .filter((monitor) => !isGated(monitor))
     .flatMap((monitor) => canonicalHits(world, monitor))
-    .filter((hit) => hit.block <= world.chain.head.number - AUDIT_LAG)
+    .filter((hit) => hit.block <= world.confirmed.number - AUDIT_LAG)
     .filter((hit) => world.mayBeLate(placeOf(hit)) && !world.mayBeMissing(placeOf(hit)))
   let left = due
   const areFound = Effect.map(readItems(life), (items) => {

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { isSoak } from "../system/seed.ts"
+import { hasProviders } from "./lineup.ts"
 import { MUTANTS } from "./mutants.ts"
-import { hasProviders } from "./providers.ts"
 import { runSeed } from "./run-seed.ts"
 
 /** The most seeds tried per mutant. Most are caught by the first. */

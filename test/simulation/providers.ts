@@ -1,35 +1,13 @@
 import { indexInBlock } from "../../server/devnet/simulated/faults/numbering.ts"
-import { FAULT_KINDS, type FaultKind } from "../../server/devnet/simulated/catalog.ts"
 import type { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import type { NodeFault } from "../../server/devnet/simulated/fault.ts"
-import * as logs from "../../server/devnet/simulated/faults/logs.ts"
-import * as sockets from "../../server/devnet/simulated/faults/sockets.ts"
-import * as transport from "../../server/devnet/simulated/faults/transport.ts"
 import { type Filter, logsOf, type MethodAnswer } from "../../server/devnet/simulated/methods.ts"
 import { Mischief } from "../../server/devnet/simulated/mischief.ts"
 import type { SimulatedNode } from "../../server/devnet/simulated/node.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
 import type { ChainView, PlacedLog } from "../../server/devnet/simulated/view.ts"
+import { kindsOf, type Lineup } from "./lineup.ts"
 import { childOf } from "./oracle.ts"
-
-/** The nodes of a world in which they fail and return wrong data. */
-export interface Lineup {
-  readonly nodes: 2 | 3
-  /** Whether the audit is on. Without it, nodes omit only logs that blooms reveal. */
-  readonly audit: boolean
-  readonly socket: boolean
-}
-
-/** Two out of this many seeds use several nodes; the others use one. */
-const SHARE = 6
-
-export const hasProviders = (seed: number): boolean => seed % SHARE >= SHARE - 2
-
-export const lineupOf = (seed: number): Lineup | null => {
-  if (!hasProviders(seed)) return null
-  const random = new Random(seed, "lineup")
-  return { nodes: random.pick([2, 3, 3]), audit: random.chance(0.75), socket: random.chance(0.5) }
-}
 
 /** Blocks of an earlier run, by their hashes, that a run compares again with receipts. */
 const COMPARED_AGAIN = 64
@@ -39,36 +17,6 @@ const OWN_FORK_DEPTH = 4
 
 /** Steps that a fault lasts. */
 const LASTS = [2, 9] as const
-
-const found = (make: FaultKind["make"]): FaultKind => ({ make, isFound: true })
-
-const nameOf = ({ make }: FaultKind): string => make(new Random(0, "names")).name
-
-/** Faults that wait in real time are shortened. A node without receipts never gets them. */
-const REPLACED = new Set(["slow", "socket-late", "lacks-method"])
-
-/** Faults that omit logs in ways that blooms do not reveal. */
-const HIDING = new Set(["omits-logs", "empty-logs", "zero-blooms"])
-
-const KINDS: ReadonlyArray<FaultKind> = [
-  ...FAULT_KINDS.filter((kind) => kind.isFound && !REPLACED.has(nameOf(kind))),
-  found((random) => transport.slow(random.between(2, 10))),
-  found((random) => sockets.lateSockets(random.between(5, 50))),
-  found((random) => transport.lacksMethod(random.pick(["eth_getLogs", "eth_subscribe"]))),
-]
-
-/** The only fault that causes late matches. It is frequent in audited worlds. */
-const OMITTING = found((random) => logs.omitsLogs(random.between(0, 1_000_000), 0.2 + 0.5 * random.next()))
-
-/** Its weight relative to other faults. */
-const OMITTING_WEIGHT = 20
-
-/** @param watched wraps a fault to record its effects */
-const kindsOf = ({ audit }: Lineup, watched: (kind: FaultKind) => FaultKind): ReadonlyArray<FaultKind> => {
-  if (!audit) return KINDS.filter((kind) => !HIDING.has(nameOf(kind))).map(watched)
-  const others = KINDS.filter((kind) => nameOf(kind) !== "omits-logs").map(watched)
-  return [...others, ...Array<FaultKind>(OMITTING_WEIGHT).fill(watched(OMITTING))]
-}
 
 const keyOfLog = (hash: string, index: number): string => `${hash} ${indexInBlock(index)}`
 
@@ -114,11 +62,12 @@ export class Providers {
 
   /** The node settings for the network's config. */
   get config() {
-    const { audit, socket } = this.lineup
+    const { audit, socket, finalized } = this.lineup
     return {
       urls: this.nodes.map(({ url }) => url),
       poll_interval_ms: 100,
       ...(audit ? { audit: "receipts" as const } : {}),
+      ...(finalized ? { confirmations: "finalized" as const } : {}),
       ...(socket ? { ws_url: this.nodes.at(-1)!.wsUrl } : {}),
     }
   }

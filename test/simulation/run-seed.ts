@@ -16,7 +16,7 @@ import { calm } from "./moods.ts"
 import type { Mutant } from "./mutants.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
 import { BLOCKS, type Event, scheduleAbout, scheduleOf } from "./schedule.ts"
-import { CHANGING, CHANGING_SINK, NETWORK, SINKS } from "./setup.ts"
+import { CHANGING, CHANGING_SINK, FINALITY, NETWORK, SINKS } from "./setup.ts"
 import { isQuiet, unrest, waitFor } from "./waits.ts"
 import { makeWorld, type World } from "./world.ts"
 
@@ -144,6 +144,7 @@ const play = Effect.fnUntraced(function* (world: World, { only, script }: Option
   world.providers?.heal()
   // The newest blocks are compared with their receipts when there are newer ones.
   if (world.hasLateFinds) world.chain.mine(AUDIT_LAG)
+  if (world.providers?.lineup.finalized) world.chain.mine(FINALITY)
   for (const { id } of SINKS) {
     yield* driver.change("resume the sink", ({ resources }) => resources.resumeSink(id))
   }

@@ -13,6 +13,9 @@ export const PROVIDER_JOURNAL_DEPTH = 1000
 /** The deepest that a fork or a rewind reaches back. */
 export const DEEPEST = 25
 
+/** Blocks this far from the head are finalized, so no fork replaces them. */
+export const FINALITY = DEEPEST + 1
+
 /** The tokens that are watched: plain monitors listen to the first two, gated ones to the third. */
 export const TOKENS = { plain: 1, other: 2, gated: 3 } as const
 

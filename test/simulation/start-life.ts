@@ -16,6 +16,7 @@ import {
 } from "../../core/index.ts"
 import { Egress } from "../../core/plugin/egress.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
+import { withTimeout } from "./clock.ts"
 import { type Reaction, makeOutages, reactionOf } from "./faults.ts"
 import { keepLedger, ledgerStore } from "./ledger.ts"
 import { Life } from "./life.ts"
@@ -41,18 +42,12 @@ const DRAIN_MS = 2_000
 /** The error of a receiver that is permanently gone. */
 const GONE: Reaction = { delayMs: 0, accepts: false, error: new Permanent({ reason: "simulated", gone: true }) }
 
-/** With several nodes, request timeouts are divided by this, because they use real time. */
-const HASTE = { ofWrong: 100, ofWell: 10 }
+/** Request timeouts with several nodes, in real ms. A healthy node gets longer, in case the machine is slow. */
+const TIMEOUT_MS = { faulty: 300, healthy: 3_000 }
 
-/** Egress for nodes that may hang. A healthy node gets a longer timeout, in case the machine is slow. */
-const hasty = (egress: Egress["Service"], providers: Providers): Egress["Service"] => {
-  const inHaste = ({ port }: URL, timeoutMs: number) =>
-    timeoutMs / (providers.isWrong(Number(port)) ? HASTE.ofWrong : HASTE.ofWell)
-  return {
-    request: (request) => egress.request({ ...request, timeoutMs: inHaste(request.url, request.timeoutMs) }),
-    openSocket: (request) => egress.openSocket({ ...request, timeoutMs: inHaste(request.url, request.timeoutMs) }),
-  }
-}
+/** Egress for nodes that may hang. */
+const hasty = (egress: Egress["Service"], providers: Providers): Egress["Service"] =>
+  withTimeout(egress, ({ port }) => (providers.isWrong(Number(port)) ? TIMEOUT_MS.faulty : TIMEOUT_MS.healthy))
 
 /** A source that stops reading once its runtime is dead, and emits nothing while it is frozen. */
 const mortal = (plugin: SourcePlugin, life: Life, { providers }: World): SourcePlugin => ({

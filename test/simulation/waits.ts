@@ -1,11 +1,12 @@
 import { Effect } from "effect"
+import { steadyClock } from "./clock.ts"
 import { ledgerDebts } from "./ledger.ts"
 import type { Life } from "./life.ts"
 import { NETWORK } from "./setup.ts"
 import type { World } from "./world.ts"
 
 /** The poll interval in real ms. It grows, because polls cost time too. */
-const LOOK_MS = { first: 1, last: 5 }
+const LOOK_MS = { first: 2, last: 16 }
 
 const pause = (ms: number) =>
   Effect.callback<void>((resume) => {
@@ -16,12 +17,12 @@ const pause = (ms: number) =>
 /** Waits for a condition, with a timeout in real ms. Returns whether it came true. */
 export const waitFor = (condition: Effect.Effect<boolean>, mostMs: number): Effect.Effect<boolean> =>
   Effect.suspend(() => {
-    const until = performance.now() + mostMs
+    const until = steadyClock.currentTimeMillisUnsafe() + mostMs
     const look = (ms: number): Effect.Effect<boolean> =>
       Effect.flatMap(condition, (holds) =>
-        holds || performance.now() > until
+        holds || steadyClock.currentTimeMillisUnsafe() > until
           ? Effect.succeed(holds)
-          : Effect.andThen(pause(ms), look(Math.min(ms + 1, LOOK_MS.last))),
+          : Effect.andThen(pause(ms), look(Math.min(2 * ms, LOOK_MS.last))),
       )
     return look(LOOK_MS.first)
   })
@@ -65,7 +66,7 @@ export const unrest = (world: World, life: Life): Effect.Effect<string | null> =
   Effect.gen(function* () {
     const { storage, parts } = life
     if (life.isOver || storage === null || parts === null) return "it does not run"
-    const { head } = world.chain
+    const head = world.confirmed
     const pipeline = yield* storage.pipeline(NETWORK)
     if (pipeline?.minted?.primary !== head.number || pipeline.checkpoint?.primary !== head.number) {
       return `minted ${pipeline?.minted?.primary}, checkpoint ${pipeline?.checkpoint?.primary} of ${head.number}`

@@ -1,7 +1,8 @@
 import { Clock, Deferred, Effect, type Scope } from "effect"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
+import { headOf } from "../../server/devnet/simulated/methods.ts"
 import { type SimulatedNode, simulatedNode } from "../../server/devnet/simulated/node.ts"
-import type { ChainView } from "../../server/devnet/simulated/view.ts"
+import type { ChainView, SimulatedBlock } from "../../server/devnet/simulated/view.ts"
 import { rpcFault } from "./faults.ts"
 import type { Learned } from "./late-finds.ts"
 import type { Life } from "./life.ts"
@@ -10,9 +11,10 @@ import { calm, type Moods } from "./moods.ts"
 import type { Mutant } from "./mutants.ts"
 import { Points } from "./points.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
-import { lineupOf, Providers } from "./providers.ts"
+import { lineupOf } from "./lineup.ts"
+import { Providers } from "./providers.ts"
 import { type Member, type LogPlace, Receiver } from "./receivers.ts"
-import { CHANGING_SINK, type MonitorSetup, MONITORS, PROVIDER_MONITORS, SINKS } from "./setup.ts"
+import { CHANGING_SINK, FINALITY, type MonitorSetup, MONITORS, PROVIDER_MONITORS, SINKS } from "./setup.ts"
 import { TakenBack } from "./taken-back.ts"
 
 interface Place {
@@ -88,7 +90,7 @@ export class World {
     const lineup = lineupOf(seed)
     this.providers =
       lineup === null ? null : new Providers({ seed, lineup, chain, nodes, log: (text) => this.log(text) })
-    const monitors = lineup === null ? MONITORS : PROVIDER_MONITORS
+    const monitors = lineup === null ? MONITORS : PROVIDER_MONITORS.filter(({ gate }) => lineup.gates || gate === null)
     this.hasLedger = hasLedger(seed)
     this.monitors = this.hasLedger ? withLedger(monitors) : monitors
     this.gated = new Set(this.monitors.filter(({ gate }) => gate !== null).map(({ id }) => id))
@@ -100,6 +102,12 @@ export class World {
     this.receivers = new Map(
       [...SINKS, CHANGING_SINK].map((setup) => [setup.id, new Receiver(setup, this, (text) => this.violation(text))]),
     )
+  }
+
+  /** The newest block that the network may read. */
+  get confirmed(): SimulatedBlock {
+    const { chain } = this
+    return chain.finalized === null ? chain.head : chain.at(chain.finalized)!
   }
 
   /** Whether some fork holds both blocks: one of the chain's, or one that a node invented. */
@@ -137,7 +145,8 @@ export class World {
   }
 
   /** Records that a match of a log was delivered. */
-  heard({ hash, index }: LogPlace): void {
+  heard({ block, hash, index }: LogPlace): void {
+    if (block > (this.chain.finalized ?? block)) this.violation(`${block}:${index} is sent before it is finalized`)
     this.providers?.heard(hash, index)
   }
 
@@ -207,6 +216,9 @@ export const makeWorld = (options: {
     // One chain in seven has gaps in its block numbers.
     const skips = (number: number) => options.seed % 7 === 0 && [3, 4, 9].includes(number % 13)
     const chain = new SimulatedChain({ seed: `${options.seed}`, skips })
-    const nodes = yield* Effect.forEach(Array(lineupOf(options.seed)?.nodes ?? 1).keys(), () => simulatedNode(chain))
+    const lineup = lineupOf(options.seed)
+    if (lineup?.finalized)
+      chain.watch(() => (chain.finalized = Math.max(chain.finalized ?? 0, headOf({ chain, lag: FINALITY }))))
+    const nodes = yield* Effect.forEach(Array(lineup?.nodes ?? 1).keys(), () => simulatedNode(chain))
     return new World({ ...options, chain, nodes })
   })

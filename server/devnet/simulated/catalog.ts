@@ -53,6 +53,11 @@ export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
   found((random) => missing.prunedLogIndex(random.pick([1, 3, 70]))),
   found((random) => missing.lateLogs(random.between(1, 4))),
   found((random) => missing.lateBackend(seedOf(random), random.pick(["request", "call"]))),
+  hidden((random) => {
+    const every = random.between(1, 5)
+    return missing.hidesOnce((block) => block % every === 0)
+  }),
+  found((random) => missing.shortTransactionIndex(random.pick([1, 3, 70]))),
   found(missing.crowdedBlooms),
   found(missing.needsAddress),
   found(numbering.indexPerTransaction),
@@ -114,6 +119,8 @@ export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
   found((random) => shapes.otherStatus(random.pick(["number", "boolean"]))),
   found(transactions.neverRan),
   found(transactions.repeatedHashes),
+  found(transactions.numericValues),
+  found(transactions.unreadableValues),
   hidden(transactions.hiddenStateSyncs),
   hidden(transactions.privateMempool),
   found(sockets.refusesSockets),

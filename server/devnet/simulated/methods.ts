@@ -160,6 +160,17 @@ export const headOf = ({ chain, lag }: Pick<View, "chain" | "lag">): number => {
   return head
 }
 
+/** The newest transaction with this hash that the node shows. */
+const findTransaction = (view: View, hash: string) => {
+  for (let number = headOf(view); number >= 0; number--) {
+    const block = view.chain.at(number)
+    if (block === undefined) continue
+    for (let index = 0; index < Math.max(block.transactions.length, block.logs.length); index++)
+      if (transactionHash(block, index) === hash) return { block, index, spec: transactionsOf(block)[index]! }
+  }
+  return null
+}
+
 const poolContent = (chain: ChainView): MethodAnswer => {
   const pending: Record<string, Record<string, unknown>> = {}
   for (const one of chain.pool.pending) (pending[one.from] ??= {})[one.nonce] = rawPending(one)
@@ -194,23 +205,15 @@ export const answer = (view: View, method: string, params: ReadonlyArray<any>): 
       const found = find(params[0])
       return result(found === undefined ? null : rawReceipts(found, view))
     }
-    case "eth_getTransactionReceipt":
-      for (let number = head; number >= 0; number--) {
-        const block = chain.at(number)
-        const found = block && rawReceipts(block, view).find((one) => one.transactionHash === params[0])
-        if (found !== undefined) return result(found)
-      }
-      return result(null)
+    case "eth_getTransactionReceipt": {
+      const found = findTransaction(view, params[0])
+      return result(found && rawReceipt(found.block, found.spec, found.index, view))
+    }
     case "eth_getTransactionByHash": {
       const pending = chain.pool.byHash(params[0])
       if (pending !== undefined) return result(rawPending(pending))
-      for (let number = head; number >= 0; number--) {
-        const block = chain.at(number)
-        const index = block && transactionsOf(block).findIndex((_, i) => transactionHash(block, i) === params[0])
-        if (index !== undefined && index !== -1)
-          return result(rawTransaction(block!, transactionsOf(block!)[index]!, index))
-      }
-      return result(null)
+      const found = findTransaction(view, params[0])
+      return result(found && rawTransaction(found.block, found.spec, found.index))
     }
     case "txpool_content":
       return poolContent(chain)

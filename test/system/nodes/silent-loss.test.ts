@@ -1,15 +1,16 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { NodeFault } from "../../../server/devnet/simulated/fault.ts"
-import { onLogs } from "../../../server/devnet/simulated/faults/answers.ts"
 import { zeroBlooms } from "../../../server/devnet/simulated/faults/logs.ts"
 import {
   crowdedBlooms,
+  hidesOnce,
   lateLogs,
   needsAddress,
   prunedLogs,
+  shortTransactionIndex,
 } from "../../../server/devnet/simulated/faults/missing-logs.ts"
-import { neverRan } from "../../../server/devnet/simulated/faults/transactions.ts"
+import { neverRan, numericValues, unreadableValues } from "../../../server/devnet/simulated/faults/transactions.ts"
 import { lacksMethod } from "../../../server/devnet/simulated/faults/transport.ts"
 import { addressOf, transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { makeWorld, scenario, type WorldOptions } from "./scenario.ts"
@@ -23,43 +24,20 @@ const backfills = Effect.fnUntraced(function* (options: WorldOptions, ...faults:
   yield* world.caughtUp(yield* world.start)
 })
 
-/** Hides the logs of a block from the first answer that has them. */
-const hidesOnce = (isHidden: (block: number, filter: any) => boolean): NodeFault => {
-  const hidden = new Set<number>()
-  return {
-    name: "hides-once",
-    says: "sends the first call for some logs to a machine that lacks them",
-    answer: onLogs((logs, filter) => {
-      const blocks = logs.map(({ blockNumber }) => Number(blockNumber))
-      const lacking = blocks.filter((block) => isHidden(block, filter) && !hidden.has(block))
-      for (const block of lacking) hidden.add(block)
-      return logs.filter((_, i) => !lacking.includes(blocks[i]!))
-    }),
-  }
-}
-
 const LARGE_PAYMENTS: Traffic = {
   ...PAYMENTS,
   selector: { kind: "transaction", to: addressOf(TOKEN), min_value: "1000" },
   transactions: (block) => [{ to: addressOf(TOKEN), value: 10n ** 18n + BigInt(block) }],
 }
 
-const writesValues = (write: (value: bigint) => string): NodeFault => ({
-  name: "other-values",
-  says: "writes the value of a transaction in another form",
-  respond: (_, body) => ({
-    http: { status: 200, body: body.replaceAll(/"value":"(\w+)"/g, (_, hex) => `"value":${write(BigInt(hex))}`) },
-  }),
-})
-
 it.live("a value that is a JSON number above 2^53 is read exactly", () =>
-  backfills({ blocks: 3, traffic: LARGE_PAYMENTS }, writesValues(String)),
+  backfills({ blocks: 3, traffic: LARGE_PAYMENTS }, numericValues()),
 )
 
 scenario("a node that sends unreadable values", {
   blocks: 3,
   traffic: LARGE_PAYMENTS,
-  fault: () => writesValues(() => '"1 ETH"'),
+  fault: unreadableValues,
   lineups: ["alone", "before a good node"],
   aloneStops: { before: 1, error: /the value of transaction 0x\w+ .* add another node/ },
 })
@@ -95,12 +73,7 @@ for (const [what, faults] of [
   })
 
 it.live("a node that lacks only the index of old transactions does not count as pruned", () =>
-  backfills({}, needsAddress(), noBlockReceipts, zeroBlooms(), {
-    name: "short-transaction-index",
-    says: "finds only new transactions by hash",
-    answer: (call, view, given) =>
-      call.method === "eth_getTransactionReceipt" ? prunedLogs(80).answer!(call, view, given) : given(),
-  }),
+  backfills({}, needsAddress(), noBlockReceipts, zeroBlooms(), shortTransactionIndex(80)),
 )
 
 it.live("an old transaction that never ran is skipped at the second attempt", () =>

@@ -1,5 +1,5 @@
 import type { NodeFault, RpcCall } from "../fault.ts"
-import { answer, headOf, type MethodAnswer, type View } from "../methods.ts"
+import { answer, type Filter, headOf, type MethodAnswer, type View } from "../methods.ts"
 import { Random } from "../random.ts"
 import { onBlocks, onLogs } from "./answers.ts"
 
@@ -43,6 +43,31 @@ export const prunedLogIndex = (kept: number): NodeFault => ({
       ? given()
       : withoutLogs(call, view, given, (block) => block <= headOf(view) - kept),
 })
+
+/** Keeps all logs and block receipts, as geth does with a limited transaction history. */
+export const shortTransactionIndex = (kept: number): NodeFault => ({
+  name: "short-transaction-index",
+  says: `finds receipts by hash only in the newest ${kept} blocks`,
+  answer: (call, view, given) =>
+    call.method === "eth_getTransactionReceipt"
+      ? withoutLogs(call, view, given, (block) => block <= headOf(view) - kept)
+      : given(),
+})
+
+/** Hides the logs of a block from the first answer that has them. */
+export const hidesOnce = (isHidden: (block: number, filter: Filter) => boolean): NodeFault => {
+  const hidden = new Set<number>()
+  return {
+    name: "hides-once",
+    says: "sends the first call for some logs to a machine that lacks them",
+    answer: onLogs((logs, filter) => {
+      const blocks = logs.map(({ blockNumber }) => Number(blockNumber))
+      const lacking = blocks.filter((block) => isHidden(block, filter) && !hidden.has(block))
+      for (const block of lacking) hidden.add(block)
+      return logs.filter((_, i) => !lacking.includes(blocks[i]!))
+    }),
+  }
+}
 
 /** Lacks the logs of each new head for the first calls that ask for logs or receipts. */
 export const lateLogs = (calls: number): NodeFault => {

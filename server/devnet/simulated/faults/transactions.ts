@@ -59,3 +59,23 @@ export const privateMempool = (): NodeFault => ({
     return method === "txpool_content" ? { result: { pending: {}, queued: {} } } : answer()
   },
 })
+
+/** Edits the serialised response, because a JavaScript number would round large values. */
+const onValues =
+  (write: (value: bigint) => string): NonNullable<NodeFault["respond"]> =>
+  (_, original) => {
+    const body = original.replaceAll(/"value":"(\w+)"/g, (_, value) => `"value":${write(BigInt(value))}`)
+    return body === original ? undefined : { http: { status: 200, body } }
+  }
+
+export const numericValues = (): NodeFault => ({
+  name: "numeric-values",
+  says: "writes the value of a transaction as a JSON number",
+  respond: onValues(String),
+})
+
+export const unreadableValues = (): NodeFault => ({
+  name: "unreadable-values",
+  says: "sends transactions with a value that cannot be read",
+  respond: onValues(() => '"1 ETH"'),
+})
