@@ -9,7 +9,8 @@ scenario("a node that accepts three calls per batch", {
 })
 
 scenario("a node that counts each call against a rate limit", {
-  fault: () => capacity.callRateLimit(50, { form: "one error object", status: 429 }),
+  fault: ({ clock }) =>
+    capacity.callRateLimit(50, { form: "one error object", status: 429 }, () => clock.currentTimeMillisUnsafe()),
   config: { poll_interval_ms: 50 },
   blocks: 32,
 })

@@ -1,9 +1,8 @@
 import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Effect } from "effect"
+import { Effect } from "effect"
 import { endOf } from "../../../core/model/cursor.ts"
 import { addressOf } from "../../../server/devnet/simulated/transfer.ts"
-import { fastClock } from "../../simulation/clock.ts"
 import { type Anvil, anvil } from "../../support/anvil.ts"
 import { launchNode, startServe, waitFor } from "../../support/process.ts"
 import { networkNow, resourcesOf, type Runtime, waitForCheckpoint } from "../../support/runtime.ts"
@@ -40,7 +39,7 @@ describe("an idle anvil", () => {
     Effect.gen(function* () {
       const { node, world } = yield* setUp(12)
       world.config["poll_interval_ms"] = 250
-      const runtime = yield* world.start.pipe(Effect.provideService(Clock.Clock, fastClock(4)))
+      const runtime = yield* world.start
       const view = networkNow(runtime, NETWORK)
       const waiting = yield* waitFor("it waits", view, ({ waitingFor }) => waitingFor !== null)
       assert.include(waiting.waitingFor, "block 9 has 0 of 12 confirmations")

@@ -38,16 +38,21 @@ scenario("a load balancer that routes calls to a late node", {
   fault: () => [lateBackend(1, "call"), crowdedBlooms()],
 })
 
-scenario("a node that numbers logs per transaction", {
+/** The second node serves the audit, so both orders matter. */
+const audited = {
   ...nearHead,
-  fault: indexPerTransaction,
   config: { audit: "receipts" },
+  lineups: ["alone", "before a good node", "after a good node"],
+} as const
+
+scenario("a node that numbers logs per transaction", {
+  ...audited,
+  fault: indexPerTransaction,
 })
 
 scenario("a node that counts system logs", {
-  ...nearHead,
+  ...audited,
   fault: () => countsSystemLogs(1),
-  config: { audit: "receipts" },
 })
 
 scenario("a node with crowded blooms", { blocks: 10, fault: crowdedBlooms })

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Schedule } from "effect"
+import { Clock, Effect, Schedule } from "effect"
 import { waitFor } from "../../support/process.ts"
 import { makeWorld } from "./scenario.ts"
 
@@ -24,7 +24,7 @@ describe("a chain with several blocks per poll", () => {
           const mining = Effect.repeat(
             Effect.sync(() => world.mine(1)),
             Schedule.spaced(8),
-          )
+          ).pipe(Effect.provideService(Clock.Clock, world.clock))
           return Effect.raceFirst(
             mining,
             waitFor(

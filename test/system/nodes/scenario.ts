@@ -1,16 +1,19 @@
 import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import { nextOf } from "../../../core/model/cursor.ts"
 import webhook from "../../../plugins/sinks/webhook/index.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
 import { type ChainOptions, SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import type { NodeFault } from "../../../server/devnet/simulated/fault.ts"
 import { type SimulatedNode, simulatedNode } from "../../../server/devnet/simulated/node.ts"
+import { addressOf } from "../../../server/devnet/simulated/transfer.ts"
+import { shortWaitsClock } from "../../simulation/clock.ts"
 import { temporaryFolder, waitFor } from "../../support/process.ts"
 import { startReceiver } from "../../support/receiver.ts"
 import { networkNow, type Runtime, startRuntime } from "../../support/runtime.ts"
-import { type Traffic, TRANSFERS } from "./traffic.ts"
+import { isSoak } from "../seed.ts"
+import { TOKEN, type Traffic, TRANSFERS } from "./traffic.ts"
 
 export const NETWORK = "net"
 export const MONITOR = "all"
@@ -42,14 +45,21 @@ export const makeWorld = Effect.fnUntraced(function* (count: number, options: Wo
     urls: nodes.map(({ url }) => url),
     confirmations: 0,
     start: 1,
-    poll_interval_ms: 10,
+    poll_interval_ms: 40,
     ...options.config,
   }
   let fork = 0
   const logs = (block: number) => traffic.logs?.(block, fork) ?? []
   const transactions = (block: number) => traffic.transactions?.(block, fork) ?? []
   const mine = (length: number) => chain.mine(length, logs, transactions)
-  mine(blocks)
+  // Deliveries cost most of a test's time, so the middle of a long history has matches only in every tenth block.
+  const isQuiet = (block: number) => blocks > 64 && block > 8 && block < blocks - 8 && block % 10 !== 0
+  chain.mine(
+    blocks,
+    (block) => logs(block).filter(({ address }) => !isQuiet(block) || address !== addressOf(TOKEN)),
+    (block) => (isQuiet(block) ? [] : transactions(block)),
+  )
+  const clock = shortWaitsClock()
 
   const matches = new Map<string, string>()
   let applied = 0
@@ -92,6 +102,8 @@ export const makeWorld = Effect.fnUntraced(function* (count: number, options: Wo
     chain,
     nodes,
     receiver,
+    /** The clock of the runtime. */
+    clock,
     /** Read at each start, so a test can add `ws_url` or change `urls`. */
     config,
     held,
@@ -111,7 +123,7 @@ export const makeWorld = Effect.fnUntraced(function* (count: number, options: Wo
           monitors: [{ id: MONITOR, network: NETWORK, selector: traffic.selector, sinks: ["hook"] }],
           sinks: [{ id: "hook", module: "webhook", config: { url: receiver.origin } }],
         },
-      }),
+      }).pipe(Effect.provideService(Clock.Clock, clock)),
     ),
     /** Waits until the checkpoint is at block `last` and the webhook holds exactly the chain's matches up to it. */
     caughtUp: (runtime: Runtime, last = confirmed()) =>
@@ -180,7 +192,7 @@ export interface Scenario extends WorldOptions {
   readonly fault: (world: World) => NodeFault | ReadonlyArray<NodeFault>
   /** Set if the network cannot continue with this node alone. */
   readonly aloneStops?: Stop
-  /** All three by default. */
+  /** By default, "after a good node" runs only in a soak test: the second node gets few requests. */
   readonly lineups?: ReadonlyArray<(typeof LINEUPS)[number]["name"]>
   /** Further assertions at the end of each test. */
   readonly check?: (world: World, faulty: SimulatedNode) => void
@@ -190,7 +202,7 @@ export interface Scenario extends WorldOptions {
 export const scenario = (title: string, options: Scenario): void => {
   describe(title, () => {
     for (const { name, count, faulty } of LINEUPS) {
-      if (options.lineups?.includes(name) === false) continue
+      if (!(options.lineups?.includes(name) ?? (isSoak || faulty === 0))) continue
       const stop = count === 1 ? options.aloneStops : undefined
       it.live(`${name}: ${stop === undefined ? "the webhook holds the chain" : "the network stops and says why"}`, () =>
         Effect.gen(function* () {

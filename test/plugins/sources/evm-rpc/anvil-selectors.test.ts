@@ -1,7 +1,6 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
+import { assert, describe } from "@effect/vitest"
+import { Effect } from "effect"
 import { type Hex, getAddress, getContractAddress, toEventSignature, toFunctionSignature } from "viem"
-import { Secrets } from "../../../../core/plugin/secrets.ts"
 import type { SourceEvent } from "../../../../core/plugin/source.ts"
 import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { ACCOUNT, type Anvil, anvil } from "../../../support/anvil.ts"
@@ -16,24 +15,8 @@ import {
   viemArguments,
   viemCallArguments,
 } from "./abi-samples.ts"
-import {
-  drive,
-  jsonOf,
-  makeSource,
-  outside,
-  plain,
-  quick,
-  scan,
-  secretsFrom,
-  shapeOf,
-  until,
-  watching,
-} from "./driver.ts"
-
-const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
-
-const live = (name: string, test: Effect.Effect<void, unknown, any>) =>
-  it.live(name, () => Effect.provide(Effect.scoped(test as Effect.Effect<void, unknown, never>), services))
+import { drive, jsonOf, makeSource, plain, quick, scan, shapeOf, until, watching } from "./driver.ts"
+import { inRealTime } from "./live.ts"
 
 const config = (node: Anvil) => ({ ...quick, chain_id: 31337, url: node.url })
 
@@ -55,7 +38,7 @@ const REVERTING = "0x60006000fd"
 const REVERTER = "0x00000000000000000000000000000000000000aa"
 
 describe("a real node", () => {
-  live(
+  inRealTime(
     "yields the events of a whole ABI as viem decodes them, in one monitor",
     Effect.gen(function* () {
       const node = yield* anvil()
@@ -80,7 +63,7 @@ describe("a real node", () => {
     }),
   )
 
-  live(
+  inRealTime(
     "yields calls of functions of every ABI type as viem decodes them",
     Effect.gen(function* () {
       const node = yield* anvil()
@@ -103,7 +86,7 @@ describe("a real node", () => {
     }),
   )
 
-  live(
+  inRealTime(
     "yields anonymous events, and leaves out what cannot be one",
     Effect.gen(function* () {
       const node = yield* anvil()
@@ -126,7 +109,7 @@ describe("a real node", () => {
     }),
   )
 
-  live(
+  inRealTime(
     "yields transactions with creations and reverts, and the calls that reverted, as its receipts tell them",
     Effect.gen(function* () {
       const node = yield* anvil()
@@ -173,7 +156,7 @@ describe("a real node", () => {
     }),
   )
 
-  live(
+  inRealTime(
     "yields blocks as it tells them, live and across a reorganisation",
     Effect.gen(function* () {
       const node = yield* anvil()

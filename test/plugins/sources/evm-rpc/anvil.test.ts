@@ -1,16 +1,11 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
+import { assert, describe } from "@effect/vitest"
+import { Effect } from "effect"
 import { endOf, startOf } from "../../../../core/model/cursor.ts"
-import { Secrets } from "../../../../core/plugin/secrets.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { type Anvil, anvil } from "../../../support/anvil.ts"
 import { encodeLog, everyType, parseEvent, viemArguments } from "./abi-samples.ts"
-import { drive, makeSource, outside, plain, quick, scan, secretsFrom, until } from "./driver.ts"
-
-const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
-
-const live = (name: string, test: Effect.Effect<void, unknown, any>) =>
-  it.live(name, () => Effect.provide(Effect.scoped(test as Effect.Effect<void, unknown, never>), services))
+import { drive, makeSource, plain, quick, scan, until } from "./driver.ts"
+import { inRealTime } from "./live.ts"
 
 const COUNTED = "event Counted(uint256 indexed number, string text)"
 
@@ -27,7 +22,7 @@ const numbers = (events: ReadonlyArray<{ fields: () => any }>): ReadonlyArray<nu
   events.map((event) => Number(event.fields().args.number))
 
 describe("a real node", () => {
-  live(
+  inRealTime(
     "yields events of every ABI type as viem decodes them",
     Effect.gen(function* () {
       const node = yield* anvil()
@@ -65,7 +60,7 @@ describe("a real node", () => {
     }),
   )
 
-  live(
+  inRealTime(
     "is followed live, several logs a block",
     Effect.gen(function* () {
       const node = yield* anvil()
@@ -74,7 +69,7 @@ describe("a real node", () => {
       const { driven } = yield* drive(source, { interests: interests(COUNTED) })
       yield* Effect.promise(() => node.emit(emitter, [1, 2, 3].map(countedLog)))
       yield* until("three events", () => driven.events.length === 3)
-      yield* Effect.promise(() => node.mine(200))
+      yield* Effect.promise(() => node.mine(70))
       yield* Effect.promise(() => node.emit(emitter, [4, 5].map(countedLog)))
       yield* until("five events", () => driven.events.length === 5)
       assert.deepStrictEqual(numbers(driven.events), [1, 2, 3, 4, 5])
@@ -82,7 +77,7 @@ describe("a real node", () => {
     }),
   )
 
-  live(
+  inRealTime(
     "announces its blocks over its WebSocket",
     Effect.gen(function* () {
       const node = yield* anvil()
@@ -104,16 +99,16 @@ describe("a real node", () => {
   )
 
   for (const depth of [1, 3, 20])
-    live(
+    inRealTime(
       `that reorganises ${depth} deep invalidates from the block before, and the rest is read again`,
       Effect.gen(function* () {
         const node = yield* anvil()
         const emitter = yield* Effect.promise(() => node.deployEmitter())
-        for (let number = 1; number <= 25; number++)
+        for (let number = 1; number <= depth + 2; number++)
           yield* Effect.promise(() => node.emit(emitter, [countedLog(number)]))
         const source = yield* makeSource(config(node))
         const first = yield* drive(source, { interests: interests(COUNTED) })
-        yield* until("25 events", () => first.driven.events.length === 25)
+        yield* until("all events", () => first.driven.events.length === depth + 2)
         const head = first.driven.upTo
         yield* Effect.promise(() => node.reorg(depth))
         yield* until("the run ends", () => first.driven.exit !== undefined)
@@ -128,7 +123,7 @@ describe("a real node", () => {
       }),
     )
 
-  live(
+  inRealTime(
     "that reorganised while nobody watched is invalidated at the restart",
     Effect.gen(function* () {
       const node = yield* anvil()

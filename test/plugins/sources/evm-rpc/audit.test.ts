@@ -1,29 +1,14 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
-import { Secrets } from "../../../../core/plugin/secrets.ts"
+import { assert, describe } from "@effect/vitest"
+import { Effect } from "effect"
 import type { LateBatch } from "../../../../core/plugin/source.ts"
 import { endOf } from "../../../../core/model/cursor.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { CREATED, created, FACTORY } from "../../../support/factory.ts"
-import {
-  drive,
-  makeSource,
-  outside,
-  positions,
-  quick,
-  secretsFrom,
-  transferInterests,
-  until,
-  watching,
-} from "./driver.ts"
+import { drive, makeSource, positions, quick, transferInterests, until, watching } from "./driver.ts"
+import { live } from "./live.ts"
 import { omit, three } from "./omitting.ts"
-
-const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
-
-const live = (name: string, test: Effect.Effect<void, unknown, any>) =>
-  it.live(name, () => Effect.provide(Effect.scoped(test as Effect.Effect<void, unknown, never>), services))
 
 const audited = { ...quick, audit: "receipts" }
 
@@ -203,6 +188,25 @@ describe("the audit of receipts", () => {
       assert.strictEqual(driven.troubles.length, 1)
       assert.match(driven.trouble!, /the audit is off: no node answers eth_getBlockReceipts/)
       assert.isAtMost(node.count("eth_getBlockReceipts"), 32)
+    }),
+  )
+
+  live(
+    "resumes without a gap when a node that refused block receipts from the start serves them",
+    Effect.gen(function* () {
+      const chain = new SimulatedChain().mine(10, three)
+      const node = yield* simulatedNode(chain)
+      omit(node, 2, 12)
+      const omitting = node.fault
+      node.fault = (method, params) =>
+        method === "eth_getBlockReceipts" ? { error: { code: -32000, message: "not now" } } : omitting(method, params)
+      const { driven } = yield* drive(yield* makeSource({ ...audited, url: node.url }))
+      yield* until("the audit is off", () => driven.trouble !== null)
+      chain.mine(5, three)
+      yield* until("the head is reached", () => driven.upTo === 15)
+      node.fault = omitting
+      yield* until("the audit has caught up", () => found(driven.late).length === 2 && driven.trouble === null)
+      assert.deepStrictEqual(found(driven.late), ["2:1", "12:1"])
     }),
   )
 

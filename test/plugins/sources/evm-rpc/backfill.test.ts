@@ -1,15 +1,10 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
-import { Secrets } from "../../../../core/plugin/secrets.ts"
+import { assert, describe } from "@effect/vitest"
+import { Effect } from "effect"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { type SimulatedNode, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, outside, positions, quick, scan, secretsFrom, until, watching } from "./driver.ts"
-
-const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
-
-const live = (name: string, test: Effect.Effect<void, unknown, any>) =>
-  it.live(name, () => Effect.provide(Effect.scoped(test as Effect.Effect<void, unknown, never>), services))
+import { drive, makeSource, positions, quick, scan, until, watching } from "./driver.ts"
+import { inRealTime } from "./live.ts"
 
 const LATENCY_MS = 200
 
@@ -35,7 +30,7 @@ const watchCalls = (node: SimulatedNode, counts: (method: string, params: Readon
 }
 
 describe("ranges far from the head", () => {
-  live(
+  inRealTime(
     "are asked for many at a time where a node answers late, and handed over in order",
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(1000, valued)
@@ -50,7 +45,7 @@ describe("ranges far from the head", () => {
     }),
   )
 
-  live(
+  inRealTime(
     "are read many at a time also where whole blocks are needed, and in a scan",
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(700, [], [{ to: addressOf(1) }, { to: addressOf(2) }])
@@ -70,7 +65,7 @@ describe("ranges far from the head", () => {
     }),
   )
 
-  live(
+  inRealTime(
     "are shared by the providers that are well; one that lacks the blocks, or goes away, holds nothing up",
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(1200, valued)
@@ -90,7 +85,7 @@ describe("ranges far from the head", () => {
     }),
   )
 
-  live(
+  inRealTime(
     "are asked for less at a time where a node refuses so many requests, which does not shrink them",
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(1000, valued)
@@ -119,7 +114,7 @@ describe("ranges far from the head", () => {
     }),
   )
 
-  live(
+  inRealTime(
     "that were read already are not asked for again after one before them failed",
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(500, valued)
@@ -137,7 +132,7 @@ describe("ranges far from the head", () => {
     }),
   )
 
-  live(
+  inRealTime(
     "are fewer at a time where their answers are large, and those larger than what came before wait for their turn",
     Effect.gen(function* () {
       const data = (length: number) => `0x${"0".repeat(length)}`

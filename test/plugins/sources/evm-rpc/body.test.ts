@@ -2,6 +2,7 @@ import { assert, it } from "@effect/vitest"
 import { Schema } from "effect"
 import { describe } from "vitest"
 import { parseBody } from "../../../../plugins/sources/evm-rpc/rpc/body.ts"
+import { isSoak } from "../../../system/seed.ts"
 
 /** A repeatable choice of whole numbers below a bound. */
 const choices = (seed: number) => {
@@ -57,20 +58,33 @@ const expected = (bytes: Buffer): unknown => {
   }
 }
 
-describe("the body of an answer", () => {
-  it.prop("is what JSON.parse makes of it", { seed: Schema.Int }, ({ seed }) => {
-    const bytes = Buffer.from(answer(choices(seed)))
-    assert.deepStrictEqual(parseBody(bytes), expected(bytes))
-  })
+/** Each body has about half a megabyte. */
+const RUNS = { arbitrary: { runs: isSoak ? 200 : 25 } }
 
-  it.prop("is what JSON.parse makes of it also when bytes are wrong", { seed: Schema.Int }, ({ seed }) => {
-    const choose = choices(seed)
-    const bytes = Buffer.from(answer(choose))
-    for (let i = 0; i < 1 + choose(3); i++)
-      bytes[choose(bytes.length)] = Buffer.from('"{}[],:\\ 0a\xff', "latin1")[choose(12)]!
-    const cut = choose(3) === 0 ? bytes.subarray(0, choose(bytes.length)) : bytes
-    assert.deepStrictEqual(parseBody(cut), expected(cut))
-  })
+describe("the body of an answer", () => {
+  it.prop(
+    "is what JSON.parse makes of it",
+    { seed: Schema.Int },
+    ({ seed }) => {
+      const bytes = Buffer.from(answer(choices(seed)))
+      assert.deepStrictEqual(parseBody(bytes), expected(bytes))
+    },
+    RUNS,
+  )
+
+  it.prop(
+    "is what JSON.parse makes of it also when bytes are wrong",
+    { seed: Schema.Int },
+    ({ seed }) => {
+      const choose = choices(seed)
+      const bytes = Buffer.from(answer(choose))
+      for (let i = 0; i < 1 + choose(3); i++)
+        bytes[choose(bytes.length)] = Buffer.from('"{}[],:\\ 0a\xff', "latin1")[choose(12)]!
+      const cut = choose(3) === 0 ? bytes.subarray(0, choose(bytes.length)) : bytes
+      assert.deepStrictEqual(parseBody(cut), expected(cut))
+    },
+    RUNS,
+  )
 
   it("may hold a list that is no result, or that another one of the same name replaces", () => {
     const logs = JSON.stringify(Array.from({ length: 1000 }, () => log(choices(1))))

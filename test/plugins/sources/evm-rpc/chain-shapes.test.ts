@@ -14,7 +14,8 @@ import { fastClock } from "../../../simulation/clock.ts"
 import { created } from "../../../support/factory.ts"
 import { drive, idOf, jsonOf, makeSource, quick, until, watching } from "./driver.ts"
 import { moved, ofChildren } from "./factory-support.ts"
-import { callData, callSelector, live, places, scanned } from "./selector-support.ts"
+import { live } from "./live.ts"
+import { callData, callSelector, places, scanned } from "./selector-support.ts"
 
 const all: Selector = { kind: "transaction" }
 const payment = { to: addressOf(1) }

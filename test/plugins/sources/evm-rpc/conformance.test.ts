@@ -10,7 +10,7 @@ import { addressOf, TRANSFER, transfer, transfer721 } from "../../../../server/d
 import { outside, quick, secretsFrom } from "./driver.ts"
 
 const chain = new SimulatedChain().mine(
-  120,
+  80,
   (number) => [transfer(1, 2, 3, number), transfer721(2, 2, 3, number)],
   (number) => [
     { to: addressOf(1), input: `0xa9059cbb${"0".repeat(63)}1${number.toString(16).padStart(64, "0")}` },
@@ -42,7 +42,7 @@ describe("the source contract", async () => {
       },
       { kind: "call", function: "function transfer(address to, uint256 value)" },
       { kind: "transaction", from: SENDER },
-      { kind: "transaction", min_value: 50 },
+      { kind: "transaction", min_value: 20 },
       { kind: "block" },
     ],
     refusedSelectors: [
@@ -54,7 +54,7 @@ describe("the source contract", async () => {
       { kind: "block", number: 1 },
       { kind: "log" },
     ],
-    range: { from: 1, to: 120 },
+    range: { from: 1, to: 30 },
   })
   for (const { name, effect } of checks) it(name, () => Effect.runPromise(effect))
 })

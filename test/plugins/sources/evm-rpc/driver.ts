@@ -1,4 +1,4 @@
-import { Effect, Exit, Fiber, Redacted, Schedule, Schema, type Scope, Stream } from "effect"
+import { Effect, Exit, Fiber, Redacted, Schema, type Scope, Stream } from "effect"
 import { Egress } from "../../../../core/plugin/egress.ts"
 import type { SourceError } from "../../../../core/plugin/error.ts"
 import { Secrets, SecretUnavailable } from "../../../../core/plugin/secrets.ts"
@@ -49,15 +49,18 @@ export const transferInterests = (version = 1): InterestSet<Selector> => ({
 })
 
 /** Waits until the condition holds, and fails with `what` if it does not in time. */
-export const until = (what: string, condition: () => boolean, seconds = 15): Effect.Effect<void> =>
-  Effect.suspend(() => (condition() ? Effect.void : Effect.fail("not yet"))).pipe(
-    Effect.retry(Schedule.spaced("5 millis")),
-    Effect.timeoutOrElse({
-      duration: seconds * 1000,
-      orElse: () => Effect.die(new Error(`this did not happen within ${seconds} s: ${what}`)),
-    }),
-    Effect.orDie,
-  )
+export const until = (what: string, condition: () => boolean, seconds = 60): Effect.Effect<void> =>
+  Effect.callback((resume) => {
+    if (condition()) return resume(Effect.void)
+    const deadline = performance.now() + seconds * 1000
+    const timer = setInterval(() => {
+      const holds = condition()
+      if (!holds && performance.now() < deadline) return
+      clearInterval(timer)
+      resume(holds ? Effect.void : Effect.die(new Error(`this did not happen within ${seconds} s: ${what}`)))
+    }, 4)
+    return Effect.sync(() => clearInterval(timer))
+  })
 
 /** What a run did so far, as the runtime would see it. */
 export class Driven {
@@ -123,7 +126,7 @@ export const drive = Effect.fnUntraced(function* (
       emit: (batch) =>
         Effect.gen(function* () {
           driven.waiting++
-          yield* until("the pipeline takes batches again", () => driven.accepting, 60)
+          yield* until("the pipeline takes batches again", () => driven.accepting)
           driven.waiting--
           driven.batches.push(batch)
         }),

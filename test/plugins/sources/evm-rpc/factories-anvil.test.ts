@@ -6,13 +6,13 @@ import { anvil } from "../../../support/anvil.ts"
 import { emitterCall } from "../../../support/emitter.ts"
 import { encodeLog, parseEvent } from "./abi-samples.ts"
 import { drive, makeSource, positions, quick, scan, until, watching } from "./driver.ts"
-import { live } from "./selector-support.ts"
+import { inRealTime } from "./live.ts"
 
 const MADE = "event Made(address indexed by, string name, address child)"
 const USED = "event Used(uint256 number)"
 
 describe("a real node", () => {
-  live(
+  inRealTime(
     "tells of the contracts of a factory, and takes them back with its blocks",
     Effect.gen(function* () {
       const node = yield* anvil()

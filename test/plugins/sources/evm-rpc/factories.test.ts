@@ -10,7 +10,7 @@ import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
 import { drive, idOf, jsonOf, positions, scan, until, watching } from "./driver.ts"
 import { childrenOf, factory, moved, ofChildren, recordsOf, resumed, source, spy } from "./factory-support.ts"
-import { live } from "./selector-support.ts"
+import { live } from "./live.ts"
 
 describe("selectors with a factory", () => {
   const problems = (selector: unknown) => {

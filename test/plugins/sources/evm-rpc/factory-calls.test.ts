@@ -7,7 +7,8 @@ import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { created } from "../../../support/factory.ts"
 import { drive, idOf, jsonOf, scan, until, watching } from "./driver.ts"
 import { childrenOf, factory, moved, ofChildren, recordsOf, resumed, source } from "./factory-support.ts"
-import { callData, live, places, TRANSFER_CALL } from "./selector-support.ts"
+import { live } from "./live.ts"
+import { callData, places, TRANSFER_CALL } from "./selector-support.ts"
 
 /** Calls of the contracts that the factory made. */
 const callsOfChildren: Selector = { kind: "call", function: TRANSFER_CALL, address: { factory } }

@@ -1,19 +1,13 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
+import { inspect } from "node:util"
+import { assert, describe } from "@effect/vitest"
+import { Clock, Effect } from "effect"
 import { Secrets } from "../../../../core/plugin/secrets.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { answer } from "../../../../server/devnet/simulated/methods.ts"
 import { type Fault, simulatedNode, SimulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, outside, positions, quick, scan, secretsFrom, until } from "./driver.ts"
-
-const services = Layer.merge(
-  outside,
-  Layer.succeed(Secrets, secretsFrom({ "env:NODE": "http://127.0.0.1:1/secretkey123" })),
-)
-
-const live = (name: string, test: Effect.Effect<void, unknown, any>) =>
-  it.live(name, () => Effect.provide(Effect.scoped(test as Effect.Effect<void, unknown, never>), services))
+import { drive, makeSource, positions, quick, scan, secretsFrom, until } from "./driver.ts"
+import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
 const all = (to: number) => Array.from({ length: to }, (_, i) => `${i + 1}:0`)
@@ -94,15 +88,16 @@ describe("limits of ranges", () => {
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(3, valued)
       const node = yield* simulatedNode(chain)
+      const clock = yield* Clock.Clock
       let refused: number | undefined
       let answered: number | undefined
       node.fault = (method) => {
         if (method !== "eth_getLogs") return undefined
         if (refused === undefined) {
-          refused = performance.now()
+          refused = clock.currentTimeMillisUnsafe()
           return { http: { status: 429, body: "slow down", headers: { "retry-after": "1" } } }
         }
-        answered ??= performance.now()
+        answered ??= clock.currentTimeMillisUnsafe()
         return undefined
       }
       const source = yield* makeSource({ ...quick, url: node.url })
@@ -382,11 +377,19 @@ describe("nodes that come and go", () => {
   live(
     "a URL from a secret is never shown",
     Effect.gen(function* () {
-      const source = yield* makeSource({ ...quick, url: "env:NODE" })
+      const node = yield* simulatedNode(new SimulatedChain())
+      const url = `${node.url}/secretkey123`
+      node.fault = () => error(`no access to ${url}`)
+      const source = yield* makeSource({ ...quick, url: "env:NODE" }).pipe(
+        Effect.provideService(Secrets, secretsFrom({ "env:NODE": url })),
+      )
       const failed = (yield* Effect.flip(source.start)) as Error
       assert.include(failed.message, "env:NODE")
-      assert.notInclude(failed.message, "secretkey123")
-      assert.notInclude(failed.message, "127.0.0.1")
+      assert.propertyVal(failed.cause, "_tag", "RpcFailure")
+      yield* Effect.promise(() => node.stop())
+      const unreachable = yield* Effect.flip(source.start)
+      for (const one of [failed, unreachable])
+        assert.notMatch(inspect([one.message, one.cause], { depth: null }), /secretkey123|127\.0\.0\.1/)
     }),
   )
 
@@ -395,9 +398,10 @@ describe("nodes that come and go", () => {
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(10, valued)
       const node = yield* simulatedNode(chain)
+      const clock = yield* Clock.Clock
       const times: Array<number> = []
       node.fault = () => {
-        times.push(performance.now())
+        times.push(clock.currentTimeMillisUnsafe())
         return undefined
       }
       const source = yield* makeSource({ ...quick, url: node.url, requests_per_second: 20 })

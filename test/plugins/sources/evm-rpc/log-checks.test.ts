@@ -1,7 +1,5 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, type Scope } from "effect"
-import type { Egress } from "../../../../core/plugin/egress.ts"
-import { Secrets } from "../../../../core/plugin/secrets.ts"
+import { assert, describe } from "@effect/vitest"
+import { Effect } from "effect"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
 import { fullBlooms, omitsLogs, zeroBlooms } from "../../../../server/devnet/simulated/faults/logs.ts"
@@ -18,12 +16,8 @@ import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { created } from "../../../support/factory.ts"
 import { moved, ofChildren } from "./factory-support.ts"
-import { drive, makeSource, outside, positions, quick, secretsFrom, until, watching } from "./driver.ts"
-
-const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
-
-const live = (name: string, test: Effect.Effect<void, unknown, Scope.Scope | Egress | Secrets>) =>
-  it.live(name, () => Effect.provide(test, services))
+import { drive, makeSource, positions, quick, until, watching } from "./driver.ts"
+import { live } from "./live.ts"
 
 const noReceipts = lacksMethod("eth_getBlockReceipts")
 

@@ -1,15 +1,16 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { isSoak } from "../../../system/seed.ts"
 import { playMisbehaving } from "./misbehaving.ts"
 
 /** Seeds that found faults once. */
 const KEPT = [40, 85]
 
-const FIRST = Number(process.env["BLOCKWATCHER_TEST_SEED"] ?? 101)
-const COUNT = Number(process.env["BLOCKWATCHER_TEST_SEEDS"] ?? 2)
+const FIRST = Number(process.env["BLOCKWATCHER_TEST_SEED"] ?? 111)
+const COUNT = Number(process.env["BLOCKWATCHER_TEST_SEEDS"] ?? (isSoak ? 8 : 1))
 
 const seeds = [
-  ...(process.env["BLOCKWATCHER_TEST_SEED"] === undefined ? KEPT : []),
+  ...(process.env["BLOCKWATCHER_TEST_SEED"] === undefined && isSoak ? KEPT : []),
   ...Array.from({ length: COUNT }, (_, i) => FIRST + i),
 ]
 

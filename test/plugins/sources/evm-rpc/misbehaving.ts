@@ -11,7 +11,7 @@ import { Mischief } from "../../../../server/devnet/simulated/mischief.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { Random } from "../../../../server/devnet/simulated/random.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { fastClock } from "../../../simulation/clock.ts"
+import { fastClock, withTimeout } from "../../../simulation/clock.ts"
 import { drive, type Driven, makeSource, outside, quick, secretsFrom, until } from "./driver.ts"
 
 /** How many times faster than the machine's the source's clock runs. */
@@ -45,9 +45,7 @@ const interests = (withTransactions: boolean): InterestSet<Selector> => ({
 const services = Layer.mergeAll(
   Layer.effect(
     Egress,
-    Effect.map(Egress, (egress) =>
-      Egress.of({ ...egress, request: (one) => egress.request({ ...one, timeoutMs: one.timeoutMs / SPEED }) }),
-    ),
+    Effect.map(Egress, (egress) => withTimeout(egress, () => 30_000 / SPEED)),
   ).pipe(Layer.provide(outside)),
   Layer.succeed(Secrets, secretsFrom({})),
   // Providers are left aside all the time, and each time that is logged.
@@ -187,7 +185,7 @@ const play = Effect.fnUntraced(function* (
     }
     mine()
     yield* goOn
-    yield* Effect.timeoutOption(until("the block is seen", isAtHead, 60), BLOCK_MS)
+    yield* Effect.timeoutOption(until("the block is seen", isAtHead), BLOCK_MS)
     if (step % LOOK_EVERY === 0) problems.push(...(yield* caughtUp(`after ${step} blocks`)))
   }
   mischief.heal()

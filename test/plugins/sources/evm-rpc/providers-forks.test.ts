@@ -1,19 +1,14 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
+import { assert, describe } from "@effect/vitest"
+import { Effect } from "effect"
 import { endOf } from "../../../../core/model/cursor.ts"
-import { Secrets } from "../../../../core/plugin/secrets.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { otherHashes, ownFork, staysBehind, tagsGoDown } from "../../../../server/devnet/simulated/faults/chain.ts"
 import { overloaded } from "../../../../server/devnet/simulated/faults/limits.ts"
 import { drops } from "../../../../server/devnet/simulated/faults/transport.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, idOf, makeSource, outside, positions, quick, scan, secretsFrom, until, watching } from "./driver.ts"
-
-const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
-
-const live = (name: string, test: Effect.Effect<void, unknown, any>) =>
-  it.live(name, () => Effect.provide(Effect.scoped(test as Effect.Effect<void, unknown, never>), services))
+import { drive, idOf, makeSource, positions, quick, scan, until, watching } from "./driver.ts"
+import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
 

@@ -1,6 +1,5 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
-import { Secrets } from "../../../../core/plugin/secrets.ts"
+import { assert, describe } from "@effect/vitest"
+import { Effect } from "effect"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
 import * as chains from "../../../../server/devnet/simulated/faults/chain.ts"
@@ -10,12 +9,8 @@ import * as shapes from "../../../../server/devnet/simulated/faults/shapes.ts"
 import * as transport from "../../../../server/devnet/simulated/faults/transport.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, outside, positions, quick, scan, secretsFrom, until } from "./driver.ts"
-
-const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
-
-const live = (name: string, test: Effect.Effect<void, unknown, any>) =>
-  it.live(name, () => Effect.provide(Effect.scoped(test as Effect.Effect<void, unknown, never>), services))
+import { drive, makeSource, positions, quick, scan, until } from "./driver.ts"
+import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
 const all = (to: number) => Array.from({ length: to }, (_, i) => `${i + 1}:0`)

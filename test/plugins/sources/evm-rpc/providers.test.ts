@@ -1,16 +1,11 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Clock, Effect, Layer, Logger, Metric } from "effect"
+import { assert, describe } from "@effect/vitest"
+import { Clock, Duration, Effect, Metric } from "effect"
 import { endOf } from "../../../../core/model/cursor.ts"
-import { Secrets } from "../../../../core/plugin/secrets.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, outside, positions, quick, secretsFrom, until } from "./driver.ts"
-
-const services = Layer.mergeAll(outside, Layer.succeed(Secrets, secretsFrom({})), Logger.layer([]))
-
-const live = (name: string, test: Effect.Effect<void, unknown, any>) =>
-  it.live(name, () => Effect.provide(Effect.scoped(test as Effect.Effect<void, unknown, never>), services))
+import { drive, makeSource, positions, quick, until } from "./driver.ts"
+import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
 const all = (to: number) => Array.from({ length: to }, (_, i) => `${i + 1}:0`)
@@ -45,6 +40,17 @@ const movableClock = Effect.map(Clock.Clock, (clock) => {
   }
 })
 
+/** Polls go on, but time stands still: however slow the machine is, no benching ends and no periodic check is due. */
+const withoutTime = Effect.updateService(Clock.Clock, (clock): Clock.Clock => {
+  const now = clock.currentTimeMillisUnsafe()
+  return {
+    ...clock,
+    currentTimeMillisUnsafe: () => now,
+    currentTimeMillis: Effect.succeed(now),
+    sleep: (duration) => (Duration.toMillis(duration) < 1000 ? clock.sleep(duration) : Effect.never),
+  }
+})
+
 const valueOf = (name: string) =>
   Effect.map(Metric.snapshot, (metrics) =>
     metrics.filter(({ id }) => id === name).map(({ state }) => Number((state as { readonly value: number }).value)),
@@ -55,10 +61,11 @@ describe("the head of several nodes", () => {
     "is asked of the preferred one, and of the others seldom",
     Effect.gen(function* () {
       const { chain, first, second, source } = yield* twoNodes(10)
-      const { driven } = yield* drive(source)
+      const { driven } = yield* withoutTime(drive(source))
       const polled = () => first.count("eth_getBlockByNumber")
-      yield* mineUntil("a hundred polls were made", chain, () => polled() > 100)
-      // A look is two calls: one when the run begins, and more where blocks come late on a busy machine.
+      // Every poll finds a block, however slow the machine is.
+      first.fault = (_, [tag]) => void (tag === "latest" && chain.mine(1, valued))
+      yield* until("a hundred polls were made", () => polled() > 100)
       assert.isBelow(second.count("eth_getBlockByNumber"), polled() / 8)
       assert.strictEqual(second.count("eth_getLogs"), 0)
       assert.deepStrictEqual(driven.troubles, [])
@@ -133,10 +140,10 @@ describe("the head of several nodes", () => {
         chain.mine(1, valued)
         yield* until("the block is read", () => driven.upTo === block)
       }
-      forward(59_000)
+      forward(45_000)
       yield* Effect.sleep("60 millis")
       assert.deepStrictEqual(driven.troubles, [])
-      forward(2_000)
+      forward(16_000)
       yield* until("it is told", () => driven.trouble !== null)
       assert.match(
         driven.trouble!,
@@ -156,9 +163,10 @@ describe("what one of several nodes asks for or lacks", () => {
       const { first, second, source } = yield* twoNodes(10)
       const { driven } = yield* drive(source)
       yield* until("the head is reached", () => driven.upTo === 10)
+      const clock = yield* Clock.Clock
       const times: Array<number> = []
       first.fault = () => {
-        times.push(performance.now())
+        times.push(clock.currentTimeMillisUnsafe())
         return times.length === 1
           ? { http: { status: 429, body: "slow down", headers: { "retry-after": "1.5" } } }
           : undefined
@@ -205,7 +213,7 @@ describe("a fork that one of several nodes tells of again and again", () => {
       const { chain, first, second, source } = yield* twoNodes(30)
       const other = new SimulatedChain({ seed: "other" }).mine(30)
       second.lag = 1 // what it says about the newest block proves nothing
-      const { driven } = yield* drive(source)
+      const { driven } = yield* withoutTime(drive(source))
       yield* until("the head is reached", () => driven.upTo === 30)
       // each poll and the comparison after it show the fork, the second comparison does not
       let asked = 0

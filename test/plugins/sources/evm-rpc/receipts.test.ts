@@ -1,19 +1,14 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
+import { assert, describe } from "@effect/vitest"
+import { Effect } from "effect"
 import { startOf } from "../../../../core/model/cursor.ts"
-import { Secrets } from "../../../../core/plugin/secrets.ts"
 import type { SourceEvent } from "../../../../core/plugin/source.ts"
 import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { transactionHash } from "../../../../server/devnet/simulated/methods.ts"
 import { type FaultHook, type SimulatedNode, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, outside, quick, scan, secretsFrom, until, watching } from "./driver.ts"
-
-const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
-
-const live = (name: string, test: Effect.Effect<void, unknown, any>) =>
-  it.live(name, () => Effect.provide(Effect.scoped(test as Effect.Effect<void, unknown, never>), services))
+import { drive, makeSource, quick, scan, until, watching } from "./driver.ts"
+import { live } from "./live.ts"
 
 const all: Selector = { kind: "transaction" }
 const some: Selector = { kind: "transaction", to: addressOf(2) }
@@ -114,7 +109,7 @@ describe("the status of a transaction", () => {
       const node = yield* simulatedNode(chain)
       const late = transactionHash(chain.at(98)!, 1)
       node.fault = (method, [hash]) =>
-        method === "eth_getTransactionReceipt" && hash === late ? { result: null } : undefined
+        method === "eth_getBlockReceipts" || hash === late ? { result: null } : undefined
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source, { interests: watching(some) })
       yield* until("it is told", () => driven.trouble !== null)

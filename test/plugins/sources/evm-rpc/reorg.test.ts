@@ -1,18 +1,13 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, Result } from "effect"
+import { assert, describe } from "@effect/vitest"
+import { Effect, Result } from "effect"
 import { endOf, startOf } from "../../../../core/model/cursor.ts"
 import { SourceUnavailable } from "../../../../core/plugin/error.ts"
-import { Secrets } from "../../../../core/plugin/secrets.ts"
 import type { Anchor } from "../../../../core/plugin/source.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, outside, positions, quick, scan, secretsFrom, until } from "./driver.ts"
-
-const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
-
-const live = (name: string, test: Effect.Effect<void, unknown, any>) =>
-  it.live(name, () => Effect.provide(Effect.scoped(test as Effect.Effect<void, unknown, never>), services))
+import { drive, makeSource, positions, quick, scan, until } from "./driver.ts"
+import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
 

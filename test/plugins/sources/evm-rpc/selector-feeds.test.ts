@@ -6,8 +6,9 @@ import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/sel
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { callEach, callSelector, live, places, scanned } from "./selector-support.ts"
+import { callEach, callSelector, places, scanned } from "./selector-support.ts"
 import { drive, idOf, makeSource, quick, until, watching } from "./driver.ts"
+import { live } from "./live.ts"
 
 describe("the ids of matches", () => {
   live(

@@ -1,18 +1,10 @@
-import { it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
+import { Effect } from "effect"
 import { encodeFunctionData, getAddress, parseAbi } from "viem"
-import { Secrets } from "../../../../core/plugin/secrets.ts"
 import type { SourceEvent } from "../../../../core/plugin/source.ts"
 import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import type { SimulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
-import { makeSource, outside, quick, scan, secretsFrom, watching } from "./driver.ts"
-
-const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
-
-/** A test that has what a source is built with. */
-export const live = (name: string, test: Effect.Effect<void, unknown, any>) =>
-  it.live(name, () => Effect.provide(Effect.scoped(test as Effect.Effect<void, unknown, never>), services))
+import { makeSource, quick, scan, watching } from "./driver.ts"
 
 export const TRANSFER_CALL = "function transfer(address to, uint256 value)"
 

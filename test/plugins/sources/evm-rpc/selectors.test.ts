@@ -13,7 +13,8 @@ import {
   transfer721,
 } from "../../../../server/devnet/simulated/transfer.ts"
 import { idOf, jsonOf, makeSource, positions, quick, scan } from "./driver.ts"
-import { callEach, callSelector, live, places, scanned, TRANSFER_CALL } from "./selector-support.ts"
+import { live } from "./live.ts"
+import { callEach, callSelector, places, scanned, TRANSFER_CALL } from "./selector-support.ts"
 
 const NFT = "event Transfer(address indexed from, address indexed to, uint256 indexed tokenId)"
 

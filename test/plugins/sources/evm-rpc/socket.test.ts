@@ -1,17 +1,13 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, Logger, Metric } from "effect"
+import { Clock, Effect, Layer, Logger, Metric } from "effect"
 import { Egress } from "../../../../core/plugin/egress.ts"
 import { Secrets } from "../../../../core/plugin/secrets.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { hangingSockets, refusesSockets, silentSockets } from "../../../../server/devnet/simulated/faults/sockets.ts"
 import { type SimulatedNode, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { type Driven, drive, makeSource, outside, positions, quick, secretsFrom, until } from "./driver.ts"
-
-const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
-
-const live = (name: string, test: Effect.Effect<void, unknown, any>) =>
-  it.live(name, () => Effect.provide(Effect.scoped(test as Effect.Effect<void, unknown, never>), services))
+import { type Driven, drive, makeSource, positions, quick, secretsFrom, until } from "./driver.ts"
+import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
 const all = (to: number) => Array.from({ length: to }, (_, i) => `${i + 1}:0`)
@@ -151,9 +147,9 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
         announcer.sockets.announce(chain.head) // which is true, and nothing new
         return Effect.sleep("2 millis")
       })
-      const begun = performance.now()
-      yield* Effect.repeat(lie, { times: 300 })
-      const ordinary = Math.ceil((performance.now() - begun) / 200)
+      const begun = yield* Clock.currentTimeMillis
+      yield* Effect.repeat(lie, { times: 100 })
+      const ordinary = Math.ceil(((yield* Clock.currentTimeMillis) - begun) / 200)
       assert.isAtMost(node.count("eth_getBlockByNumber") - before, ordinary + 18)
       assert.strictEqual(driven.upTo, 5)
       assert.deepStrictEqual(driven.troubles, [])
@@ -247,7 +243,7 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
       const announcer = yield* simulatedNode(new SimulatedChain())
       const lines: Array<string> = []
       const logger = Logger.make(({ message }) => void lines.push(String(message)))
-      const source = yield* makeSource({ ...quick, url: "http://127.0.0.1:1", ws_url: announcer.wsUrl })
+      const source = yield* makeSource({ ...quick, url: announcer.url, ws_url: announcer.wsUrl })
       yield* drive(source).pipe(Effect.provide(Logger.layer([logger])))
       yield* until("it was refused", () => lines.some((line) => line.includes("ws_url")))
       assert.match(

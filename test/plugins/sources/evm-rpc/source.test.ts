@@ -1,19 +1,14 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
+import { assert, describe } from "@effect/vitest"
+import { Effect } from "effect"
 import { startOf } from "../../../../core/model/cursor.ts"
-import { Secrets } from "../../../../core/plugin/secrets.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer, transfer721 } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, outside, positions, quick, scan, secretsFrom, transferInterests, until } from "./driver.ts"
-
-const services = Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({})))
+import { drive, makeSource, positions, quick, scan, transferInterests, until } from "./driver.ts"
+import { live } from "./live.ts"
 
 /** One transfer in each block, whose value is the block's number. */
 const oneEach = (number: number) => [transfer(1, 2, 3, number)]
-
-const live = (name: string, test: Effect.Effect<void, unknown, any>) =>
-  it.live(name, () => Effect.provide(Effect.scoped(test as Effect.Effect<void, unknown, never>), services))
 
 describe("the way from the past to the head", () => {
   live(
