@@ -12,11 +12,11 @@ import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../server/devnet/simulated/transfer.ts"
 import { startServe, temporaryFolder, waitUntil, writeFiles } from "../../test/support/process.ts"
-import { readFeed } from "./clients.ts"
+import { runContender } from "../processes.ts"
 import { fillFeed } from "./feed.ts"
 
 const LIMIT_MS = 100
-const BLOCK_MS = 20
+const BLOCK_MS = 40
 
 const Count = Schema.FiniteFromString.check(Schema.isInt(), Schema.isGreaterThan(0))
 const { readers, items, rate, transport, events } = Schema.decodeUnknownSync(
@@ -115,10 +115,11 @@ Effect.gen(function* () {
 
   yield* underLoad("warm-up", Effect.sleep("5 seconds"))
   yield* underLoad("without readers", Effect.sleep("5 seconds"))
-  const read = () => readFeed(url, transport, items, events ? "id event" : "id", () => {})
   const passed = yield* underLoad(
     `${readers} readers got all ${items} items over ${transport}`,
-    Effect.promise(() => Promise.all(Array.from({ length: readers }, read))),
+    Effect.promise(() =>
+      runContender("readers", { url, transport, items, readers, fields: events ? "id event" : "id" }),
+    ),
   )
   if (passed.includes(false)) return yield* Effect.fail(`a p99 is above ${LIMIT_MS} ms`)
 }).pipe(Effect.scoped, NodeRuntime.runMain)

@@ -96,7 +96,10 @@ export class Subscription {
     if (!this.#concerns(network) || position <= (this.#positions.get(network) ?? 0)) return
     this.#positions.set(network, position)
     if (!wouldShow(this.#filter, network, item.stored)) return
-    this.#token = encodePosition(this.#filter.network, this.#positions)
+    this.#token =
+      this.#filter.network !== undefined && this.#positions.size === 1
+        ? (item.token ??= encodePosition(network, this.#positions))
+        : encodePosition(this.#filter.network, this.#positions)
     items.push(item.show(this.#token))
   }
 

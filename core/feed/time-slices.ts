@@ -1,14 +1,21 @@
 import { Clock, Effect } from "effect"
 
-/** Short, because a sink without concurrency needs a few turns of the event loop for each delivery. */
-const MIN_SLICE_NS = 300_000
+const MIN_SLICE_NS = 1_000_000
 const MAX_SLICE_NS = 5_000_000
+
+/** The event loop has other work if it was active for this long in one turn or pause. */
+const BUSY_MS = 0.15
+
+/** How long readers give way to other work before they get a slice anyway. */
+const MAX_PAUSE_MS = 10
+
+const activeMs = () => performance.eventLoopUtilization().active
 
 /** How many waiting readers may be woken in one slice. */
 const WAKES = 64
 
 /**
- * Gives all readers together one time slice per turn of the event loop, first come, first served. SQLite and sockets with
+ * Gives all readers together at most one time slice per turn of the event loop, first come, first served. SQLite and sockets with
  * free buffer space respond synchronously, so a reader would otherwise never give way to timers and I/O.
  */
 export class TimeSlices {
@@ -34,7 +41,8 @@ export class TimeSlices {
   /** Whether a reader may take another small step now. If not, it must `wait`. */
   hasTime(): boolean {
     if (this.#endsAt !== null) return this.#now() < this.#endsAt
-    this.#endsAt = this.#now() + MIN_SLICE_NS
+    this.#pausedAt = this.#now()
+    this.#endsAt = this.#pausedAt + MIN_SLICE_NS
     this.#schedule()
     return true
   }
@@ -46,7 +54,6 @@ export class TimeSlices {
 
   /** Node runs the promises of each immediate before the next one, so each reader is woken after the last has stopped. */
   readonly #schedule = (): void => {
-    this.#pausedAt = this.#now()
     setImmediate(this.#begin)
     for (let i = Math.min(this.#waiting.length, WAKES); i > 1; i--) setImmediate(this.#wake)
     setImmediate(this.#end)
@@ -54,8 +61,8 @@ export class TimeSlices {
 
   readonly #begin = (): void => {
     const now = this.#now()
-    // Longer after a busy turn, so that readers are not starved either.
-    this.#endsAt = now + Math.min(Math.max((now - this.#pausedAt) / 2, MIN_SLICE_NS), MAX_SLICE_NS)
+    // Longer after a long pause, so that readers are not starved either.
+    this.#endsAt = now + Math.min(Math.max((now - this.#pausedAt) / 3, MIN_SLICE_NS), MAX_SLICE_NS)
     this.#waiting.shift()?.()
   }
 
@@ -64,8 +71,16 @@ export class TimeSlices {
   }
 
   readonly #end = (): void => {
-    if (this.#waiting.length > 0) this.#schedule()
-    else this.#endsAt = null
+    this.#pausedAt = this.#now()
+    if (this.#waiting.length === 0) this.#endsAt = null
+    else setImmediate(this.#scheduleWhenIdle, activeMs(), performance.now() + MAX_PAUSE_MS)
+  }
+
+  /** A delivery takes several turns of the event loop. A slice in each of them would slow a busy sink down many times. */
+  readonly #scheduleWhenIdle = (activeBefore: number, dueAt: number): void => {
+    const active = activeMs()
+    if (active - activeBefore < BUSY_MS || performance.now() >= dueAt) this.#schedule()
+    else setTimeout(this.#scheduleWhenIdle, 1, active, dueAt)
   }
 }
 

@@ -10,6 +10,7 @@ import type { Services } from "../graphql/services.ts"
 import { isExpected, maskDefect } from "../graphql/errors.ts"
 import { MAX_MESSAGE_BYTES, type Yoga } from "../graphql/yoga.ts"
 import { guard, type GuardOptions } from "./guard.ts"
+import { textFrames } from "./text-frames.ts"
 import { type TokenCheck, unauthenticated } from "./token.ts"
 
 /** A peer that has not answered by the next ping is disconnected. */
@@ -59,15 +60,14 @@ const withCatchUp = (
   { socket, request }: Extra,
 ): AsyncIterableIterator<ExecutionResult> => {
   const iterator = results[Symbol.asyncIterator]()
-  const send = sender(socket, request.socket)
   const next = catchUp(args)
   const prefix = `{"id":${JSON.stringify(id)},"type":"next","payload":`
   return {
-    next: async () => {
-      for (let json = next(); json !== null; json = next()) {
-        const sent = send(`${prefix}${json}}`)
-        if (sent !== undefined) await sent
-      }
+    next: () => {
+      const messages: Array<string> = []
+      for (let json = next(); json !== null; json = next()) messages.push(`${prefix}${json}}`)
+      // Without compression `ws` queues nothing, so the order is kept. If this fills the buffer, the next `send` waits.
+      if (messages.length > 0 && socket.readyState === socket.OPEN) request.socket.write(textFrames(messages))
       return iterator.next()
     },
     return: () => iterator.return!(),

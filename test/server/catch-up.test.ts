@@ -1,8 +1,12 @@
+import { once } from "node:events"
+import type { AddressInfo } from "node:net"
 import { assert, describe, it } from "@effect/vitest"
 import { execute, parse } from "graphql"
+import { WebSocket, WebSocketServer } from "ws"
 import type { FeedItem } from "../../core/index.ts"
 import { projectionOf } from "../../server/graphql/projection.ts"
 import { schema } from "../../server/graphql/schema.ts"
+import { textFrames } from "../../server/http/text-frames.ts"
 
 const cursor = { primary: 7, secondary: 1 }
 const common = { position: "p", network: 'a "network"' }
@@ -22,6 +26,18 @@ const items: ReadonlyArray<FeedItem> = [
 ]
 
 describe("a subscriber that catches up", () => {
+  it("gets WebSocket messages of every length intact", async () => {
+    const messages = [2, 125, 126, 65_535, 65_536].map((bytes) => "é".padEnd(bytes - 1, "x"))
+    const server = new WebSocketServer({ host: "127.0.0.1", port: 0 })
+    server.on("connection", (_, { socket }) => socket.end(textFrames(messages)))
+    await once(server, "listening")
+    const received: Array<string> = []
+    const client = new WebSocket(`ws://127.0.0.1:${(server.address() as AddressInfo).port}`)
+    client.on("message", (data) => received.push(String(data)))
+    await once(client, "close").finally(() => server.close())
+    assert.deepStrictEqual(received, messages)
+  })
+
   it.each([
     `subscription { feed { __typename position network
       ... on MatchEmitted { life emission late match { id monitor network event time cursor { primary secondary } } }

@@ -71,7 +71,7 @@ layer(server, { excludeTestServices: true, timeout: 120_000 })("a feed of 100,00
           )
           return Effect.promise(() => Promise.all(readers))
         })
-        assert.isBelow(most, 5_000)
+        assert.isBelow(most, ITEMS / 4)
         assert.isAbove(rounds.size, 5)
       }),
     300_000,
@@ -81,10 +81,10 @@ layer(server, { excludeTestServices: true, timeout: 120_000 })("a feed of 100,00
     Effect.gen(function* () {
       const stream = yield* (yield* Feed).open({ network: NETWORK, kinds: ["MatchEmitted"], after: "0" })
       const most = yield* mostPerTurn((count) => {
-        const read = stream.pipe(Stream.take(500), Stream.map(count), Stream.runDrain)
+        const read = stream.pipe(Stream.take(ITEMS / 100), Stream.map(count), Stream.runDrain)
         return Effect.replicateEffect(read, 100, { concurrency: "unbounded" })
       })
-      assert.isBelow(most, 10_000)
+      assert.isBelow(most, ITEMS / 2)
     }),
   )
 

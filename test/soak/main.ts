@@ -99,7 +99,7 @@ Effect.gen(function* () {
         ask(() => graphqlData(url, "{ matches(first: 1000) { edges { node { id event } } } }", {}, headers())),
       ),
       every(
-        "90 seconds",
+        "1 minute",
         Effect.map(backUp, () => counts.backups++),
       ),
       every("5 seconds", scrape),

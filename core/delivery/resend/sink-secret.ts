@@ -31,12 +31,10 @@ export class SinkSecret {
 
   /** Wraps a sink to count its successes and mark its refusals. */
   observe(sink: Sink): Sink {
-    const { timeoutMs, noDigests, reset } = sink
     return {
       ...sink,
-      timeoutMs,
-      ...(reset === undefined ? {} : { reset: reset.bind(sink) }),
-      ...(noDigests === undefined ? {} : { noDigests }),
+      // A class may define it as a getter, which is not spread.
+      timeoutMs: sink.timeoutMs,
       deliver: (event, delivery) =>
         Effect.mapBoth(sink.deliver(event, delivery), {
           onSuccess: () => void this.#accepted++,
