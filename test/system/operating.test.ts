@@ -1,0 +1,128 @@
+import { execSync } from "node:child_process"
+import { readFileSync, rmSync } from "node:fs"
+import { join } from "node:path"
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { DOWNGRADE, FROM_NEWER_VERSION, onSqlite, sql } from "../core/backup/databases.ts"
+import { logs, makeWorld } from "../core/backup/world.ts"
+import { postgresServer } from "../core/storage/postgres/server.ts"
+import { graphql } from "../support/graphql.ts"
+import { launchNode, type StartedServer, startServe, temporaryFolder, waitFor, writeFiles } from "../support/process.ts"
+import { checkpointOf, networkNow } from "./network.ts"
+
+const ROOT = join(import.meta.dirname, "../..")
+
+/** The commands of each section that has some, by its heading. */
+const readSteps = () =>
+  new Map(
+    readFileSync(join(ROOT, "docs/operating.md"), "utf8")
+      .split(/^## /m)
+      .map((section) => {
+        const blocks = [...section.matchAll(/^```sh\n(.*?)\n```/gms)]
+        return [section.split("\n", 1)[0]!, blocks.flatMap(([, block]) => block!.split("\n"))] as const
+      })
+      .filter(([, lines]) => lines.length > 0),
+  )
+
+const postgres = postgresServer()
+
+it.live(
+  "every step of docs/operating.md leaves a deduplicating receiver with the canonical chain",
+  () =>
+    Effect.gen(function* () {
+      const { chain, network, monitor, sinks, receiver, holdsCanonical, faults, messages } = yield* makeWorld
+      const cwd = yield* temporaryFolder
+      const path = join(cwd, "data/blockwatcher.db")
+      const headers = { authorization: `file:${cwd}/secrets/webhook` }
+      yield* writeFiles(cwd, {
+        "secrets/webhook": "old",
+        "seeds/networks/net.json": network,
+        "seeds/monitors/all.json": monitor,
+        ...Object.fromEntries(
+          sinks.map((sink) => [`seeds/sinks/${sink.id}.json`, { ...sink, config: { ...sink.config, headers } }]),
+        ),
+      })
+      const env: Record<string, string> = { BLOCKWATCHER_SEEDS_DIR: "seeds" }
+      const steps = readSteps()
+      let server: StartedServer
+
+      /** The test stands in for systemd. It imitates other versions by changing the database's migrations. */
+      const runLine = Effect.fnUntraced(function* (line: string) {
+        const [command, ...args] = line.split(" ")
+        if (command === "blockwatcher") {
+          const { ended, output } = yield* launchNode([join(ROOT, "bin/blockwatcher.js"), ...args], { cwd, env })
+          assert.strictEqual(yield* ended, 0, output.stderr)
+          return output.stdout
+        }
+        if (line === "systemctl start blockwatcher") server = yield* startServe({}, { cwd, env })
+        else if (line === "systemctl stop blockwatcher") assert.oneOf(yield* server.stop, [0, "SIGKILL"])
+        else if (line.startsWith("export BLOCKWATCHER_DATABASE_URL=postgres:"))
+          env["BLOCKWATCHER_DATABASE_URL"] = yield* postgres.database
+        else if (/^npm install .*NEW/.test(line)) sql(path, ...DOWNGRADE)
+        else if (/^npm install .*OLD/.test(line)) {
+          sql(path, FROM_NEWER_VERSION)
+          const refusal = yield* Effect.flip(Effect.provide(Effect.void, onSqlite(path).storage))
+          assert.include(refusal.message, "blockwatcher backup --before-upgrade FILE")
+        } else if (command === "printf" || command === "mv")
+          execSync(line, { cwd, env: { ...process.env, NEW_SECRET: "new" } })
+        else assert.fail(`the test cannot run: ${line}`)
+        return ""
+      })
+
+      const follow = Effect.fnUntraced(function* (heading: string) {
+        const printed = yield* Effect.forEach(steps.get(heading)!, runLine)
+        steps.delete(heading)
+        return printed.join("")
+      })
+
+      const mine = Effect.fnUntraced(function* (blocks: number) {
+        chain.mine(blocks, logs)
+        yield* waitFor("the head", networkNow(server.url, "net"), (now) => checkpointOf(now) >= chain.head.number)
+        yield* holdsCanonical
+      })
+
+      const pageAfter = (after: string) =>
+        Effect.promise(() =>
+          graphql(server.url, `{ matches(first: 1000, after: "${after}") { pageInfo { endCursor } } }`),
+        )
+      const newestPosition = Effect.map(pageAfter("0"), ({ data }) => data.matches.pageInfo.endCursor as string)
+
+      yield* follow("Start")
+      yield* mine(5)
+      yield* follow("Back up")
+      yield* mine(100)
+      const lostPosition = yield* newestPosition
+      yield* server!.kill
+      rmSync(path)
+      chain.reorg(20, { logs })
+      assert.match(yield* follow("Restore"), /Network net .* must check their matches from block 11 on/)
+      yield* mine(1)
+      assert.include(JSON.stringify((yield* pageAfter(lostPosition)).errors), "STALE_POSITION")
+      assert.isEmpty(messages("plain", "reset"))
+      assert.lengthOf(faults("plain"), 20, "without a reset, the orphaned matches stay")
+
+      yield* follow("Upgrade")
+      yield* mine(2)
+      assert.include(yield* follow("Roll back"), "from block 112 on")
+      yield* mine(1)
+      yield* follow("Rotate a secret")
+      yield* server!.waitUntil("both sinks have the new secret", () =>
+        sinks.every(({ id }) =>
+          (server.output.stdout + server.output.stderr).includes(`sink ${id} uses its changed secret`),
+        ),
+      )
+      yield* mine(1)
+      assert.strictEqual(receiver.requests.at(-1)!.headers["authorization"], "new")
+      yield* follow("Sizing")
+
+      const [position, before] = [yield* newestPosition, receiver.requests.length]
+      yield* follow("Move")
+      chain.reorg(1, { logs })
+      yield* mine(1)
+      assert.isEmpty((yield* pageAfter(position)).errors)
+      yield* follow("Stop")
+      assert.strictEqual(receiver.requests.length - before, 6, "a retraction and two matches for each sink")
+      assert.isEmpty([...steps.keys()])
+    }),
+  300_000,
+)
