@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { isSoak } from "../system/seed.ts"
-import { hasProviders } from "./lineup.ts"
+import { hasProviders, lineupOf } from "./lineup.ts"
 import { MUTANTS } from "./mutants.ts"
 import { runSeed } from "./run-seed.ts"
 
@@ -17,6 +17,8 @@ describe("the simulation finds", () => {
         const { firstSeed = 1 } = mutant
         for (let seed = firstSeed; seed < firstSeed + MOST_SEEDS; seed++) {
           if (hasProviders(seed) !== (mutant.needsProviders === true)) continue
+          // Such a network sees no reorganisation.
+          if (mutant.about?.has("Chain") && lineupOf(seed)?.finalized) continue
           const violations = await runSeed(seed, { mutant })
           if (violations.some((violation) => mutant.shows.test(violation))) return
         }
