@@ -1,4 +1,4 @@
-import { Effect, Equal, Exit, type Redacted } from "effect"
+import { Effect, Equal, Exit, type Latch, type Redacted } from "effect"
 import type { Secrets, SecretUnavailable } from "../plugin/secrets.ts"
 
 /** Remembers the secret files that a plugin read, or tried to read. */
@@ -16,11 +16,14 @@ export const CHECK_SECRETS_EVERY = "500 millis"
 /** How long new contents must stay the same before they count as complete. */
 const STABLE_FOR = "250 millis"
 
-export const trackSecretFiles = ({ resolve }: Secrets["Service"]): SecretFiles => {
+/** @param used opens when a file is read, so that nothing needs to poll until then */
+export const trackSecretFiles = ({ resolve }: Secrets["Service"], used: Latch.Latch): SecretFiles => {
   const read = new Map<string, Redacted.Redacted | null>()
   const remember = (reference: string) => (exit: Exit.Exit<Redacted.Redacted, SecretUnavailable>) =>
     Effect.sync(() => {
-      if (reference.startsWith("file:")) read.set(reference, Exit.isSuccess(exit) ? exit.value : null)
+      if (!reference.startsWith("file:")) return
+      used.openUnsafe()
+      read.set(reference, Exit.isSuccess(exit) ? exit.value : null)
     })
   const readAll = Effect.suspend(() =>
     Effect.forEach([...read], ([reference, before]) => Effect.orElseSucceed(resolve(reference), () => before)),

@@ -1,4 +1,4 @@
-import { Clock, Effect, Exit, Result, Scope } from "effect"
+import { Clock, Effect, Exit, Latch, Result, Scope } from "effect"
 import type { SinkDefinition } from "../model/resource.ts"
 import { SinkSecret } from "../delivery/resend/sink-secret.ts"
 import { SinkHandle, type SinkRuntime } from "../delivery/sink-handle.ts"
@@ -30,6 +30,8 @@ export interface SinkRegistry {
   readonly build: (stored: Stored<SinkDefinition>) => Effect.Effect<Effect.Effect<void>>
   /** Builds the sink and swaps it in. */
   readonly put: (stored: Stored<SinkDefinition>) => Effect.Effect<void>
+  /** Completes once any sink has used a secret file. */
+  readonly untilSecretFiles: Effect.Effect<void>
   /** The sinks whose secret files have changed since they were built. */
   readonly withNewSecrets: Effect.Effect<ReadonlyArray<string>>
   /** Rebuilds a running sink with its current secrets. If that fails, it keeps the old ones. */
@@ -67,13 +69,14 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return
   const context = yield* Effect.context<Plugins | Egress | Secrets>()
   const secrets = yield* Secrets
   const parent = yield* Effect.scope
+  const usesFiles = yield* Latch.make()
   const entries = new Map<string, SinkEntry>()
   /** Handles of sinks that have deliveries but no definition. */
   const missingHandles = new Map<string, SinkHandle>()
 
   const instantiate = Effect.fnUntraced(function* (definition: SinkDefinition) {
     const scope = yield* Scope.fork(parent)
-    const files = trackSecretFiles(secrets)
+    const files = trackSecretFiles(secrets, usesFiles)
     const { runtime, error } = yield* buildRuntime(definition).pipe(
       Scope.provide(scope),
       Effect.provideService(Secrets, files.secrets),
@@ -144,6 +147,7 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return
       Math.max(0, ...[...entries.values()].map(({ handle }) => handle.runtime?.sink.timeoutMs ?? 0)),
     build,
     put,
+    untilSecretFiles: usesFiles.await,
     withNewSecrets: Effect.gen(function* () {
       const watched = [...entries].filter(([, { files }]) => !files.isEmpty())
       const changed = yield* Effect.filter(watched, ([, { files }]) => files.haveChanged, { concurrency: 64 })

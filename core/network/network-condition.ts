@@ -1,3 +1,4 @@
+import { Latch } from "effect"
 import type { SecretFiles } from "../definitions/secret-files.ts"
 import type { CheckpointView, NetworkState } from "../definitions/views.ts"
 import { NetworkStatus } from "../delivery/status.ts"
@@ -42,6 +43,7 @@ export class NetworkCondition {
   paused = false
   /** Counts writes of the pause flag, to recognise a read that is out of date. */
   pauseChanges = 0
+  readonly usesSecretFiles = Latch.makeUnsafe(false)
   /** The secret files that the source was last built from. */
   secretFiles: SecretFiles | null = null
   /** Counts their changes. Each restarts the source. */

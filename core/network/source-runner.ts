@@ -46,7 +46,7 @@ export const buildSource = Effect.fnUntraced(function* (definition: NetworkDefin
 /** Builds the source, and records which secret files to watch. */
 export const buildTrackedSource = Effect.fnUntraced(function* (definition: NetworkDefinition) {
   const { condition } = yield* SupervisedNetwork
-  condition.secretFiles = trackSecretFiles(yield* Secrets)
+  condition.secretFiles = trackSecretFiles(yield* Secrets, condition.usesSecretFiles)
   return yield* Effect.provideService(buildSource(definition), Secrets, condition.secretFiles.secrets)
 })
 

@@ -7,6 +7,7 @@ import { SupervisedNetwork } from "./supervised-network.ts"
 /** Restarts a network's source when its secret files change, unless it cannot be built from them. Never ends. */
 export const watchSourceSecrets = Effect.gen(function* () {
   const { network, catalog, condition, mailbox } = yield* SupervisedNetwork
+  yield* condition.usesSecretFiles.await
   yield* Effect.sleep(CHECK_SECRETS_EVERY)
   if (condition.secretFiles === null || !(yield* condition.secretFiles.haveChanged)) return
   const stored = catalog.networks.get(network)

@@ -341,7 +341,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     Effect.flatMap(Effect.forEach((id) => writer.withPermits(1)(Effect.uninterruptible(useNewSecrets(id))))),
     persistently("check the secret files of sinks"),
   )
-  yield* Effect.forkIn(watchSecrets, scope)
+  yield* Effect.forkIn(Effect.andThen(sinks.untilSecretFiles, watchSecrets), scope)
 
   const follow = Effect.sleep(SYNC_EVERY).pipe(
     Effect.andThen(storage.resourcesVersion),

@@ -70,9 +70,9 @@ export const resendRefusedLetters = Effect.gen(function* () {
   const storage = yield* Storage
   const followers = yield* FiberMap.make<string>()
   const secretOf = (sink: string) => sinks.handle(sink).runtime?.secret
+  yield* sinks.untilSecretFiles
   return yield* Effect.gen(function* () {
     yield* Effect.sleep(POLL)
-    if (sinks.all().every(({ definition }) => secretOf(definition.id) === undefined)) return
     for (const network of catalog.networks.keys()) {
       for (const { sink } of yield* storage.deadLetterCounts(network)) {
         const secret = secretOf(sink)
