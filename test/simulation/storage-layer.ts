@@ -42,7 +42,7 @@ const REPEATED = new Set<string>([
 ])
 
 /** Members that do not access the database. */
-const NOT_ASKED = new Set(["database", "feedGrowth", "newEvents"])
+const NOT_ASKED = new Set(["database", "generation", "feedGrowth", "newEvents"])
 
 type Call = (...args: ReadonlyArray<any>) => Effect.Effect<any, any>
 
