@@ -62,9 +62,10 @@ const sampleMatch = (source: string) => {
   return { id: "a".repeat(64), monitor: "monitor", network: "network", event }
 }
 
-/** Renders samples to find the types of message that a template does not handle. */
+/** Finds probable mistakes. It renders samples to find the types of message that a template does not handle. */
 export const warningsOf = (
   source: string,
+  { ambiguousLines }: Names,
   render: (message: string) => Body,
 ): { readonly warnings: ReadonlyArray<string>; readonly noDigests?: string } => {
   const failureOf = (message: object): string | null =>
@@ -82,10 +83,16 @@ export const warningsOf = (
     )
   const match = sampleMatch(source)
   const retraction = failureOf({ type: "retracted", match_id: match.id })
-  const warnings =
-    retraction === null
-      ? []
-      : [`${NAME} cannot render a retraction (${retraction}); add a branch for it ({% if type == "retracted" %}...)`]
+  const warnings = Array.from(
+    ambiguousLines,
+    (line) =>
+      `${NAME}: line ${line}: + adds two values that look like numbers and joins others; write a ~ b to join, or a | int + b to add`,
+  )
+  if (retraction !== null) {
+    warnings.push(
+      `${NAME} cannot render a retraction (${retraction}); add a branch for it ({% if type == "retracted" %}...)`,
+    )
+  }
   const advice = `add a branch for it ({% if type == "digest" %}{% for match in matches %}...)`
   if (!/\bmatches\b/.test(source)) {
     return {

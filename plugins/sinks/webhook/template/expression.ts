@@ -10,6 +10,8 @@ export interface Expression {
   readonly type?: "number" | "sequence" | undefined
   /** The code to use under `tojson`, if it differs. */
   readonly json?: string | undefined
+  /** The arguments of a `namespace`, each as `name=value`. */
+  readonly fields?: ReadonlyArray<Expression> | undefined
   /** The template's own text that the value may contain. */
   readonly own: string
 }
@@ -32,9 +34,19 @@ export const literalOf = (expression: Expression | undefined): string | undefine
 /** See `Numbers`. */
 const CONVERT = "map(__conversion())"
 
-const SEQUENCE_FILTERS = new Set(["string", "join", "list", "split", "truncate"])
+const SEQUENCE_FILTERS = new Set([
+  "string",
+  "join",
+  "list",
+  "split",
+  "truncate",
+  "upper",
+  "lower",
+  "title",
+  "capitalize",
+])
 /** After these, an amount is still an amount. */
-const KEEPING_FILTERS = new Set(["upper", "lower", "replace", "trim"])
+const KEEPING_FILTERS = new Set(["replace", "trim", "e", "escape", "safe"])
 
 export const numberLiteral = (token: string): Expression => {
   const text = token.replaceAll("_", "")

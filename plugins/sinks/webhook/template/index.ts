@@ -57,7 +57,7 @@ export const compileTemplate = Effect.fnUntraced(function* (
   const problems = yield* refusing(() => problemsOf(plain, rewritten, secretNames))
   const sampleSecrets = Object.fromEntries(secretNames.map((name) => [name, "1"]))
   return {
-    findings: { problems, ...warningsOf(source, (message) => render(message, sampleSecrets)) },
+    findings: { problems, ...warningsOf(source, rewritten, (message) => render(message, sampleSecrets)) },
     render: (message, { bodySecrets, hidden }) =>
       Effect.try({
         try: () => render(message, bodySecrets).text,

@@ -17,9 +17,15 @@ const insideString = (text: string, mark: string): string => {
   return mark === QUOTING || isValidJson(`"${escaped}"`) ? escaped : escapeAll(text)
 }
 
+/** In a list or map, MiniJinja prints invisible and combining characters as `\u{200b}`, which JSON does not have. */
+const withJsonEscapes = (text: string): string =>
+  text.replace(/\\\\|\\u\{((?:10|[\da-f])?[\da-f]{1,4})\}/g, (all, code?: string) =>
+    code === undefined ? all : escapeAll(String.fromCodePoint(Number.parseInt(code, 16))),
+  )
+
 /** Text that is neither one JSON value nor part of a number becomes a string. */
 const outsideString = (text: string, mark: string): string => {
-  const escaped = escapeStandIns(text)
+  const escaped = withJsonEscapes(escapeStandIns(text))
   return mark !== VALUE || /^\s*-?\d*$/.test(escaped) || isValidJson(escaped) ? escaped : `"${escapeAll(text)}"`
 }
 
@@ -43,6 +49,7 @@ export const assemble = (output: string): Body => {
     own += text
     for (const [token] of text.matchAll(/\\.|"/g)) if (token === '"') inString = !inString
   }
-  const isJson = /^[\s[]*\{\s*[":]/.test(own) || (/^\s*(?:"|\[[^]*[",])/.test(own) && isValidJson(json))
+  const mayBeJson = /^\s*(?:"|\[[^]*[",])/.test(own) || /^[\s[]*\{"/.test(json)
+  const isJson = /^[\s[]*\{\s*[":]/.test(own) || (mayBeJson && isValidJson(json))
   return { isJson, text: isJson ? json : output.replace(MARKS, "") }
 }

@@ -20,8 +20,11 @@ const itemsOf = (value: unknown): ReadonlyArray<unknown> => {
 /** An arithmetic operator. On values that are not numbers, `+` joins and `*` repeats. */
 export const operate = (operator: string, a: unknown, b: unknown): unknown => {
   const [x, y] = [numberOf(a), numberOf(b)]
+  if (operator === "+" && typeof a === "string" && typeof b === "string") {
+    // The sum is text like its operands, so that a name of digits cannot change the type of the result.
+    return x === null || y === null ? a + b : calculate(operator, x, y).digits()
+  }
   if (x !== null && y !== null) return calculate(operator, x, y)
-  if (operator === "+" && typeof a === "string" && typeof b === "string") return a + b
   if (operator === "+" && Array.isArray(a) && Array.isArray(b)) return [...a, ...b]
   const [times, repeated] = x === null ? [y, a] : [x, b]
   if (operator === "*" && times?.d === 1n && (typeof repeated === "string" || Array.isArray(repeated))) {

@@ -23,11 +23,15 @@ export interface Use {
 export interface Names {
   readonly variables: Map<string, Omit<Expression, "code">>
   readonly uses: Array<Use>
+  /** The lines with a `+` whose operands may be amounts or text. */
+  readonly ambiguousLines: Set<number>
 }
 
 const COMPARISONS = ["==", "!=", "<", "<=", ">", ">=", "in", "not"]
 /** MiniJinja's binary operators, loosest first. All associate to the left. */
 const LEVELS = [["or"], ["and"], COMPARISONS, ["+", "-"], ["~"], ["*", "/", "//", "%"], ["**"]]
+/** Variables of a message that are never amounts, although a network may be named `1`. */
+const TEXT_VARIABLES = new Set(["type", "id", "match_id", "monitor", "network"])
 const CLOSERS: Readonly<Record<string, string>> = { "(": ")", "[": "]", "{": "}" }
 /** Filters that take the name of a test, and its position. */
 const TEST_POSITIONS = new Map(Object.entries({ select: 0, reject: 0, selectattr: 1, rejectattr: 1 }))
@@ -89,7 +93,10 @@ export class Parser {
         left = isRange ? { code: `(${left.code} and ${link.code})`, own: "" } : link
         previous = right
       } else if (isName(operator)) left = { code: `${left.code} ${operator} ${right.code}`, own: ownOf([left, right]) }
-      else left = arithmetic(operator, left, right)
+      else {
+        left = arithmetic(operator, left, right)
+        if (operator === "+" && left.type === undefined) this.#names.ambiguousLines.add(this.#tag.line)
+      }
     }
     return left
   }
@@ -122,7 +129,7 @@ export class Parser {
       const isKeyword = this.#tag.tokens[this.#at + 1] === "="
       const prefix = isKeyword ? this.next() + this.next() : this.peek().startsWith("*") ? this.next() : ""
       const value = this.expression()
-      args.push({ code: prefix + value.code, json: prefix + jsonOf(value), own: value.own })
+      args.push({ code: prefix + value.code, json: prefix + jsonOf(value), type: value.type, own: value.own })
       this.skip(",")
     }
     return args
@@ -161,7 +168,8 @@ export class Parser {
       return { code: strings.join(" "), type: "sequence", own: strings.map((text) => text.slice(1, -1)).join("") }
     }
     if (this.peek() === "(") this.use("function", token)
-    return { own: "", ...this.#names.variables.get(token), code: token }
+    const type = TEXT_VARIABLES.has(token) ? "sequence" : undefined
+    return { own: "", type, ...this.#names.variables.get(token), code: token }
   }
 
   #postfix(value: Expression): Expression {
@@ -170,7 +178,8 @@ export class Parser {
       const name = this.next()
       if (code === "secrets") this.use("secret", name)
       if (this.peek() === "(") this.use("method", name)
-      return this.#postfix({ code: `${code}.${name}`, own })
+      const path = `${code}.${name}`
+      return this.#postfix({ code: path, type: this.#names.variables.get(path)?.type, own })
     }
     if (this.skip("[")) {
       if (code === "secrets") this.use("secret", literalOf({ code: this.peek(), own }))
@@ -180,7 +189,8 @@ export class Parser {
     if (this.peek() !== "(") return value
     const args = this.#arguments()
     const json = code === "dict" ? `dict(${args.map(jsonOf).join(", ")})` : undefined
+    const fields = code === "namespace" ? args : undefined
     // A macro or a joiner may print punctuation.
-    return this.#postfix({ code: `${code}(${codeOf(args)})`, json, own: `,${ownOf([value, ...args])}` })
+    return this.#postfix({ code: `${code}(${codeOf(args)})`, json, fields, own: `,${ownOf([value, ...args])}` })
   }
 }

@@ -13,6 +13,11 @@ const assign = ({ variables }: Names, targets: ReadonlyArray<string>, value: Omi
     const json = before.json === value.json ? value.json : undefined
     variables.set(name, { type, json, own: ownOf([{ code: name, own: before.own + value.own }]) })
   }
+  const assignField = (path: string, type: Expression["type"]) =>
+    variables.set(path, { type: (variables.get(path) ?? { type }).type === type ? type : undefined, own: "" })
+  const target = targets.join("")
+  if (targets.includes(".")) assignField(target, value.type)
+  for (const { code, type } of value.fields ?? []) assignField(`${target}.${code.split("=", 1)[0]}`, type)
 }
 
 /** Also keeps the value's form for `tojson` in a second variable, so that large numbers in a map stay numbers. */
@@ -105,7 +110,7 @@ const marked = (tag: Tag, { code, own }: Expression): string => {
  * cannot override operators. Output tags get the marks that `assemble` reads.
  */
 export const rewrite = (source: string): Names & { readonly code: string } => {
-  const names: Names = { variables: new Map(), uses: [] }
+  const names: Names = { variables: new Map(), uses: [], ambiguousLines: new Set() }
   let openCaptures = 0
   const tags = tokenize(source)
   // These can turn any output into a value, which must not contain marks. Stand-ins still protect their strings.

@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Environment } from "minijinja-js"
 import { formatUnits } from "viem"
+import { compileTemplate } from "../../../../plugins/sinks/webhook/template/index.ts"
 import { messageWith, picker, PRELUDE, rendered, renderer, RUNS } from "./templates.ts"
 
 const amounts = (seed: number) => {
@@ -56,6 +57,8 @@ describe("amounts in a template", () => {
       (a, b) => a - 1n < b + 1n,
     ],
     ["{% set n = namespace(t=0) %}{% for x in [a, b] %}{% set n.t = n.t + x %}{% endfor %}{{ n.t }}", (a, b) => a + b],
+    ["{% set n = namespace(t='') %}{% set n.t = a %}{{ n.t * 2 }}", (a) => a * 2n],
+    ["{{ a + b + ' wei' }} {{ (a + b) | tojson }}", (a, b) => `${a + b} wei "${a + b}"`],
     ["{% filter int %}{{ a }}{% endfilter %},{% set x | int %}{{ b }}{% endset %}{{ x }}", (a, b) => [a, b]],
     [
       "{{ [a, b] | sum }},{{ [a, b] | map('int') | sum }},{{ [a, b] | map('float') | sum }}",
@@ -106,6 +109,18 @@ describe("amounts in a template", () => {
   )
 })
 
+describe("+ in a template", () => {
+  it.effect("joins ids that look like numbers, and causes a warning only between two fields", () =>
+    Effect.gen(function* () {
+      const source = "{% if a %}{{ network + a }} {{ a | int + a }}\n{{ a + a }}{% endif %}."
+      const { render, findings } = yield* compileTemplate(source, [])
+      assert.strictEqual(yield* render('{"network":"1","a":"2"}', { bodySecrets: {}, hidden: [] }), "12 4\n4.")
+      assert.lengthOf(findings.warnings!, 1)
+      assert.match(findings.warnings![0]!, /line 2: .* write a ~ b to join/)
+    }),
+  )
+})
+
 describe("the date filter", () => {
   it.effect("prints UTC, and does not fail for a missing time or an endless deadline", () =>
     Effect.gen(function* () {
@@ -126,13 +141,15 @@ describe("on-chain text in a JSON template", () => {
     "{{ id }}",
     "1,2",
     "$&",
-    ..."\"\\\n\r\t\0\u001f\u2028\uffff😀<'}], x",
+    ..."\"\\\n\r\t\0\u001f\u2028\u200b\u0301\uffff😀<'}], x",
   ]
   const cases: ReadonlyArray<readonly [string, (a: string) => unknown]> = [
     ['{"t":"{{ a }}"}', (a) => a],
     ['{"t":"\\"{{ a }}\\" \\\\ {{- a | upper -}} !"}', (a) => `"${a}" \\${a.toUpperCase()}!`],
     ['{"t":{ "{{ a }}": "{{ a | safe }}" }}', (a) => ({ [a]: a })],
     ['{"t":[{{ a | tojson }}, "{{ (a | tojson)[1:-1] }}", "{{ a }}"]}', (a) => [a, a, a]],
+    ['{"t":{{ event.args }} }', (a) => ({ a })],
+    ['{{ {"t": [a]} }}', (a) => [a]],
     ['{"t":[{{ "x" ~ a }}]}', (a) => [`x${a}`]],
     [String.raw`{"t":"{{ a | replace('\\', '\\\\') | replace('"', '\\"') }}"}`, (a) => a],
     [String.raw`{"t":"{{ a | replace('"', '\\"') }}"}`, (a) => a],
@@ -184,6 +201,8 @@ describe("a template that plain MiniJinja renders correctly", () => {
     "{% set text %}{% for m in matches or [{'id': id, 'event': event}] %}{{ a | float / 1e6 }} {{ b }} ({{ m.id[:8] }})\n{% endfor %}{% endset %}{{ {'text': text | trim} | tojson }}",
     '[{{ network }}] "{{ b }}" {{ b | title | indent(2) }} {{ event.args }}\n',
     "[{{ b }}]",
+    "{{ a | upper + a }} {{ a + a | title | e }}",
+    "{% set n = namespace(s='') %}{% for c in a | reverse %}{% set n.s = c + n.s %}{% if loop.index % 3 == 0 %}{% set n.s = ',' + n.s %}{% endif %}{% endfor %}{{ n.s }}",
     "{% filter sort | join %}cba{% endfilter %}",
     "{{ event.args.list[2 - 1] }} {{ a[:1 + 1] }} {{ range(1 + 1) | list }} {{ {2: 'x'}[1 + 1] }} {{ '-' * (1 + 1) }} {{ (2 - 1) | pluralize }}",
     "{% if nope %}{% set id = 0 %}{% set monitor = [1] %}{% endif %}{{ [id, monitor] | tojson }}",
