@@ -1,4 +1,4 @@
-import { Effect, Schedule, Schema } from "effect"
+import { Effect, References, Schedule, Schema } from "effect"
 import type { Conflict, Refused } from "../core/definitions/error.ts"
 import { Problem } from "../core/model/problem.ts"
 import { changesOf } from "../core/plugin/loader/changes.ts"
@@ -54,8 +54,9 @@ const read = Effect.fnUntraced(function* (directory: string, known: ReadonlyArra
 /** Reads the seed files in `networks/`, `monitors/` and `sinks/`, sorted by name. */
 export const readSeeds = (directory: string) => Effect.flatMap(read(directory, []), filesOf)
 
-/** Reads and validates the seed files without applying them. */
-export const checkSeeds = (directory: string) => Effect.tap(readSeeds(directory), check)
+/** Validates the seed files on a throwaway engine. It applies them, because some warnings need the built resources. */
+export const checkSeeds = (directory: string) =>
+  Effect.tap(readSeeds(directory), apply).pipe(Effect.provideService(References.MinimumLogLevel, "Warn"))
 
 const applyAll = Effect.fnUntraced(function* (content: SeedsDirectory, origin: string) {
   const { report } = yield* SeedStatus

@@ -174,6 +174,28 @@ describe.concurrent("blockwatcher check", () => {
     assert.match(output.stdout, /fine/)
   })
 
+  it("prints the warnings that a server would log, and succeeds", async ({ folder, start }) => {
+    const url = "http://127.0.0.1:1"
+    const seeds = {
+      networks: { module: "evm-rpc", config: { chain_id: 1, urls: [url], confirmations: 0, start: "latest" } },
+      monitors: { network: "x", selector: { kind: "transaction" }, predicate: "size(input) == 0", sinks: ["x"] },
+      sinks: {
+        module: "webhook",
+        aggregate: { window_ms: 1, max_batch: 2 },
+        config: { url, body_template: "{{ event.to }}" },
+      },
+    }
+    for (const [kind, seed] of Object.entries(seeds)) {
+      await mkdir(join(folder, kind))
+      await writeFile(join(folder, kind, "x.json"), JSON.stringify({ id: "x", ...seed }))
+    }
+    const { ended, output } = start([BIN, "check"], { BLOCKWATCHER_SEEDS_DIR: folder })
+    assert.strictEqual(await ended, 0, output.stderr)
+    for (const text of ["cannot render a retraction", "will get digests", "byteLength"])
+      assert.include(output.stdout, text)
+    assert.notInclude(output.stdout, "puts the new")
+  })
+
   it("names the seed files that are not", async ({ folder, start }) => {
     await mkdir(join(folder, "sinks"))
     await writeFile(join(folder, "sinks/s.json"), "{ no")
