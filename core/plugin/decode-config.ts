@@ -120,7 +120,11 @@ const worded = ({ path }: Place, annotations: object | undefined): Found | undef
 
 const missing = (accepted: string): string => `is missing; it must be ${accepted}`
 
-const mustBe = (place: Place, accepted = expected(place.ast)): string => `must be ${accepted}, not ${found(place)}`
+const mustBe = (place: Place, accepted = expected(place.ast)): string => {
+  // "must be letters or digits, not 137" does not show what is wrong with `id: 137`.
+  const needsQuotes = place.ast._tag === "String" && typeof valueAt(place) === "number" && !accepted.includes("string")
+  return `must be ${accepted}, not ${found(place)}${needsQuotes ? "; write text in quotes" : ""}`
+}
 
 const expectedAt = (ast: SchemaAST.AST, key: string): string => {
   const type =

@@ -11,7 +11,21 @@ const power = (text: string): string => {
     : `there is no power operator; ${text} is written ${digits}`
 }
 
+const UNITS: Readonly<Record<string, number>> = { wei: 0, gwei: 9, ether: 18 }
+
+/** `1.5 ether` or `1.5 * 10**18` as one integer, because CEL does not multiply a double by an integer. */
+const scaled = (text: string): string => {
+  const [, whole, fraction = "", unit = ""] = /^(\d+)(?:\.(\d+))?.*?(\w+)$/s.exec(text)!
+  const decimals = UNITS[unit] ?? Number(unit)
+  return fraction.length > decimals
+    ? `${text} has too many decimals; write a whole number of the smallest unit`
+    : `${text} is written ${BigInt(whole + fraction.padEnd(decimals, "0"))}`
+}
+
+/** A form inside an earlier one is not reported. */
 const FORMS: ReadonlyArray<readonly [RegExp, (text: string) => string]> = [
+  [/(?<![\w.])\d+(?:(?:\.\d+)?\s+(?:wei|gwei|ether)|\.\d+\s*\*\s*10\s*(?:\*\*|\^)\s*\d{1,2})(?![\w.])/g, scaled],
+  [/(?<=[<>=*]\s*)\d{1,3}(?:,\d{3})+\b|\b\d+n\b/g, (text) => `${text} is written ${text.replace(/\D/g, "")}`],
   [
     /\b(?:0x[\da-f]+(?:_[\da-f]+)+|\d[\d.]*(?:_[\d.]+)+)\s*/gi,
     (text) => `${text} is written ${text.replaceAll("_", "")}`,
@@ -34,5 +48,9 @@ export const foreignSyntax = (
       end: index + text.length,
       message: explain(text.trim()),
     })),
-  ).toSorted((a, b) => a.start - b.start)
+  )
+    .filter(
+      ({ start, end }, index, all) => !all.slice(0, index).some((other) => other.start <= start && end <= other.end),
+    )
+    .toSorted((a, b) => a.start - b.start)
 }

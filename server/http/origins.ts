@@ -13,7 +13,11 @@ const normalised = (text: string): string | null => {
 }
 
 export const parseOrigins = (text: string): Parsed<ReadonlyArray<string>> => {
-  const origins = text.split(",").map((item) => normalised(item.trim()))
+  const origins = text
+    .split(",")
+    .map((item) => item.trim())
+    .filter((item) => item !== "")
+    .map(normalised)
   return origins.every((origin) => origin !== null)
     ? Result.succeed(origins)
     : Result.fail("expected * or comma-separated origins without a path, such as https://app.example.com")

@@ -277,7 +277,7 @@ describe("the environment", () => {
   )
 
   it("accepts allowed origins only with a token and without a path", async () => {
-    const origins = { BLOCKWATCHER_ALLOWED_ORIGINS: "https://App.example:443/, http://localhost:3000" }
+    const origins = { BLOCKWATCHER_ALLOWED_ORIGINS: "https://App.example:443/, http://localhost:3000," }
     const { environment } = await read({ ...origins, BLOCKWATCHER_API_TOKEN: "t" })
     assert.deepEqual(environment!.allowedOrigins, ["https://app.example", "http://localhost:3000"])
     assert.include((await read(origins)).problems[0], "needs a token")

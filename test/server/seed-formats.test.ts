@@ -78,6 +78,7 @@ describe("seed files", () => {
       const { refusal } = yield* setUp({
         "comma.json": `{\n "id": "s3cret"\n "module": "any" }`,
         "field.yaml": `${yaml("a")}---\n${yaml("b")}retry:\n  max_attempts: 0`,
+        "number.yaml": yaml("137"),
         "twice.yaml": `${yaml("c")}id: d`,
         "negated.yaml": yaml("e", "\n  when: ! args.ok"),
         "tag.yaml": yaml("f", "\n  key: !s3cret"),
@@ -89,6 +90,7 @@ describe("seed files", () => {
       for (const expected of [
         /comma\.json: invalid JSON: comma expected \(line 3, column 2\)/,
         /field\.yaml\[1\]\.retry\.max_attempts: .* \(line 9, column 17\)/,
+        /number\.yaml\.id: .*not 137; write text in quotes/,
         /twice\.yaml: .*repeated.* \(line 4, column 1\)/,
         /negated\.yaml: .*needs quotes \(line 4/,
         /tag\.yaml: .*needs quotes \(line 4/,
