@@ -14,7 +14,6 @@ import { PATH, Project, root } from "./project.ts"
 
 const COMMAND = "node_modules/.bin/blockwatcher"
 const AMOUNT = 12_345_678_901
-const CONFIRMATIONS = 12
 const GRAPHQL_URL = /http:\S+\/graphql/
 
 const tarball = new Project("tarball")
@@ -27,6 +26,10 @@ const PROGRAMS = codeBlocks("ts", "js").map(({ place, language, code }) => ({
   code,
   file: /^\/\/ ([\w.-]+\.[jt]s)\n/.exec(code)?.[1] ?? `${place.replaceAll(/\W/g, "-")}.${language}`,
 }))
+
+/** Makes documented code use a free port and the local chain, without waiting for confirmations. */
+const forTestChain = (code: string) =>
+  code.replaceAll(/(?<=\b(port|confirmations)"?: )\d+/g, "0").replace('"chain_id": 1,', '"chain_id": 31337,')
 
 let repository: Project
 let anvil: Anvil
@@ -52,7 +55,7 @@ beforeAll(async () => {
   for (const project of installs.keys()) {
     project.copy("examples/embed.ts", "embed.ts")
     project.copy("examples/plugins", ".")
-    for (const { file, code } of PROGRAMS) project.write(file, code.replace(/port: \d+/, "port: 0"))
+    for (const { file, code } of PROGRAMS) project.write(file, forTestChain(code))
   }
 })
 
@@ -65,9 +68,7 @@ beforeAll(async () => {
   const topics = [toEventSelector("Transfer(address,address,uint256)"), pad("0x11"), pad("0x22")]
   let sent: Promise<unknown> = Promise.resolve()
   const timer = setInterval(() => {
-    sent = sent
-      .then(() => anvil.emit(emitter, [{ topics, data: pad(toHex(AMOUNT)) }]))
-      .then(() => anvil.mine(CONFIRMATIONS))
+    sent = sent.then(() => anvil.emit(emitter, [{ topics, data: pad(toHex(AMOUNT)) }]))
   }, 1000)
   return async () => {
     clearInterval(timer)
@@ -129,12 +130,11 @@ describe("the README's first monitor", () => {
       const receiver = yield* startReceiver()
       const script = codeBlocks("sh")
         .find(({ place, code }) => place.startsWith("README.md") && code.includes("my-seeds"))!
-        .code.replace('"chain_id": 1,', '"chain_id": 31337,')
-        .replace(/0x\w{40}/, emitter)
+        .code.replace(/0x\w{40}/, emitter)
         .replace(/RPC_URL=\S+/, `RPC_URL=${anvil.url}`)
         .replace(/WEBHOOK_URL=\S+/, `WEBHOOK_URL=${receiver.origin}`)
         .replace("npm run", `exec "${tarball.path(COMMAND)}"`)
-      const server = new Project("first-monitor").start(["bash", "-ec", script])
+      const server = new Project("first-monitor").start(["bash", "-ec", forTestChain(script)])
       yield* Effect.promise(() => server.until(GRAPHQL_URL))
       yield* waitUntil("the webhook is called", () => receiver.requests.length > 0)
       assert.include(String(receiver.requests[0]!.body), `"value":"${AMOUNT}"`)
