@@ -1,3 +1,4 @@
+import { performance } from "node:perf_hooks"
 import { Clock, Effect } from "effect"
 
 const MIN_SLICE_NS = 1_000_000
