@@ -1,5 +1,5 @@
 import { ConfigProvider, Effect, FileSystem, Option, type Redacted, Schema } from "effect"
-import { closest } from "./closest.ts"
+import { closest } from "./environment/closest.ts"
 import {
   DEVNET_URLS,
   displayed,
@@ -9,12 +9,12 @@ import {
   parseDirectoryName,
   parseHost,
   parseInteger,
-} from "./environment-values.ts"
-import type { Database } from "./environment-values.ts"
-import { readVariable, type Variable } from "./environment-reader.ts"
+} from "./environment/values.ts"
+import type { Database } from "./environment/values.ts"
+import { readVariable, type Variable } from "./environment/reader.ts"
 import { parseOrigins } from "./http/origins.ts"
-import { isServiceLink } from "./service-links.ts"
-import { parseTokenSetting } from "./token-file.ts"
+import { isServiceLink } from "./environment/service-links.ts"
+import { parseTokenSetting } from "./environment/token-file.ts"
 import { LOG_VARIABLES, readLogSettings } from "./logging/settings.ts"
 import { readTracing, type TracingEnvironment } from "./tracing/environment.ts"
 

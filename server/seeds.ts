@@ -5,8 +5,8 @@ import { changesOf } from "../core/plugin/loader/changes.ts"
 import { Resources } from "../core/services/resources.ts"
 import { type SeedFile, Seeds } from "../core/services/seeds.ts"
 import type { StorageError } from "../core/storage/error.ts"
-import { SeedStatus } from "./seed-status.ts"
-import { jsonPart, readDirectory, type SeedsDirectory, snapshotOf } from "./seeds-directory.ts"
+import { SeedStatus } from "./seeds/status.ts"
+import { jsonPart, readDirectory, type SeedsDirectory, snapshotOf } from "./seeds/directory.ts"
 
 const listed = (heading: string, problems: ReadonlyArray<Problem>): string =>
   [heading, ...problems.map(({ path, message }) => `  ${path === "" ? "" : `${path}: `}${message}`)].join("\n")

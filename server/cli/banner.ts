@@ -1,6 +1,6 @@
 import { Redacted } from "effect"
 import { shownAddress } from "../../core/storage/postgres/address.ts"
-import type { Database } from "../environment-values.ts"
+import type { Database } from "../environment/values.ts"
 import type { Environment } from "../environment.ts"
 import { isLoopback } from "../http/guard.ts"
 

@@ -13,7 +13,7 @@ import type { OpenError } from "../../core/storage/open-error.ts"
 import { layerPostgres } from "../../core/storage/postgres.ts"
 import { layerSqlite } from "../../core/storage/sqlite/layer.ts"
 import { ScriptsDirectory } from "../../plugins/sinks/script/directory.ts"
-import type { Database } from "../environment-values.ts"
+import type { Database } from "../environment/values.ts"
 import type { Environment } from "../environment.ts"
 import { isLoopback } from "../http/guard.ts"
 

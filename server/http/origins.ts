@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http"
 import { Result } from "effect"
-import type { Parsed } from "../environment-reader.ts"
+import type { Parsed } from "../environment/reader.ts"
 
 /** How long a browser may cache a preflight, in seconds. */
 const MAX_AGE = "600"

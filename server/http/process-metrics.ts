@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs"
 import { readdir } from "node:fs/promises"
 import { join } from "node:path"
 import { Effect, Metric, type Scope } from "effect"
-import { packageRoot } from "../cli/package-root.ts"
+import { packageRoot } from "../package.ts"
 
 const { version } = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8")) as { version: string }
 

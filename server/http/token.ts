@@ -1,7 +1,7 @@
 import { createHash, timingSafeEqual } from "node:crypto"
 import { Effect, Equal, Redacted, Result } from "effect"
 import { CHECK_SECRETS_EVERY } from "../../core/definitions/secret-files.ts"
-import { currentToken, tokenPath } from "../token-file.ts"
+import { currentToken, tokenPath } from "../environment/token-file.ts"
 import type { Refusal } from "./reply.ts"
 
 const digest = (text: string): Buffer => createHash("sha256").update(text).digest()

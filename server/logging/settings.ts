@@ -1,5 +1,5 @@
 import { Effect, type LogLevel, Result } from "effect"
-import { type Parsed, readVariable } from "../environment-reader.ts"
+import { type Parsed, readVariable } from "../environment/reader.ts"
 import type { LogFormat } from "./formats.ts"
 
 const LEVEL = "BLOCKWATCHER_LOG_LEVEL"

@@ -1,6 +1,6 @@
 import { Config, Effect, Redacted, Result } from "effect"
-import { parseInteger } from "../environment-values.ts"
-import { readVariable, type Variable } from "../environment-reader.ts"
+import { parseInteger } from "../environment/values.ts"
+import { readVariable, type Variable } from "../environment/reader.ts"
 import {
   parseAttributes,
   parseEndpoint,

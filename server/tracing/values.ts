@@ -1,5 +1,5 @@
 import { Redacted, Result } from "effect"
-import type { Parsed } from "../environment-reader.ts"
+import type { Parsed } from "../environment/reader.ts"
 
 export type Protocol = "http/protobuf" | "http/json"
 

@@ -1,9 +1,9 @@
 import { isIPv6 } from "node:net"
 import { Config, Console, Effect, Option, type Redacted, Result } from "effect"
-import { displayed, parseHost, parseInteger } from "../../environment-values.ts"
+import { displayed, parseHost, parseInteger } from "../../environment/values.ts"
 import { EnvironmentRefused } from "../../environment.ts"
-import { currentToken, parseTokenSetting } from "../../token-file.ts"
-import { ignoredServiceLink, isServiceLink } from "../../service-links.ts"
+import { currentToken, parseTokenSetting } from "../../environment/token-file.ts"
+import { ignoredServiceLink, isServiceLink } from "../../environment/service-links.ts"
 
 /** The URL and API token of a running server. */
 export interface Address {

@@ -1,5 +1,5 @@
 import type { Problem } from "../../../core/model/problem.ts"
-import { type RefusedSeeds, SeedStatus } from "../../seed-status.ts"
+import { type RefusedSeeds, SeedStatus } from "../../seeds/status.ts"
 import { builder } from "../builder.ts"
 import { run } from "../run.ts"
 

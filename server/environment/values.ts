@@ -1,8 +1,8 @@
 import { isIP } from "node:net"
 import { Redacted, Result } from "effect"
 import ipaddr from "ipaddr.js"
-import { databaseName } from "../core/storage/postgres/address.ts"
-import type { Parsed } from "./environment-reader.ts"
+import { databaseName } from "../../core/storage/postgres/address.ts"
+import type { Parsed } from "./reader.ts"
 
 /** The variables through which the devnet command passes its node URLs to seed files. */
 export const DEVNET_URLS: ReadonlyArray<string> = [

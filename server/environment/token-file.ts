@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 import { Redacted, Result } from "effect"
-import { parseToken } from "./environment-values.ts"
+import { parseToken } from "./values.ts"
 
 /** The path in an API token of the form `file:PATH`; null for any other token. */
 export const tokenPath = (token: Redacted.Redacted): string | null =>

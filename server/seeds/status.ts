@@ -1,6 +1,6 @@
 import { Clock, Context, Effect, Layer } from "effect"
-import type { Problem } from "../core/model/problem.ts"
-import { makeTrouble } from "../core/plugin/trouble.ts"
+import type { Problem } from "../../core/model/problem.ts"
+import { makeTrouble } from "../../core/plugin/trouble.ts"
 
 export interface RefusedSeeds {
   /** In ms since 1970. */

@@ -1,9 +1,9 @@
 import { Effect, FileSystem, Path } from "effect"
-import { isJsonSeed, type SeedFile } from "../core/definitions/seeds/read.ts"
-import type { Problem } from "../core/model/problem.ts"
-import { stampOf } from "../core/plugin/loader/stamp.ts"
-import type { ResourceKind } from "../core/storage/stored.ts"
-import { decodeText } from "./decode-text.ts"
+import { isJsonSeed, type SeedFile } from "../../core/definitions/seeds/read.ts"
+import type { Problem } from "../../core/model/problem.ts"
+import { stampOf } from "../../core/plugin/loader/stamp.ts"
+import type { ResourceKind } from "../../core/storage/stored.ts"
+import { decodeText } from "../decode-text.ts"
 
 const FOLDERS = new Map<string, ResourceKind>([
   ["networks", "network"],
