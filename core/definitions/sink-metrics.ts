@@ -40,6 +40,6 @@ export const withSinkMetrics = Effect.fnUntraced(function* (
         return Effect.void
       })
     })
-  // A plugin may return a class instance, whose getters a spread leaves out.
-  return { ...sink, timeoutMs: sink.timeoutMs, deliver }
+  // A plugin may return a class instance, whose getters and methods a spread leaves out.
+  return { ...sink, timeoutMs: sink.timeoutMs, deliver, ...(sink.reset && { reset: sink.reset.bind(sink) }) }
 })

@@ -125,7 +125,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       const allowed = policy.next(runtime)
       if (allowed === null) return Effect.succeed(SINK_DOWN)
       const retry = isDurable ? { ...allowed, maxAttempts: Number.POSITIVE_INFINITY } : allowed
-      const { event, delivery } = toSent(unit, storage.generation)
+      const { event, delivery } = toSent(unit)
       const { timeoutMs } = runtime.sink
       const earlier = earlierOf(unit)
       const own: { since: number | null; readonly timeoutMs: number } = { since: null, timeoutMs }

@@ -9,6 +9,7 @@ import {
   retractionId,
   type SinkEvent,
 } from "../model/sink-event.ts"
+import { generationOfRow } from "../storage/generation.ts"
 import type { DeliveryRow, Digest } from "../storage/storage.ts"
 import type { Draining } from "./draining.ts"
 import type { WorkItem } from "./work-item.ts"
@@ -119,7 +120,7 @@ export interface Sent {
   readonly delivery: { readonly id: string; readonly body: string; readonly nonce: null }
 }
 
-export const toSent = ({ items }: Unit, generation = 0): Sent => {
+export const toSent = ({ items }: Unit): Sent => {
   const { row } = items[0]!
   if (items.length > 1) {
     return {
@@ -130,7 +131,11 @@ export const toSent = ({ items }: Unit, generation = 0): Sent => {
   if (row.kind === "retracted") {
     return {
       event: { type: "retracted", match_id: row.matchId },
-      delivery: { id: retractionId(row.matchId, row.life, generation), body: retractedBody(row.matchId), nonce: null },
+      delivery: {
+        id: retractionId(row.matchId, row.life, generationOfRow(row.seq)),
+        body: retractedBody(row.matchId),
+        nonce: null,
+      },
     }
   }
   const id = deliveryId(row.matchId, row.life, "match")

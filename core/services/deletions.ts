@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, References } from "effect"
 import { NotOwner, type StaleResources, type StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import type { ResourceChanges } from "../storage/stored.ts"
@@ -35,6 +35,12 @@ const unfinished = (id: string) =>
     new Conflict({
       reason: `network "${id}" is not deleted: it still has retractions to send; delete it again`,
     }),
+  )
+
+/** The log has the only copy of the checkpoint, so a quieter level must not hide it. */
+const logCheckpoint = (id: string, checkpoint: string) =>
+  Effect.logInfo(`network ${id} is deleted; its last checkpoint was ${checkpoint}`).pipe(
+    Effect.updateService(References.MinimumLogLevel, (level) => (level === "None" ? level : "Info")),
   )
 
 export const makeDeletions = Effect.fnUntraced(function* (options: {
@@ -139,7 +145,7 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
           Effect.andThen(Effect.sync(() => catalog.networks.delete(id))),
         ),
       )
-      if (checkpoint !== null) yield* Effect.logInfo(`network ${id} is deleted; its last checkpoint was ${checkpoint}`)
+      if (checkpoint !== null) yield* logCheckpoint(id, checkpoint)
     })
     const end = Effect.suspend(() => {
       catalog.deleting.delete(id)

@@ -33,6 +33,17 @@ export const firstNumber = (generation: number): number => generation * NUMBERS_
 
 export const generationOfEpoch = (epoch: number): number => Math.floor(epoch / NUMBERS_PER_SECOND)
 
+/** No restore was this early, and generation 0 never uses that many numbers. */
+const FIRST_POSSIBLE = 2 ** 20
+
+/**
+ * The generation that created a row, or a slightly higher number in a busy one. A restore does not change it, so a
+ * retraction in a backup's backlog keeps its delivery id. With a new id, it could undo a later life of its match, whose
+ * repeated delivery the receiver would ignore.
+ */
+export const generationOfRow = (seq: number): number =>
+  seq < firstNumber(FIRST_POSSIBLE) ? 0 : Math.floor(seq / NUMBERS_PER_SECOND)
+
 export const inGeneration = (generation: number, states: ReadonlyArray<FeedState>): ReadonlyArray<FeedState> =>
   generation === 0 ? states : states.map((state) => ({ ...state, firstPosition: firstNumber(generation) }))
 

@@ -1,4 +1,5 @@
 import { nextOf } from "../../core/model/cursor.ts"
+import { rewindCommand } from "../../core/network/rewind-command.ts"
 import type { Restored, RestoredNetwork } from "../../core/storage/backup/restore.ts"
 
 const describeNetwork = ({ id, cursor, isLost }: RestoredNetwork, { takenOver }: Restored): string => {
@@ -18,17 +19,28 @@ const describeNetwork = ({ id, cursor, isLost }: RestoredNetwork, { takenOver }:
 
 /** What an operator must know after a restore, as lines. */
 export function* describeRestore(restored: Restored): Iterable<string> {
-  const { networks, isNewGeneration, takenOver, keptAs, leftOut } = restored
+  const { networks, isNewGeneration, takenOver, keptAs, leftOut, forgotten, paused, isUnsafeMove } = restored
   if (keptAs !== null) yield `The replaced database is kept as ${keptAs}.`
   for (const network of networks) yield `Network ${network.id} ${describeNetwork(network, restored)}`
   if (takenOver !== null && takenOver.added.length > 0) {
     yield `Resources that were created after the backup are kept: ${takenOver.added.join(", ")}.`
   }
   if (leftOut.length > 0) yield `Tables of other programs were not restored: ${leftOut.join(", ")}.`
+  if (paused.length > 0) yield `Paused until you resume them: ${paused.join(", ")}.`
+  for (const { network, after } of forgotten) {
+    yield `Warning: a reset after an earlier restore made receivers forget the matches of ${network} from block ${nextOf(after)} on.`
+    yield `  To deliver them again, start the server and run: ${rewindCommand(network, after, null)}`
+  }
+  if (isUnsafeMove) {
+    yield "Warning: when this backup was made, the server was running or had not stopped cleanly. If it was running, ids would repeat:"
+    yield "  before you start, move a new backup of the stopped server, or restore this one with --new-generation."
+  }
   if (!isNewGeneration) return
   yield "What was delivered after the backup is unknown, so a new generation starts:"
   yield "  Matches that still hold are delivered again, with the same match id and a new delivery id."
   yield '  Matches that were orphaned since are not retracted. Sinks with "resets": true get a reset.'
+  if (takenOver === null)
+    yield "  Networks that were created after the backup get no reset. Receivers must check all their matches."
   yield "  Subscribers get STALE_POSITION for their old positions."
   yield '  Action deliveries that could repeat a provider call are parked as "restored".'
 }

@@ -2,6 +2,7 @@ import { Clock, Context, Effect, Latch, Random, Semaphore, Stream } from "effect
 import { retractedBody, retractionId } from "../../model/sink-event.ts"
 import { type DeliveryError, RateLimited, Transient } from "../../plugin/error.ts"
 import type { DeadRetraction } from "../../storage/dead-retraction.ts"
+import { generationOfRow } from "../../storage/generation.ts"
 import { type DeliveryRow, Storage } from "../../storage/storage.ts"
 import { attemptOnceInSpan, reasonOf, retryAfterOf } from "../attempts.ts"
 import { backoffMs } from "../backoff.ts"
@@ -100,7 +101,7 @@ export const makeResender = (sink: string, context: Context.Context<Storage | Ow
       runtime.sink,
       { type: "retracted", match_id: matchId },
       {
-        id: retractionId(matchId, life, storage.generation),
+        id: retractionId(matchId, life, generationOfRow(seq)),
         body: retractedBody(matchId),
         nonce: null,
         attempt: attempts,

@@ -1,6 +1,7 @@
 import { type Cursor, minCursor, startOf } from "../../model/cursor.ts"
 import { firstNumber, GENERATION, RESET_RECORD, RESTORED_RECORD } from "../generation.ts"
 import { type Native, rows } from "../sqlite/native.ts"
+import { recordEndOfGeneration } from "./lineage.ts"
 import { column, raiseLastKey } from "./sqlite-file.ts"
 import { COUNTERS, GENERATED_KEYS } from "./tables.ts"
 
@@ -25,6 +26,7 @@ const moveFeed = (native: Native, network: string, first: number): void => {
 
 /** Moves all numbers above those of earlier generations. */
 export const startGeneration = (native: Native, generation: number): void => {
+  recordEndOfGeneration(native)
   const first = firstNumber(generation)
   const setCounter = native.prepare("INSERT OR REPLACE INTO counters (name, value) VALUES (?, ?)")
   setCounter.run(GENERATION, generation)

@@ -6,9 +6,10 @@ import type { Native } from "../sqlite/native.ts"
 import type { Database } from "./database.ts"
 import { attempt, isDamage, MaintenanceFailed } from "./error.ts"
 import { checksumHolds, workFile } from "./file.ts"
+import { continuesBackup, forgottenAfter, wasRestoredSince } from "./lineage.ts"
 import { markRestored, resumeCursor, startGeneration } from "./new-generation.ts"
 import { column, counterOf, isIntact, migrationsOf, snapshot, useFile } from "./sqlite-file.ts"
-import { continuesBackup, type TakenOver, takeOver } from "./take-over.ts"
+import { type TakenOver, takeOver } from "./take-over.ts"
 
 /**
  * - `auto`: take over the progress of the replaced database if possible, and otherwise start a new generation.
@@ -29,6 +30,12 @@ export interface Restored {
   readonly networks: ReadonlyArray<RestoredNetwork>
   readonly isNewGeneration: boolean
   readonly takenOver: TakenOver | null
+  /** Whether a backup was moved although its server had not stopped cleanly, and so may have run on. */
+  readonly isUnsafeMove: boolean
+  /** Where receivers were reset to before the backup's end, because an older backup was restored first. */
+  readonly forgotten: ReadonlyArray<{ readonly network: string; readonly after: Cursor }>
+  /** The paused networks and sinks. */
+  readonly paused: ReadonlyArray<string>
   /** The file that holds the replaced database. */
   readonly keptAs: string | null
   /** An embedding program's tables that are in the backup and were not restored. */
@@ -67,13 +74,18 @@ const prepare = (native: Native, replaced: string | null, mode: RestoreMode, gen
   }))
   if (replaced !== null) native.prepare("ATTACH ? AS replaced").run(replaced)
   native.exec("BEGIN")
-  const takenOver = replaced !== null && continuesBackup(native) ? takeOver(native) : null
-  const isAllLost = takenOver === null && mode !== "move"
+  const isSuperseded = replaced !== null && wasRestoredSince(native)
+  const takenOver = replaced !== null && mode !== "new-generation" && continuesBackup(native) ? takeOver(native) : null
+  const isAllLost = takenOver === null && (mode !== "move" || isSuperseded)
   const networks = inBackup.map((network) => ({
     ...network,
     isLost: takenOver === null ? isAllLost : !takenOver.networks.includes(network.id),
   }))
   const lost = networks.filter(({ isLost }) => isLost)
+  const forgotten = lost.flatMap(({ id }) => {
+    const after = isSuperseded ? forgottenAfter(native, id) : null
+    return after === null ? [] : [{ network: id, after }]
+  })
   const isNewGeneration = isAllLost || lost.length > 0
   if (isNewGeneration) {
     const last = counterOf(native, GENERATION) ?? 0
@@ -83,11 +95,24 @@ const prepare = (native: Native, replaced: string | null, mode: RestoreMode, gen
     startGeneration(native, generation)
   }
   for (const { id } of lost) markRestored(native, id)
+  const hasOwners = column(native, "SELECT network FROM pipelines WHERE lease_owner IS NOT NULL").length > 0
+  const paused = column(
+    native,
+    `SELECT 'networks/' || network FROM pipelines WHERE paused = 1
+    UNION SELECT 'sinks/' || id FROM sinks WHERE paused IS NOT NULL`,
+  )
   // The owners in the backup are gone, and the next server need not wait for their leases.
   native.exec(`UPDATE pipelines SET epoch = epoch + 1, lease_owner = NULL, lease_until = 0;
     UPDATE blockwatcher_action_deliveries SET lease_until = 0 WHERE state = 'running';
     COMMIT`)
-  return { networks, isNewGeneration, takenOver }
+  return {
+    networks,
+    isNewGeneration,
+    takenOver,
+    forgotten,
+    paused,
+    isUnsafeMove: hasOwners && takenOver === null && !isAllLost,
+  }
 }
 
 /** Restores a backup. All work is done on a copy, and the database changes in one atomic step at the end. */
@@ -99,7 +124,7 @@ export const restore = Effect.fnUntraced(function* (database: Database, file: st
   const target = yield* database.lockForRestore(keepAs)
   const generation = generationAt(now)
   const prepared = yield* Effect.gen(function* () {
-    const replaced = target.state === "readable" && mode !== "new-generation" ? yield* unpack(keepAs, place) : null
+    const replaced = target.state === "readable" ? yield* unpack(keepAs, place) : null
     const { native } = yield* useFile(work)
     return yield* attempt(`restore ${file}`, () => prepare(native, replaced, mode, generation))
   }).pipe(Effect.scoped)

@@ -1,7 +1,7 @@
 import { Effect, Exit, Scope } from "effect"
 import { existsSync, statSync } from "node:fs"
 import { chown, link, mkdir, realpath, rename, rm, stat } from "node:fs/promises"
-import { dirname } from "node:path"
+import { dirname, resolve } from "node:path"
 import { unknownMigration } from "../migrations/index.ts"
 import type { Opened } from "../sqlite/connect.ts"
 import { isLock } from "../sqlite/error.ts"
@@ -32,6 +32,9 @@ const lock = Effect.fnUntraced(function* (path: string) {
 
 const backUp = Effect.fnUntraced(function* (path: string, file: string) {
   if (!existsSync(path)) return yield* missing(path)
+  if (["-wal", "-shm", "-journal"].some((suffix) => resolve(path + suffix) === resolve(file))) {
+    return yield* new MaintenanceFailed({ reason: `${file} is part of the database. Name another file` })
+  }
   yield* writeBackup(
     file,
     Effect.fnUntraced(function* (work) {

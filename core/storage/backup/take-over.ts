@@ -2,7 +2,6 @@
  * Merges the database that a restore replaces, attached as `replaced`, into the copy of the backup. Only the replaced
  * database knows what receivers got after the backup, so its progress wins. The backup's definitions win.
  */
-import { DATABASE_ID } from "../generation.ts"
 import type { Native } from "../sqlite/native.ts"
 import { column, raiseLastKey } from "./sqlite-file.ts"
 import { ACTION_RECORD_TABLES, GENERATED_KEYS, NETWORK_TABLES, RESOURCE_TABLES } from "./tables.ts"
@@ -16,20 +15,19 @@ export interface TakenOver {
   readonly added: ReadonlyArray<string>
 }
 
-/** Whether the replaced database is the one that the backup was made from, in the same or a later state. */
-export const continuesBackup = (native: Native): boolean =>
-  column(
-    native,
-    `SELECT name FROM main.counters JOIN replaced.counters USING (name, value) WHERE name = '${DATABASE_ID}'
-    AND NOT EXISTS (SELECT 1 FROM main.pipelines b LEFT JOIN replaced.pipelines r USING (network)
-      WHERE r.epoch IS NULL OR r.epoch < b.epoch OR r.feed_position < b.feed_position
-      OR (r.epoch = b.epoch AND r.high_primary < b.high_primary))`,
-  ).length > 0
-
-/** Networks that were deleted after the backup. One that was created again has another start. */
-const DELETED = `SELECT id FROM main.networks WHERE id NOT IN (SELECT id FROM replaced.networks)
+/**
+ * Networks that were deleted after the backup. One that was created again reads another chain or has a later start.
+ * An earlier start can come from a rewind.
+ */
+const DELETED = `SELECT id FROM main.networks b LEFT JOIN replaced.networks r USING (id)
+  WHERE r.definition ->> 'module' IS NOT b.definition ->> 'module'
+  OR r.definition ->> '$.config.chain_id' <> b.definition ->> '$.config.chain_id'
   UNION SELECT network FROM main.pipelines b JOIN replaced.pipelines r USING (network)
-  WHERE b.start_primary IS NOT NULL AND r.start_primary IS NOT b.start_primary`
+  WHERE b.start_primary IS NOT NULL AND (r.start_primary IS NULL OR r.start_primary > b.start_primary)`
+
+/** Whether monitor `r` has watched everything since `b` took effect. If not, it was off or different for a while. */
+const HAS_NO_GAP = `(b.effective_primary IS NULL
+  OR (r.effective_primary, r.effective_secondary) <= (b.effective_primary, b.effective_secondary))`
 
 /** The program's own events have no network. */
 const TAKEN = "(network IS NULL OR network NOT IN temp.deleted)"
@@ -53,7 +51,9 @@ const takeProgress = (native: Native): void => {
   }
   native.exec(`UPDATE main.monitors AS b
     SET effective_primary = r.effective_primary, effective_secondary = r.effective_secondary FROM replaced.monitors r
-    WHERE (r.id, r.network, r.match_revision) = (b.id, b.network, b.match_revision) AND r.network NOT IN temp.deleted`)
+    WHERE (r.id, r.network, r.match_revision) = (b.id, b.network, b.match_revision) AND r.network NOT IN temp.deleted
+    AND ${HAS_NO_GAP}`)
+  native.exec("UPDATE main.sinks AS b SET paused = r.paused FROM replaced.sinks r WHERE r.id = b.id")
 }
 
 export const takeOver = (native: Native): TakenOver => {
@@ -64,13 +64,16 @@ export const takeOver = (native: Native): TakenOver => {
       (id) => `${table}/${id}`,
     ),
   )
+  // As with any change of a monitor. A recheck would skip the events of these hits.
+  native.exec(`DELETE FROM main.gate_hits
+    WHERE consumed = 0 AND (monitor, revision) NOT IN (SELECT id, match_revision FROM main.monitors)`)
   native.exec("INSERT OR IGNORE INTO main.seeds SELECT * FROM replaced.seeds")
   return {
     networks: column(native, "SELECT id FROM main.networks WHERE id NOT IN temp.deleted"),
     changed: column(
       native,
-      `SELECT DISTINCT network FROM main.monitors
-      WHERE (id, revision) NOT IN (SELECT id, revision FROM replaced.monitors) AND ${TAKEN}`,
+      `SELECT DISTINCT network FROM main.monitors b WHERE ${TAKEN} AND NOT EXISTS (
+        SELECT 1 FROM replaced.monitors r WHERE (r.id, r.revision) = (b.id, b.revision) AND ${HAS_NO_GAP})`,
     ),
     added,
   }

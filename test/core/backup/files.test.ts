@@ -76,6 +76,7 @@ describe("a backup", () => {
       assert.strictEqual(statSync(file).mode & 0o777, 0o600)
       assert.deepStrictEqual(readdirSync(dirname(file)), ["file"])
       assert.include(yield* failure(database.backUp(database.name, { beforeUpgrade: false })), "is not a backup")
+      assert.include(yield* failure(database.backUp(`${database.name}-wal`, { beforeUpgrade: false })), "is part of")
       assert.include(yield* failure(backUp(onSqlite(yield* newPath))), "there is no blockwatcher database")
     }),
   )

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Logger, Schema } from "effect"
+import { Context, Effect, Logger, References, Schema } from "effect"
 import { Action, Actions, Feed, Match, Provider } from "../../../core/index.ts"
 import { endOf } from "../../../core/model/cursor.ts"
 import { restore } from "../../../core/storage/backup/restore.ts"
@@ -205,7 +205,10 @@ it.live("a new network continues from the checkpoint that a deletion logged, unl
     yield* resources.deleteMonitor("all")
     yield* resources
       .deleteNetwork("net")
-      .pipe(Effect.provide(Logger.layer([Logger.make(({ message }) => (log += message))])))
+      .pipe(
+        Effect.provide(Logger.layer([Logger.make(({ message }) => (log += message))])),
+        Effect.provideService(References.MinimumLogLevel, "Error"),
+      )
     const checkpoint = JSON.parse(/last checkpoint was (\{.*?\})/.exec(log)![1]!)
     assert.deepStrictEqual(checkpoint, { ...endOf(5), hash: chain.head.hash })
     chain.mine(2, logs)

@@ -1,0 +1,52 @@
+/* How the database that a restore replaces, attached as `replaced`, is related to the backup. */
+import type { Cursor } from "../../model/cursor.ts"
+import { DATABASE_ID, GENERATION, RESET_RECORD } from "../generation.ts"
+import { type Native, rows } from "../sqlite/native.ts"
+import { column } from "./sqlite-file.ts"
+
+const counter = (schema: string, name: string) => `(SELECT value FROM ${schema}.counters WHERE name = '${name}')`
+
+const generationOf = (schema: string) => `coalesce(${counter(schema, GENERATION)}, 0)`
+
+/** How far the feeds and the program's events got in the current generation, as rows of `counters`. */
+const REACHED = `SELECT 'generation ' || ${generationOf("main")} || ' ' || what AS name, value FROM (
+  SELECT 'feed ' || network AS what, feed_position AS value FROM main.pipelines
+  UNION ALL SELECT 'events', coalesce(max(seq), 0) FROM main.sqlite_sequence WHERE name = 'blockwatcher_events')`
+
+/** Older versions stored no id. A delivery that was created in the same millisecond identifies their databases. */
+const IS_SAME_DATABASE = `coalesce(${counter("main", DATABASE_ID)} = ${counter("replaced", DATABASE_ID)},
+  EXISTS (SELECT 1 FROM main.deliveries JOIN replaced.deliveries USING (seq, network, sink, match_pk, created_at)))`
+
+const IS_OLDER = `EXISTS (SELECT 1 FROM main.pipelines b LEFT JOIN replaced.pipelines r USING (network)
+  WHERE r.epoch IS NULL OR r.epoch < b.epoch OR r.feed_position < b.feed_position
+  OR (r.epoch = b.epoch AND r.high_primary < b.high_primary))`
+
+/** A later generation has higher numbers even if it started from an older backup, and so lacks this one's rows. */
+const HAS_FORKED = `(${generationOf("main")} <> ${generationOf("replaced")} AND EXISTS (
+  SELECT 1 FROM (${REACHED}) b LEFT JOIN replaced.counters r USING (name) WHERE r.value IS NULL OR r.value < b.value))`
+
+const holds = (native: Native, condition: string): boolean => column<number>(native, `SELECT ${condition}`)[0] === 1
+
+/** Call this before a new generation starts. */
+export const recordEndOfGeneration = (native: Native): void => {
+  native.exec(`INSERT OR REPLACE INTO main.counters ${REACHED}`)
+}
+
+/** Whether the replaced database is the one that the backup was made from, in the same or a later state. */
+export const continuesBackup = (native: Native): boolean =>
+  holds(native, `${IS_SAME_DATABASE} AND NOT ${IS_OLDER} AND NOT ${HAS_FORKED}`)
+
+/** Whether the backup's database has started another generation since, which rules out a move. */
+export const wasRestoredSince = (native: Native): boolean =>
+  holds(native, `${IS_SAME_DATABASE} AND ${generationOf("replaced")} > ${generationOf("main")}`)
+
+/** The cursor of a reset, after another restore, that made receivers forget matches which the backup counts as delivered. */
+export const forgottenAfter = (native: Native, network: string): Cursor | null => {
+  const reset = rows<readonly [number, number]>(
+    native,
+    `SELECT primary_pos, secondary_pos FROM replaced.source_records JOIN main.pipelines USING (network)
+    WHERE network = ? AND record_key = ? AND (primary_pos, secondary_pos) < (minted_primary, minted_secondary)
+    AND EXISTS (SELECT 1 FROM replaced.sinks WHERE definition ->> 'resets')`,
+  ).get(network, RESET_RECORD)
+  return reset === undefined ? null : { primary: reset[0], secondary: reset[1] }
+}
