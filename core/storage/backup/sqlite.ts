@@ -2,7 +2,7 @@ import { Effect, Exit, Scope } from "effect"
 import { existsSync, statSync } from "node:fs"
 import { chown, link, mkdir, realpath, rename, rm, stat } from "node:fs/promises"
 import { dirname, resolve } from "node:path"
-import { unknownMigration } from "../migrations/index.ts"
+import { migrations, unknownMigration } from "../migrations/index.ts"
 import type { Opened } from "../sqlite/connect.ts"
 import { isLock } from "../sqlite/error.ts"
 import type { Native } from "../sqlite/native.ts"
@@ -43,7 +43,7 @@ const backUp = Effect.fnUntraced(function* (path: string, file: string) {
       yield* snapshot(native, path, work)
       // A copy that no restore would accept must not replace a good backup.
       const copy = yield* useFile(work)
-      if (yield* attempt(`check the copy of ${path}`, () => isIntact(copy.native))) return
+      if (yield* attempt(`check the copy of ${path}`, () => !lacksTable(copy.native) && isIntact(copy.native))) return
       return yield* new MaintenanceFailed({ reason: `database ${path} is damaged. Restore an earlier backup` })
     }, Effect.scoped),
   )
@@ -98,8 +98,15 @@ const replaceFile = (path: string, keepAs: string, work: string) =>
     return []
   })
 
+const lacksTable = (native: Native): boolean =>
+  migrationsOf(native).length === migrations.length &&
+  !new Set(tablesOf(native)).isSupersetOf(new Set([...TABLES, COUNTS_TABLE]))
+
 const isReadable = (native: Native): boolean =>
-  tablesOf(native).length > 0 && unknownMigration(migrationsOf(native)) === undefined && isIntact(native)
+  tablesOf(native).length > 0 &&
+  unknownMigration(migrationsOf(native)) === undefined &&
+  !lacksTable(native) &&
+  isIntact(native)
 
 const lockForRestore = Effect.fnUntraced(function* (
   path: string,

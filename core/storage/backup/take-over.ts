@@ -20,8 +20,8 @@ export interface TakenOver {
  * An earlier start can come from a rewind.
  */
 const DELETED = `SELECT id FROM main.networks b LEFT JOIN replaced.networks r USING (id)
-  WHERE r.definition ->> 'module' IS NOT b.definition ->> 'module'
-  OR r.definition ->> '$.config.chain_id' <> b.definition ->> '$.config.chain_id'
+  WHERE r.id IS NULL OR (json_valid(r.definition) AND (r.definition ->> 'module' <> b.definition ->> 'module'
+    OR r.definition ->> '$.config.chain_id' <> b.definition ->> '$.config.chain_id'))
   UNION SELECT network FROM main.pipelines b JOIN replaced.pipelines r USING (network)
   WHERE b.start_primary IS NOT NULL AND (r.start_primary IS NULL OR r.start_primary > b.start_primary)`
 

@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { restore } from "../../../core/storage/backup/restore.ts"
 import { assignDatabaseId, RESET_RECORD } from "../../../core/storage/generation.ts"
 import { describeRestore } from "../../../server/cli/restore-report.ts"
-import { newPath, onSqlite, released, sql } from "./databases.ts"
+import { backUp, newPath, onSqlite, released, sql } from "./databases.ts"
 
 const copyOf = (path: string) => Effect.tap(newPath, (copy) => Effect.sync(() => copyFileSync(path, copy)))
 
@@ -49,6 +49,7 @@ describe("taking over", () => {
       sql(
         path,
         "UPDATE pipelines SET start_primary = start_primary - 1",
+        "UPDATE networks SET definition = 'broken by hand'",
         "UPDATE sinks SET paused = 'by an operator'",
         "UPDATE monitors SET effective_primary = effective_primary + 3",
         "UPDATE gate_hits SET revision = 'later', consumed = 0",
@@ -82,5 +83,15 @@ it.live("a move warns about a backup of a running server", () =>
       const report = [...describeRestore(yield* restore(onSqlite(yield* newPath), file, "move"))].join()
       assert.strictEqual(report.includes("--new-generation"), owner !== "NULL")
     }
+  }),
+)
+
+it.live("an SQLite database that lost a table counts as damaged", () =>
+  Effect.gen(function* () {
+    const { path, database, file } = yield* withBackup
+    sql(path, "DROP TABLE matches")
+    assert.include((yield* Effect.flip(backUp(database))).message, "is damaged")
+    yield* restore(database, file, "move")
+    assert.isNotEmpty(sql(path, "SELECT 1 FROM matches"))
   }),
 )
