@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs"
+import { existsSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 
 const findRoot = (directory: string): string =>
@@ -6,3 +6,5 @@ const findRoot = (directory: string): string =>
 
 /** The package's root folder, whether it runs from the sources or from dist/. */
 export const packageRoot = findRoot(import.meta.dirname)
+
+export const { version } = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8")) as { version: string }

@@ -55,3 +55,7 @@ export const writerErrors = {
       cause,
     }),
 }
+
+/** The code of a driver's or the system's error, such as `SQLITE_FULL` or `ENOSPC`, or an empty string. */
+export const codeOf = (cause: unknown): string =>
+  typeof cause === "object" && cause !== null && "code" in cause && typeof cause.code === "string" ? cause.code : ""

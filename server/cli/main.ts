@@ -1,5 +1,3 @@
-import { readFileSync } from "node:fs"
-import { join } from "node:path"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { ConfigProvider, Effect, Layer } from "effect"
 import { Command } from "effect/cli"
@@ -10,15 +8,13 @@ import { devnet } from "./devnet.ts"
 import { loadDotEnv } from "./dot-env.ts"
 import { loggingLayer } from "./logging.ts"
 import { backup, restore, vacuum } from "./maintenance.ts"
-import { packageRoot } from "../package.ts"
+import { version } from "../package.ts"
 import { plugin } from "./plugin.ts"
 import { recheck } from "./recheck.ts"
 import { rewind } from "./rewind.ts"
 import { runMain } from "./run-main.ts"
 import { serve } from "./serve.ts"
 import { usageLayer } from "./usage.ts"
-
-const { version } = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8")) as { version: string }
 
 // Not through the log: the file can configure the log, and some commands print JSON.
 for (const warning of loadDotEnv()) console.error(`blockwatcher: ${warning}`)

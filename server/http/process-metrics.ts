@@ -1,10 +1,6 @@
-import { readFileSync } from "node:fs"
 import { readdir } from "node:fs/promises"
-import { join } from "node:path"
 import { Effect, Metric, type Scope } from "effect"
-import { packageRoot } from "../package.ts"
-
-const { version } = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8")) as { version: string }
+import { version } from "../package.ts"
 
 const TICK_MS = 100
 /** A delay of this length counts as blocked. */

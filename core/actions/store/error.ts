@@ -1,5 +1,6 @@
 import { OptimisticLockError } from "@mikro-orm/core"
 import { Schema } from "effect"
+import { codeOf } from "../../storage/error.ts"
 
 /**
  * Why a transaction failed.
@@ -46,9 +47,6 @@ const transient = [
 const lost = ["08", "25P03", "25P04", "ECONN", "EPIPE", "ETIMEDOUT", "EHOSTUNREACH", "ENETUNREACH", "ENOTFOUND", "EAI_"]
 // The driver has no codes for these.
 const lostMessage = /^(Connection terminated|Client (has encountered|was closed)|timeout expired|Cannot use a pool)/
-
-const codeOf = (cause: unknown): string =>
-  typeof cause === "object" && cause !== null && "code" in cause && typeof cause.code === "string" ? cause.code : ""
 
 const beginsWith = (code: string, starts: ReadonlyArray<string>): boolean =>
   starts.some((start) => code.startsWith(start))

@@ -1,3 +1,4 @@
+import { Predicate } from "effect"
 import type { Problem } from "../../model/problem.ts"
 
 type Names = { readonly [snake: string]: string | { readonly to: string; readonly below: Names } }
@@ -13,9 +14,6 @@ const NAMES: Names = {
   aggregate: { to: "aggregate", below: { window_ms: "windowMs", max_batch: "maxBatch" } },
   gate: { to: "gate", below: { window_ms: "windowMs" } },
 }
-
-export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === "object" && value !== null && !Array.isArray(value)
 
 const rename = (
   value: Readonly<Record<string, unknown>>,
@@ -33,7 +31,7 @@ const rename = (
       }
       renamed[key] = inner
     } else if (typeof name === "string") renamed[name] = inner
-    else renamed[name.to] = isObject(inner) ? rename(inner, name.below, `${path}${key}.`, problems) : inner
+    else renamed[name.to] = Predicate.isObject(inner) ? rename(inner, name.below, `${path}${key}.`, problems) : inner
   }
   return renamed
 }
@@ -50,7 +48,7 @@ const normaliseCase = (input: Readonly<Record<string, unknown>>): Readonly<Recor
   return {
     ...input,
     ...(typeof buffer === "string" ? { buffer: buffer.toUpperCase() } : {}),
-    ...(isObject(gate) && typeof gate["type"] === "string"
+    ...(Predicate.isObject(gate) && typeof gate["type"] === "string"
       ? { gate: { ...gate, type: gate["type"].toLowerCase() } }
       : {}),
   }

@@ -1,10 +1,10 @@
 import { hash } from "node:crypto"
-import { Effect } from "effect"
+import { Effect, Predicate } from "effect"
 import { canonicalJson } from "../../model/canonical.ts"
 import { type Problem, under } from "../../model/problem.ts"
 import type { ResourceKind } from "../../storage/stored.ts"
 import { type SeedDocument, withPosition } from "./document.ts"
-import { isObject, toDefinition } from "./keys.ts"
+import { toDefinition } from "./keys.ts"
 
 /** A file that defines resources of one kind, as it was read. */
 export interface SeedFile {
@@ -84,7 +84,7 @@ const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<
               message: withPosition(text, { offset: nearestOffset(item, path), message }),
             })),
       )
-    if (!isObject(item.value)) {
+    if (!Predicate.isObject(item.value)) {
       problems.push(
         ...locate([{ path: "", message: `expected the definition of a ${file.kind}: an object with an id` }]),
       )
@@ -105,7 +105,7 @@ const itemsOf = (document: SeedDocument): ReadonlyArray<SeedDocument> =>
     : [document]
 
 const resemblesResource = (value: unknown): boolean =>
-  isObject(value) && ["id", "module", "network", "monitors", "networks", "sinks"].some((key) => key in value)
+  Predicate.isObject(value) && ["id", "module", "network", "monitors", "networks", "sinks"].some((key) => key in value)
 
 /** The offset of a field, or of its closest parent if it is missing. */
 const nearestOffset = ({ offsetOf }: SeedDocument, path: string): number => {

@@ -1,4 +1,5 @@
 import { Effect, Schema } from "effect"
+import { codeOf } from "../error.ts"
 
 /** A backup, restore or vacuum failed. */
 export class MaintenanceFailed extends Schema.TaggedError<MaintenanceFailed>()("MaintenanceFailed", {
@@ -9,8 +10,6 @@ export class MaintenanceFailed extends Schema.TaggedError<MaintenanceFailed>()("
     return this.reason
   }
 }
-
-const codeOf = (cause: unknown): string => (cause instanceof Error && "code" in cause ? String(cause.code) : "")
 
 const advise = (code: string): string => {
   if (/^(ENOSPC|EDQUOT|SQLITE_FULL|53100)/.test(code)) return ". Make room on the disk and try again"

@@ -1,6 +1,5 @@
 import { Effect, Redacted, Schedule, type Scope } from "effect"
-import { migrations, unknownMigration } from "../migrations/index.ts"
-import { DatabaseTooNew } from "../open-error.ts"
+import { tooNew, unknownMigration } from "../migrations/index.ts"
 import { shownAddress } from "../postgres/address.ts"
 import type { NativeClient } from "../postgres/native.ts"
 import { openEndpoint } from "../postgres/endpoint.ts"
@@ -52,7 +51,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     })
     if (executed.length === 0) return yield* prefix === "" ? missing(name) : neverUpgraded(name)
     const found = unknownMigration(executed)
-    if (found !== undefined) return yield* new DatabaseTooNew({ database: name, found, known: migrations.at(-1)!.name })
+    if (found !== undefined) return yield* tooNew(name, found)
     const { native, orm } = yield* useFile(work, {})
     return yield* attempt(`copy ${name}`, async () => {
       native.exec("BEGIN")

@@ -1,3 +1,4 @@
+import { DatabaseTooNew } from "../open-error.ts"
 import { Initial } from "./0001-initial.ts"
 import { TakenBack } from "./0002-taken-back.ts"
 import { Policies } from "./0003-policies.ts"
@@ -18,6 +19,10 @@ export const migrations = [
 /** The last of a database's migrations that this version does not know. */
 export const unknownMigration = (executed: ReadonlyArray<string>): string | undefined =>
   executed.findLast((name) => !migrations.some((known) => known.name === name))
+
+/** The error for a database that holds an unknown migration. */
+export const tooNew = (database: string, found: string): DatabaseTooNew =>
+  new DatabaseTooNew({ database, found, known: migrations.at(-1)!.name })
 
 /** Whether a database has the tables of an older version. */
 export const needsUpgrade = (executed: ReadonlyArray<string>): boolean =>

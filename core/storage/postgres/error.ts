@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { StorageError } from "../error.ts"
+import { codeOf, StorageError } from "../error.ts"
 
 /** A statement or a connection failed. */
 export class QueryFailed extends Schema.TaggedError<QueryFailed>()("QueryFailed", {
@@ -17,9 +17,6 @@ export class QueryFailed extends Schema.TaggedError<QueryFailed>()("QueryFailed"
     return isLoss(this)
   }
 }
-
-const codeOf = (cause: unknown): string =>
-  typeof cause === "object" && cause !== null && "code" in cause && typeof cause.code === "string" ? cause.code : ""
 
 const textOf = (cause: unknown): string => {
   // A host with several addresses fails once per address, and the aggregate error has no message.

@@ -4,7 +4,7 @@ import { Effect, Redacted, type Scope } from "effect"
 import { keepBeforeUpgrade } from "../backup/postgres-client.ts"
 import { entities } from "../entities/index.ts"
 import { assignDatabaseId } from "../generation.ts"
-import { migrations, needsUpgrade, unknownMigration } from "../migrations/index.ts"
+import { migrations, needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
 import { DatabaseTooNew, type DatabaseUnusable, type OpenError } from "../open-error.ts"
 import { databaseName, shownAddress } from "./address.ts"
 import { closeOrm } from "./close-orm.ts"
@@ -59,10 +59,7 @@ const migrate = async ({ orm, pool, url }: Opened): Promise<void> => {
     await turn.query({ text: "SELECT pg_advisory_lock($1)", values: [MIGRATING] })
     const executed = (await orm.migrator.getExecuted()).map(({ name }) => name)
     const found = unknownMigration(executed)
-    if (found !== undefined) {
-      const database = shownAddress(Redacted.value(url))
-      throw new DatabaseTooNew({ database, found, known: migrations.at(-1)!.name })
-    }
+    if (found !== undefined) throw tooNew(shownAddress(Redacted.value(url)), found)
     if (needsUpgrade(executed)) await keepBeforeUpgrade(turn)
     await orm.migrator.up()
     await turn.query({ text: assignDatabaseId() })

@@ -1,13 +1,9 @@
 import { Effect, Schedule, Schema } from "effect"
-import { StorageError } from "../error.ts"
+import { codeOf, StorageError } from "../error.ts"
 import { Shutdown } from "../shutdown.ts"
 
 /** Another connection holds the lock at this moment. */
 export class Locked extends Schema.TaggedError<Locked>()("Locked", { reason: Schema.String }) {}
-
-/** SQLite's result code (`SQLITE_FULL`), or an empty string. */
-export const codeOf = (cause: unknown): string =>
-  typeof cause === "object" && cause !== null && "code" in cause && typeof cause.code === "string" ? cause.code : ""
 
 export const reasonOf = (cause: unknown): string => {
   const code = codeOf(cause)

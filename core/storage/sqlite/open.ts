@@ -1,11 +1,12 @@
 import { Effect, type Scope } from "effect"
 import { mkdir } from "node:fs/promises"
 import { dirname } from "node:path"
+import { codeOf } from "../error.ts"
 import { assignDatabaseId } from "../generation.ts"
-import { migrations, needsUpgrade, unknownMigration } from "../migrations/index.ts"
-import { DatabaseTooNew, DatabaseUnusable, type OpenError } from "../open-error.ts"
+import { needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
+import { DatabaseUnusable, type OpenError } from "../open-error.ts"
 import { connectFile, type Opened } from "./connect.ts"
-import { classify, codeOf, Locked, reasonOf, whileLocked } from "./error.ts"
+import { classify, Locked, reasonOf, whileLocked } from "./error.ts"
 import { type Native, rows } from "./native.ts"
 
 /** A long read, such as a backup, makes the write-ahead log grow. It shrinks to this size afterwards. */
@@ -86,7 +87,7 @@ const migrate = ({ orm, native }: Opened, path: string) => {
       return (await orm.migrator.getExecuted()).map(({ name }) => name)
     })
     const found = unknownMigration(executed)
-    if (found !== undefined) return yield* new DatabaseTooNew({ database: path, found, known: migrations.at(-1)!.name })
+    if (found !== undefined) return yield* tooNew(path, found)
     if (needsUpgrade(executed)) yield* backUp(path)
     yield* step(async () => {
       await orm.migrator.up()
