@@ -14,7 +14,7 @@ const MAX_PAGE = 1000
 const SPAN = 2048
 
 /** Reads up to `limit` unretracted matches in short steps. */
-const readStanding = Effect.fnUntraced(function* (page: Omit<FeedPage, "kinds"> & { readonly upTo: number }) {
+const readUnretracted = Effect.fnUntraced(function* (page: Omit<FeedPage, "kinds"> & { readonly upTo: number }) {
   const storage = yield* Storage
   const size = new PageSize(MAX_PAGE)
   const found: Array<MatchItem> = []
@@ -55,7 +55,7 @@ export const matchesPage = Effect.fn("Feed.matches")(function* (request: Matches
   for (const [id, upTo] of Array.from(bound).toSorted(([a], [b]) => (a < b ? -1 : 1))) {
     const after = positions.get(id) ?? 0
     if (after >= upTo) continue
-    const stored = yield* readStanding({
+    const stored = yield* readUnretracted({
       network: id,
       after,
       upTo,

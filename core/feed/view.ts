@@ -11,7 +11,7 @@ export const matchView = (item: MatchItem): MatchView => {
 /** A stored item that subscribers share, so that its payload is parsed only once. */
 export class SharedItem {
   readonly stored: StoredFeedItem
-  /** Its position for the subscribers of its network alone, which is the same for all of them. */
+  /** Its encoded position, shared by all subscribers that follow only its network. */
   token: string | null = null
   #match: MatchView | null = null
 

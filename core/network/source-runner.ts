@@ -99,7 +99,7 @@ export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
     )
 })
 
-/** Reads what the source needs to resume, and separately what core's own records say. */
+/** Reads what the source needs to resume, and the runtime's own records, which the source does not see. */
 const readResume = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const storage = yield* Storage
   const { network, status } = yield* OwnedNetwork

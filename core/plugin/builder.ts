@@ -16,7 +16,7 @@ export const makeOf = <Config, Built, Complete>(
   builder: Builder<Config, Built>,
   complete: (built: Built) => Complete,
 ): ((config: Config) => Effect.Effect<Complete, PluginRefused, Services>) => {
-  // Plugins are not type-checked. The loader reports this one.
+  // Plugins are not type-checked. The loader reports a `make` that is not a function.
   if (typeof builder.make !== "function") return builder.make
   return (config) =>
     Effect.suspend(() => builder.make(config)).pipe(

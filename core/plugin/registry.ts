@@ -50,7 +50,8 @@ export class Plugins extends Context.Service<
 const IMPORT_LIMIT = "10 seconds"
 
 const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
-  const isFollowed = (directory: string | URL) => origins.reload === true && !builtInDirectories.some((builtIn) => builtIn === directory)
+  const isFollowed = (directory: string | URL) =>
+    origins.reload === true && !builtInDirectories.some((builtIn) => builtIn === directory)
   const directories = yield* Effect.forEach(origins.directories, (directory): Effect.Effect<PluginDirectory> =>
     isFollowed(directory)
       ? Effect.succeed(reloadableDirectory(directory, IMPORT_LIMIT))
@@ -66,8 +67,13 @@ const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
 
   const updateOf = (entries: ReadonlyArray<LoadedEntry>, isUsed: (plugin: Plugin) => boolean): PluginUpdate => {
     const before = current
-    const next = register(entries, Array.from(before.active.values(), ({ plugin, source }) => ({ plugin, source, isUsed: isUsed(plugin) })))
-    const changed = [...next.active].flatMap(([key, { plugin }]) => (before.active.get(key)?.plugin === plugin ? [] : [plugin]))
+    const next = register(
+      entries,
+      Array.from(before.active.values(), ({ plugin, source }) => ({ plugin, source, isUsed: isUsed(plugin) })),
+    )
+    const changed = [...next.active].flatMap(([key, { plugin }]) =>
+      before.active.get(key)?.plugin === plugin ? [] : [plugin],
+    )
     const added = changed.filter((plugin) => !before.active.has(keyOf(plugin)))
     const replacing = changed.filter((plugin) => !added.includes(plugin))
     const commit = Effect.gen(function* () {
@@ -93,11 +99,17 @@ const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
     },
     updates: (isUsed) => {
       if (!origins.directories.some(isFollowed)) return Effect.never
-      // Use is part of it, so that a removed plugin goes once its last resource does.
+      // It includes which plugins are used, so that a removed one is unloaded with its last resource.
       const snapshot = Effect.sync(() =>
-        JSON.stringify([directories.map(({ snapshot }) => snapshot()), Array.from(current.active.values(), ({ plugin }) => isUsed(plugin))]),
+        JSON.stringify([
+          directories.map(({ snapshot }) => snapshot()),
+          Array.from(current.active.values(), ({ plugin }) => isUsed(plugin)),
+        ]),
       )
-      return changesOf(snapshot, "").pipe(Effect.andThen(loadAll), Effect.map((entries) => () => updateOf(entries, isUsed)))
+      return changesOf(snapshot, "").pipe(
+        Effect.andThen(loadAll),
+        Effect.map((entries) => () => updateOf(entries, isUsed)),
+      )
     },
   })
 })
@@ -106,7 +118,9 @@ const logChange = ({ kind, name }: Plugin, change: string) => Effect.logInfo(`${
 
 const logNewErrors = (reports: ReadonlyArray<PluginReport>, known: ReadonlyArray<PluginReport>) =>
   Effect.forEach(
-    reports.filter(({ source, error }) => error !== null && !known.some((old) => old.source === source && old.error === error)),
+    reports.filter(
+      ({ source, error }) => error !== null && !known.some((old) => old.source === source && old.error === error),
+    ),
     ({ name, source, error }) =>
       Effect.logWarning(`plugin ${name} was not loaded: ${error}`).pipe(Effect.annotateLogs({ plugin: name, source })),
     { discard: true },

@@ -15,7 +15,7 @@ const POLL = "1 second"
 const MAX_DELAY_MS = 30_000
 
 /**
- * Replays a dead letter until it is delivered, or until other deliveries show that the fault is its own. The receiver may
+ * Replays a dead letter until it is delivered, or until other deliveries show that the secret is not the cause. The receiver may
  * learn the new secret later than this process does.
  */
 const replay = Effect.fnUntraced(function* (letter: DeadLetterRow, secret: SinkSecret) {

@@ -2,10 +2,10 @@ import { Clock, Context, Effect, Fiber, Latch, Layer, Scope } from "effect"
 
 /** The end of the drain timeout is kept for storing outcomes, releasing leases and closing. */
 const CLOSING_MS = 2_000
-/** Closing takes its time from the deliveries only as far as they keep this much. */
+/** Reserving time for closing never shortens the drain below this. */
 const SHORTEST_DRAIN_MS = 3_000
 
-/** Waits in steps, so that time in which the process did not run is not held against the database. */
+/** Waits in steps, so that a pause of the process counts as one step only. */
 const runningFor = (ms: number): Effect.Effect<void> =>
   Effect.replicateEffect(Effect.sleep(100), ms / 100, { discard: true })
 

@@ -8,7 +8,7 @@ import { ReorgSchedule } from "../devnet/reorg-schedule.ts"
 import type { SimulatedOptions } from "../devnet/simulated/devnet.ts"
 import { DEVNET_URLS } from "../environment/values.ts"
 import { type EnvironmentDefaults, readEnvironment } from "../environment.ts"
-import { printBanner } from "../logging/layer.ts"
+import { printText } from "../logging/layer.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { loadServer } from "./load-server.ts"
 import { packageRoot } from "../package.ts"
@@ -65,7 +65,7 @@ const shortOutput = Layer.effect(
     const inFull = yield* LogSinkWriter
     const format = yield* Config.String("BLOCKWATCHER_LOG_FORMAT").pipe(Config.withDefault(""))
     const short: typeof inFull = (level, body) =>
-      level === "Debug" ? inFull(level, body) : printBanner(shortLines(JSON.parse(body) as SinkEvent))
+      level === "Debug" ? inFull(level, body) : printText(shortLines(JSON.parse(body) as SinkEvent))
     return format === "" ? short : inFull
   }),
 )

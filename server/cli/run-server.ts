@@ -1,7 +1,7 @@
 import { Deferred, Effect, Layer } from "effect"
 import type { Environment } from "../environment.ts"
 import { GraphqlServer } from "../http.ts"
-import { printBanner } from "../logging/layer.ts"
+import { printText } from "../logging/layer.ts"
 import { StatusLine } from "../logging/status-line.ts"
 import { seedStatusLayer } from "../seeds/status.ts"
 import { followSeeds } from "../seeds.ts"
@@ -29,7 +29,7 @@ export const runServer = <E>(
       const { url } = yield* GraphqlServer
       if (environment.seedsDir !== null) yield* followSeeds(environment.seedsDir)
       yield* Deferred.succeed(ready, undefined)
-      yield* printBanner(banner({ url, environment, ...(devnet === undefined ? {} : { devnet }) }))
+      yield* printText(banner({ url, environment, ...(devnet === undefined ? {} : { devnet }) }))
       if (devnet !== undefined) yield* StatusLine.use((pin) => pin(`open ${url} in a browser; Ctrl-C stops`))
       return yield* Effect.never
     }).pipe(

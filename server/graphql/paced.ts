@@ -13,7 +13,7 @@ export async function* pacedList<A>(context: WithServices, items: Iterable<A>): 
   }
 }
 
-/** The same for a subscription. It is no generator, because that could not be ended while it waits for an item. */
+/** The same for a subscription. A generator could not be ended while it waits for an item. */
 export class PacedItems<A> implements AsyncIterableIterator<A> {
   readonly #slices: TimeSlices
   readonly #chunks: AsyncIterator<ReadonlyArray<A>>

@@ -7,14 +7,14 @@ import { Repeats } from "./repeats.ts"
 import type { LogSettings } from "./settings.ts"
 import { StatusLine, withStatusLine } from "./status-line.ts"
 
-const BannerWriter = Context.Reference<(text: string) => Effect.Effect<void>>("blockwatcher/BannerWriter", {
+const TextWriter = Context.Reference<(text: string) => Effect.Effect<void>>("blockwatcher/TextWriter", {
   defaultValue: () => Console.log,
 })
 
 /** Prints text at every log level. In a JSON log it becomes an entry, so that every line parses. */
-export const printBanner = (text: string): Effect.Effect<void> => BannerWriter.use((write) => write(text))
+export const printText = (text: string): Effect.Effect<void> => TextWriter.use((write) => write(text))
 
-/** Sends log entries, the banner and the deliveries of log sinks to a file descriptor. */
+/** Sends log entries, printed text and the deliveries of log sinks to a file descriptor. */
 export const logTo = (descriptor: number, settings: LogSettings): Layer.Layer<never> =>
   Layer.effectContext(
     Effect.gen(function* () {
@@ -45,7 +45,7 @@ export const logTo = (descriptor: number, settings: LogSettings): Layer.Layer<ne
       return Context.make(Logger.CurrentLoggers, new Set([logger])).pipe(
         Context.add(References.MinimumLogLevel, settings.level),
         Context.add(StatusLine, output.pin),
-        Context.add(BannerWriter, (text) =>
+        Context.add(TextWriter, (text) =>
           Effect.sync(() => output.write(settings.format === "json" ? line(own, "Info", text.trim()) : text)),
         ),
         Context.add(LogSinkWriter, (level, body) => {

@@ -28,7 +28,7 @@ const LAG = 3
 /** Attempts before a block is skipped because no node serves its emitted version. */
 const TRIES = 5
 
-/** The waits while no node has block receipts. They double, because the method is usually missing for good. */
+/** The waits while no node has block receipts. They double, because the method is usually missing permanently. */
 const ASK_AGAIN_MS = { first: 200, longest: 600_000 }
 
 const omitted = Metric.counter("blockwatcher_rpc_omitted_logs_total", {

@@ -56,7 +56,7 @@ export const makeLagWatch = Effect.fnUntraced(function* (
     nodes
       .on(other, () => chain.headersOn(other, [block]))
       .pipe(
-        Effect.tap(({ latest }) => Effect.sync(() => other.trouble.lags(pace.isTrailing(latest.number)))),
+        Effect.tap(({ latest }) => Effect.sync(() => other.trouble.lags(pace.isLagging(latest.number)))),
         Effect.map(({ headers }) => headers[0]!),
         Effect.orElseSucceed(() => null),
       )
@@ -74,9 +74,9 @@ export const makeLagWatch = Effect.fnUntraced(function* (
     const now = clock.currentTimeMillisUnsafe()
     const head = latest.number
     const isHigher = pace.polled(head, now)
-    by.trouble.lags(pace.isTrailing(head))
+    by.trouble.lags(pace.isLagging(head))
     // Only a poll shows that the chain is silent: without polls, the head also stands still.
-    setTrouble(pace.isSilent(now) && !pace.isTrailing(head) ? "chain_silent" : null)
+    setTrouble(pace.isSilent(now) && !pace.isLagging(head) ? "chain_silent" : null)
     if (isHigher || newest === null) {
       newest = { head, by }
       checkAfterMs = pace.suspiciousMs

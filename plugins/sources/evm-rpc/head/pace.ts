@@ -90,7 +90,7 @@ export class HeadPace {
   }
 
   /** Whether a head lags the highest one by more than is normal. */
-  isTrailing(head: number): boolean {
+  isLagging(head: number): boolean {
     return head < this.#highest - this.toleratedBlocks
   }
 
