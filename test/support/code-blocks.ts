@@ -22,9 +22,7 @@ const blocksOf = (page: string): Array<CodeBlock> => {
 }
 
 /** The code blocks of the README, the docs and the examples. */
-export const CODE_BLOCKS = globSync(["README.md", "{docs,examples}/**/*.md"], { cwd: root })
-  .toSorted()
-  .flatMap(blocksOf)
+const CODE_BLOCKS = globSync(["README.md", "{docs,examples}/**/*.md"], { cwd: root }).toSorted().flatMap(blocksOf)
 
 export const codeBlocks = (...languages: ReadonlyArray<string>): Array<CodeBlock> =>
   CODE_BLOCKS.filter(({ language }) => languages.includes(language))

@@ -1,7 +1,7 @@
 import { renameSync, rmSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import * as NodeServices from "@effect/platform-node/NodeServices"
-import { assert, describe, it } from "@effect/vitest"
+import { assert, beforeAll, describe, it, vi } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { reloadableDirectory } from "../../../core/plugin/loader.ts"
 import { followSeeds } from "../../../server/seeds.ts"
@@ -17,7 +17,10 @@ interface Probe {
 }
 
 const probes: Array<Probe> = []
-Object.assign(globalThis, { reloadProbes: probes })
+beforeAll(() => {
+  vi.stubGlobal("reloadProbes", probes)
+  return () => void vi.unstubAllGlobals()
+})
 
 const IMPORTS = `import { Effect, Schema } from "effect"
 import { endOf, SinkPlugin, SourcePlugin } from "blockwatcher/plugin"`
