@@ -32,7 +32,9 @@ const list = (directory: string | URL): ReadonlyArray<PluginEntry> => {
     native.addPluginFolder(pathToFileURL(`${realpathSync(path)}/`).href)
     return entries
   } catch (error) {
-    return [{ path, name: path, module: { reason: `the plugin directory cannot be read: ${(error as Error).message}` } }]
+    return [
+      { path, name: path, module: { reason: `the plugin directory cannot be read: ${(error as Error).message}` } },
+    ]
   }
 }
 
@@ -57,7 +59,9 @@ export const reloadableDirectory = (directory: string | URL, timeLimit: Duration
   return {
     load: Effect.gen(function* () {
       const entries = new Map(list(directory).map((entry) => [JSON.stringify(entry), entry]))
-      const stale = [...imported].filter(([key, { url }]) => !entries.has(key) || graph.filesOf(url).some(({ path, stamp }) => stampOf(path) !== stamp))
+      const stale = [...imported].filter(
+        ([key, { url }]) => !entries.has(key) || graph.filesOf(url).some(({ path, stamp }) => stampOf(path) !== stamp),
+      )
       for (const [key, { url }] of stale) {
         graph.forgetRequired(url)
         imported.delete(key)
@@ -79,7 +83,10 @@ export const reloadableDirectory = (directory: string | URL, timeLimit: Duration
       return all
     }),
     snapshot: () =>
-      JSON.stringify([list(directory), Array.from(imported.values(), ({ url }) => graph.filesOf(url).map(({ path }) => stampOf(path)))]),
+      JSON.stringify([
+        list(directory),
+        Array.from(imported.values(), ({ url }) => graph.filesOf(url).map(({ path }) => stampOf(path))),
+      ]),
   }
 }
 
@@ -109,7 +116,14 @@ const loadEntry = Effect.fnUntraced(function* (entry: PluginEntry, timeLimit: Du
         Effect.succeed({ reason: "the import did not end in time; a plugin's file must not wait for anything" }),
     }),
     Effect.catch((error) =>
-      describeImportError(error, module.folder, graph.filesOf(url).map(({ path }) => path).filter((file) => existsSync(file))).pipe(Effect.map((reason) => ({ reason }))),
+      describeImportError(
+        error,
+        module.folder,
+        graph
+          .filesOf(url)
+          .map(({ path }) => path)
+          .filter((file) => existsSync(file)),
+      ).pipe(Effect.map((reason) => ({ reason }))),
     ),
   )
   return { source: path, name: "reason" in plugin ? entry.name : plugin.name, plugin } satisfies LoadedEntry

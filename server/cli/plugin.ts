@@ -25,7 +25,8 @@ const create = Command.make(
     const reason = nameProblem(name, folder)
     if (reason !== null) return yield* new CommandFailed({ reason })
     yield* fileSystem.makeDirectory(folder, { recursive: true })
-    for (const [file, text] of Object.entries(filesOf(kind, name))) yield* fileSystem.writeFileString(join(folder, file), text)
+    for (const [file, text] of Object.entries(filesOf(kind, name)))
+      yield* fileSystem.writeFileString(join(folder, file), text)
     return yield* Console.log(
       [
         `Wrote the ${kind} plugin ${join(folder, "index.ts")} and its test.`,
@@ -43,7 +44,8 @@ const nameProblem = (name: string, folder: string): string | null => {
   if (!/^[A-Za-z0-9][\w.-]{0,127}$/.test(name)) {
     return `the name ${JSON.stringify(name)} must be 1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit; use --dir for the directory`
   }
-  if (builtInDirectories.some((directory) => existsSync(new URL(name, directory)))) return `${name} is a built-in plugin; choose another name`
+  if (builtInDirectories.some((directory) => existsSync(new URL(name, directory))))
+    return `${name} is a built-in plugin; choose another name`
   const existing = ["", ".ts", ".js", ".mjs"].map((extension) => folder + extension).find((path) => existsSync(path))
   return existing === undefined ? null : `${existing} already exists; choose another name`
 }
@@ -55,7 +57,8 @@ const test = Command.make(
   { folder: Argument.String("folder").pipe(Argument.withDescription("The plugin's folder.")) },
   Effect.fnUntraced(function* ({ folder }) {
     const files = globSync("**/*.test.{ts,js,mjs}", { cwd: folder, exclude: ["**/node_modules"] })
-    if (files.length === 0) return yield* new CommandFailed({ reason: `${folder} is not a folder with *.test.ts, .js or .mjs files` })
+    if (files.length === 0)
+      return yield* new CommandFailed({ reason: `${folder} is not a folder with *.test.ts, .js or .mjs files` })
     return yield* Effect.callback<void, CommandFailed>((resume, signal) => {
       const args = [...process.execArgv, "--import", TEST_IMPORTS, "--test", "--test-isolation=none", ...files]
       spawn(process.execPath, args, { cwd: folder, stdio: "inherit", signal })
@@ -63,6 +66,13 @@ const test = Command.make(
         .on("exit", (code) => resume(code === 0 ? Effect.void : new CommandFailed({ reason: "the tests failed" })))
     })
   }),
-).pipe(Command.withDescription("Runs a plugin's tests with the packages that the server gives it. Nothing needs installing."))
+).pipe(
+  Command.withDescription(
+    "Runs a plugin's tests with the packages that the server gives it. Nothing needs installing.",
+  ),
+)
 
-export const plugin = Command.make("plugin").pipe(Command.withDescription("Creates and tests plugins."), Command.withSubcommands([create, test]))
+export const plugin = Command.make("plugin").pipe(
+  Command.withDescription("Creates and tests plugins."),
+  Command.withSubcommands([create, test]),
+)

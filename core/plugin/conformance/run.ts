@@ -58,7 +58,7 @@ export const record = Effect.fnUntraced(function* <Selector>(
           busy = false
           batches.push(batch)
           const isReached = until === "an event" ? batch.events.length > 0 : !isAfter(until, batch.upTo)
- if (isReached) yield* Deferred.succeed(done, undefined)
+          if (isReached) yield* Deferred.succeed(done, undefined)
         }),
         late: (batch) => Effect.sync(() => void late.push(batch)),
         head: (cursor) =>

@@ -106,7 +106,11 @@ export const sourceConformance = (options: SourceConformance): ReadonlyArray<Con
 }
 
 /** Builds a new source, with the interests to run it for. */
-type Prepare = Effect.Effect<{ readonly source: Source<unknown>; readonly set: InterestSet<unknown>; readonly shapes: Shapes }, unknown, Scope.Scope | Egress | Secrets>
+type Prepare = Effect.Effect<
+  { readonly source: Source<unknown>; readonly set: InterestSet<unknown>; readonly shapes: Shapes },
+  unknown,
+  Scope.Scope | Egress | Secrets
+>
 
 const liveChecks = (environment: ConformanceEnvironment, prepare: Prepare): ReadonlyArray<ConformanceCheck> => {
   /** Runs a new source until its first event, and returns where the next run resumes. */
@@ -120,7 +124,11 @@ const liveChecks = (environment: ConformanceEnvironment, prepare: Prepare): Read
   }, Effect.scoped)
 
   return [
-    check("emits consecutive batches with the fields that it describes, and ends promptly when interrupted", environment, runAfter(null)),
+    check(
+      "emits consecutive batches with the fields that it describes, and ends promptly when interrupted",
+      environment,
+      runAfter(null),
+    ),
     check("continues after the cursor of the previous run", environment, Effect.flatMap(runAfter(null), runAfter)),
     check(
       "waits while the pipeline is full",
@@ -133,9 +141,15 @@ const liveChecks = (environment: ConformanceEnvironment, prepare: Prepare): Read
   ]
 }
 
-const resumableChecks = (environment: ConformanceEnvironment, prepare: Prepare, range: SourceConformance["range"]): ReadonlyArray<ConformanceCheck> => {
+const resumableChecks = (
+  environment: ConformanceEnvironment,
+  prepare: Prepare,
+  range: SourceConformance["range"],
+): ReadonlyArray<ConformanceCheck> => {
   if (range === undefined) {
-    return [check("reads a range", environment, Effect.fail(broken("pass a range, or set resumable: false in the plugin")))]
+    return [
+      check("reads a range", environment, Effect.fail(broken("pass a range, or set resumable: false in the plugin"))),
+    ]
   }
   const before = startOf(range.from)
   const end = endOf(range.to)

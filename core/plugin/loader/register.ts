@@ -55,7 +55,9 @@ export const register = (
   }
   for (const old of running) {
     const own = entries.filter(({ source }) => source === old.source)
-    const entry = own.find(({ plugin }) => !("reason" in plugin) && keyOf(plugin) === keyOf(old.plugin)) ?? own.find(({ plugin }) => "reason" in plugin)
+    const entry =
+      own.find(({ plugin }) => !("reason" in plugin) && keyOf(plugin) === keyOf(old.plugin)) ??
+      own.find(({ plugin }) => "reason" in plugin)
     if (entry !== undefined) activate(entry, "reason" in entry.plugin ? old.plugin : entry.plugin)
   }
   for (const entry of entries) if (!("reason" in entry.plugin)) activate(entry, entry.plugin)
@@ -68,9 +70,13 @@ export const register = (
     if (winner !== undefined) {
       return reportOf(winner, "reason" in plugin ? `${plugin.reason}; the previous version keeps running` : null)
     }
-    if ("reason" in plugin) return { name, kind: "unknown", source, error: plugin.reason, eventTime: null, resumable: null }
+    if ("reason" in plugin)
+      return { name, kind: "unknown", source, error: plugin.reason, eventTime: null, resumable: null }
     const other = active.get(keyOf(plugin))!.source
-    return reportOf({ plugin, source }, `a ${plugin.kind} plugin named ${name} already exists (${other}); choose another name`)
+    return reportOf(
+      { plugin, source },
+      `a ${plugin.kind} plugin named ${name} already exists (${other}); choose another name`,
+    )
   })
   return { active, reports: [...reports, ...removed.map((old) => reportOf(old, REMOVED))] }
 }

@@ -20,7 +20,13 @@ const live = (first: (resumed: number) => number) =>
             const set = yield* interests
             const price = Math.random()
             const ids = set.interests.map(({ id }) => id)
-            const event = { cursor: { primary, secondary: 0 }, index: 0, interests: ids, time: 0, fields: () => ({ price }) }
+            const event = {
+              cursor: { primary, secondary: 0 },
+              index: 0,
+              interests: ids,
+              time: 0,
+              fields: () => ({ price }),
+            }
             yield* emit({ events: [event], upTo: endOf(primary), resume: [], interests: set.version })
           }
         }),
@@ -40,7 +46,9 @@ describe("a source that is not resumable", () => {
   )
 
   it.effect("fails them if its cursors start over in each run", () =>
-    Effect.map(failedChecks(live(() => 1)), (failed) => assert.deepStrictEqual(failed, ["continues after the cursor of the previous run"])),
+    Effect.map(failedChecks(live(() => 1)), (failed) =>
+      assert.deepStrictEqual(failed, ["continues after the cursor of the previous run"]),
+    ),
   )
 })
 
