@@ -44,6 +44,16 @@ const keysOf = ({ address, topics }: Log): ReadonlyArray<string> => {
   ]
 }
 
+/** Looks up log keys. It reads the logs only as far as needed, because in a full block one of the first usually fits. */
+const searchIn = (logs: ReadonlyArray<Log>): ((key: string) => boolean) => {
+  const seen = new Set<string>()
+  let read = 0
+  return (wanted) => {
+    while (!seen.has(wanted) && read < logs.length) for (const key of keysOf(logs[read++]!)) seen.add(key)
+    return seen.has(wanted)
+  }
+}
+
 /** The position of the last filtered topic, not counting the signature; -1 if there is none. */
 const markerPosition = ({ topic0, filter }: ListedEvent["event"]): number => {
   const position = filter.findLastIndex((values) => values !== null)
@@ -91,10 +101,10 @@ export class LogExpectations {
     if (this.#expectations.length === 0) return false
     const bloom = new Bloom(hex)
     const { byChance } = bloom
-    const seen = lazily(() => new Set(logs.flatMap(keysOf)))
+    const hasLog = searchIn(logs)
     return this.#expectations.some(({ markers, keys, bits, others }) => {
       if (markers.size * byChance > BY_CHANCE || others.some((bits) => bloom.find(bits()) === -1)) return false
-      for (let i = bloom.find(bits()); i !== -1; i = bloom.find(bits(), i + 1)) if (!seen().has(keys()[i]!)) return true
+      for (let i = bloom.find(bits()); i !== -1; i = bloom.find(bits(), i + 1)) if (!hasLog(keys()[i]!)) return true
       return false
     })
   }
