@@ -105,12 +105,21 @@ export const followSeeds = Effect.fnUntraced(function* (directory: string) {
     content = yield* read(directory, content.ignored)
     if (!isRefused && textOf(content) === textOf(before)) return
     isRefused = true
-    yield* applyAll(content, `${directory} after a change`)
+    yield* applyAll(content, `${directory} after a change`).pipe(
+      Effect.tapError((error) =>
+        isOutage(error)
+          ? Effect.logWarning(`the changed seed files wait for the database: ${error.message}`)
+          : Effect.void,
+      ),
+      Effect.retry({ while: isOutage, schedule: Schedule.spaced("1 second") }),
+    )
     isRefused = false
   }).pipe(Effect.catchTags({ SeedsRefused: logRefusal, StorageError: logRefusal }))
 
   yield* Effect.forkScoped(Effect.forever(applyNextChange))
 })
+
+const isOutage = (error: SeedsRefused | StorageError): boolean => error._tag === "StorageError" && error.retryable
 
 const textOf = ({ files, problems }: SeedsDirectory): string => JSON.stringify([files, problems])
 

@@ -4,6 +4,8 @@ import { join } from "node:path"
 import { NodeServices } from "@effect/platform-node"
 import { Effect, Exit, Layer, Logger, Scope } from "effect"
 import { afterEach, assert, beforeEach, describe, it } from "vitest"
+import { Seeds } from "../../core/services/seeds.ts"
+import { StorageError } from "../../core/storage/error.ts"
 import { followSeeds, readSeeds, type SeedsRefused } from "../../server/seeds.ts"
 import { FakeEngine } from "./fake-engine.ts"
 import { until } from "./serve-fake.ts"
@@ -25,7 +27,7 @@ const read = () =>
   )
 
 /** Follows the directory until the returned close is called. */
-const follow = async (engine: FakeEngine) => {
+const follow = async (engine: Pick<FakeEngine, "layer">) => {
   const log: Array<string> = []
   const scope = Scope.makeUnsafe()
   const exit = await Effect.runPromiseExit(
@@ -86,6 +88,25 @@ describe("the seeds directory", () => {
     await writeFile(join(directory, "b.tmp"), `{"id":"b","replaced":1}`)
     await rename(join(directory, "b.tmp"), join(directory, "networks/b.json"))
     await until(() => engine.seeds.at(-1)![1]!.text.includes("replaced"), "the replaced file was applied")
+    await close()
+  })
+
+  it("applies a change that was made during a database outage once the database is back", async () => {
+    const engine = new FakeEngine()
+    const down = new StorageError({ operation: "change", reason: "connection refused", retryable: true })
+    let isDown = false
+    const failing = Layer.effect(
+      Seeds,
+      Effect.map(Seeds, (seeds) =>
+        Seeds.of({ ...seeds, apply: (files) => (isDown ? Effect.fail(down) : seeds.apply(files)) }),
+      ),
+    )
+    const { close, log } = await follow({ layer: Layer.provideMerge(failing, engine.layer) })
+    isDown = true
+    await writeFile(join(directory, "networks/a.json"), `{"id":"a","changed":1}`)
+    await until(() => log.some((line) => line.includes("connection refused")), "the outage is logged")
+    isDown = false
+    await until(() => engine.seeds.length === 2, "the change was applied")
     await close()
   })
 

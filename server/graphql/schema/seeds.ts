@@ -12,7 +12,8 @@ const SeedProblem = builder.objectRef<Problem>("SeedProblem").implement({
 })
 
 const RefusedSeedsType = builder.objectRef<RefusedSeeds>("RefusedSeeds").implement({
-  description: "Changed seed files that were not applied. The next start fails on them.",
+  description:
+    "Changed seed files that were not applied. The next start fails on them, or omits them if they are YAML.",
   fields: (t) => ({
     since: t.expose("since", { type: "DateTime", description: "When they were first refused." }),
     problems: t.expose("problems", { type: [SeedProblem], description: "All problems of the current files." }),
