@@ -108,6 +108,8 @@ export const makeWebSocketEndpoint = (options: {
   }
 
   const operations = makeServer<ConnectionInitMessage["payload"], Extra>({
+    // The default of 3 s drops clients whenever either side pauses.
+    connectionInitWaitTimeout: 10_000,
     execute: (args) => (args.rootValue as Operation).execute(args),
     subscribe: (args) => (args.rootValue as Operation).subscribe(args),
     onOperation: ({ extra }, id, _, args, result) =>
