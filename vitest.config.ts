@@ -12,6 +12,7 @@ const FIRST = [
   "simulation/",
   "package/",
   "system/failpoints",
+  "system/monitoring/",
   "core/engine/races/races",
   "core/storage/postgres/contract",
   "system/stall",
@@ -20,11 +21,16 @@ const FIRST = [
   "system/owners",
   "system/",
   "server/cli",
+  "server/long-reads",
+  "server/graphiql",
+  "released/",
   "core/actions/",
   "core/storage/sqlite/",
   "server/devnet/",
   "core/engine/policies/",
   "core/engine/owners/",
+  "core/engine/outages/",
+  "core/engine/faults/",
 ]
 
 const placeOf = ({ moduleId }: TestSpecification): number => {

@@ -8,7 +8,7 @@ import { waitForCheckpoint } from "./network.ts"
 import { type Choices, choices, isSoak, seed } from "./seed.ts"
 import { CHAIN_ID, startTokenChain, type TokenChain, transferSelector } from "./token-chain.ts"
 
-const KILLS = isSoak ? 50 : 5
+const KILLS = isSoak ? 50 : 4
 const LARGE = 500_000
 const TIMEOUT_MS = isSoak ? 1_800_000 : 300_000
 

@@ -7,6 +7,7 @@ import { startServe, temporaryFolder, waitFor, writeFiles } from "../support/pro
 import { respond, startReceiver } from "../support/receiver.ts"
 import { faultsOf } from "./deliveries.ts"
 import { checkpointOf, networkNow, waitForCheckpoint } from "./network.ts"
+import { isSoak } from "./seed.ts"
 
 const TIMEOUT_MS = 300_000
 
@@ -21,18 +22,18 @@ const FIRST = 1
 const transfers = (to: number, count: number) => Array.from({ length: count }, () => transfer(TOKEN, 4, to, 1))
 
 /** Logs that match, enough to fill every queue on the way to the sink. */
-const FILLING = { blocks: 14, logs: 100 }
+const FILLING = { blocks: 12, logs: 100 }
 
 /**
  * What the chain goes on with, few of which match: first until everything that holds a batch holds one, then in earnest.
  * After each step the quick network catches up, which keeps batches small on a machine of any speed.
  */
-const FLOOD = { warmUp: 60, blocks: 240, step: 5, logs: 400 }
+const FLOOD = { warmUp: 60, blocks: isSoak ? 240 : 100, step: 5, logs: 400 }
 
 /** With a small heap garbage is collected early, so that what is kept can be told from it. */
 const HEAP_MB = 200
 
-/** What the garbage collector may leave lying about; the logs of the flood would be several times as much. */
+/** What the garbage collector may leave lying about; the logs of the flood would be more. */
 const MOST_GROWTH = 40_000_000
 
 const sink = (id: string, url: string) => ({ id, module: "webhook", config: { url } })

@@ -93,7 +93,7 @@ const bundle = async (names: ReadonlyArray<string>, folder: string): Promise<voi
       target: "node24",
       rolldownOptions: {
         input: Object.fromEntries(names.map((name) => [entryOf(name), entryOf(name)])),
-        output: { keepNames: true },
+        output: { keepNames: true, comments: false },
       },
     },
   })) as Rolldown.RolldownOutput

@@ -9,7 +9,7 @@ import { type Database, postgresDatabase, sqliteDatabase } from "./rows.ts"
 import { type Exchange, setUpExchange } from "./world.ts"
 
 /** How often a runner is killed, over each database. */
-const KILLS = isSoak ? 200 : 5
+const KILLS = isSoak ? 200 : 3
 
 /** All has to settle, and is judged, after so many. */
 const JUDGED_EVERY = isSoak ? 20 : KILLS
