@@ -55,9 +55,9 @@ it.live("a killed backup or restore leaves the old state or the new one, and the
     yield* onSqlite(source).backUp(file, { beforeUpgrade: false })
     assert.isEmpty(globSync(`${dirname(file)}/.blockwatcher-*/holder`))
 
-    yield* killWhileWriting(yield* command(`sqlite:${target}`, "restore", "--move", file), `${target}-wal`)
+    yield* killWhileWriting(yield* command(`sqlite:${target}`, "restore", "--new-generation", file), `${target}-wal`)
     assert.oneOf(anchorsIn(target), states)
-    yield* restore(onSqlite(target), file, "move")
+    yield* restore(onSqlite(target), file, "new-generation")
     assert.strictEqual(anchorsIn(target), states[1])
   }),
 )
@@ -89,7 +89,7 @@ it.live.runIf(canMount)("on a full disk, a backup, a restore and an upgrade fail
 
     // The copy of this one fits, but not the transaction that replaces the rows.
     sql(large, filler(2))
-    const { message } = yield* Effect.flip(restore(onSqlite(path), large, "move"))
+    const { message } = yield* Effect.flip(restore(onSqlite(path), large, "new-generation"))
     assert.match(message, /cannot write .*rows.db.*Make room/)
     assert.strictEqual(anchorsIn(path), before)
 

@@ -1,0 +1,32 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { postgres } from "../support/postgres.ts"
+import { startServe } from "../support/process.ts"
+import { isSoak } from "./seed.ts"
+import { setUpWorld, transfers } from "./simulated-world.ts"
+
+// These wait for real timeouts and leases. stop-deadline.test.ts plays the same with TestClock.
+describe.runIf(isSoak).concurrent("a server stops within the drain timeout and loses nothing while", () => {
+  for (const [name, fail, recover] of [
+    ["PostgreSQL is down", "stop", "resume"],
+    ["PostgreSQL is silent", "freeze", "thaw"],
+  ] as const) {
+    it.live(name, () =>
+      Effect.gen(function* () {
+        const database = yield* postgres
+        const world = yield* setUpWorld(database.url("postgres"))
+        world.chain.mine(5, transfers())
+        const server = yield* startServe({ ...world.variables, DRAIN_TIMEOUT_MS: "6000" })
+        yield* world.caughtUp(server.url)
+        yield* Effect.promise(() => database[fail]())
+        world.chain.mine(5, transfers())
+        // A server that overruns the timeout exits with 1.
+        assert.strictEqual(yield* server.stop, 0, server.output.stderr)
+
+        yield* Effect.promise(async () => database[recover]())
+        yield* world.settled((yield* startServe(world.variables)).url)
+        assert.deepStrictEqual(world.faults(), [])
+      }),
+    )
+  }
+})
