@@ -10,7 +10,7 @@ const FIRST = [
   "system/exchange/",
   "simulation/mutants",
   "simulation/",
-  "package/",
+  "package/programs",
   "system/failpoints",
   "system/monitoring/",
   "core/engine/races/races",
@@ -47,7 +47,10 @@ class LongestFirst extends BaseSequencer {
 }
 
 /** These leave no state in their process, so they share workers and load the sources once. */
-const TOGETHER = ["test/{core,examples,plugins,released,server,support,system}/**/*.test.ts"]
+const TOGETHER = [
+  "test/{core,examples,plugins,released,server,support,system}/**/*.test.ts",
+  "test/package/{behaviours,code-blocks,deployment,import-rule,scripts,structure}.test.ts",
+]
 
 /** `npm run test:quick`: the unit tests and the main paths of the runtime, without servers, PostgreSQL or a browser. */
 const QUICK = [
@@ -69,7 +72,7 @@ const full = (exclude: ReadonlyArray<string>) => ({
   globalSetup: ["test/support/install-programs.ts", "test/support/bundle/setup.ts"],
   setupFiles: "test/support/skip-missing-programs.ts",
   // More workers than the two cores of CI, because many tests mostly wait.
-  maxWorkers: 4,
+  maxWorkers: 3,
   projects: [
     {
       extends: true as const,

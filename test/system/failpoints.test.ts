@@ -210,7 +210,8 @@ const failpointsByTurns = (() => {
 
 const both = (names: ReadonlyArray<string>) => names.flatMap((step) => [`${step}:before`, `${step}:after`])
 const FLOW = both(["mint", "offer", "settle", "checkpoint", "invalidate", "retract", "rewind"])
-const FROZEN = isSoak ? FLOW : ["retract:before"]
+// In a plain run, owners.test.ts freezes a server.
+const FROZEN = isSoak ? FLOW : []
 const HANGING = isSoak ? [...FLOW, ...both(["deliver"])] : ["settle:before"]
 
 const databases = [

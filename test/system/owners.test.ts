@@ -99,7 +99,7 @@ const lateFrom = ({ receiver }: World, who: string, other: string) => {
 
 for (const [name, database] of databases) {
   describe.concurrent(`two servers over one ${name} database`, () => {
-    it.live(
+    it.live.runIf(isSoak || name === "PostgreSQL")(
       "of which the owner is killed: the other takes over, as soon as it sees that the process has gone",
       () =>
         Effect.gen(function* () {

@@ -28,17 +28,18 @@ const FILLING = { blocks: 12, logs: 100 }
  * What the chain goes on with, few of which match: first until everything that holds a batch holds one, then in earnest.
  * After each step the quick network catches up, which keeps batches small on a machine of any speed.
  */
-const FLOOD = { warmUp: 60, blocks: isSoak ? 240 : 100, step: 5, logs: 400 }
+const FLOOD = { warmUp: 60, blocks: 240, step: 5, logs: 400 }
 
 /** With a small heap garbage is collected early, so that what is kept can be told from it. */
 const HEAP_MB = 200
 
-/** What the garbage collector may leave lying about; the logs of the flood would be more. */
+/** What the garbage collector may leave lying about; the logs of the flood would be several times as much. */
 const MOST_GROWTH = 40_000_000
 
 const sink = (id: string, url: string) => ({ id, module: "webhook", config: { url } })
 
-describe("a webhook that takes 2 seconds to answer", () => {
+// Telling memory from garbage takes a long flood. core/engine/delivery.test.ts checks the back-pressure quickly.
+describe.runIf(isSoak)("a webhook that takes 2 seconds to answer", () => {
   it.live(
     "stalls its network alone, in bounded memory, and loses nothing",
     () =>
