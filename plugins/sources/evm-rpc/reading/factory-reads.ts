@@ -12,6 +12,7 @@ import { MalformedAnswer } from "../wire/values.ts"
 import { chainChanged } from "./block-reads.ts"
 import type { Chain } from "./chain.ts"
 import type { BlockLogs } from "./logs/near-head.ts"
+import { numberAlike } from "./logs/numbering.ts"
 import { checkSameFork, type RangeContents } from "./range-reads.ts"
 
 /** The records of new children, and the node that returned the logs. */
@@ -63,8 +64,8 @@ export const followRange = Effect.fnUntraced(function* (
   if (unasked === null) return { ...contents, records }
   const range = { from: Math.max(from, routing.firstUnasked), to: end.number }
   const answer = yield* chain.logsBetween(range, unasked, by)
-  // Two nodes may number logs differently, so the logs of a contract and its creation must come from one.
-  const all = answer.by === by ? null : routing.refreshed()
+  // Two nodes, or two machines of one URL, may number logs differently. Then all logs must come from one answer.
+  const all = answer.by === by && numberAlike(contents.logs, answer.logs) ? null : routing.refreshed()
   const more = all === null ? answer : yield* chain.logsBetween({ from, to: end.number }, all, answer.by)
   if (more.end.hash !== end.hash) return yield* chainChanged(`there are two blocks ${end.number}`)
   yield* checkSameFork(contents.blocks, more.logs, end)
@@ -90,7 +91,8 @@ export const followBlocks = Effect.fnUntraced(function* (
   const first = routing.firstUnasked
   const blocks = headers.filter(({ number }) => number >= first)
   const more = yield* chain.logsOf(blocks, unasked, null)
-  if (more.by === by && !isJoined && !more.isJoined) return { logs: yield* join(logs, more.logs), by, records }
+  if (more.by === by && !isJoined && !more.isJoined && numberAlike(logs, more.logs))
+    return { logs: yield* join(logs, more.logs), by, records }
   const all = routing.refreshed()
   return after(records, yield* followBlocks(chain, all, headers, yield* chain.logsOf(headers, all, null)))
 })

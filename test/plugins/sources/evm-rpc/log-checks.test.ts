@@ -201,6 +201,27 @@ describe("logs that are numbered differently", () => {
     )
 
   live(
+    "count from the creation of their contract, also if the machines of one URL number differently",
+    Effect.gen(function* () {
+      const make = (block: number) =>
+        block % 80 === 10 ? [moved(1000 + block), created(1000 + block), moved(1000 + block)] : []
+      const node = yield* simulatedNode(new SimulatedChain().mine(100, make))
+      const shifted = countsSystemLogs()
+      let isOtherMachine = false
+      node.misbehave({
+        ...shifted,
+        // The request after one for creations reaches the other machine.
+        respond: (calls) => void (isOtherMachine = JSON.stringify(calls).includes(created(0).topics[0]!)),
+        answer: (call, view, given) => (isOtherMachine ? shifted.answer!(call, view, given) : given()),
+      })
+      const source = yield* makeSource({ ...quick, urls: [node.url] })
+      const { driven } = yield* drive(source, { interests: watching(ofChildren()) })
+      yield* until("the head is reached", () => driven.upTo === 100)
+      assert.deepStrictEqual(positions(driven.events), ["10:2", "90:2"])
+    }),
+  )
+
+  live(
     "count from the creation of their contract, also if another node answered that",
     Effect.gen(function* () {
       const make = (block: number) =>

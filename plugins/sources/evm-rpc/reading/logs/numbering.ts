@@ -2,7 +2,7 @@ import { Array as Arr, Effect } from "effect"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { LogTraits } from "../../rpc/log-traits.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
-import { identityOf, pairLogs } from "../../wire/log-identity.ts"
+import { identityOf, joinLogs, pairLogs } from "../../wire/log-identity.ts"
 import { compareLogs, type Log, numberedByBlock, transactionIndexOf } from "../../wire/logs.ts"
 import { logsInReceipts, unfilteredLogs } from "./whole-blocks.ts"
 
@@ -23,6 +23,10 @@ const AT_ONCE = 16
 /** Whether two consecutive logs rule out numbering per block. */
 const contradict = (a: Log | undefined, b: Log): boolean =>
   a?.block === b.block && (transactionIndexOf(a) ?? 0) > (transactionIndexOf(b) ?? Infinity)
+
+/** Whether the logs of two answers, ordered by index, are in the order of their transactions. */
+export const numberAlike = (logs: ReadonlyArray<Log>, others: ReadonlyArray<Log>): boolean =>
+  joinLogs(logs, others).every((log, i, all) => !contradict(all[i - 1], log))
 
 const needsCheck = ({ numbering, numberingChecks }: LogTraits, previous: Log | undefined, log: Log): boolean => {
   if (previous?.block === log.block && previous.index === log.index) return true
