@@ -1,5 +1,5 @@
 // Measures deliveries and /healthz while subscribers read a long feed from "0".
-// node bench/readers/main.ts [--readers 20] [--items 1000000] [--rate 500] [--transport websocket|sse] [--events]
+// npx node bench/readers/main.ts [--readers 20] [--items 1000000] [--rate 500] [--transport websocket|sse] [--events]
 import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import { createServer } from "node:http"
@@ -16,7 +16,7 @@ import { runContender } from "../processes.ts"
 import { fillFeed } from "./feed.ts"
 
 const LIMIT_MS = 100
-const BLOCK_MS = 40
+const BLOCK_MS = 80
 
 const Count = Schema.FiniteFromString.check(Schema.isInt(), Schema.isGreaterThan(0))
 const { readers, items, rate, transport, events } = Schema.decodeUnknownSync(
@@ -70,7 +70,15 @@ Effect.gen(function* () {
     "networks/live.json": {
       id: "live",
       module: "evm-rpc",
-      config: { chain_id: 1, url: node.url, ws_url: node.wsUrl, confirmations: 0, start: 1 },
+      // By default, blocks this fast are read together every 600 ms.
+      config: {
+        chain_id: 1,
+        url: node.url,
+        ws_url: node.wsUrl,
+        confirmations: 0,
+        start: 1,
+        poll_interval_ms: BLOCK_MS - 5,
+      },
     },
     "monitors/live.json": {
       id: "live",
@@ -81,6 +89,7 @@ Effect.gen(function* () {
     "sinks/hook.json": {
       id: "hook",
       module: "webhook",
+      concurrency: 8,
       config: { url: `http://127.0.0.1:${(receiver.address() as AddressInfo).port}` },
     },
   })
@@ -113,7 +122,7 @@ Effect.gen(function* () {
     ]
   })
 
-  yield* underLoad("warm-up", Effect.sleep("5 seconds"))
+  yield* underLoad("warm-up", Effect.sleep("10 seconds"))
   yield* underLoad("without readers", Effect.sleep("5 seconds"))
   const passed = yield* underLoad(
     `${readers} readers got all ${items} items over ${transport}`,
