@@ -41,13 +41,23 @@ const toDeliveryError = (error: unknown): DeliveryError => {
   return new Transient({ reason: error instanceof Error ? error.message || error.name : String(error) })
 }
 
-const attempt = (call: Effect.Effect<unknown, Error>, services: Context.Context<never>) =>
-  call.pipe(
-    // A replay runs in its caller's fiber, which may lack the program's services.
-    Effect.updateContext((current: Context.Context<never>) => Context.merge(services, current)),
-    Effect.mapError(toDeliveryError),
-    Effect.asVoid,
-  )
+const failAsDelivery = (error: unknown) => Effect.fail(toDeliveryError(error))
+
+/** Runs calls with the program's services. A replay runs in its caller's fiber, which may lack them. */
+const makeAttempt = Effect.map(Effect.context(), (services) => {
+  // Merging copies every service, which is too slow to repeat for each delivery.
+  const merged = new WeakMap<Context.Context<never>, Context.Context<never>>()
+  const withServices = (current: Context.Context<never>): Context.Context<never> => {
+    let context = merged.get(current)
+    if (context === undefined) merged.set(current, (context = Context.merge(services, current)))
+    return context
+  }
+  return (call: Effect.Effect<unknown, Error>): Effect.Effect<void, DeliveryError> =>
+    Effect.matchEffect(Effect.updateContext(call, withServices), {
+      onSuccess: () => Effect.void,
+      onFailure: failAsDelivery,
+    })
+})
 
 /** Wraps a host sink as a plugin. A runtime that lacks the function shows the stored sink as FAILED. */
 export const hostPlugin = (sink: HostSink): SinkPlugin =>
@@ -55,11 +65,9 @@ export const hostPlugin = (sink: HostSink): SinkPlugin =>
     name: moduleOf(sink),
     config: Schema.Struct({}),
     make: () =>
-      Effect.map(Effect.context(), (services) => ({
-        deliver: (event, delivery) => attempt(sink.deliver(event, delivery), services),
-        ...(sink.reset === undefined
-          ? {}
-          : { reset: (event, delivery) => attempt(sink.reset!(event, delivery), services) }),
+      Effect.map(makeAttempt, (attempt) => ({
+        deliver: (event, delivery) => attempt(sink.deliver(event, delivery)),
+        ...(sink.reset === undefined ? {} : { reset: (event, delivery) => attempt(sink.reset!(event, delivery)) }),
         timeoutMs: sink.timeoutMs ?? 30_000,
       })),
   })
