@@ -72,7 +72,7 @@ const full = (exclude: ReadonlyArray<string>) => ({
   globalSetup: ["test/support/install-programs.ts", "test/support/bundle/setup.ts"],
   setupFiles: "test/support/skip-missing-programs.ts",
   // More workers than the two cores of CI, because many tests mostly wait.
-  maxWorkers: 3,
+  maxWorkers: 4,
   projects: [
     {
       extends: true as const,
