@@ -56,7 +56,7 @@ export class Parser {
     return this.#tag.tokens[this.#at++] ?? ""
   }
 
-  skip(token: string): boolean {
+  accept(token: string): boolean {
     return this.peek() === token && this.next() === token
   }
 
@@ -66,9 +66,9 @@ export class Parser {
 
   expression(): Expression {
     let value = this.binary()
-    while (this.skip("if")) {
+    while (this.accept("if")) {
       const condition = this.binary().code
-      const other = this.skip("else") ? this.expression() : null
+      const other = this.accept("else") ? this.expression() : null
       const write = (of: (part: Expression) => string) =>
         `${of(value)} if ${condition}${other === null ? "" : ` else ${of(other)}`}`
       const type = value.type === other?.type ? value.type : undefined
@@ -80,11 +80,11 @@ export class Parser {
   binary(level = 0): Expression {
     const operators = LEVELS[level]
     if (operators === undefined) return this.filters(this.#postfix(this.#unary()))
-    if (operators === COMPARISONS && this.skip("not")) return { code: `not ${this.binary(level).code}`, own: "" }
+    if (operators === COMPARISONS && this.accept("not")) return { code: `not ${this.binary(level).code}`, own: "" }
     let left = this.binary(level + 1)
     let previous: Expression | null = null
     while (operators.includes(this.peek())) {
-      const operator = this.skip("not") ? `not ${this.next()}` : this.next()
+      const operator = this.accept("not") ? `not ${this.next()}` : this.next()
       const right = this.binary(level + 1)
       if (operators === COMPARISONS) {
         // MiniJinja reads `1 < x < 5` as `(1 < x) < 5`, which is always true.
@@ -103,9 +103,9 @@ export class Parser {
 
   /** The filters and tests that follow a value. */
   filters(value: Expression): Expression {
-    if (this.skip("|")) return this.filters(this.filter(value))
-    if (!this.skip("is")) return value
-    const not = this.skip("not") ? "not " : ""
+    if (this.accept("|")) return this.filters(this.filter(value))
+    if (!this.accept("is")) return value
+    const not = this.accept("not") ? "not " : ""
     const name = this.next()
     this.use("test", name)
     const hasBareArgument = /^[\w"'[{+-]/.test(this.peek()) && !["and", "or", "else", "is", "if"].includes(this.peek())
@@ -124,13 +124,13 @@ export class Parser {
 
   #arguments(): ReadonlyArray<Expression> {
     const args: Array<Expression> = []
-    if (!this.skip("(")) return args
-    while (this.peek() !== "" && !this.skip(")")) {
+    if (!this.accept("(")) return args
+    while (this.peek() !== "" && !this.accept(")")) {
       const isKeyword = this.#tag.tokens[this.#at + 1] === "="
       const prefix = isKeyword ? this.next() + this.next() : this.peek().startsWith("*") ? this.next() : ""
       const value = this.expression()
       args.push({ code: prefix + value.code, json: prefix + jsonOf(value), type: value.type, own: value.own })
-      this.skip(",")
+      this.accept(",")
     }
     return args
   }
@@ -139,7 +139,7 @@ export class Parser {
   #brackets(open: string): Expression & { readonly isSingle: boolean } {
     const close = CLOSERS[open]!
     const parts: Array<Expression> = []
-    while (this.peek() !== "" && !this.skip(close)) {
+    while (this.peek() !== "" && !this.accept(close)) {
       parts.push(this.peek() === "," || this.peek() === ":" ? { code: this.next(), own: "" } : this.expression())
     }
     const isSingle = parts.length === 1
@@ -174,14 +174,14 @@ export class Parser {
 
   #postfix(value: Expression): Expression {
     const { code, own } = value
-    if (this.skip(".")) {
+    if (this.accept(".")) {
       const name = this.next()
       if (code === "secrets") this.use("secret", name)
       if (this.peek() === "(") this.use("method", name)
       const path = `${code}.${name}`
       return this.#postfix({ code: path, type: this.#names.variables.get(path)?.type, own })
     }
-    if (this.skip("[")) {
+    if (this.accept("[")) {
       if (code === "secrets") this.use("secret", literalOf({ code: this.peek(), own }))
       const index = this.#brackets("[")
       return this.#postfix({ code: code + index.code, type: index.isSingle ? undefined : "sequence", own })

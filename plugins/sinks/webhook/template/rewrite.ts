@@ -47,7 +47,7 @@ const statement = (tag: Tag, names: Names): { readonly code: string; readonly ca
       const items = parser.binary()
       code.push(items.code)
       assign(names, targets, { own: items.own })
-      if (parser.skip("if")) code.push("if", parser.expression().code)
+      if (parser.accept("if")) code.push("if", parser.expression().code)
       break
     }
     case "set":
@@ -55,7 +55,7 @@ const statement = (tag: Tag, names: Names): { readonly code: string; readonly ca
     case "macro":
       while (parser.peek() !== "") {
         const targets = copyUntil("=", "|")
-        const isAssigned = parser.skip("=")
+        const isAssigned = parser.accept("=")
         const value = isAssigned ? parser.expression() : parser.filters(BLOCK)
         if (value !== BLOCK) code.push(isAssigned ? "=" : "|", value.code)
         if (keyword === "set" && targets.length === 1 && value.json !== undefined) {
