@@ -5,6 +5,7 @@ import { matchIdDeriver } from "../model/match-id.ts"
 import { type Problem, under } from "../model/problem.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 import { DecodingStatus } from "../pipeline/decoding-status.ts"
+import { SkippedStatus } from "../pipeline/skipped.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { SourcePlugin } from "../plugin/source.ts"
@@ -111,6 +112,7 @@ export const compileMonitor = (plugin: SourcePlugin, definition: MonitorDefiniti
       render: eventRenderer(shape),
       matchId: matchIdDeriver(shape, { network, monitor: id }),
       decoding: new DecodingStatus(),
+      skipped: new SkippedStatus(),
     },
   }))
 }

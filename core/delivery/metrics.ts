@@ -10,6 +10,7 @@ type Attributes = Readonly<Record<string, string>>
 const counters = {
   events: ["blockwatcher_events_total", "Events that the source emitted."],
   undecodable: ["blockwatcher_undecodable_events_total", "Events that did not decode and were skipped."],
+  skipped: ["blockwatcher_skipped_blocks_total", "Blocks that the source could not read for a monitor and skipped."],
   matches: ["blockwatcher_matches_total", "Matches that were minted."],
   predicateFailures: ["blockwatcher_predicate_failures_total", "Events on which a predicate failed."],
   deliveries: ["blockwatcher_deliveries_total", "Deliveries that ended, by kind and outcome."],

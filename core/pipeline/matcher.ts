@@ -7,6 +7,7 @@ import type { CompiledKey } from "../predicate/key.ts"
 import { type CompiledPredicate, PredicateFailure } from "../predicate/predicate.ts"
 import type { NewMatch } from "../storage/storage.ts"
 import type { DecodingStatus } from "./decoding-status.ts"
+import type { SkippedStatus } from "./skipped.ts"
 
 /** A monitor as the pipeline runs it: compiled once for each of its revisions. */
 export interface CompiledMonitor {
@@ -17,6 +18,7 @@ export interface CompiledMonitor {
   readonly render: (fields: Fields) => JsonObject
   readonly matchId: (cursor: Cursor, index: number, fields: Fields) => string
   readonly decoding: DecodingStatus
+  readonly skipped: SkippedStatus
 }
 
 /** A gate with its key function. Each key has its own count or window. */

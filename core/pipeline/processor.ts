@@ -15,6 +15,7 @@ import { type CompiledMonitor, failureText, matchEvents, type MatchReport } from
 import { NetworkMonitors } from "./monitors.ts"
 import { checkRecords, isAmong } from "./records.ts"
 import { withoutRepeats } from "./repeats.ts"
+import { noteSkipped } from "./skipped.ts"
 
 /** Matches what the source emits, mints it, and enqueues the rows for the sink workers. */
 export interface Processor {
@@ -234,6 +235,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     }
     const monitors = interests.take(batch.interests)
     noteDecoding(monitors, batch)
+    if (batch.skipped !== undefined) yield* noteSkipped(monitors, batch.skipped, metrics)
     const matched = matchEvents(network, monitors, sinksOf, batch.events, before)
     yield* report(matched)
     pending = extend(batch, monitors.values(), before ?? batch.upTo, yield* Clock.currentTimeMillis)

@@ -46,6 +46,7 @@ export {
   type RecordId,
   type Resume,
   type SelectorDescription,
+  type Skipped,
   type Source,
   type SourceBatch,
   type SourceEvent,

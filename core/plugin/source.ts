@@ -68,6 +68,20 @@ export interface SourceBatch {
   readonly pending?: ReadonlyMap<string, string>
   /** Whether the selectors decode their events. Pass the same array again until it or the interests change. */
   readonly decoding?: ReadonlyArray<Decoding>
+  /** What the batch leaves out for good. Report each primary once, with the batch that passes it. */
+  readonly skipped?: ReadonlyArray<Skipped>
+}
+
+/** Primaries whose events an interest misses, because they cannot be read. Counted, and shown as the monitor's `error`. */
+export interface Skipped {
+  readonly interest: string
+  /** The first and the last of them. */
+  readonly from: number
+  readonly to: number
+  /** How many of the primaries `from` to `to` were skipped. */
+  readonly count: number
+  /** Why, and what to do. Reports with the same text are added up, so name no primary in it. */
+  readonly reason: string
 }
 
 /** Whether a part of a selector decodes the events that are meant for it. */

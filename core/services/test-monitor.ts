@@ -5,6 +5,7 @@ import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
 import { DecodingStatus } from "../pipeline/decoding-status.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import { matchEvents } from "../pipeline/matcher.ts"
+import { skippedText } from "../pipeline/skipped.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { SourceError } from "../plugin/error.ts"
 import { SourceRefused } from "../plugin/error.ts"
@@ -32,6 +33,11 @@ export const testMonitor = Effect.fnUntraced(function* (
   const interests = { version: 1, interests: [{ id: monitor.id, selector }] }
   const begun = start === null ? {} : { start }
   const batches = yield* Stream.runCollect(source.scan({ from: primary, to: primary, interests, ...begun }))
+  const skipped = batches.flatMap((batch) => batch.skipped ?? [])
+  if (skipped.length > 0) {
+    const problems = skipped.map((one) => ({ path: "selector", message: skippedText(one, one.reason) }))
+    return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems })
+  }
   const events = batches.flatMap((batch) => batch.events)
   const report = matchEvents(network.id, new Map([[monitor.id, compiled]]), () => [], events, null)
   const [failure] = report.failures

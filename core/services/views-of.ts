@@ -50,7 +50,9 @@ export const monitorView = ({ stored, active, effectiveFrom, waitsFor, error }: 
   effectiveFrom,
   error:
     active._tag === "Success"
-      ? (error ?? waitsFor ?? active.success.compiled.decoding.error)
+      ? [error ?? waitsFor ?? active.success.compiled.decoding.error, active.success.compiled.skipped.error]
+          .filter((text) => text !== null)
+          .join("; ") || null
       : active.failure.map(({ path, message }) => `${path}: ${message}`).join("; "),
 })
 
