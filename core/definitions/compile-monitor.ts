@@ -8,7 +8,7 @@ import { DecodingStatus } from "../pipeline/decoding-status.ts"
 import { SkippedStatus } from "../pipeline/skipped.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
-import type { SourcePlugin } from "../plugin/source.ts"
+import type { SelectorDescription, SourcePlugin } from "../plugin/source.ts"
 import { type CompiledKey, compileKey, keySyntax } from "../predicate/key.ts"
 import { type CompiledPredicate, compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
 import { revisionOf } from "./revision.ts"
@@ -38,7 +38,7 @@ export interface MonitorParts {
 
 interface CompiledParts {
   readonly selector: unknown
-  readonly shape: EventShape
+  readonly shape: EventShape & SelectorDescription
   readonly predicate: CompiledPredicate | null
   readonly key: CompiledKey | null
 }
@@ -109,6 +109,7 @@ export const compileMonitor = (plugin: SourcePlugin, definition: MonitorDefiniti
       matchRevision: matchRevisionOf(definition),
       predicate: test,
       gate: gate === null ? null : { gate, ...(key ?? { keyOf: () => "" }) },
+      samples: shape.samples,
       render: eventRenderer(shape),
       matchId: matchIdDeriver(shape, { network, monitor: id }),
       decoding: new DecodingStatus(),

@@ -15,6 +15,8 @@ export interface CompiledMonitor {
   readonly matchRevision: string
   readonly predicate: CompiledPredicate | null
   readonly gate: CompiledGate | null
+  /** Whether its events are samples. */
+  readonly samples?: boolean | undefined
   readonly render: (fields: Fields) => JsonObject
   readonly matchId: (cursor: Cursor, index: number, fields: Fields) => string
   readonly decoding: DecodingStatus
@@ -35,6 +37,8 @@ export interface MatchReport {
   readonly undecodable: Array<string>
   /** Predicates and gates that could not be evaluated. */
   readonly failures: Array<MatchFailure>
+  /** The monitors that saw a sample. */
+  readonly sampled: Set<string>
 }
 
 /** Why a monitor could not be evaluated for an event. */
@@ -76,7 +80,7 @@ const PLAIN: Verdict = {}
 
 /**
  * Matches events against the monitors of one version. An event that does not decode is skipped and reported. A failing
- * predicate or gate key never counts as false: the event is minted with the failure.
+ * predicate or gate key never counts as false: the event is minted with the failure, unless it is a sample.
  *
  * @param after events at or before this cursor were already processed and are skipped
  */
@@ -87,7 +91,7 @@ export const matchEvents = (
   events: ReadonlyArray<SourceEvent>,
   after: Cursor | null,
 ): MatchReport => {
-  const report: MatchReport = { matches: [], undecodable: [], failures: [] }
+  const report: MatchReport = { matches: [], undecodable: [], failures: [], sampled: new Set() }
   // Events are ordered, so only a prefix is skipped.
   const first = after === null ? 0 : events.findIndex(({ cursor }) => isAfter(cursor, after))
   if (first === -1) return report
@@ -105,9 +109,13 @@ export const matchEvents = (
           break
         }
       }
+      if (monitor.samples === true) report.sampled.add(monitor.id)
       const verdict = evaluate(monitor, fields, event.time)
       if (verdict === null) continue
-      if ("path" in verdict) report.failures.push({ monitor: monitor.id, ...verdict })
+      if ("path" in verdict) {
+        report.failures.push({ monitor: monitor.id, ...verdict })
+        if (monitor.samples === true) continue
+      }
       const sinks = sinksOf(monitor.id)
       if (sinks === null) continue
       try {

@@ -16,6 +16,7 @@ export class NetworkMonitors extends Context.Service<
     readonly onEffective: (monitor: CompiledMonitor, from: Cursor) => void
     /** Reports why a monitor has not taken effect yet. */
     readonly onWaiting: (monitor: CompiledMonitor, reason: string) => void
-    readonly onPredicateFailure: (monitor: string, reason: string) => void
+    /** Sets the monitor's error, or clears it with null. */
+    readonly onPredicateFailure: (monitor: string, reason: string | null) => void
   }
 >()("blockwatcher/NetworkMonitors") {}

@@ -10,8 +10,9 @@ import { type DeliveryRow, type NewMatch, Storage } from "../storage/storage.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks } from "./chunks.ts"
 import { noteDecoding } from "./decoding-status.ts"
+import { makeFailureReporter } from "./failures.ts"
 import { groupByCursor } from "./group-matches.ts"
-import { type CompiledMonitor, failureText, matchEvents, type MatchReport } from "./matcher.ts"
+import { type CompiledMonitor, matchEvents } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { checkRecords, isAmong } from "./records.ts"
 import { withoutRepeats } from "./repeats.ts"
@@ -84,29 +85,12 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   const { tracker, checkpoints } = options
   const storage = yield* Storage
   const { network, owner, metrics, status, sinkHandle, onShown } = yield* OwnedNetwork
-  const { interests, sinksOf, isEffective, effectiveFrom, onEffective, onWaiting, onPredicateFailure } =
-    yield* NetworkMonitors
+  const { interests, sinksOf, isEffective, effectiveFrom, onEffective, onWaiting } = yield* NetworkMonitors
+  const report = yield* makeFailureReporter
   const queue = yield* Queue.bounded<Message, Cause.Done>(CAPACITY)
   let pending: Pending | null = null
   /** The end of the last matched batch, written or not; null before the first. */
   let position: Cursor | null = null
-
-  const report = Effect.fnUntraced(function* ({ undecodable, failures }: MatchReport) {
-    if (undecodable.length > 0) {
-      metrics.count("undecodable", undecodable.length)
-      yield* Effect.logWarning(`${undecodable.length} events did not decode and were skipped: ${undecodable[0]}`)
-    }
-    for (const failure of failures) {
-      metrics.count("predicateFailures", 1, { monitor: failure.monitor })
-      onPredicateFailure(failure.monitor, failureText(failure))
-    }
-    if (failures.length > 0) {
-      const [first] = failures
-      yield* Effect.logError(
-        `the ${first!.path} of ${first!.monitor} failed on ${failures.length} events, kept as dead letters: ${first!.reason}`,
-      )
-    }
-  })
 
   const minting = (matches: ReadonlyArray<NewMatch>): SpanOptions => ({
     attributes: { "blockwatcher.network": network, "blockwatcher.matches": matches.length },

@@ -222,6 +222,11 @@ export interface Source<Selector> {
 export interface SelectorDescription {
   readonly fields: RecordType
   readonly identity: ReadonlyArray<string>
+  /**
+   * Whether the events are samples: repeated readings of a value. A sample on which a monitor cannot be evaluated is
+   * unknown. It is shown as the monitor's `error`, but becomes no dead letter, and gates ignore it.
+   */
+  readonly samples?: boolean
 }
 
 export interface SourcePlugin<Config = any, Selector = any> {
