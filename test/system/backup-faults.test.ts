@@ -5,7 +5,6 @@ import { Effect } from "effect"
 import { restore } from "../../core/storage/backup/restore.ts"
 import {
   backUp,
-  DOWNGRADE,
   filler,
   newPath,
   onPostgres,
@@ -93,7 +92,6 @@ it.live.runIf(canMount)("on a full disk, a backup, a restore and an upgrade fail
     assert.match(message, /cannot write .*rows.db.*Make room/)
     assert.strictEqual(anchorsIn(path), before)
 
-    sql(path, ...DOWNGRADE)
     const { bavail, bsize } = statfsSync(disk)
     writeFileSync(join(disk, "filler"), Buffer.alloc(bavail * bsize - 200_000))
     const backup = yield* command(`sqlite:${path}`, "backup", file)
@@ -103,7 +101,7 @@ it.live.runIf(canMount)("on a full disk, a backup, a restore and an upgrade fail
 
     const refusal = yield* Effect.flip(Effect.provide(Effect.void, onSqlite(path).storage))
     assert.include(refusal.message, "not upgraded without a backup")
-    assert.lengthOf(sql(path, "SELECT * FROM mikro_orm_migrations"), 5)
+    assert.lengthOf(sql(path, "SELECT * FROM mikro_orm_migrations"), 6)
     assert.isEmpty(readdirSync(disk).filter((name) => name.startsWith(".")))
   }),
 )

@@ -3,8 +3,9 @@ import { readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { DOWNGRADE, FROM_NEWER_VERSION, onSqlite, sql } from "../core/backup/databases.ts"
+import { FROM_NEWER_VERSION, onSqlite, sql } from "../core/backup/databases.ts"
 import { logs, makeWorld } from "../core/backup/world.ts"
+import { downgrade } from "../core/storage/downgrade.ts"
 import { postgresServer } from "../core/storage/postgres/server.ts"
 import { graphql } from "../support/graphql.ts"
 import { launchNode, type StartedServer, startServe, temporaryFolder, waitFor, writeFiles } from "../support/process.ts"
@@ -62,7 +63,7 @@ it.live(
         else if (line === "systemctl stop blockwatcher") assert.oneOf(yield* server.stop, [0, "SIGKILL"])
         else if (line.startsWith("export BLOCKWATCHER_DATABASE_URL=postgres:"))
           env["BLOCKWATCHER_DATABASE_URL"] = yield* postgres.database
-        else if (/^npm install .*NEW/.test(line)) sql(path, ...DOWNGRADE)
+        else if (/^npm install .*NEW/.test(line)) sql(path, ...downgrade("sqlite"))
         else if (/^npm install .*OLD/.test(line)) {
           sql(path, FROM_NEWER_VERSION)
           const refusal = yield* Effect.flip(Effect.provide(Effect.void, onSqlite(path).storage))

@@ -19,6 +19,8 @@ export interface Dialect {
   readonly updated: string
 }
 
+export type Statements = (dialect: Dialect) => ReadonlyArray<string>
+
 const sqlite: Dialect = {
   database: "sqlite",
   rowKey: "integer",

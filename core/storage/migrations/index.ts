@@ -5,6 +5,7 @@ import { Policies } from "./0003-policies.ts"
 import { SourceRecords } from "./0004-source-records.ts"
 import { LetterKinds } from "./0005-letter-kinds.ts"
 import { Events } from "./0006-events.ts"
+import { Rules } from "./0007-rules/index.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -14,6 +15,7 @@ export const migrations = [
   { name: "0004-source-records", class: SourceRecords },
   { name: "0005-letter-kinds", class: LetterKinds },
   { name: "0006-events", class: Events },
+  { name: "0007-rules", class: Rules },
 ]
 
 /** The last of a database's migrations that this version does not know. */

@@ -6,6 +6,7 @@ import { Effect, Redacted } from "effect"
 import { layerPostgres, layerSqlite } from "../../../core/index.ts"
 import type { Database } from "../../../core/storage/backup/database.ts"
 import { postgresDatabase } from "../../../core/storage/backup/postgres.ts"
+import { useFile } from "../../../core/storage/backup/sqlite-file.ts"
 import { sqliteDatabase } from "../../../core/storage/backup/sqlite.ts"
 import { temporaryFolder } from "../../support/process.ts"
 
@@ -42,13 +43,12 @@ export const writeReleased = (path: string): void =>
 
 export const released = Effect.tap(newPath, (path) => Effect.sync(() => writeReleased(path)))
 
-/** Turns a database into one of the version before actions. */
-export const DOWNGRADE = [
-  ...["events", "action_deliveries", "handled_deliveries", "provider_calls", "runs"].map(
-    (table) => `DROP TABLE blockwatcher_${table}`,
-  ),
-  "DELETE FROM mikro_orm_migrations WHERE name = '0006-events'",
-]
+/** Migrates an SQLite file, and changes nothing else. */
+export const migrate = (path: string) =>
+  Effect.scoped(Effect.flatMap(useFile(path), ({ orm }) => Effect.promise(() => orm.migrator.up())))
+
+/** The release's rows in the current tables. */
+export const migrated = Effect.tap(released, migrate)
 
 export const FROM_NEWER_VERSION = "INSERT INTO mikro_orm_migrations (name) VALUES ('9999-later')"
 

@@ -5,13 +5,15 @@ import { Effect, Layer } from "effect"
 import { restore } from "../../../core/storage/backup/restore.ts"
 import { isForeign, TABLES } from "../../../core/storage/backup/tables.ts"
 import { Storage } from "../../../core/storage/storage.ts"
+import { downgrade } from "../storage/downgrade.ts"
 import { nameIn } from "../storage/postgres/databases.ts"
 import { postgresServer } from "../storage/postgres/server.ts"
 import {
   backUp,
-  DOWNGRADE,
   filler,
   FROM_NEWER_VERSION,
+  migrate,
+  migrated,
   newPath,
   onPostgres,
   onSqlite,
@@ -61,6 +63,7 @@ describe("a backup", () => {
       assert.deepStrictEqual(leftOut, ["deposits"])
       yield* between.vacuum
       yield* restore(onSqlite(to), yield* backUp(between), "move")
+      yield* migrate(from)
       assert.deepStrictEqual(contents(to), contents(from))
       const numbers = "SELECT name, value FROM counters UNION ALL SELECT * FROM sqlite_sequence ORDER BY 1"
       const moved = sql(to, numbers)
@@ -83,7 +86,7 @@ describe("a backup", () => {
 
   it.live("of a database with a damaged index fails", () =>
     Effect.gen(function* () {
-      const path = yield* released
+      const path = yield* migrated
       sql(path, "INSERT INTO anchors VALUES ('indexed-name', 1, '')")
       const bytes = readFileSync(path)
       bytes.write("j", bytes.indexOf("indexed-name"))
@@ -94,7 +97,7 @@ describe("a backup", () => {
 
   it.live("that is damaged or too new is refused before anything changes", () =>
     Effect.gen(function* () {
-      const [path, newer] = [yield* released, yield* released]
+      const [path, newer] = [yield* migrated, yield* migrated]
       const before = readFileSync(path)
       const file = yield* backUp(onSqlite(path))
       const whole = readFileSync(file)
@@ -113,7 +116,7 @@ describe("a backup", () => {
 
   it.live("replaces a damaged SQLite file, which is kept, and brings the program's tables back", () =>
     Effect.gen(function* () {
-      const [source, path] = [yield* released, yield* released]
+      const [source, path] = [yield* migrated, yield* migrated]
       const damaged = readFileSync(path).fill(7, 20_000, 200_000)
       writeFileSync(path, damaged)
       const { keptAs } = yield* restore(onSqlite(path), source, "move")
@@ -147,7 +150,7 @@ describe.each(["SQLite", "PostgreSQL"] as const)("on %s", (name) => {
       const { keptAs } = yield* restore(database, file, "move")
       assert.deepStrictEqual(yield* database.run("SELECT id FROM deposits"), [{ id: "mine" }])
       assert.deepStrictEqual(sql(keptAs!, "SELECT network FROM anchors"), [{ network: "replaced" }])
-      assert.deepStrictEqual(contents(yield* backUp(database)), contents(file))
+      assert.deepStrictEqual(contents(yield* backUp(database)), contents(yield* migrated))
     }),
   )
 
@@ -157,11 +160,14 @@ describe.each(["SQLite", "PostgreSQL"] as const)("on %s", (name) => {
       const source = yield* released
       yield* restore(database, source, "move")
       assert.include(yield* failure(backUp(database, true)), "no backup from before an upgrade")
-      yield* Effect.forEach(DOWNGRADE, (statement) => Effect.asVoid<unknown, never, never>(database.run(statement)))
+      yield* Effect.forEach(downgrade(name === "SQLite" ? "sqlite" : "postgres"), (statement) =>
+        Effect.asVoid<unknown, never, never>(database.run(statement)),
+      )
       yield* Effect.scoped(Layer.build(database.storage))
       yield* database.run("DELETE FROM matches")
       const file = yield* backUp(database, true)
-      assert.notInclude(tablesIn(file), "blockwatcher_events")
+      assert.includeMembers(tablesIn(source), tablesIn(file))
+      assert.lengthOf(sql(file, "SELECT * FROM mikro_orm_migrations"), 6)
       assert.deepStrictEqual(sql(file, "SELECT * FROM matches"), sql(source, "SELECT * FROM matches"))
     }),
   )

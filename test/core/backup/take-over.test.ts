@@ -4,13 +4,13 @@ import { Effect } from "effect"
 import { restore } from "../../../core/storage/backup/restore.ts"
 import { assignDatabaseId, RESET_RECORD } from "../../../core/storage/generation.ts"
 import { describeRestore } from "../../../server/cli/restore-report.ts"
-import { backUp, newPath, onSqlite, released, sql } from "./databases.ts"
+import { backUp, migrated, newPath, onSqlite, released, sql } from "./databases.ts"
 
 const copyOf = (path: string) => Effect.tap(newPath, (copy) => Effect.sync(() => copyFileSync(path, copy)))
 
 /** A database of this version, and a copy of it. */
 const withBackup = Effect.gen(function* () {
-  const path = yield* released
+  const path = yield* migrated
   sql(path, assignDatabaseId())
   return { path, database: onSqlite(path), file: yield* copyOf(path) }
 })

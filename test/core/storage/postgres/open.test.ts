@@ -6,6 +6,7 @@ import { open } from "../../../../core/storage/postgres/open.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { POSTGRES_PASSWORD } from "../../../support/postgres.ts"
 import { at, batch, lease, match } from "../builders.ts"
+import { downgrade } from "../downgrade.ts"
 import { nameIn } from "./databases.ts"
 import { postgresServer } from "./server.ts"
 
@@ -48,6 +49,7 @@ describe("opening a database", () => {
         }),
       )
       const older = `
+        ${downgrade("postgres").join(";")};
         drop function count_dead_letters_inserted, count_dead_letters_updated, count_dead_letters_deleted cascade;
         drop table gate_hits, dead_letter_counts, invalidations, source_records, blockwatcher_events,
           blockwatcher_action_deliveries, blockwatcher_handled_deliveries, blockwatcher_provider_calls, blockwatcher_runs;

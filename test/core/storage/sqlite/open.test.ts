@@ -9,6 +9,7 @@ import { layerSqlite } from "../../../../core/storage/sqlite/layer.ts"
 import { open } from "../../../../core/storage/sqlite/open.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, lease, match } from "../builders.ts"
+import { downgrade } from "../downgrade.ts"
 import { databaseFiles } from "./files.ts"
 
 const file = databaseFiles()
@@ -74,6 +75,7 @@ describe("opening a database", () => {
         }),
       )
       const older = new DatabaseSync(path)
+      older.exec(downgrade("sqlite").join(";"))
       for (const name of ["inserted", "came", "left", "deleted"]) older.exec(`DROP TRIGGER dead_letters_${name}`)
       for (const name of [
         "deliveries_letters",

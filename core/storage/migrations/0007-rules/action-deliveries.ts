@@ -1,0 +1,3 @@
+import type { Statements } from "../dialect.ts"
+
+export const actionDeliveries: Statements = () => []
