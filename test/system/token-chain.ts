@@ -1,4 +1,4 @@
-import { Effect, type Scope } from "effect"
+import { Array as Arr, Effect, type Scope, Semaphore } from "effect"
 import { createPublicClient, encodeFunctionData, http, parseAbiItem } from "viem"
 import { startAnvil } from "../../server/devnet/anvil.ts"
 import { deployToken, TOKEN_ABI, TOKEN_ADDRESS } from "../../server/devnet/token.ts"
@@ -59,14 +59,19 @@ export const startTokenChain: Effect.Effect<TokenChain, Error, Scope.Scope> = Ef
   yield* deployToken(wallet, deployer!, holders)
   yield* call(url, [{ method: "evm_setAutomine", params: [false] }])
   const client = createPublicClient({ transport: http(url) })
+  const oneBlockAtATime = yield* Semaphore.make(1)
   const send = (transactions: ReadonlyArray<object>) =>
-    call(
-      url,
-      transactions.map((transaction) => ({ method: "eth_sendTransaction", params: [transaction] })),
+    // anvil may give concurrent transactions of one sender the same nonce, also within a batch.
+    Effect.forEach(Arr.chunksOf(transactions, holders.length), (onePerSender) =>
+      call(
+        url,
+        onePerSender.map((transaction) => ({ method: "eth_sendTransaction", params: [transaction] })),
+      ),
     ).pipe(
       Effect.andThen(call(url, [{ method: "evm_mine", params: [] }])),
       // A block that was begun is mined: none appears after whoever made them was told to stop.
       Effect.uninterruptible,
+      oneBlockAtATime.withPermit,
     )
   return {
     url,
