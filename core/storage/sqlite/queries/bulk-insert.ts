@@ -9,11 +9,13 @@ export interface RowBuffer {
 }
 
 /** Prepares multi-row inserts, which are much faster than single-row ones. */
-export const bulkInsert = (native: Native, table: string, columns: string): (() => RowBuffer) => {
+export const bulkInsert = (native: Native, table: string, columns: string, onConflict = ""): (() => RowBuffer) => {
   const width = columns.split(",").length
   const one = `(${Array.from({ length: width }, () => "?").join(", ")})`
   const into = (count: number) =>
-    native.prepare(`INSERT INTO ${table} (${columns}) VALUES ${Array.from({ length: count }, () => one).join(", ")}`)
+    native.prepare(
+      `INSERT INTO ${table} (${columns}) VALUES ${Array.from({ length: count }, () => one).join(", ")} ${onConflict}`,
+    )
   const many = into(ROWS)
   const single = into(1)
 

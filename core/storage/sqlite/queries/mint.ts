@@ -23,7 +23,12 @@ export const makeMint = (native: Native) => {
   const newestLife = rows<readonly [life: number, ended: number]>(native, sql.newestLife)
   const matchRows = bulkInsert(native, "matches", matchColumns)
   const deliveryRows = bulkInsert(native, "deliveries", deliveryColumns)
-  const putAnchor = native.prepare(sql.putAnchor)
+  const anchorRows = bulkInsert(
+    native,
+    "anchors",
+    "network, primary_pos, hash",
+    "ON CONFLICT (network, primary_pos) DO UPDATE SET hash = excluded.hash",
+  )
   const addAnchor = native.prepare(sql.addAnchor)
   const anchorAt = rows<readonly [string]>(native, sql.anchor)
   const effective = native.prepare(sql.effective)
@@ -145,7 +150,9 @@ export const makeMint = (native: Native) => {
 
   return {
     mint: (group: Group, network: NetworkRow, input: MintInput, now: number): Minted => {
-      for (const { primary, hash } of input.anchors) putAnchor.run(network.id, primary, hash)
+      const anchors = anchorRows()
+      for (const { primary, hash } of input.anchors) anchors.add(network.id, primary, hash)
+      anchors.flush()
       for (const { monitor, matchRevision, from } of input.effective) {
         effective.run(from.primary, from.secondary, monitor, network.id, matchRevision)
       }

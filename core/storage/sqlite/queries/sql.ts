@@ -69,8 +69,6 @@ export const sql = {
     AND (primary_pos, secondary_pos) >= (?, ?) LIMIT 1`,
   newestLife: `SELECT life, ended FROM matches WHERE network = ? AND primary_pos = ? AND secondary_pos = ? AND id = ?
     ORDER BY life DESC LIMIT 1`,
-  putAnchor: `INSERT INTO anchors (network, primary_pos, hash) VALUES (?, ?, ?)
-    ON CONFLICT (network, primary_pos) DO UPDATE SET hash = excluded.hash`,
   addAnchor: `INSERT INTO anchors (network, primary_pos, hash) VALUES (?, ?, ?) ON CONFLICT DO NOTHING`,
   anchor: `SELECT hash FROM anchors WHERE network = ? AND primary_pos = ?`,
   putRecord: `INSERT INTO source_records (network, record_key, value, primary_pos, secondary_pos) VALUES (?, ?, ?, ?, ?)

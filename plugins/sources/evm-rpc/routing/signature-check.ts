@@ -33,7 +33,7 @@ const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>)
 class TopicCheck {
   /** Interests of which no log has decoded yet. */
   readonly unproven: Set<string>
-  /** Addresses of the present batch whose interests are all proven: their other logs cost one lookup. */
+  /** Addresses of the present batch that have no unproven interest: their other logs cost one lookup. */
   readonly settled = new Set<string>()
   readonly #bucket: Bucket
   readonly #events: ReadonlyMap<LogShape, WatchedEvent>
@@ -52,7 +52,8 @@ class TopicCheck {
   check(log: Log, news: Array<Decoding>): void {
     if (this.settled.has(log.address)) return
     const routes = this.#bucket.routes(log)
-    if (routes.length > 0 && routes.every((route) => this.#proven.has(route))) this.settled.add(log.address)
+    const isFinal = routes.length > 0 || !this.#bucket.isChild(log.address)
+    if (isFinal && routes.every((route) => this.#proven.has(route))) this.settled.add(log.address)
     for (const route of routes) {
       if (this.#proven.has(route)) continue
       const unproven = route.interests.filter((id) => this.unproven.has(id))
