@@ -5,13 +5,14 @@ import type { NetworkStatus } from "../delivery/status.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import { compareCursors, type Cursor, nextOf } from "../model/cursor.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
+import { withAnswers } from "../pipeline/answers.ts"
 import type { Pipeline } from "../pipeline/pipeline.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import { PluginRefused, type SourceRefused } from "../plugin/error.ts"
 import { makeInTime } from "../plugin/make-in-time.ts"
 import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
-import type { Resume, Source, SourceRecord } from "../plugin/source.ts"
+import type { Resume, Source, SourceRecord, SourceRun } from "../plugin/source.ts"
 import { withinNone } from "../plugin/tracing.ts"
 import { Storage } from "../storage/storage.ts"
 import { ignoredStart, isStartRecord, startChange } from "./changed-start.ts"
@@ -200,7 +201,7 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
     status.reading = true
     running.offeredRewind = null
   })
-  return yield* source.run({
+  const run: SourceRun<unknown> = {
     resume,
     interests: Effect.sync(() => interests.current),
     emit: (batch) => Effect.andThen(showsReading, pipeline.emit(batch)),
@@ -226,5 +227,6 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
       Effect.sync(() => {
         status.source = reason
       }),
-  })
+  }
+  return yield* withAnswers((answers) => source.run({ ...run, answers }))
 })

@@ -1,5 +1,6 @@
 /** The plugin API. Import it as `blockwatcher/plugin`. */
 
+export type { Answers, StoredAnswer } from "./answers.ts"
 export {
   type ConformanceCheck,
   type ConformanceEnvironment,

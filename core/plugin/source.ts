@@ -2,6 +2,7 @@ import { type Effect, type Schema, type Scope, Stream } from "effect"
 import type { Cursor } from "../model/cursor.ts"
 import type { AddressFormat, Fields, JsonObject, RecordType } from "../model/fields.ts"
 import type { Problem } from "../model/problem.ts"
+import type { Answers } from "./answers.ts"
 import { type Builder, makeOf } from "./builder.ts"
 import type { Egress } from "./egress.ts"
 import { type PluginRefused, type SourceError, SourceRefused } from "./error.ts"
@@ -140,6 +141,8 @@ export interface SourceRun<Selector> {
   readonly resume: Resume
   /** The current interests. Read them again for each batch that you fetch. */
   readonly interests: Effect.Effect<InterestSet<Selector>>
+  /** Stores what cannot be read again later, so that a restart or a replay emits the same events. */
+  readonly answers?: Answers
   /** Emits the next batch. Waits while the pipeline is full. */
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   /** Emits events that an earlier batch missed. Waits while the pipeline is full. */
@@ -175,6 +178,8 @@ export interface RecheckRequest<Selector> extends Pick<Resume, "anchors" | "reco
   readonly from: number
   readonly to: number
   readonly interests: InterestSet<Selector>
+  /** What runs have stored. Its `put` stores nothing. */
+  readonly answers?: Answers
 }
 
 /** One piece of a recheck: the primaries after the previous piece, up to and including `to`. */
@@ -213,6 +218,10 @@ export interface Source<Selector> {
     readonly to: number
     readonly interests: InterestSet<Selector>
     readonly start?: Cursor
+    /** What runs have stored. Its `put` stores nothing. */
+    readonly answers?: Answers
+    /** Set by a monitor test: a selector that takes samples takes one at `to`, whatever its interval. */
+    readonly sampleEnd?: boolean
   }) => Stream.Stream<SourceBatch, SourceError>
   /** Reads emitted primaries again, as thoroughly as it can, while `run` continues. Without it, `recheckNetwork` is refused. */
   readonly recheck?: (request: RecheckRequest<Selector>) => Stream.Stream<RecheckedPiece, SourceError>

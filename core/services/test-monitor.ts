@@ -2,6 +2,7 @@ import { Effect, type Scope, Stream } from "effect"
 import type { Cursor } from "../model/cursor.ts"
 import type { JsonObject } from "../model/fields.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
+import { withReadOnlyAnswers } from "../pipeline/answers.ts"
 import { DecodingStatus } from "../pipeline/decoding-status.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import { matchEvents } from "../pipeline/matcher.ts"
@@ -11,6 +12,8 @@ import type { SourceError } from "../plugin/error.ts"
 import { SourceRefused } from "../plugin/error.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
+import type { StorageError } from "../storage/error.ts"
+import type { Storage } from "../storage/storage.ts"
 import { Refused } from "../definitions/error.ts"
 import { buildSource } from "../network/source-runner.ts"
 import type { MatchView } from "../definitions/views.ts"
@@ -26,13 +29,19 @@ export const testMonitor = Effect.fnUntraced(function* (
   { compiled, selector }: ActiveMonitor,
   primary: number,
   start: Cursor | null,
-): Effect.fn.Return<ReadonlyArray<MatchView>, Refused | SourceError, Plugins | Egress | Secrets | Scope.Scope> {
+): Effect.fn.Return<
+  ReadonlyArray<MatchView>,
+  Refused | SourceError | StorageError,
+  Storage | Plugins | Egress | Secrets | Scope.Scope
+> {
   const source = yield* buildSource(network).pipe(
     Effect.mapError((cause) => new SourceRefused({ reason: cause.reason, cause })),
   )
   const interests = { version: 1, interests: [{ id: monitor.id, selector }] }
   const begun = start === null ? {} : { start }
-  const batches = yield* Stream.runCollect(source.scan({ from: primary, to: primary, interests, ...begun }))
+  const batches = yield* withReadOnlyAnswers(network.id, (answers) =>
+    Stream.runCollect(source.scan({ from: primary, to: primary, interests, answers, sampleEnd: true, ...begun })),
+  )
   const skipped = batches.flatMap((batch) => batch.skipped ?? [])
   if (skipped.length > 0) {
     const problems = skipped.map((one) => ({ path: "selector", message: skippedText(one, one.reason) }))

@@ -1,6 +1,7 @@
 import type { MikroORM } from "@mikro-orm/core"
 import { Context, type Effect, type Scope } from "effect"
 import type { StorageError } from "./error.ts"
+import type { AnswerOperations } from "./operations/answers.ts"
 import type { DeadLetterOperations } from "./operations/dead-letters.ts"
 import type { DeliveryOperations } from "./operations/deliveries.ts"
 import type { FeedOperations } from "./operations/feed.ts"
@@ -21,6 +22,7 @@ export interface StorageOperations
   extends
     NetworkOperations,
     MintOperations,
+    AnswerOperations,
     DeliveryOperations,
     RollbackOperations,
     DeadLetterOperations,

@@ -38,6 +38,9 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   debts: [],
   anchors: [],
   records: [],
+  answers: [],
+  answersBefore: [],
+  putAnswers: ["putAnswers"],
   emitOwed: ["emitOwed"],
   newEvents: [],
   matchState: [],
@@ -60,13 +63,14 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   countOwed: [],
 }
 
-/** Steps that only an operator or a program with actions causes. */
+/** Steps that only an operator, a program with actions or a monitor of state causes. */
 export const onRequest: ReadonlySet<string> = new Set([
   "replayed",
   "discard",
   "offerRetractions",
   "emitOwed",
   "changeStart",
+  "putAnswers",
 ])
 
 /** Every durable step, and the attempt of a sink between two of them. */

@@ -1,5 +1,7 @@
 import { Effect, Option, Schedule, Stream } from "effect"
 import { nextOf } from "../../model/cursor.ts"
+import { withReadOnlyAnswers } from "../../pipeline/answers.ts"
+import type { Answers } from "../../plugin/answers.ts"
 import type { LateBatch, RecheckedPiece } from "../../plugin/source.ts"
 import { Storage } from "../../storage/storage.ts"
 import { Engine } from "../engine.ts"
@@ -51,7 +53,12 @@ const within = (bounds: Bounds, batch: LateBatch): LateBatch => ({
 })
 
 /** Passes the rest of the range to the pipeline as late events. Storage leaves out the matches that it already has. */
-const readWith = Effect.fnUntraced(function* (running: RunningSource, bounds: Bounds, progress: RecheckProgress) {
+const readWith = Effect.fnUntraced(function* (
+  running: RunningSource,
+  answers: Answers,
+  bounds: Bounds,
+  progress: RecheckProgress,
+) {
   const { source, pipeline } = running
   const take = Effect.fnUntraced(function* ({ to, batch, problem }: RecheckedPiece) {
     const hasRecords = (batch?.records?.length ?? 0) > 0
@@ -66,18 +73,23 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, bounds: Bo
   })
   const to = Math.min(progress.to, lastRead(running))
   if (progress.next <= to) {
-    const request = { from: progress.next, to, interests: running.interests(), ...(yield* running.recorded) }
+    const request = { from: progress.next, to, answers, interests: running.interests(), ...(yield* running.recorded) }
     yield* Stream.runForEach(source.recheck!(request), take)
   }
   progress.advance(progress.to, "retracted during the recheck; the network reads these blocks again by itself")
 })
 
 /** Continues with the next run of the source when one ends, so that a reorganisation does not end a long recheck. */
-const readAll = Effect.fnUntraced(function* (supervisor: Supervisor, bounds: Bounds, progress: RecheckProgress) {
+const readAll = Effect.fnUntraced(function* (
+  supervisor: Supervisor,
+  answers: Answers,
+  bounds: Bounds,
+  progress: RecheckProgress,
+) {
   while (progress.next <= progress.to) {
     const running = yield* awaitSource(supervisor)
     if (running === null) return progress.advance(progress.to, `the network stopped: ${whyStopped(supervisor)}`)
-    yield* Effect.raceFirst(readWith(running, bounds, progress), running.ended).pipe(
+    yield* Effect.raceFirst(readWith(running, answers, bounds, progress), running.ended).pipe(
       Effect.catch(({ message }) => Effect.sync(() => progress.advance(progress.to, `not read: ${message}`))),
     )
   }
@@ -145,7 +157,10 @@ export const makeRecheck = Effect.fnUntraced(function* () {
 
     yield* Effect.logInfo(`network ${id}: rechecking ${progress.from} to ${progress.to} on request`)
     const bounds = new Map(reaches.map(({ monitor, from }) => [monitor, from]))
-    yield* Effect.ensuring(readAll(supervisor, bounds, progress), applyNewRecords(supervisor, progress))
+    yield* withReadOnlyAnswers(id, (answers) => readAll(supervisor, answers, bounds, progress)).pipe(
+      Effect.provideService(Storage, storage),
+      Effect.ensuring(applyNewRecords(supervisor, progress)),
+    )
     const { report } = progress
     yield* Effect.logInfo(
       `network ${id}: the recheck found ${report.found} missed matches; ${report.checked} of ${report.to - report.from + 1} blocks were checked completely`,

@@ -3,6 +3,7 @@ export const NETWORK_TABLES = [
   "pipelines",
   "anchors",
   "source_records",
+  "source_answers",
   "invalidations",
   "feed_trims",
   "gate_hits",

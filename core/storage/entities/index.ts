@@ -1,3 +1,4 @@
+import { SourceAnswerEntity } from "./answers.ts"
 import { ActionDeliveryEntity, EventEntity, HandledDeliveryEntity, ProviderCallEntity, RunEntity } from "./events.ts"
 import { MonitorEntity, NetworkEntity, SeedEntity, SinkEntity } from "./resources.ts"
 import {
@@ -27,6 +28,7 @@ export const entities = [
   InvalidationEntity,
   AnchorEntity,
   SourceRecordEntity,
+  SourceAnswerEntity,
   FeedTrimEntity,
   CounterEntity,
   EventEntity,

@@ -5,6 +5,7 @@ import { withMetrics } from "../metrics.ts"
 import { Storage } from "../storage.ts"
 import type { ResourceChanges } from "../stored.ts"
 import { connection as makeConnection } from "./connection.ts"
+import { putAnswers, readAnswers, readAnswersBefore } from "./queries/answers.ts"
 import {
   countDeadLetters,
   countLettersBetween,
@@ -150,6 +151,10 @@ const make = Effect.fnUntraced(function* (
     anchors: (network, atOrBefore, limit) =>
       read("anchors", (session) => readAnchors(session, network, atOrBefore, limit)),
     records: (network, page) => read("records", (session) => readRecords(session, network, page)),
+    answers: (network, keys, from, to) => read("answers", (session) => readAnswers(session, network, keys, from, to)),
+    answersBefore: (network, key, primary) =>
+      read("answersBefore", (session) => readAnswersBefore(session, network, key, primary)),
+    putAnswers: (owner, answers) => writeAs("putAnswers", owner, (group) => putAnswers(group, answers)),
     emitOwed: (owner, terms, limit) =>
       at((now) => writeAs("emitOwed", owner, (group) => emitOwed(group, terms, limit, now))),
     newEvents: Stream.fromPubSub(newEvents),

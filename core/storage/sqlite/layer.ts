@@ -4,6 +4,7 @@ import { GENERATION, inGeneration } from "../generation.ts"
 import { withMetrics } from "../metrics.ts"
 import { Storage } from "../storage.ts"
 import { connection as makeConnection } from "./connection.ts"
+import { makeAnswers } from "./queries/answers.ts"
 import { makeDeadLetterReads, makeDeadLetterWrites } from "./queries/dead-letters.ts"
 import { makeFeedReads } from "./queries/feed.ts"
 import { makeMint } from "./queries/mint.ts"
@@ -53,6 +54,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
   const { invalidate, retract, remember } = makeRetract(native)
   const finishRollback = makeFinishRollback(native)
   const reads = makeRowReads(native)
+  const answers = makeAnswers(native)
   const existing = native.prepare(sql.exists)
   const exists = (network: string): boolean => existing.get(network) !== undefined
   const feed = makeFeedReads(native)
@@ -113,6 +115,9 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     payloads: (network, from, to) => run("payloads", () => reads.payloads(network, from, to)),
     anchors: (network, atOrBefore, limit) => run("anchors", () => reads.anchors(network, atOrBefore, limit)),
     records: (network, page) => run("records", () => reads.records(network, page)),
+    answers: (network, keys, from, to) => run("answers", () => answers.between(network, keys, from, to)),
+    answersBefore: (network, key, primary) => run("answersBefore", () => answers.before(network, key, primary)),
+    putAnswers: (owner, list) => writeAs("putAnswers", owner, () => answers.put(owner.network, list)),
     emitOwed: (owner, terms, limit) =>
       at((now) => writeAs("emitOwed", owner, (group, network) => emitOwed(group, network, terms, limit, now))),
     newEvents: Stream.fromPubSub(newEvents),

@@ -10,6 +10,7 @@ import { ForkDetector } from "./forks/detector.ts"
 import { HashWindow } from "./forks/hash-window.ts"
 import type { HeadAnnouncements } from "./head/announcements.ts"
 import { Confirmations, KNOWN_TAGS } from "./head/confirmations.ts"
+import { FirstSeen } from "./head/first-seen.ts"
 import type { LagWatch } from "./head/lag-watch.ts"
 import { HeadPoller, type Poll } from "./head/poller.ts"
 import { proveHead } from "./head/proven-head.ts"
@@ -17,7 +18,7 @@ import { Standstill } from "./head/standstill.ts"
 import { FactoryPast } from "./past/factory-past.ts"
 import { deepBatch, nearBatch, type ReadBatch } from "./reading/batches.ts"
 import { changed } from "./reading/block-reads.ts"
-import type { Chain } from "./reading/chain.ts"
+import type { Chain, Reading } from "./reading/chain.ts"
 import { prefetchedLogs } from "./reading/head-read.ts"
 import { NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./reading/near-blocks.ts"
 import { RangesAhead, type ReadRange } from "./reading/ranges-ahead.ts"
@@ -66,6 +67,7 @@ export class Follower {
   readonly #known: HashWindow
   readonly #confirmations: Confirmations
   readonly #poller: HeadPoller
+  readonly #firstSeen: FirstSeen
   readonly #watch: LagWatch
   readonly #forks: ForkDetector
   readonly #standstill: Standstill
@@ -96,6 +98,7 @@ export class Follower {
     this.#known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
     this.#confirmations = new Confirmations(config.confirmations, nodes, run.resume.records, (id) => this.#record(id))
     this.#poller = new HeadPoller(chain, config, announcements, this.#confirmations)
+    this.#firstSeen = new FirstSeen(chain, config.poll_interval_ms, [])
     this.agreement = new Agreement(chain, nodes, this.#known, watch.pace, config.poll_interval_ms)
     this.#forks = new ForkDetector({
       chain,
@@ -147,15 +150,19 @@ export class Follower {
     this.#past.settle(this.#cursor)
     if (!this.#past.isKnown && this.#isAtStart) return yield* this.#readPast(latest, null)
     const deepEnd = Math.min(target, latest.number - nearBlocks(this.#config))
-    const read =
+    const read: Reading<Step> =
       this.#next > target
         ? this.#waiting
         : this.#next <= deepEnd && poll.prefetched.logs === null
           ? this.#readDeep(deepEnd)
           : this.#readNear(poll, prove)
-    const taken = yield* read.pipe(
-      Effect.tapError((failure) => (failure._tag === "RpcFailure" && failure.kind === "missing" ? prove : Effect.void)),
-    )
+    const taken = yield* this.#firstSeen
+      .around({ latest, next: this.#next, target }, yield* this.#routing, read)
+      .pipe(
+        Effect.tapError((failure) =>
+          failure._tag === "RpcFailure" && failure.kind === "missing" ? prove : Effect.void,
+        ),
+      )
     this.#isSettled = this.#next > target && this.#next <= latest.number + 1 && this.#past.isKnown
     const standstill = yield* this.#standstill.check(by, latest, this.#next, target)
     const step = taken._tag === "Idle" ? { ...taken, error: standstill ?? taken.error } : taken

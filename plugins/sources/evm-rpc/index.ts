@@ -1,4 +1,5 @@
 import { Effect, Fiber } from "effect"
+import type { Answers } from "../../../core/plugin/answers.ts"
 import { Egress } from "../../../core/plugin/egress.ts"
 import { SourcePlugin } from "../../../core/plugin/source.ts"
 import { recheckChain } from "./audit/recheck.ts"
@@ -31,6 +32,7 @@ export default SourcePlugin.make({
     const clients = makeClients(egress, endpoints, config.requests_per_second)
     const nodes = yield* makeNodes(clients, config.chain_id, config.max_block_range)
     const chain = makeChain(nodes)
+    const chainWith = (answers: Answers = chain.answers) => ({ ...chain, answers })
     const announcements = new HeadAnnouncements()
     const subscription =
       socket === null ? Effect.never : followSubscription(egress, socket, config.chain_id, headListener(announcements))
@@ -43,15 +45,15 @@ export default SourcePlugin.make({
       run: Effect.fnUntraced(function* (run) {
         const subscribed = yield* subscribe
         const outcome = yield* Effect.raceFirst(
-          runChain(chain, nodes, config, announcements, run),
+          runChain(chainWith(run.answers), nodes, config, announcements, run),
           Fiber.join(subscribed),
         )
         yield* warnOfReplacedChain(run, outcome)
         if (outcome._tag === "Invalidated") for (const node of nodes.list) forgetFork(node, outcome.from.primary)
         return outcome
       }),
-      scan: (range) => scanChain(chain, nodes, config, range),
-      recheck: (request) => recheckChain(chain, nodes, request),
+      scan: (range) => scanChain(chainWith(range.answers), nodes, config, range),
+      recheck: (request) => recheckChain(chainWith(request.answers), nodes, request),
     }
   }),
 })

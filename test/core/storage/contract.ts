@@ -2,6 +2,7 @@ import { describe } from "@effect/vitest"
 import type { Layer } from "effect"
 import type { Storage } from "../../../core/storage/storage.ts"
 import { actions } from "./contract/actions.ts"
+import { answers } from "./contract/answers.ts"
 import { deadRetractions } from "./contract/dead-retractions.ts"
 import { feed } from "./contract/feed.ts"
 import { gates } from "./contract/gates.ts"
@@ -35,6 +36,7 @@ const parts = {
   rewinding,
   pruning,
   records,
+  answers,
   resources,
   orm,
   actions,

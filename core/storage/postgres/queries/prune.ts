@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import type { PruneInput } from "../../storage.ts"
 import type { QueryFailed } from "../error.ts"
 import type { Group } from "../group.ts"
+import { PRUNE_ANSWERS } from "./answers.ts"
 import { sql } from "./sql.ts"
 import { makeSweep } from "./sweep.ts"
 
@@ -114,6 +115,7 @@ export const makePrune = () => {
       if (left > 0) remove(yield* trimFeed(group, kind, bound, upTo, left))
     }
     if (left > 0) remove(yield* removeAnchors(group, bound, left))
+    if (left > 0) remove(yield* group.session.run(PRUNE_ANSWERS, [network.id, bound, left]))
     if (left <= 0) return true
     const sweptHits = yield* sweepHits(group, bound, left, now)
     const sweptEvents = yield* sweepEvents(group, bound, now - input.actionRetention, left, now)

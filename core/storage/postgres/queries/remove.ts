@@ -82,6 +82,7 @@ export const removeNetwork = async (em: EntityManager, network: string): Promise
   await deleteRows(em, "gate_hits", network)
   await deleteRows(em, "source_records", network)
   await run(em, `DELETE FROM dead_letter_counts WHERE network = ?`, [network])
+  await run(em, `DELETE FROM source_answers WHERE network = ?`, [network])
   await run(em, `DELETE FROM anchors WHERE network = ?`, [network])
   await run(em, `DELETE FROM invalidations WHERE network = ?`, [network])
   await run(em, `DELETE FROM feed_trims WHERE network = ?`, [network])

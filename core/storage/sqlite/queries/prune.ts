@@ -2,6 +2,7 @@ import type { PruneInput } from "../../storage.ts"
 import type { NetworkRow } from "../../network-row.ts"
 import { type SweptTuple, Sweeps } from "../../sweep.ts"
 import { type Native, rows } from "../native.ts"
+import { PRUNE_ANSWERS } from "./answers.ts"
 import { sql } from "./sql.ts"
 
 type ItemTuple = readonly [pk: number, position: number, monitor: string, primary: number]
@@ -30,6 +31,7 @@ export const makePrune = (native: Native) => {
   const putTrim = native.prepare(sql.putTrim)
   const newestAnchor = rows<readonly [number]>(native, sql.newestAnchor)
   const deleteAnchors = native.prepare(sql.deleteAnchors)
+  const deleteAnswers = native.prepare(PRUNE_ANSWERS)
   const newestHit = rows<readonly [number]>(native, sql.newestHit)
 
   /** Removes finished deliveries, and the matches that nothing else refers to. */
@@ -104,6 +106,7 @@ export const makePrune = (native: Native) => {
       if (left > 0) remove(trimFeed(kind, network.id, bound, network.feedPosition - input.feedRetention, left))
     }
     if (left > 0) remove(removeAnchors(network.id, bound, left))
+    if (left > 0) remove(deleteAnswers.run(network.id, bound, left).changes)
     if (left <= 0) return true
     const sweptHits = sweepHits(network.id, bound, left, now)
     const sweptEvents = sweepEvents(network.id, bound, now - input.actionRetention, left, now)

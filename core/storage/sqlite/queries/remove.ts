@@ -47,6 +47,7 @@ export const removeNetwork = async (em: EntityManager, network: string): Promise
     `DELETE FROM source_records WHERE rowid IN (SELECT rowid FROM source_records WHERE network = ? LIMIT ${CHUNK})`,
     [network],
   )
+  await once(`DELETE FROM source_answers WHERE network = ?`)
   await once(`DELETE FROM anchors WHERE network = ?`)
   await once(`DELETE FROM dead_letter_counts WHERE network = ?`)
   await once(`DELETE FROM invalidations WHERE network = ?`)

@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { type Answers, noAnswers } from "../../../../core/plugin/answers.ts"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
 import type { Routing } from "../routing/routing.ts"
@@ -19,6 +20,8 @@ export type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
 
 /** Reads blocks and logs from whichever node serves them. Every answer is checked. */
 export interface Chain {
+  /** What was read earlier and stored, because nodes drop it. */
+  readonly answers: Answers
   /** The newest block and those of `tags`, and in the same request what is `expected` to be read next. */
   readonly tagged: (tags: ReadonlyArray<string>, expected?: Expected) => Reading<Head>
   /** The newest block of one node, and its blocks of these numbers; null for those that it lacks. */
@@ -102,5 +105,5 @@ export const makeChain = (nodes: Nodes): Chain => {
   const receipts: Chain["receiptsOf"] = (blocks) =>
     nodes.use((node) => receiptsOf(node, blocks), { from: blocks[0]!.header.number })
 
-  return { tagged, headersOn, headers, logsOf, range, logsBetween, blocksOf, receiptsOf: receipts }
+  return { answers: noAnswers, tagged, headersOn, headers, logsOf, range, logsBetween, blocksOf, receiptsOf: receipts }
 }

@@ -1,4 +1,5 @@
 import { Effect, Exit, Fiber, Redacted, Schema, type Scope, Stream } from "effect"
+import type { Answers } from "../../../../core/plugin/answers.ts"
 import { Egress } from "../../../../core/plugin/egress.ts"
 import type { SourceError } from "../../../../core/plugin/error.ts"
 import { Secrets, SecretUnavailable } from "../../../../core/plugin/secrets.ts"
@@ -20,6 +21,7 @@ import { matchIdDeriver } from "../../../../core/model/match-id.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
+import { memoryAnswers } from "../../../support/memory-answers.ts"
 
 /** Config that reacts fast enough for a test. */
 export const quick = { poll_interval_ms: 20, confirmations: 0, start: 0, chain_id: 1 }
@@ -109,6 +111,7 @@ export const drive = Effect.fnUntraced(function* (
     readonly depth?: number
     readonly records?: ReadonlyArray<SourceRecord>
     readonly start?: Cursor
+    readonly answers?: Answers
     readonly interests?: InterestSet<Selector>
   } = {},
 ) {
@@ -123,6 +126,7 @@ export const drive = Effect.fnUntraced(function* (
         start: options.start ?? startOf(0),
       },
       interests: Effect.sync(() => driven.interests),
+      answers: options.answers ?? memoryAnswers(),
       emit: (batch) =>
         Effect.gen(function* () {
           driven.waiting++

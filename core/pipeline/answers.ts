@@ -1,0 +1,41 @@
+import { Deferred, Effect } from "effect"
+import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
+import { untilStored } from "../delivery/until-stored.ts"
+import { type Answers, noAnswers } from "../plugin/answers.ts"
+import type { StorageError } from "../storage/error.ts"
+import { Storage } from "../storage/storage.ts"
+
+/** A plugin cannot handle a database error, so an operation wrapped in `orAbort` interrupts `use` and fails the result. */
+const abortable = Effect.fnUntraced(function* <Fault, A, E, R>(
+  use: (orAbort: <B>(operation: Effect.Effect<B, Fault>) => Effect.Effect<B>) => Effect.Effect<A, E, R>,
+) {
+  const fault = yield* Deferred.make<never, Fault>()
+  const used = use(Effect.catch((error) => Effect.andThen(Deferred.fail(fault, error), Effect.never)))
+  return yield* Effect.raceFirst(used, Deferred.await(fault))
+})
+
+/** Gives a running source its network's answers. They wait while the database is down. */
+export const withAnswers = Effect.fnUntraced(function* <A, E, R>(use: (answers: Answers) => Effect.Effect<A, E, R>) {
+  const storage = yield* Storage
+  const { network, owner, status } = yield* OwnedNetwork
+  return yield* abortable<NetworkFault, A, E, R>((orAbort) =>
+    use({
+      get: (keys, from, to) => storage.answers(network, keys, from, to).pipe(untilStored(status), orAbort),
+      before: (key, primary) => storage.answersBefore(network, key, primary).pipe(untilStored(status), orAbort),
+      put: (answers) =>
+        answers.length === 0 ? Effect.void : storage.putAnswers(owner, answers).pipe(untilStored(status), orAbort),
+    }),
+  )
+})
+
+/** Gives a scan or recheck a network's answers. Their `put` stores nothing. */
+export const withReadOnlyAnswers = <A, E, R>(network: string, use: (answers: Answers) => Effect.Effect<A, E, R>) =>
+  Storage.use((storage) =>
+    abortable<StorageError, A, E, R>((orAbort) =>
+      use({
+        get: (keys, from, to) => orAbort(storage.answers(network, keys, from, to)),
+        before: (key, primary) => orAbort(storage.answersBefore(network, key, primary)),
+        put: noAnswers.put,
+      }),
+    ),
+  )
