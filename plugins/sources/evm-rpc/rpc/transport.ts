@@ -9,6 +9,8 @@ import { classify, RpcFailure } from "./errors.ts"
 export interface Call {
   readonly method: string
   readonly params: ReadonlyArray<unknown>
+  /** Turns an error that answers the call, such as a revert, into its result. Undefined for other errors. */
+  readonly resultOfError?: (error: unknown) => unknown
 }
 
 export type Answer = Result.Result<unknown, RpcFailure>
@@ -117,10 +119,13 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
     })
   }
 
-  const readAnswer = (response: HttpResponse, item: unknown, id: number, method: string, now: number): Answer => {
+  const readAnswer = (response: HttpResponse, item: unknown, id: number, call: Call, now: number): Answer => {
+    const { method } = call
     if (!Predicate.isObject(item)) return Result.fail(transportError(response, method, now))
     const hasError = item["error"] !== undefined && item["error"] !== null
     const hasResult = item["result"] !== undefined
+    const result = hasError && item["id"] === id ? call.resultOfError?.(item["error"]) : undefined
+    if (result !== undefined) return Result.succeed(result)
     if (hasError && (item["id"] === id || item["id"] === null || item["id"] === undefined))
       return Result.fail(answerError(response, item["error"], method, now))
     if (NAMED_STATUSES.has(response.status)) return Result.fail(transportError(response, method, now))
@@ -143,7 +148,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
     const { method } = calls[0]!
     if (calls.length === 1) {
       const item: unknown = Array.isArray(body) && body.length === 1 ? body[0] : body
-      return Result.succeed([readAnswer(response, item, first, method, now)])
+      return Result.succeed([readAnswer(response, item, first, calls[0]!, now)])
     }
     if (!Array.isArray(body))
       return Result.fail(
@@ -153,12 +158,12 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
       )
     const byId = new Map<unknown, unknown>()
     for (const item of body) if (Predicate.isObject(item)) byId.set(item["id"] ?? null, item)
-    const answers = calls.map(({ method }, i): Answer => {
+    const answers = calls.map((call, i): Answer => {
       // An error without an id explains the calls that have no answer.
       const item = byId.get(first + i) ?? byId.get(null)
       return item === undefined
-        ? Result.fail(failure("malformed", `${method}: the answer to a batch lacks an item`))
-        : readAnswer(response, item, first + i, method, now)
+        ? Result.fail(failure("malformed", `${call.method}: the answer to a batch lacks an item`))
+        : readAnswer(response, item, first + i, call, now)
     })
     releaseBody(response.body)
     return Result.succeed(answers)

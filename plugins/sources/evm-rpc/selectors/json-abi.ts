@@ -8,7 +8,7 @@ export type JsonItem = Readonly<Record<string, unknown>>
 
 const show = (value: unknown): string => JSON.stringify(value)?.slice(0, 60) ?? "nothing"
 
-const readParameters = (raw: unknown, what: string, depth = 0): ReadonlyArray<AbiParameter> | string => {
+export const readParameters = (raw: unknown, what: string, depth = 0): ReadonlyArray<AbiParameter> | string => {
   if (!Array.isArray(raw)) return `the ${what} should be a list of parameters, not ${show(raw)}`
   if (depth > MAX_DEPTH) return "its tuples are nested too deep"
   const parameters: Array<AbiParameter> = []

@@ -73,7 +73,7 @@ export const typeProblem = (text: string, types: DeclaredTypes): string | null =
   return typeof parsed === "string" ? parsed : null
 }
 
-const orMessage = <A>(parse: () => A): A | string => {
+export const orMessage = <A>(parse: () => A): A | string => {
   try {
     return parse()
   } catch (error) {

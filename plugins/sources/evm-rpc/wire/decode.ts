@@ -156,7 +156,7 @@ interface Values {
 }
 
 /** Without names, so that viem yields tuples as arrays: a component may have any name. */
-const abiParameter = ({ type, components }: NamedParameter): AbiParameter =>
+export const abiParameter = ({ type, components }: NamedParameter): AbiParameter =>
   components.length === 0 ? { type } : { type, components: components.map(abiParameter) }
 
 /** Turns what viem decodes into field values. */

@@ -1,0 +1,149 @@
+import { Schema } from "effect"
+import { encodeAbiParameters } from "viem"
+import type { FieldType, RecordType } from "../../../../core/model/fields.ts"
+import type { Problem } from "../../../../core/model/problem.ts"
+import { Signature } from "../selectors/items.ts"
+import { elementary } from "../selectors/parameters.ts"
+import { isWord, type NamedParameter, recordOf } from "../wire/abi.ts"
+import { abiParameter } from "../wire/decode.ts"
+import { parseArgument, type Placeholders, type ValueOf } from "./arguments.ts"
+import { type StateRequest, stateRequest } from "./request.ts"
+import { parseFunction } from "./signature.ts"
+import { type Decode, outputDecoder, slotDecoder } from "./values.ts"
+
+/** One struct instead of a union of three, so that an error can name the key that is missing or does not belong. */
+const WrittenRead = Schema.Struct({
+  address: Schema.optionalKey(Schema.String),
+  function: Schema.optionalKey(Signature),
+  args: Schema.optionalKey(Schema.Array(Schema.Unknown)),
+  balance: Schema.optionalKey(Schema.String),
+  storage: Schema.optionalKey(Schema.String),
+  slot: Schema.optionalKey(Schema.Union([Schema.String, Schema.Finite])),
+  type: Schema.optionalKey(Schema.String),
+})
+type WrittenRead = typeof WrittenRead.Type
+
+/** Reads by name. Each is the result of a function, a balance or a storage slot. */
+export const Reads = Schema.Record(Schema.String, WrittenRead)
+export type Reads = typeof Reads.Type
+
+/** A parsed read. */
+export interface Read {
+  readonly name: string
+  readonly type: FieldType
+  /** Fills in the placeholders, or says which value does not fit. */
+  readonly request: (valueOf: ValueOf) => StateRequest | { readonly problem: string }
+  readonly decode: Decode
+}
+
+const KEYS = {
+  function: ["address", "function", "args"],
+  balance: ["balance"],
+  storage: ["storage", "slot", "type"],
+}
+
+/** What differs between the kinds of reads. */
+interface Form {
+  readonly kind: StateRequest["kind"]
+  readonly outputs: ReadonlyArray<NamedParameter>
+  readonly decode: Decode
+  readonly data: (valueOf: ValueOf, misfits: Array<Problem>) => string
+}
+
+type ParseForm = (path: string, read: WrittenRead, placeholders: Placeholders, problems: Array<Problem>) => Form | null
+
+const parameter = (type: string, components: ReadonlyArray<NamedParameter> = []): NamedParameter => ({
+  name: "value",
+  type,
+  indexed: false,
+  components,
+})
+
+const FORMS: Record<keyof typeof KEYS, ParseForm> = {
+  function: (path, read, placeholders, problems) => {
+    const parsed = parseFunction(`${path}.function`, read.function!, problems)
+    if (parsed === null) return null
+    const { selector4, inputs, outputs, isView } = parsed
+    const args = parseArgument(`${path}.args`, parameter("tuple", inputs), read.args ?? [], placeholders, problems)
+    const abi = inputs.map(abiParameter)
+    return {
+      kind: isView ? "view" : "call",
+      outputs,
+      decode: outputDecoder(outputs),
+      data: (valueOf, misfits) => {
+        const values = args(valueOf, misfits) as ReadonlyArray<unknown>
+        return misfits.length > 0 ? "" : selector4 + encodeAbiParameters(abi, values).slice(2)
+      },
+    }
+  },
+  balance: () => ({ kind: "balance", outputs: [parameter("uint256")], decode: slotDecoder("uint256"), data: () => "" }),
+  storage: (path, read, placeholders, problems) => {
+    const isHash = typeof read.slot === "string" && placeholders.get(read.slot.slice(1))?.kind === "bytes"
+    const slot = parseArgument(
+      `${path}.slot`,
+      parameter(isHash ? "bytes32" : "uint256"),
+      read.slot,
+      placeholders,
+      problems,
+    )
+    const type = elementary(read.type ?? "bytes32")
+    if (type === null || !isWord(type)) {
+      const message = `'${read.type}' does not fit one slot; expected a type such as address, bool, uint256 or bytes32`
+      problems.push({ path: `${path}.type`, message })
+      return null
+    }
+    return {
+      kind: "storage",
+      outputs: [parameter(type)],
+      decode: slotDecoder(type),
+      data: (valueOf, misfits) => {
+        const position = slot(valueOf, misfits) as bigint | string
+        return misfits.length > 0 ? "" : `0x${BigInt(position).toString(16).padStart(64, "0")}`
+      },
+    }
+  },
+}
+
+const parseRead = (
+  name: string,
+  read: WrittenRead,
+  placeholders: Placeholders,
+  problems: Array<Problem>,
+): Read | null => {
+  const path = `reads.${name}`
+  if (!/^[A-Za-z]\w*$/.test(name))
+    problems.push({ path, message: "a name must begin with a letter, followed by letters, digits or _" })
+  const kind = (["function", "balance", "storage"] as const).find((key) => read[key] !== undefined)
+  if (kind === undefined) {
+    problems.push({ path, message: "expected address and function, or balance, or storage and slot" })
+    return null
+  }
+  for (const key of Object.keys(read))
+    if (!KEYS[kind].includes(key))
+      problems.push({ path: `${path}.${key}`, message: `cannot be combined with ${kind}; leave it out` })
+  const target = kind === "function" ? "address" : kind
+  const address = parseArgument(`${path}.${target}`, parameter("address"), read[target], placeholders, problems)
+  const form = FORMS[kind](path, read, placeholders, problems)
+  if (form === null) return null
+  const record = recordOf(form.outputs)
+  return {
+    name,
+    type: { ...(form.outputs.length === 1 ? record.fields[form.outputs[0]!.name]! : record), optional: true },
+    decode: form.decode,
+    request: (valueOf) => {
+      const misfits: Array<Problem> = []
+      const request = stateRequest(form.kind, address(valueOf, misfits) as string, form.data(valueOf, misfits))
+      return misfits.length === 0 ? request : { problem: `${misfits[0]!.path}: ${misfits[0]!.message}` }
+    },
+  }
+}
+
+/** Parses the `reads` of a selector, and adds errors to `problems`. */
+export const parseReads = (written: Reads, placeholders: Placeholders, problems: Array<Problem>): ReadonlyArray<Read> =>
+  Object.entries(written).flatMap(([name, read]) => parseRead(name, read, placeholders, problems) ?? [])
+
+/** The type of the field `reads`. */
+export const readsType = (reads: ReadonlyArray<Read>): RecordType => ({
+  kind: "record",
+  fields: Object.fromEntries(reads.map(({ name, type }) => [name, type])),
+})

@@ -1,0 +1,35 @@
+import { Effect } from "effect"
+import { NEAR_BLOCKS } from "../reading/near-blocks.ts"
+import { isTooLarge, type RpcFailure } from "../rpc/errors.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
+import { readQuantity } from "../wire/values.ts"
+
+const NO_STATE =
+  /missing trie node|prun|archiv|historical|\bstate\b.*(?:not available|unavailable|not found|discarded)|no state|version does not exist|too old/i
+
+const NO_BLOCK = /(?:block|header|resource|hash).*not (?:be )?found|not (?:currently )?canonical|blockoutofrange/i
+
+/** Without the name of the node, which may contain a word such as "archive". */
+const messageOf = ({ reason }: RpcFailure): string => reason.slice(reason.indexOf(": "))
+
+/** Whether the node lacks the block or its state, either still or already. */
+export const lacksState = (failure: RpcFailure): boolean =>
+  failure.kind === "missing" ||
+  (failure.kind !== "quota" && [NO_STATE, NO_BLOCK].some((words) => words.test(messageOf(failure))))
+
+/** Whether the node may accept only numbers for blocks. */
+export const mayRefuseHashes = (failure: RpcFailure): boolean =>
+  !lacksState(failure) && /invalid (?:argument|param)|unmarshal|code -32602/i.test(messageOf(failure))
+
+/** Whether fewer reads in a shared call, or none, may succeed. */
+export const mayRefuseSharing = (failure: RpcFailure): boolean =>
+  !lacksState(failure) &&
+  (isTooLarge(failure) || failure.kind === "refused" || /execution|revert|\bgas\b|too large/i.test(messageOf(failure)))
+
+/** Whether the node has dropped the state of a block. A node that lags can use the same words, so its head decides. */
+export const hasDropped = Effect.fnUntraced(function* ({ client }: RpcNode, block: number, failure: RpcFailure) {
+  const answer = yield* client.call({ method: "eth_blockNumber", params: [] })
+  const head = yield* client.read(() => readQuantity(answer, "the block number"))
+  // Under a load balancer, one machine may not know a block that another has passed.
+  return head > block + (NO_STATE.test(messageOf(failure)) ? 0 : NEAR_BLOCKS)
+})

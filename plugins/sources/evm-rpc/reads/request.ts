@@ -1,0 +1,31 @@
+/** One question about the state at a block. Equal requests of several monitors are sent once. */
+export interface StateRequest {
+  /** A `view` can share a call with others. A `call` may write, so it goes alone. */
+  readonly kind: "view" | "call" | "balance" | "storage"
+  readonly address: string
+  /** The call data or the slot; empty for a balance. */
+  readonly data: string
+  /** Equal for equal requests. */
+  readonly key: string
+}
+
+export const stateRequest = (kind: StateRequest["kind"], address: string, data: string): StateRequest => ({
+  kind,
+  address,
+  data,
+  key: `${kind} ${address} ${data}`,
+})
+
+/** Why a request has no answer. */
+export interface Unread {
+  /** Every node has dropped the state of the block. Otherwise a later attempt may succeed. */
+  readonly isGone: boolean
+  readonly reason: string
+}
+
+/** The key of each request is in one of the two maps. */
+export interface StateAnswers {
+  /** Hex data, or null if the call reverted. */
+  readonly answers: ReadonlyMap<string, string | null>
+  readonly unread: ReadonlyMap<string, Unread>
+}

@@ -1,0 +1,62 @@
+import type { StateRequest } from "./request.ts"
+import compiled from "./shared-call.json" with { type: "json" }
+
+/** The bytecode of shared-call.yul, which describes the input and the output. */
+export const SHARED_CODE: string = compiled.SharedCall.bytecode
+
+export const MARKER = Buffer.from("bw:reads").toString("hex")
+
+/** Creation code is limited to 49,152 bytes (EIP-3860). */
+const MAX_INPUT_DIGITS = 2 * 49_152 - (SHARED_CODE.length - 2)
+
+const digitsOf = ({ data }: StateRequest): number => 44 + data.length - 2
+
+export const canShare = (request: StateRequest): boolean =>
+  request.kind === "view" && digitsOf(request) <= MAX_INPUT_DIGITS
+
+/** Splits reads into groups that fit one call. */
+export const sharedGroups = (
+  requests: ReadonlyArray<StateRequest>,
+  maxReads: number,
+): ReadonlyArray<ReadonlyArray<StateRequest>> => {
+  const groups: Array<Array<StateRequest>> = []
+  let room = 0
+  for (const request of requests) {
+    if (digitsOf(request) > room || groups.at(-1)!.length >= maxReads) {
+      groups.push([])
+      room = MAX_INPUT_DIGITS
+    }
+    groups.at(-1)!.push(request)
+    room -= digitsOf(request)
+  }
+  return groups
+}
+
+export const sharedInput = (requests: ReadonlyArray<StateRequest>): string =>
+  SHARED_CODE +
+  requests
+    .map(({ address, data }) => address.slice(2) + (data.length / 2 - 1).toString(16).padStart(4, "0") + data.slice(2))
+    .join("")
+
+/** The answer of a read that returned too much for a shared call. */
+export const TOO_LARGE: unique symbol = Symbol("too large")
+
+const OUTPUT = new RegExp(`${MARKER}([0-9a-f]*)`, "gi")
+
+/** Finds the output in an error or a result. Nodes put revert data in different places, and shorten it in messages. */
+export const findOutput = (answer: unknown): string | undefined =>
+  Array.from(JSON.stringify(answer).matchAll(OUTPUT), ([found]) => found).toSorted((a, b) => b.length - a.length)[0]
+
+/** The answers of the first reads, as far as the output is complete. */
+export const sharedAnswers = (output: string): ReadonlyArray<string | null | typeof TOO_LARGE> => {
+  const answers: Array<string | null | typeof TOO_LARGE> = []
+  for (let at = MARKER.length; at + 8 <= output.length;) {
+    const status = output.slice(at, at + 2)
+    const end = at + 8 + 2 * Number.parseInt(output.slice(at + 2, at + 8), 16)
+    if (end > output.length) break
+    if (status === "01") answers.push(`0x${output.slice(at + 8, end).toLowerCase()}`)
+    else answers.push(status === "00" ? null : TOO_LARGE)
+    at = end
+  }
+  return answers
+}

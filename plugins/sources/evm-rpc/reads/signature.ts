@@ -1,0 +1,71 @@
+import { type AbiParameter, toFunctionSelector } from "viem"
+import type { Problem } from "../../../../core/model/problem.ts"
+import { entriesOf, looksLikeJson } from "../selectors/abi-entries.ts"
+import { readItems, type Signature } from "../selectors/items.ts"
+import { type JsonItem, readParameters } from "../selectors/json-abi.ts"
+import { ParameterReader } from "../selectors/parameters.ts"
+import { orMessage } from "../selectors/signatures.ts"
+import { Tokens } from "../selectors/solidity.ts"
+import { type NamedParameter, nameParameters, parameterProblems } from "../wire/abi.ts"
+
+/** The function that a read calls. */
+export interface ReadFunction {
+  readonly selector4: string
+  readonly inputs: ReadonlyArray<NamedParameter>
+  readonly outputs: ReadonlyArray<NamedParameter>
+  readonly isView: boolean
+}
+
+/** What a signature says after its inputs. A string says what is wrong with the outputs. */
+interface Returns {
+  readonly outputs: ReadonlyArray<AbiParameter> | string
+  readonly isView: boolean
+}
+
+const VIEW: ReadonlySet<unknown> = new Set(["view", "pure", "constant"])
+
+const returnsOfText = (text: string): Returns => {
+  const tokens = new Tokens(text)
+  while (tokens.peek() !== "(") tokens.take()
+  let isView = false
+  for (tokens.skipGroup("(", ")"); tokens.peek() !== ""; tokens.skipGroup("(", ")")) {
+    const word = tokens.take()
+    if (word === "returns")
+      return { isView, outputs: orMessage(() => new ParameterReader(new Map()).list(tokens, false)) }
+    isView ||= VIEW.has(word)
+  }
+  return { isView, outputs: [] }
+}
+
+const returnsOfJson = ({ outputs, stateMutability, constant }: JsonItem): Returns => ({
+  outputs: readParameters(outputs ?? [], "outputs"),
+  isView: VIEW.has(stateMutability) || constant === true,
+})
+
+/** Parses a function with its outputs. Null if it has errors, which are added to `problems`. */
+export const parseFunction = (
+  path: string,
+  written: typeof Signature.Type,
+  problems: Array<Problem>,
+): ReadFunction | null => {
+  const refuse = (...messages: ReadonlyArray<string>) => {
+    for (const message of messages) problems.push({ path, message })
+    return null
+  }
+  const found: Array<Problem> = []
+  const [item] = readItems("function", { signatures: written, abi: undefined }, found)
+  if (item === undefined) return refuse(...found.map(({ message }) => message))
+  const returns =
+    typeof written === "string" && !looksLikeJson(written)
+      ? returnsOfText(written)
+      : returnsOfJson(entriesOf(written)[0] as JsonItem)
+  if (typeof returns.outputs === "string") return refuse(returns.outputs)
+  if (returns.outputs.length === 0)
+    return refuse(
+      "the return type is missing; expected a signature such as function totalSupply() view returns (uint256)",
+    )
+  const outputs = nameParameters(returns.outputs)
+  const wrong = parameterProblems(outputs)
+  if (wrong.length > 0) return refuse(...wrong)
+  return { selector4: toFunctionSelector(item.abi), inputs: item.parameters, outputs, isView: returns.isView }
+}

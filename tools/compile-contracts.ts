@@ -1,0 +1,38 @@
+// Compiles each source into a JSON file next to it, so that neither the product nor the tests need the compiler.
+import { readFileSync, writeFileSync } from "node:fs"
+import { createRequire } from "node:module"
+
+const SOURCES = ["../plugins/sources/evm-rpc/reads/shared-call.yul", "../test/support/contracts/State.sol"]
+
+interface Output {
+  readonly errors?: ReadonlyArray<{ readonly formattedMessage: string }>
+  readonly contracts?: {
+    readonly source: Record<string, { readonly evm: { readonly bytecode: { readonly object: string } } }>
+  }
+}
+
+const solc: { readonly compile: (input: string) => string } = createRequire(import.meta.url)("solc")
+
+for (const path of SOURCES) {
+  const input = {
+    language: path.endsWith(".yul") ? "Yul" : "Solidity",
+    sources: { source: { content: readFileSync(new URL(path, import.meta.url), "utf8") } },
+    settings: {
+      // Later versions use PUSH0, which some chains lack.
+      evmVersion: "paris",
+      optimizer: { enabled: true, runs: 200 },
+      metadata: { bytecodeHash: "none" },
+      outputSelection: { source: { "*": ["evm.bytecode.object"] } },
+    },
+  }
+  const { contracts, errors = [] }: Output = JSON.parse(solc.compile(JSON.stringify(input)))
+  if (contracts === undefined) throw new Error(errors.map((error) => error.formattedMessage).join("\n"))
+  const compiled = Object.entries(contracts.source).map(([name, { evm }]) => [
+    name,
+    { bytecode: `0x${evm.bytecode.object}` },
+  ])
+  writeFileSync(
+    new URL(path.replace(/\w+$/, "json"), import.meta.url),
+    `${JSON.stringify(Object.fromEntries(compiled), null, 2)}\n`,
+  )
+}
