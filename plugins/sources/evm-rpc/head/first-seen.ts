@@ -86,7 +86,8 @@ export class FirstSeen {
     const done = this.#done.get(reader) ?? new WeakSet()
     this.#done.set(reader, done)
     const first = headers.findIndex((header) => !done.has(header))
-    for (let i = first; first >= 0 && i < headers.length; i += NEAR_BATCH) {
+    if (first === -1) return
+    for (let i = first; i < headers.length; i += NEAR_BATCH) {
       const some = headers.slice(i, i + NEAR_BATCH)
       yield* reader.read(some, routing)
       for (const header of some) done.add(header)
