@@ -82,3 +82,4 @@ export type {
 export { FORM } from "../model/fields.ts"
 export { Problem } from "../model/problem.ts"
 export type { Match, ResetEvent, SinkEvent } from "../model/sink-event.ts"
+export type { BlockTime } from "../model/block-time.ts"

@@ -1,4 +1,5 @@
 import { type Effect, type Schema, type Scope, Stream } from "effect"
+import type { BlockTime } from "../model/block-time.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { AddressFormat, Fields, JsonObject, RecordType } from "../model/fields.ts"
 import type { Problem } from "../model/problem.ts"
@@ -58,6 +59,8 @@ export interface SourceEvent {
 export interface SourceBatch {
   readonly events: ReadonlyArray<SourceEvent>
   readonly upTo: Cursor
+  /** For plugins with `blockTimes`: the primaries whose time is at hand, in order. The last is that of `upTo`. */
+  readonly times?: ReadonlyArray<BlockTime>
   readonly resume: ReadonlyArray<Anchor>
   readonly interests: number
   readonly records?: ReadonlyArray<SourceRecord>
@@ -223,6 +226,8 @@ export interface Source<Selector> {
     /** Set by a monitor test: a selector that takes samples takes one at `to`, whatever its interval. */
     readonly sampleEnd?: boolean
   }) => Stream.Stream<SourceBatch, SourceError>
+  /** For plugins with `blockTimes`: reads one primary. The runtime uses it to search for the first one after a time. */
+  readonly blockAt?: (primary: number) => Effect.Effect<BlockTime, SourceError>
   /** Reads emitted primaries again, as thoroughly as it can, while `run` continues. Without it, `recheckNetwork` is refused. */
   readonly recheck?: (request: RecheckRequest<Selector>) => Stream.Stream<RecheckedPiece, SourceError>
 }
@@ -251,6 +256,8 @@ export interface SourcePlugin<Config = any, Selector = any> {
   readonly address: AddressFormat
   /** Whether its events have a time, which gates require. Default true. */
   readonly eventTime: boolean
+  /** Whether its batches have `times` and its sources `blockAt`, which the gate `absence` requires. */
+  readonly blockTimes?: boolean
   /**
    * Whether the source can read again from a cursor. Default true. If false, events during downtime are missed, ids
    * differ between runs, and rewinds and monitor tests are refused.
@@ -278,7 +285,12 @@ export const SourcePlugin = {
   make: <Config, Selector>(
     definition: Pick<SourcePlugin<Config, Selector>, "name" | "config" | "selector" | "describe"> &
       (Builder<Config, Source<Selector>> | (Builder<Config, LiveSource<Selector>> & { readonly resumable: false })) &
-      Partial<Pick<SourcePlugin<Config, Selector>, "sensitive" | "fixed" | "address" | "eventTime" | "resumable">>,
+      Partial<
+        Pick<
+          SourcePlugin<Config, Selector>,
+          "sensitive" | "fixed" | "address" | "eventTime" | "blockTimes" | "resumable"
+        >
+      >,
   ): SourcePlugin<Config, Selector> => ({
     kind: "source",
     sensitive: [],

@@ -7,6 +7,7 @@ import { Config, resolveEndpoints } from "./config.ts"
 import { HeadAnnouncements } from "./head/announcements.ts"
 import { warnOfReplacedChain } from "./head/standstill.ts"
 import { headListener } from "./head/subscription.ts"
+import { readBlockTime } from "./reading/block-times.ts"
 import { makeChain } from "./reading/chain.ts"
 import { makeClients } from "./rpc/client.ts"
 import { forgetFork, makeNodes } from "./rpc/nodes.ts"
@@ -25,6 +26,7 @@ export default SourcePlugin.make({
   sensitive: ["url", "urls.*", "ws_url"],
   fixed: ["chain_id"],
   address: evmAddress,
+  blockTimes: true,
   describe: describeSelector,
   make: Effect.fn("evm-rpc.make")(function* (config) {
     const egress = yield* Egress
@@ -52,6 +54,7 @@ export default SourcePlugin.make({
         if (outcome._tag === "Invalidated") for (const node of nodes.list) forgetFork(node, outcome.from.primary)
         return outcome
       }),
+      blockAt: (number) => readBlockTime(chain, number),
       scan: (range) => scanChain(chainWith(range.answers), nodes, config, range),
       recheck: (request) => recheckChain(chainWith(request.answers), nodes, request),
     }

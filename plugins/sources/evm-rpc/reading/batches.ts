@@ -8,6 +8,7 @@ import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import type { Log } from "../wire/logs.ts"
 import { blockEvents } from "./block-events.ts"
+import { blockTimeOf } from "./block-times.ts"
 import type { Block } from "./blocks.ts"
 import type { Chain } from "./chain.ts"
 import { followCalls } from "./factory-calls.ts"
@@ -45,6 +46,7 @@ export const deepBatch = Effect.fnUntraced(function* (
       toEvents(logs, routing.logs, (block) => timestamps.get(block) ?? null, after),
     ),
     upTo: endOf(end.number),
+    times: [blockTimeOf(end)],
     resume: hashesFrom(keptFrom, blocks, logs, end),
     interests: routing.version,
     records,
@@ -115,6 +117,7 @@ const readNear = Effect.fnUntraced(function* (
       toEvents(logs, routing.logs, (block) => timestamps.get(block) ?? null, after),
     ),
     upTo: endOf(headers.at(-1)!.number),
+    times: headers.map(blockTimeOf),
     resume: headers.map(({ number, hash }) => ({ primary: number, hash })),
     interests: routing.version,
     records,

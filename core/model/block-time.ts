@@ -1,0 +1,27 @@
+import { Effect } from "effect"
+
+/** A primary with its hash and time. Times never decrease from one primary to the next. */
+export interface BlockTime {
+  readonly primary: number
+  readonly hash: string
+  /** In ms since 1970; null if the source cannot tell. */
+  readonly time: number | null
+}
+
+/** Finds the first block from `from` to `to` whose time is greater than `time`, by binary search. Null if there is none. */
+export const firstBlockAfter = Effect.fnUntraced(function* <E>(
+  blockAt: (primary: number) => Effect.Effect<BlockTime, E>,
+  time: number,
+  { from, to }: { readonly from: number; readonly to: number },
+) {
+  let found: (BlockTime & { readonly time: number }) | null = null
+  for (let [low, high] = [from, to]; low <= high;) {
+    const middle = Math.floor((low + high) / 2)
+    const block = yield* blockAt(middle)
+    if (block.time !== null && block.time > time) {
+      found = { ...block, time: block.time }
+      high = middle - 1
+    } else low = middle + 1
+  }
+  return found
+})
