@@ -16,7 +16,15 @@ export { type EmittedEvent, EventType } from "./actions/event-type.ts"
 export { InvalidPayload } from "./actions/invalid-payload.ts"
 export { MatchStateUnavailable } from "./actions/match-states.ts"
 export { Match, type MatchEvent, type MatchOf } from "./actions/match.ts"
-export { type CallOptions, NothingDone, type Operation, Provider, type Repeat } from "./actions/provider.ts"
+export {
+  type CallOptions,
+  NothingDone,
+  type Operation,
+  Provider,
+  ProviderFailed,
+  ProviderRefused,
+  type Repeat,
+} from "./actions/provider.ts"
 export { StagingRefused, TenantViolation } from "./actions/staging/refused.ts"
 export { EventStoreUnusable } from "./actions/store/create-tables.ts"
 export { StoreFailed } from "./actions/store/error.ts"

@@ -1,0 +1,70 @@
+import { type Effect, Schema } from "effect"
+import type { Problem } from "../../model/problem.ts"
+import { nameProblems, refuseInvalid } from "../definition-invalid.ts"
+
+/**
+ * The effect of repeating a call.
+ * - `keyed`: the provider ignores a repeat with the same idempotency key.
+ * - `safe`: a repeat changes nothing, as with a lookup.
+ * - `never`: a repeat takes effect again, so the call is sent at most once.
+ */
+export type Repeat = "keyed" | "safe" | "never"
+
+/** The options that a call receives. */
+export interface CallOptions {
+  /** The idempotency key. It is unique to this call, and stays the same while the call may have taken effect. */
+  readonly key: string
+  /** The event's `traceparent` header, for providers that continue the trace. */
+  readonly headers: Readonly<Record<string, string>>
+}
+
+/** A call to a provider that actions may declare. */
+export interface Operation<In = any, Out = any, E = any, R = any> {
+  /** Stored with each call, so renaming creates a different operation. */
+  readonly name: string
+  readonly repeat: Repeat
+  /** Calls are compared by the JSON of their arguments. */
+  readonly input: Schema.Codec<In, any>
+  /** The result is recorded as JSON. A rerun gets it instead of calling again. */
+  readonly output: Schema.Codec<Out, any>
+  /**
+   * The errors with which the provider finally declines a call. They are recorded and replayed like results. Without
+   * this schema, any error that the action handles counts as a refusal.
+   */
+  readonly refusal?: Schema.Codec<any, any> | undefined
+  /** How long the provider remembers a key. After that, an unanswered call is parked as `outcome_unknown`. */
+  readonly keyLastsMs?: number | undefined
+  readonly call: (input: In, options: CallOptions) => Effect.Effect<Out, E, R>
+  /** Whether the provider did nothing and stored this error under the key, so that the next attempt needs another. */
+  needsNewKey?(error: NoInfer<E>): boolean
+}
+
+export const operationProblems = (definition: Operation): ReadonlyArray<Problem> => {
+  const { name, repeat, refusal, keyLastsMs } = definition
+  const problems = [...nameProblems(name)]
+  if (!["keyed", "safe", "never"].includes(repeat)) {
+    problems.push({ path: "repeat", message: `must be "keyed", "safe" or "never", not ${JSON.stringify(repeat)}` })
+  }
+  if (refusal !== undefined && !Schema.isSchema(refusal)) {
+    problems.push({ path: "refusal", message: "must be a schema, such as a Schema.TaggedError class" })
+  }
+  if (keyLastsMs !== undefined && !(Number.isSafeInteger(keyLastsMs) && keyLastsMs > 0)) {
+    problems.push({ path: "keyLastsMs", message: "must be a positive integer" })
+  }
+  for (const path of ["keyLastsMs", "needsNewKey"] as const) {
+    if (repeat !== "keyed" && definition[path] !== undefined) {
+      problems.push({ path, message: `applies only if repeat is "keyed"; remove it` })
+    }
+  }
+  return problems
+}
+
+export const operation = <In, InI, Out, OutI, E, R>(
+  definition: Operation<In, Out, E, R> & {
+    readonly input: Schema.Codec<In, InI>
+    readonly output: Schema.Codec<Out, OutI>
+  },
+): Operation<In, Out, E, R> => {
+  refuseInvalid(`provider operation "${definition.name}"`, operationProblems(definition))
+  return definition
+}

@@ -1,0 +1,165 @@
+import { Effect, Predicate, Redacted, Result, Schema } from "effect"
+import { type Problem, under } from "../../model/problem.ts"
+import { refuseInvalid } from "../definition-invalid.ts"
+import { payloadProblems } from "../payload-problems.ts"
+import { describeResponse, NothingDone, ProviderFailed, ProviderRefused, type ProviderResponse } from "./error.ts"
+import { type CallOptions, type Operation, operationProblems, type Repeat } from "./operation.ts"
+import { causeChain, describeError } from "./reason.ts"
+
+export interface PostDefinition<In, Out> extends Pick<Operation, "name" | "keyLastsMs"> {
+  readonly url: string
+  /** Default: `keyed`, which requires that the provider supports idempotency keys. */
+  readonly repeat?: Repeat
+  /** The request's body. Default: any JSON. */
+  readonly input?: Schema.Codec<In, any>
+  /** The body of a 2xx response. Default: any JSON. */
+  readonly output?: Schema.Codec<Out, any>
+  /** Additional headers, such as `authorization`. Their values are masked in errors. */
+  readonly headers?: Readonly<Record<string, string | Redacted.Redacted>>
+  /** The header that carries the idempotency key. Default: `idempotency-key`. */
+  readonly keyHeader?: string
+  /** Whether an error response is a final refusal. Default: the statuses 400, 402 and 422. */
+  readonly isRefusal?: (response: ProviderResponse) => boolean
+  /** Whether the provider did nothing and stored this error response under the key. */
+  readonly needsNewKey?: (response: ProviderResponse) => boolean
+}
+
+type PostError = ProviderRefused | ProviderFailed | NothingDone
+
+/** Other client errors may come from a gateway, which does not know what an earlier request with the key did. */
+const REFUSALS = new Set([400, 402, 422])
+
+/** Providers send this status while another request with the key is in progress. */
+const CONFLICT = 409
+
+const MAX_RESPONSE_BYTES = 1_000_000
+
+/** Shorter words of a header's value, such as `Bearer`, are not masked. */
+const MIN_SECRET_LENGTH = 8
+
+const neverConnected = (error: unknown): boolean =>
+  causeChain(error).some(
+    (link) =>
+      Predicate.isObject(link) &&
+      (link["syscall"] === "connect" ||
+        link["syscall"] === "getaddrinfo" ||
+        link["code"] === "UND_ERR_CONNECT_TIMEOUT"),
+  )
+
+const readText = async ({ body }: Response): Promise<string> => {
+  const chunks: Array<Uint8Array> = []
+  let size = 0
+  for await (const chunk of body ?? []) {
+    size += chunk.length
+    if (size > MAX_RESPONSE_BYTES) throw new Error(`the response is longer than ${MAX_RESPONSE_BYTES} bytes`)
+    chunks.push(chunk)
+  }
+  return Buffer.concat(chunks).toString()
+}
+
+const parseBody = (text: string): Schema.Json =>
+  text === ""
+    ? null
+    : Result.getOrElse(
+        Result.try(() => JSON.parse(text) as Schema.Json),
+        () => text,
+      )
+
+const urlProblems = (url: URL | null): ReadonlyArray<Problem> =>
+  url !== null && /^https?:$/.test(url.protocol) && url.username === "" && url.password === ""
+    ? []
+    : [{ path: "url", message: "must be an http or https URL without a user or password; put credentials in headers" }]
+
+const headerProblems = (path: string, name: string, value: unknown): ReadonlyArray<Problem> =>
+  typeof value === "string" && Result.isSuccess(Result.try(() => new Headers([[name, value]])))
+    ? []
+    : [{ path, message: "must be a valid HTTP header" }]
+
+export const post = <In = Schema.Json, Out = Schema.Json>({
+  name,
+  url,
+  repeat = "keyed",
+  input = Schema.Json as Schema.Codec<any>,
+  output = Schema.Json as Schema.Codec<any>,
+  headers = {},
+  keyHeader = "idempotency-key",
+  keyLastsMs,
+  isRefusal = ({ status }) => REFUSALS.has(status),
+  needsNewKey,
+}: PostDefinition<In, Out>): Operation<In, Out, PostError, never> => {
+  const ownHeaders = Object.entries(headers).map(
+    ([header, value]) => [header.toLowerCase(), Redacted.isRedacted(value) ? Redacted.value(value) : value] as const,
+  )
+  const encode = Schema.encodeSync(Schema.toCodecJson(input))
+  const decode = Schema.decodeUnknownEffect(Schema.toCodecJson(output))
+  const failed = (reason: string, response: ProviderResponse | null = null) =>
+    new ProviderFailed({ operation: name, reason, response })
+
+  /** Error responses often quote the credentials or the path of the request. */
+  const masked = (text: string): string => {
+    const { pathname, searchParams } = new URL(url)
+    return [pathname, ...searchParams.values(), ...ownHeaders.flatMap(([, value]) => value.split(/\s/))]
+      .filter((secret) => secret.length >= MIN_SECRET_LENGTH)
+      .reduce((rest, secret) => rest.replaceAll(secret, "***"), text)
+  }
+
+  const errorOf = (response: ProviderResponse): PostError => {
+    const { status } = response
+    const reason = describeResponse(response)
+    if (needsNewKey?.(response)) return failed(reason, response)
+    if (isRefusal(response)) return new ProviderRefused({ operation: name, ...response })
+    return status >= 400 && status < 500 && status !== CONFLICT
+      ? new NothingDone({ reason: `${name}: ${reason}` })
+      : failed(reason, response)
+  }
+
+  const call = Effect.fnUntraced(function* (value: In, options: CallOptions): Effect.fn.Return<Out, PostError> {
+    const { ok, status, text } = yield* Effect.tryPromise({
+      try: async (signal) => {
+        const response = await fetch(url, {
+          method: "POST",
+          headers: {
+            "content-type": "application/json",
+            accept: "application/json",
+            ...Object.fromEntries(ownHeaders),
+            ...options.headers,
+            ...(repeat === "safe" ? {} : { [keyHeader.toLowerCase()]: options.key }),
+          },
+          body: JSON.stringify(encode(value)),
+          redirect: "manual",
+          signal,
+        })
+        return { ok: response.ok, status: response.status, text: await readText(response) }
+      },
+      catch: (error) =>
+        neverConnected(error)
+          ? new NothingDone({ reason: `${name}: ${describeError(error)}` })
+          : failed(describeError(error)),
+    })
+    if (!ok) return yield* errorOf({ status, body: parseBody(masked(text)) })
+    return yield* Effect.mapError(decode(parseBody(text), { errors: "all" }), ({ issue }) => {
+      const problems = under("body", payloadProblems(issue)).map(({ path, message }) => `${path}: ${message}`)
+      return failed(`the response (HTTP ${status}) does not fit the output schema: ${problems.join("; ")}`)
+    })
+  })
+
+  const operation: Operation<In, Out, PostError, never> = {
+    name,
+    repeat,
+    input,
+    output,
+    refusal: ProviderRefused,
+    keyLastsMs,
+    call,
+    ...(needsNewKey && {
+      needsNewKey: (error) => error._tag === "ProviderFailed" && error.response !== null && needsNewKey(error.response),
+    }),
+  }
+  refuseInvalid(`provider operation "${name}"`, [
+    ...operationProblems(operation),
+    ...urlProblems(URL.parse(url)),
+    ...headerProblems("keyHeader", keyHeader, ""),
+    ...ownHeaders.flatMap(([header, value]) => headerProblems(`headers.${header}`, header, value)),
+  ])
+  return operation
+}
