@@ -9,6 +9,7 @@ import {
   parseDirectoryName,
   parseHost,
   parseInteger,
+  parseSecretUrl,
 } from "./environment/values.ts"
 import type { Database } from "./environment/values.ts"
 import { readVariable, type Variable } from "./environment/reader.ts"
@@ -39,6 +40,7 @@ export interface Environment {
   /** CIDRs that plugins may connect to, in addition to public addresses. */
   readonly egressAllow: ReadonlyArray<string>
   readonly drainTimeoutMs: number
+  readonly heartbeatUrl: Redacted.Redacted<URL> | null
   /** Null when traces are not exported. */
   readonly tracing: TracingEnvironment | null
 }
@@ -113,6 +115,7 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
     scriptsDir: yield* directory("SCRIPTS_DIR", null),
     egressAllow: yield* read<ReadonlyArray<string>>("EGRESS_ALLOW", parseCidrs, []),
     drainTimeoutMs: yield* read("DRAIN_TIMEOUT_MS", parseInteger(0, 3_600_000), 20_000),
+    heartbeatUrl: yield* read<Redacted.Redacted<URL> | null>("HEARTBEAT_URL", parseSecretUrl, null),
     tracing: yield* readTracing,
   }
 

@@ -36,14 +36,19 @@ export class HeldLease {
     return this.#ms - elapsedMs(this.#since) > attemptMs
   }
 
+  /** Requests a renewal, and waits until one is stored. */
+  readonly renewNow: Effect.Effect<void> = Effect.suspend(() => {
+    this.#renewed.closeUnsafe()
+    this.#wanted.openUnsafe()
+    return this.#renewed.await
+  })
+
   /** Requests renewals until the lease covers an attempt of this length. */
   untilCovers(attemptMs: number): Effect.Effect<void> {
     return Effect.suspend(() => {
       this.#longestAttempt = Math.max(this.#longestAttempt, attemptMs)
       if (this.covers(attemptMs)) return Effect.void
-      this.#renewed.closeUnsafe()
-      this.#wanted.openUnsafe()
-      return Effect.andThen(this.#renewed.await, this.untilCovers(attemptMs))
+      return Effect.andThen(this.renewNow, this.untilCovers(attemptMs))
     })
   }
 

@@ -23,6 +23,8 @@ export class NetworkStatus {
   reading = false
   source: string | null = null
   storage: string | null = null
+  /** The database operations that have failed and are being retried. */
+  readonly failingOperations = new Set<object>()
   /** Sinks whose worker has rows and cannot deliver them, with the reason. */
   readonly sinks = new Map<string, string>()
   /** Sinks that the network waits for at this moment. */

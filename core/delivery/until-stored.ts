@@ -1,4 +1,4 @@
-import { Effect, Schedule } from "effect"
+import { Effect, Exit, Schedule } from "effect"
 import type { Held, NotOwner, StorageError } from "../storage/error.ts"
 import type { NetworkStatus } from "./status.ts"
 
@@ -16,11 +16,15 @@ export const untilStored =
         if (error._tag !== "StorageError" || !error.retryable) return Effect.void
         const isNew = status.storage === null
         status.storage = error.message
+        status.failingOperations.add(write)
         return isNew ? Effect.logWarning(`${error.message}; the network waits and retries`) : Effect.void
       }),
       Effect.retry({ schedule: backoff, while: (error) => error._tag === "StorageError" && error.retryable }),
-      Effect.tap(() => {
+      Effect.onExit((exit) => {
         if (status.storage === null) return Effect.void
+        status.failingOperations.delete(write)
+        // A full disk still serves reads and small writes. They must not hide the write that is stuck.
+        if (Exit.isFailure(exit) || status.failingOperations.size > 0) return Effect.void
         status.storage = null
         return Effect.logInfo("the database accepts writes again")
       }),

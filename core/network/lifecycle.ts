@@ -29,6 +29,7 @@
 import { Cause, Clock, Effect, Exit, Fiber, Option, Semaphore } from "effect"
 import { beforeAll } from "../delivery/draining.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
+import type { HeldLease } from "../delivery/lease.ts"
 import { claimNetwork, releaseNetwork } from "../delivery/ownership.ts"
 import { makeResenders, Resenders } from "../delivery/resend/resenders.ts"
 import { untilStored } from "../delivery/until-stored.ts"
@@ -55,6 +56,7 @@ import { SupervisedNetwork } from "./supervised-network.ts"
 /** What API calls may do with a network's rows while this process owns it. */
 export interface Tenure {
   readonly owner: Owner
+  readonly lease: HeldLease
   readonly replays: Replays
   /** Runs a write that makes rows undelivered again, and has those rows sent. */
   readonly offer: <E>(
@@ -260,7 +262,7 @@ export const makeLifecycle = Effect.gen(function* () {
     const { owner, lease } = yield* OwnedNetwork
     const replays = yield* makeReplays()
     if (replaysEnded) replays.end()
-    tenure = { owner, replays, offer }
+    tenure = { owner, lease, replays, offer }
     yield* reloadMonitors
     yield* deliverOutboxBacklog
     yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention))

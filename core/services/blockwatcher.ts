@@ -1,5 +1,5 @@
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
-import { Cause, Clock, Context, Effect, Layer, Result } from "effect"
+import { Cause, Context, Effect, Layer, Result } from "effect"
 import type { Action, Requirements } from "../actions/action.ts"
 import { Actions } from "../actions/actions.ts"
 import type { DefinitionInvalid } from "../actions/definition-invalid.ts"
@@ -10,7 +10,7 @@ import { Egress, type EgressPolicy, type EgressPolicyInvalid } from "../plugin/e
 import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
 import type { Plugin } from "../plugin/sink.ts"
-import { StorageError } from "../storage/error.ts"
+import type { StorageError } from "../storage/error.ts"
 import { closingWithin } from "../storage/shutdown.ts"
 import { Storage } from "../storage/storage.ts"
 import {
@@ -26,30 +26,16 @@ import { DeadLetters } from "./dead-letters.ts"
 import { defaultSettings, Engine, type EngineSettings } from "./engine.ts"
 import { type Conflict, Refused } from "../definitions/error.ts"
 import { Feed } from "./feed.ts"
+import { type Health, health } from "./health.ts"
+import { runHeartbeat } from "./heartbeat.ts"
 import { FeedHub } from "../feed/hub.ts"
 import { hostDefinition, hostPlugin, isHostSink } from "../definitions/host-sink.ts"
 import type { ResourceInputs, SinkServices } from "../definitions/inputs.ts"
-import type { Orphans } from "../network/orphans.ts"
 import { resendRefusedLetters } from "./refused-letters.ts"
 import { Resources } from "./resources.ts"
 import { type SeedFile, Seeds } from "./seeds.ts"
-import { sinkActivity } from "./views-of.ts"
-import type { NetworkState, SinkState } from "../definitions/views.ts"
 
-export interface Health {
-  readonly networks: ReadonlyArray<{
-    readonly id: string
-    readonly state: NetworkState
-    readonly error: string | null
-    /** The size and age of each sink's backlog, as of a few seconds ago. */
-    readonly owes: ReadonlyArray<{ readonly sink: string; readonly deliveries: number; readonly oldestSeconds: number }>
-    /** Sinks whose receivers may hold orphaned matches, as of a few seconds ago; absent if there are none. */
-    readonly orphans?: ReadonlyArray<Orphans>
-  }>
-  readonly sinks: ReadonlyArray<{ readonly id: string; readonly state: SinkState; readonly error: string | null }>
-  /** Why the database is unavailable, or null. */
-  readonly storage: string | null
-}
+export type { Health }
 
 /** The options of `Blockwatcher.layer`. */
 export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = never, S = never> {
@@ -76,6 +62,8 @@ export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = ne
   readonly eventStore?: Layer.Layer<EventStore, E2, R2>
   /** Networks start only after this succeeds. Definitions can be read and changed before that. */
   readonly startAfter?: Effect.Effect<void>
+  /** Runs once a minute while this process owns a network, those it owns are ready, and the database accepts a write. */
+  readonly heartbeat?: Effect.Effect<void, unknown> | undefined
 }
 
 /** The running engine. */
@@ -149,13 +137,11 @@ const noEntities = EventStore.layerRuntime({ entities: [], discovery: { warnWhen
   Layer.catchTag("PrepareFailed", (failed) => Layer.effect(EventStore, Effect.die(failed))),
 )
 
-/** How long the database may take to answer a health check. */
-const HEALTH_WAIT = "1 second"
-
-const noAnswer = new StorageError({ operation: "pipeline", reason: "no answer within 1 s", retryable: true })
-
 const start = Effect.fnUntraced(function* <S>(
-  options: Pick<RuntimeOptions<unknown, Action, never, never, S>, "resources" | "seeds" | "startAfter" | "actions">,
+  options: Pick<
+    RuntimeOptions<unknown, Action, never, never, S>,
+    "resources" | "seeds" | "startAfter" | "actions" | "heartbeat"
+  >,
 ) {
   const engine = yield* Engine
   const storage = yield* Storage
@@ -198,29 +184,10 @@ const start = Effect.fnUntraced(function* <S>(
         ),
       )
   yield* Effect.forkScoped(resendRefusedLetters)
+  if (options.heartbeat !== undefined) {
+    yield* Effect.forkScoped(Effect.andThen(options.startAfter ?? Effect.void, runHeartbeat(options.heartbeat)))
+  }
   return Blockwatcher.of({
-    health: Effect.gen(function* () {
-      // A health check must return in time even if the database hangs.
-      const answer = yield* storage
-        .pipeline("")
-        .pipe(Effect.timeoutOrElse({ duration: HEALTH_WAIT, orElse: () => Effect.fail(noAnswer) }), Effect.result)
-      const now = yield* Clock.currentTimeMillis
-      return {
-        sinks: engine.sinks.all().map(({ definition: { id } }) => ({ id, ...sinkActivity(engine.sinks.handle(id)) })),
-        networks: [...engine.catalog.networks.keys()].map((id) => {
-          const activity = engine.activity(id)
-          // A network that waits for its first monitor is no reason to take the program out of service.
-          const error = activity === undefined || activity.idle ? null : activity.error
-          const owes = (activity?.backlogs ?? []).map(({ sink, deliveries, since }) => ({
-            sink,
-            deliveries,
-            oldestSeconds: Math.max(0, now - since) / 1000,
-          }))
-          const orphans = activity === undefined || activity.orphans.length === 0 ? {} : { orphans: activity.orphans }
-          return { id, state: activity?.state ?? ("STARTING" as const), error, owes, ...orphans }
-        }),
-        storage: Result.isFailure(answer) ? answer.failure.message : null,
-      }
-    }),
+    health: health.pipe(Effect.provideService(Engine, engine), Effect.provideService(Storage, storage)),
   })
 })

@@ -15,6 +15,7 @@ import { layerSqlite } from "../../core/storage/sqlite/layer.ts"
 import { ScriptsDirectory } from "../../plugins/sinks/script/directory.ts"
 import type { Database } from "../environment/values.ts"
 import type { Environment } from "../environment.ts"
+import { sendHeartbeat } from "../heartbeat.ts"
 import { isLoopback } from "../http/guard.ts"
 
 /** The services that the control plane and the seed files need. */
@@ -30,6 +31,7 @@ export const runtimeOptions = (environment: Environment): RuntimeOptions<OpenErr
   pluginDirectories: [...builtInDirectories, ...(environment.pluginsDir === null ? [] : [environment.pluginsDir])],
   reloadPlugins: environment.pluginsReload,
   egress: { loopback: isLoopback(environment.host), allow: environment.egressAllow },
+  heartbeat: environment.heartbeatUrl === null ? undefined : sendHeartbeat(environment.heartbeatUrl),
   settings: {
     journalDepth: environment.journalDepth,
     feedRetention: environment.feedRetention,

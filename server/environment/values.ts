@@ -59,6 +59,13 @@ export const parseToken = (text: string): Parsed<Redacted.Redacted> =>
         "expected printable ASCII characters without spaces, or the variable unset for a server without a token",
       )
 
+export const parseSecretUrl = (text: string): Parsed<Redacted.Redacted<URL>> => {
+  const url = URL.parse(text)
+  return url !== null && /^https?:$/.test(url.protocol)
+    ? Result.succeed(Redacted.make(url))
+    : Result.fail("expected an absolute http:// or https:// URL")
+}
+
 export const parseDirectoryName = (text: string): Parsed<string> => Result.succeed(text)
 
 export const parseCidrs = (text: string): Parsed<ReadonlyArray<string>> => {
@@ -73,7 +80,7 @@ export const parseCidrs = (text: string): Parsed<ReadonlyArray<string>> => {
 
 /** Formats a value for error messages, hiding tokens, and passwords and parameters of URLs. */
 export const displayed = (name: string, text: string): string => {
-  if (name === "API_TOKEN") return text === "" ? "empty" : "a value that is not shown"
+  if (name === "API_TOKEN" || name === "HEARTBEAT_URL") return text === "" ? "empty" : "a value that is not shown"
   if (name !== "DATABASE_URL") return JSON.stringify(text)
   return JSON.stringify(withoutSecrets(text))
 }

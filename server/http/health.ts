@@ -1,6 +1,6 @@
 import { Clock, Effect } from "effect"
 import { Actions } from "../../core/actions/actions.ts"
-import type { Health } from "../../core/services/blockwatcher.ts"
+import { type Health, isNetworkReady } from "../../core/services/health.ts"
 
 /** The unfinished work of the program's actions. */
 export interface ActionsHealth {
@@ -43,8 +43,7 @@ export const actionsHealth: Effect.Effect<ActionsHealth, never, Actions> = Effec
 )
 
 /** Ready means that the database responds and no network has an error. */
-export const isReady = ({ networks, storage }: Health): boolean =>
-  storage === null && networks.every(({ state, error }) => state !== "FAILED" && error === null)
+export const isReady = ({ networks, storage }: Health): boolean => storage === null && networks.every(isNetworkReady)
 
 /** The API needs only the database. It must stay reachable while a network has an error, to repair that network. */
 export const canServe = ({ storage }: Health): boolean => storage === null

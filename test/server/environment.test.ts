@@ -43,8 +43,16 @@ describe("the environment", () => {
       scriptsDir: null,
       egressAllow: [],
       drainTimeoutMs: 20_000,
+      heartbeatUrl: null,
       tracing: null,
     })
+  })
+
+  it("refuses a heartbeat URL without showing it", async () => {
+    const { problems } = await read({ BLOCKWATCHER_HEARTBEAT_URL: "127.0.0.1/s3cret" })
+    assert.deepEqual(problems, [
+      "BLOCKWATCHER_HEARTBEAT_URL is a value that is not shown: expected an absolute http:// or https:// URL",
+    ])
   })
 
   it("is read from the BLOCKWATCHER_ variables", async () => {
@@ -80,6 +88,7 @@ describe("the environment", () => {
         scriptsDir: "/tmp",
         egressAllow: ["10.0.0.0/8", "fd00::/8"],
         drainTimeoutMs: 0,
+        heartbeatUrl: null,
         tracing: null,
       },
     )

@@ -1,0 +1,56 @@
+import { Clock, Effect, Result } from "effect"
+import type { NetworkState, SinkState } from "../definitions/views.ts"
+import type { Orphans } from "../network/orphans.ts"
+import { StorageError } from "../storage/error.ts"
+import { Storage } from "../storage/storage.ts"
+import { Engine } from "./engine.ts"
+import { sinkActivity } from "./views-of.ts"
+
+export interface Health {
+  readonly networks: ReadonlyArray<{
+    readonly id: string
+    readonly state: NetworkState
+    readonly error: string | null
+    /** The size and age of each sink's backlog, as of a few seconds ago. */
+    readonly owes: ReadonlyArray<{ readonly sink: string; readonly deliveries: number; readonly oldestSeconds: number }>
+    /** Sinks whose receivers may hold orphaned matches, as of a few seconds ago; absent if there are none. */
+    readonly orphans?: ReadonlyArray<Orphans>
+  }>
+  readonly sinks: ReadonlyArray<{ readonly id: string; readonly state: SinkState; readonly error: string | null }>
+  /** Why the database is unavailable, or null. */
+  readonly storage: string | null
+}
+
+export const isNetworkReady = ({ state, error }: Health["networks"][number]): boolean =>
+  state !== "FAILED" && error === null
+
+/** How long the database may take to answer a health check. */
+const HEALTH_WAIT = "1 second"
+
+const noAnswer = new StorageError({ operation: "pipeline", reason: "no answer within 1 s", retryable: true })
+
+export const health: Effect.Effect<Health, never, Engine | Storage> = Effect.gen(function* () {
+  const engine = yield* Engine
+  const storage = yield* Storage
+  // A health check must return in time even if the database hangs.
+  const answer = yield* storage
+    .pipeline("")
+    .pipe(Effect.timeoutOrElse({ duration: HEALTH_WAIT, orElse: () => Effect.fail(noAnswer) }), Effect.result)
+  const now = yield* Clock.currentTimeMillis
+  return {
+    sinks: engine.sinks.all().map(({ definition: { id } }) => ({ id, ...sinkActivity(engine.sinks.handle(id)) })),
+    networks: [...engine.catalog.networks.keys()].map((id) => {
+      const activity = engine.activity(id)
+      // A network that waits for its first monitor is no reason to take the program out of service.
+      const error = activity === undefined || activity.idle ? null : activity.error
+      const owes = (activity?.backlogs ?? []).map(({ sink, deliveries, since }) => ({
+        sink,
+        deliveries,
+        oldestSeconds: Math.max(0, now - since) / 1000,
+      }))
+      const orphans = activity === undefined || activity.orphans.length === 0 ? {} : { orphans: activity.orphans }
+      return { id, state: activity?.state ?? ("STARTING" as const), error, owes, ...orphans }
+    }),
+    storage: Result.isFailure(answer) ? answer.failure.message : null,
+  }
+})

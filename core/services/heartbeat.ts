@@ -1,0 +1,66 @@
+import { Cause, Effect, Schema } from "effect"
+import { Engine } from "./engine.ts"
+import { health, isNetworkReady } from "./health.ts"
+
+const INTERVAL = "1 minute"
+
+/** Short, so that a fault of a few seconds delays a heartbeat by seconds and not by a minute. */
+const RETRY = "5 seconds"
+
+const TIMEOUT_SECONDS = 10
+
+class Withheld extends Schema.TaggedError<Withheld>()("Withheld", { message: Schema.String }) {}
+
+const inTime = (what: string) =>
+  Effect.timeoutOrElse({
+    duration: TIMEOUT_SECONDS * 1000,
+    orElse: () => Effect.fail(new Withheld({ message: `${what} within ${TIMEOUT_SECONDS} s` })),
+  })
+
+/** Succeeds with whether this process owns a network. Fails if the database or such a network is in trouble. */
+const checkOwnedNetworks = Effect.gen(function* () {
+  const engine = yield* Engine
+  const { networks, storage } = yield* health
+  if (storage !== null) return yield* new Withheld({ message: storage })
+  const owned = networks.filter(({ state }) => state !== "STANDBY")
+  const problems = owned
+    .filter((network) => network.state !== "PAUSED" && !isNetworkReady(network))
+    .map(({ id, state, error }) => `network ${id}: ${error ?? state}`)
+  if (problems.length > 0) return yield* new Withheld({ message: problems.join("; ") })
+  // A renewal is a fenced write, so it also shows that no other process has taken over.
+  yield* Effect.forEach(
+    owned,
+    (network) =>
+      engine.supervisor(network.id).pipe(
+        Effect.flatMap(({ tenure }) => tenure),
+        Effect.flatMap(({ lease }) => lease.renewNow),
+      ),
+    { concurrency: "unbounded", discard: true },
+  ).pipe(inTime("the database accepted no write"))
+  return owned.length > 0
+})
+
+/** Runs `send` once a minute while this process does its work. Logs when heartbeats stop and when they resume. */
+export const runHeartbeat = Effect.fnUntraced(function* (send: Effect.Effect<void, unknown>) {
+  const attempt = Effect.gen(function* () {
+    if (!(yield* checkOwnedNetworks))
+      return { state: "idle", log: Effect.logInfo("no heartbeat: this process owns no network") }
+    yield* send.pipe(inTime("the receiver did not answer"))
+    return { state: "sent", log: Effect.logInfo("sending a heartbeat every minute") }
+  }).pipe(
+    Effect.catchCause((cause) => {
+      const [error] = Cause.prettyErrors(cause)
+      return Effect.succeed({
+        state: `failed: ${error?.name}`,
+        log: Effect.logWarning(`no heartbeat: ${error?.message}`),
+      })
+    }),
+  )
+  let previous: string | null = null
+  while (true) {
+    yield* Effect.sleep(previous === "sent" ? INTERVAL : RETRY)
+    const { state, log } = yield* attempt
+    if (state !== previous) yield* log
+    previous = state
+  }
+})

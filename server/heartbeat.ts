@@ -1,0 +1,32 @@
+import { Effect, Redacted, Schema } from "effect"
+import { Egress } from "../core/plugin/egress.ts"
+
+class HeartbeatRefused extends Schema.TaggedError<HeartbeatRefused>()("HeartbeatRefused", {
+  origin: Schema.String,
+  status: Schema.Int,
+}) {
+  override get message() {
+    return `HTTP ${this.status} from ${this.origin}; check BLOCKWATCHER_HEARTBEAT_URL`
+  }
+}
+
+/** The egress policy restricts what users of the API can configure. This URL is the operator's, like the database's. */
+const ANY_ADDRESS = { loopback: true, allow: ["0.0.0.0/0", "::/0"] }
+
+/** Requests the URL once. Errors show only its origin, because the path is a secret. */
+export const sendHeartbeat = Effect.fnUntraced(
+  function* (secretUrl: Redacted.Redacted<URL>) {
+    const egress = yield* Egress
+    const url = Redacted.value(secretUrl)
+    const { status } = yield* egress.request({
+      method: "GET",
+      url,
+      headers: { "user-agent": "blockwatcher" },
+      timeoutMs: 10_000,
+      maxBytes: 1024,
+      overflow: "truncate",
+    })
+    if (status >= 300) return yield* new HeartbeatRefused({ origin: url.origin, status })
+  },
+  Effect.provide(Egress.layer(ANY_ADDRESS), { local: true }),
+)
