@@ -27,7 +27,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "core/index.ts": ["core"],
   ...layers(
     EVM_RPC,
-    ["config.ts", "wire", "rpc", "selectors", "routing", "reading", "head", "forks", "past", "audit"],
+    ["config.ts", "wire", "rpc", "selectors", "routing", "traces", "reading", "head", "forks", "past", "audit"],
     PLUGIN_CONTRACT,
   ),
   "plugins/sources/evm-mempool": [...PLUGIN_CONTRACT, EVM_RPC],

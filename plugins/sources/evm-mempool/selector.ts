@@ -21,13 +21,20 @@ export const readSelector = (
 ): WatchedCalls | WatchedTransactions | { readonly problems: ReadonlyArray<Problem> } => {
   if (selector.kind === "transaction") return readTransactionSelector(selector)
   const watched = readCalls(selector)
-  if (!isFactory(selector.address)) return watched
-  const problem = {
-    path: "address.factory",
-    message:
-      "evm-mempool reads no logs, so it does not know which contracts a factory creates; list addresses, or watch the calls with evm-rpc once they are mined",
-  }
-  return { problems: "problems" in watched ? [...watched.problems, problem] : [problem] }
+  const problems = "problems" in watched ? [...watched.problems] : []
+  if (isFactory(selector.address))
+    problems.push({
+      path: "address.factory",
+      message:
+        "evm-mempool reads no logs, so it does not know which contracts a factory creates; list addresses, or watch the calls with evm-rpc once they are mined",
+    })
+  if (selector.depth === "any")
+    problems.push({
+      path: "depth",
+      message:
+        "a pending transaction has made no inner calls yet; leave it out, or watch the calls with evm-rpc once they are mined",
+    })
+  return problems.length > 0 ? { problems } : watched
 }
 
 /** A pending transaction has no position on the chain yet, but has the fees that it offers. */

@@ -22,6 +22,7 @@ import type { Chain, Reading } from "./reading/chain.ts"
 import { prefetchedLogs } from "./reading/head-read.ts"
 import { NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./reading/near-blocks.ts"
 import { RangesAhead, type ReadRange } from "./reading/ranges-ahead.ts"
+import { earlyTraces } from "./reading/traces/reads.ts"
 import { Factories } from "./routing/factories.ts"
 import { type Routing, routingOf } from "./routing/routing.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
@@ -98,7 +99,7 @@ export class Follower {
     this.#known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
     this.#confirmations = new Confirmations(config.confirmations, nodes, run.resume.records, (id) => this.#record(id))
     this.#poller = new HeadPoller(chain, config, announcements, this.#confirmations)
-    this.#firstSeen = new FirstSeen(chain, config.poll_interval_ms, [])
+    this.#firstSeen = new FirstSeen(chain, config.poll_interval_ms, [earlyTraces(chain)])
     this.agreement = new Agreement(chain, nodes, this.#known, watch.pace, config.poll_interval_ms)
     this.#forks = new ForkDetector({
       chain,

@@ -3,6 +3,7 @@ import { startOf } from "../../../../core/model/cursor.ts"
 import type { SourceError } from "../../../../core/plugin/error.ts"
 import type { Anchor, RecheckedPiece, RecheckRequest } from "../../../../core/plugin/source.ts"
 import { nearBatch } from "../reading/batches.ts"
+import { blockNumbers } from "../reading/block-reads.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
 import { Factories } from "../routing/factories.ts"
@@ -94,6 +95,8 @@ export const recheckChain = (
     // Built for each attempt: a contract that a failed attempt discovered must be new to the next one too.
     const routing = Routing.of(request.interests, new Factories(records))
     const { batch } = yield* nearBatch(withAudit(chain, nodes, problems), headers, routing, startOf(from))
+    for (const { from: first, to: last, reason } of batch.skipped ?? [])
+      for (const number of blockNumbers(first, last)) problems.set(number, `read in part: ${reason}`)
     const discovered = batch.records ?? []
     records = [...records, ...discovered]
     const events = Map.groupBy(batch.events, ({ cursor }) => cursor.primary)

@@ -16,6 +16,7 @@ import { followBlocks, followRange } from "./factory-reads.ts"
 import type { AnsweredLogs } from "./logs/near-head.ts"
 import type { ReadRange } from "./ranges-ahead.ts"
 import { inReadSpan } from "./read-span.ts"
+import { withTransfersAndInnerCalls } from "./traces/events.ts"
 
 /** A batch with its logs. `by` is the node that returned them, or null if no single node did. */
 export interface ReadBatch {
@@ -40,7 +41,7 @@ export const deepBatch = Effect.fnUntraced(function* (
 ) {
   const { logs, timestamps, end, by, records } = yield* followRange(chain, routing.logs, from, contents)
   const blocks = yield* followCalls(chain, routing.transactions, contents.blocks)
-  const batch: SourceBatch = {
+  const batch = yield* withTransfersAndInnerCalls(chain, routing, blocks, after, {
     events: inOrder(
       blockEvents(blocks, routing.blocks, after),
       toEvents(logs, routing.logs, (block) => timestamps.get(block) ?? null, after),
@@ -52,7 +53,7 @@ export const deepBatch = Effect.fnUntraced(function* (
     records,
     pending: routing.pending,
     decoding: routing.signatures.check(logs),
-  }
+  })
   const read: ReadBatch = { batch, logs, by, routing, span }
   return read
 })
@@ -111,7 +112,7 @@ const readNear = Effect.fnUntraced(function* (
   )
   const { logs, by, records } = yield* followBlocks(chain, routing.logs, headers, first)
   const blocks = yield* followCalls(chain, routing.transactions, read)
-  const batch: SourceBatch = {
+  const batch = yield* withTransfersAndInnerCalls(chain, routing, blocks, after, {
     events: inOrder(
       blockEvents(blocks, routing.blocks, after),
       toEvents(logs, routing.logs, (block) => timestamps.get(block) ?? null, after),
@@ -123,6 +124,6 @@ const readNear = Effect.fnUntraced(function* (
     records,
     pending: routing.pending,
     decoding: routing.signatures.check(logs),
-  }
+  })
   return { batch, logs, by, routing }
 })

@@ -10,9 +10,17 @@ import type { Block, WantedTransaction } from "./blocks.ts"
 import { isBlock } from "./gaps.ts"
 
 /** The cursor's `secondary` for transaction 0. The block itself has 0. */
-const FIRST_TRANSACTION = 1
+export const FIRST_TRANSACTION = 1
 
-const blockOf = ({ number, hash, timestamp }: Header) => ({ number, hash, timestamp })
+/** How and where in its transaction something happened. */
+export interface Origin {
+  readonly via: string
+  readonly path: ReadonlyArray<number>
+}
+
+export const OWN_CALL: Origin = { via: "transaction", path: [] }
+
+export const blockOf = ({ number, hash, timestamp }: Header) => ({ number, hash, timestamp })
 
 const blockFields = (header: Header): Fields => ({
   kind: "block",
@@ -39,7 +47,12 @@ const transactionFields = (header: Header, { transaction, receipt }: WantedTrans
   block: blockOf(header),
 })
 
-const callFields = (header: Header, { transaction, receipt }: WantedTransaction, shape: CallShape): Fields => ({
+export const callFields = (
+  header: Header,
+  { transaction, receipt }: Pick<WantedTransaction, "transaction" | "receipt">,
+  shape: CallShape,
+  { via, path } = OWN_CALL,
+): Fields => ({
   kind: "call",
   name: shape.name,
   signature: shape.signature,
@@ -47,6 +60,8 @@ const callFields = (header: Header, { transaction, receipt }: WantedTransaction,
   to: transaction.to,
   value: transaction.value,
   args: shape.decode([], argumentsOf(transaction)),
+  via,
+  path,
   status: receipt.status,
   transaction: { hash: transaction.hash, index: transaction.index },
   block: blockOf(header),

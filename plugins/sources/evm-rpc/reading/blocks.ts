@@ -6,6 +6,7 @@ import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import type { Receipt } from "../wire/receipt.ts"
 import { readTransactions, type Transaction } from "../wire/transactions.ts"
+import { readWithdrawals, type Withdrawal } from "../wire/withdrawals.ts"
 import { blockNumbers, changed, fullBlockByHash, fullBlockByNumber, lacks } from "./block-reads.ts"
 import { heightReader, isBlock } from "./gaps.ts"
 import { receiptsOf } from "./receipts.ts"
@@ -23,6 +24,8 @@ export interface Block {
   readonly transactions: ReadonlyArray<WantedTransaction>
   /** Calls that are wanted if their target turns out to be a factory's child. */
   readonly candidates: ReadonlyArray<Transaction>
+  /** Read only for interests in native transfers. */
+  readonly withdrawals?: ReadonlyArray<Withdrawal>
 }
 
 /** Full blocks per request. Each can take several hundred kilobytes. */
@@ -31,7 +34,7 @@ const AT_ONCE = 8
 type Found = Pick<WantedTransaction, "transaction" | "routes">
 
 /** A block with its wanted transactions, before their receipts are fetched. */
-interface Unproven extends Pick<Block, "header" | "candidates"> {
+interface Unproven extends Omit<Block, "transactions"> {
   readonly found: ReadonlyArray<Found>
 }
 
@@ -53,7 +56,8 @@ const readBlock = Effect.fnUntraced(function* (
     if (routes !== null) found.push({ transaction, routes })
     else if (routing.mayConcern(transaction)) candidates.push(transaction)
   }
-  return { header, found, candidates }
+  if (!routing.hasTransfers) return { header, found, candidates }
+  return { header, found, candidates, withdrawals: yield* node.client.read(() => readWithdrawals(raw, node.chainId)) }
 })
 
 /** Fetches a few blocks at a time, to limit how many full blocks are in memory. */
@@ -81,13 +85,12 @@ const withReceipts = (
       blocks.map(({ header, found }) => ({ header, transactions: found.map(({ transaction }) => transaction) })),
     ),
     (receipts) =>
-      blocks.map(({ header, found, candidates }) => ({
-        header,
+      blocks.map(({ found, ...block }) => ({
+        ...block,
         transactions: found.flatMap((one) => {
           const receipt = receipts.get(one.transaction)
           return receipt === undefined ? [] : [{ ...one, receipt }]
         }),
-        candidates,
       })),
   )
 

@@ -15,6 +15,7 @@ import { type AnsweredLogs, type BlockLogs, logsOfHeaders } from "./logs/near-he
 import { logsOfRange, type RangeOfLogs } from "./logs/reads.ts"
 import { type Range, type RangeContents, readRange } from "./range-reads.ts"
 import { type Receipts, receiptsOf, type TransactionsOfBlock } from "./receipts.ts"
+import { Tracer } from "./traces/tracer.ts"
 
 export type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
 
@@ -22,6 +23,7 @@ export type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
 export interface Chain {
   /** What was read earlier and stored, because nodes drop it. */
   readonly answers: Answers
+  readonly tracer: Tracer
   /** The newest block and those of `tags`, and in the same request what is `expected` to be read next. */
   readonly tagged: (tags: ReadonlyArray<string>, expected?: Expected) => Reading<Head>
   /** The newest block of one node, and its blocks of these numbers; null for those that it lacks. */
@@ -105,5 +107,16 @@ export const makeChain = (nodes: Nodes): Chain => {
   const receipts: Chain["receiptsOf"] = (blocks) =>
     nodes.use((node) => receiptsOf(node, blocks), { from: blocks[0]!.header.number })
 
-  return { answers: noAnswers, tagged, headersOn, headers, logsOf, range, logsBetween, blocksOf, receiptsOf: receipts }
+  return {
+    answers: noAnswers,
+    tracer: new Tracer(nodes),
+    tagged,
+    headersOn,
+    headers,
+    logsOf,
+    range,
+    logsBetween,
+    blocksOf,
+    receiptsOf: receipts,
+  }
 }

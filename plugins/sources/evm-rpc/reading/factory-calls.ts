@@ -21,7 +21,8 @@ export const followCalls = Effect.fnUntraced(function* (
   })
   const receipts = late.length === 0 ? null : yield* chain.receiptsOf(late)
   const found = new Map(late.map(({ header, transactions }) => [header.number, transactions]))
-  return blocks.map(({ header, transactions }) => {
+  return blocks.map((block) => {
+    const { header, transactions } = block
     const known = transactions.map(({ transaction, receipt }) => ({ transaction, receipt }))
     const more = (found.get(header.number) ?? []).flatMap((transaction) => {
       const receipt = receipts!.get(transaction)
@@ -32,7 +33,7 @@ export const followCalls = Effect.fnUntraced(function* (
       return routes === null ? [] : [{ ...one, routes }]
     })
     return {
-      header,
+      ...block,
       transactions: wanted.toSorted(
         ({ transaction: a }, { transaction: b }) => a.position - b.position || a.call - b.call,
       ),

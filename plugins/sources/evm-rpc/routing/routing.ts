@@ -5,6 +5,7 @@ import { readSelector, type Selector, type Watched } from "../selectors/selector
 import { Factories } from "./factories.ts"
 import { compileLogs, type LogRouting } from "./log-routing.ts"
 import { SignatureCheck } from "./signature-check.ts"
+import { TraceRouting, TransferRouting } from "./trace-routing.ts"
 import { TransactionRouting } from "./transaction-routing.ts"
 
 /** What the interests need of each block in addition to its logs. */
@@ -22,6 +23,9 @@ export class Routing {
   readonly logs: LogRouting
   readonly signatures: SignatureCheck
   readonly transactions: TransactionRouting
+  /** These two are null while no interest needs them. */
+  readonly transfers: TransferRouting | null
+  readonly traces: TraceRouting | null
   /** The interests in blocks. */
   readonly blocks: ReadonlyArray<string>
   /** Interests that are left out until the past of their factory is known, with what they wait for. */
@@ -46,14 +50,15 @@ export class Routing {
     const followed = made.filter(({ id }) => !this.pending.has(id)).map(({ factory }) => factory)
     this.logs = compileLogs(events.filter(isReady), followed, factories)
     this.signatures = new SignatureCheck([...events, ...calls].filter(isReady), factories)
-    this.transactions = new TransactionRouting(
-      calls.filter(isReady).map(({ id, watched }) => ({
-        id,
-        watched,
-        children: watched.factory === null ? null : factories.of(watched.factory),
-      })),
-      ofKind("transaction"),
-    )
+    const readyCalls = calls.filter(isReady).map(({ id, watched }) => ({
+      id,
+      watched,
+      children: watched.factory === null ? null : factories.of(watched.factory),
+    }))
+    const transfers = ofKind("native_transfer")
+    this.transfers = transfers.length === 0 ? null : new TransferRouting(transfers)
+    this.transactions = new TransactionRouting(readyCalls, ofKind("transaction"), this.transfers?.needsReceipt)
+    this.traces = TraceRouting.of(readyCalls, transfers)
     this.blocks = ofKind("block").map(({ id }) => id)
   }
 

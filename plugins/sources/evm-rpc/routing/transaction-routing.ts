@@ -97,6 +97,9 @@ class ByReceiver {
   }
 }
 
+/** Whether a transaction may be a native transfer that an interest wants. */
+type IsTransfer = (transaction: Transaction, block: number) => boolean
+
 const NO_CALLS: ReadonlyArray<Route<CallShape>> = []
 
 /** The transaction and call interests of one version, indexed by sender and receiver. */
@@ -104,6 +107,8 @@ export class TransactionRouting {
   readonly isEmpty: boolean
   /** Whether any interest wants calls to a factory's children. */
   readonly hasFactories: boolean
+  readonly hasTransfers: boolean
+  readonly #isTransfer: IsTransfer | undefined
   readonly #calls = new Map<string, CallBucket>()
   readonly #from = new Map<string, ByReceiver>()
   readonly #fromAnyone = new ByReceiver()
@@ -111,8 +116,11 @@ export class TransactionRouting {
   constructor(
     calls: ReadonlyArray<InterestInCalls>,
     transactions: ReadonlyArray<{ readonly id: string; readonly watched: WatchedTransactions }>,
+    isTransfer?: IsTransfer,
   ) {
-    this.isEmpty = calls.length + transactions.length === 0
+    this.#isTransfer = isTransfer
+    this.hasTransfers = isTransfer !== undefined
+    this.isEmpty = calls.length + transactions.length === 0 && !this.hasTransfers
     const shapes = new Map<string, CallShape>()
     for (const interest of calls)
       for (const { name, signature, parameters, selector4 } of interest.watched.functions) {
@@ -143,7 +151,8 @@ export class TransactionRouting {
   routes(transaction: Transaction, block = Number.POSITIVE_INFINITY): TransactionRoutes | null {
     const interests = this.#interests(transaction)
     const calls = this.#callRoutes(transaction, block)
-    return interests.length + calls.length === 0 ? null : { interests, calls }
+    const isWanted = interests.length + calls.length > 0 || this.#isTransfer?.(transaction, block) === true
+    return isWanted ? { interests, calls } : null
   }
 
   #interests(transaction: Transaction): ReadonlyArray<string> {

@@ -4,19 +4,22 @@ import type { RecordType } from "../../../../core/model/fields.ts"
 import type { Problem } from "../../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"
 import { formName, type NamedParameter, recordOfAny } from "../wire/abi.ts"
+import { Depth, originFields } from "./depth.ts"
 import { Contracts, readContracts, type WatchedContracts } from "./factory.ts"
 import { blockFields, transactionFields } from "./fields.ts"
 import { Abi, readItems, Signatures } from "./items.ts"
 
 /**
  * Selects transactions that call a function in `function` or `abi`. `address` limits them to given contracts or to a
- * factory's children. Internal calls between contracts are not listed in blocks, so they are not seen.
+ * factory's children. `depth: "any"` adds calls between contracts, and `delegate` their delegate calls.
  */
 export const CallSelector = Schema.Struct({
   kind: Schema.Literal("call"),
   address: Schema.optionalKey(Contracts),
   function: Schema.optionalKey(Signatures),
   abi: Schema.optionalKey(Abi),
+  depth: Schema.optionalKey(Depth),
+  delegate: Schema.optionalKey(Schema.Boolean),
 })
 export type CallSelector = typeof CallSelector.Type
 
@@ -34,6 +37,8 @@ export interface WatchedFunction {
 export interface WatchedCalls extends WatchedContracts {
   readonly kind: "call"
   readonly functions: ReadonlyArray<WatchedFunction>
+  readonly depth: Depth
+  readonly delegate: boolean
 }
 
 /** Parses a selector, or returns all its problems. */
@@ -62,7 +67,15 @@ export const readCalls = (selector: CallSelector): WatchedCalls | { readonly pro
     else if (formName(other.signature, other.parameters) !== formName(one.signature, one.parameters))
       problems.push({ path, message: `${one.signature} is listed before with other names; leave one out` })
   }
-  return problems.length > 0 ? { problems } : { kind: "call", ...contracts, functions: [...functions.values()] }
+  const { depth = "transaction", delegate = false } = selector
+  if (delegate && depth !== "any")
+    problems.push({
+      path: "delegate",
+      message: 'only contracts make delegate calls; add "depth": "any", or leave it out',
+    })
+  return problems.length > 0
+    ? { problems }
+    : { kind: "call", ...contracts, functions: [...functions.values()], depth, delegate }
 }
 
 /** What is known of a call before it is mined. */
@@ -82,6 +95,7 @@ export const describeCalls = (watched: WatchedCalls): SelectorDescription => ({
     kind: "record",
     fields: {
       ...signedCall(watched),
+      ...(watched.depth === "any" ? originFields : {}),
       status: { kind: "string", optional: true },
       transaction: transactionFields,
       block: blockFields,

@@ -4,6 +4,7 @@ import type { SelectorDescription } from "../../../../core/plugin/source.ts"
 import { blockDescription, BlockSelector, type WatchedBlocks } from "./block.ts"
 import { CallSelector, describeCalls, readCalls, type WatchedCalls } from "./call.ts"
 import { describeEvents, EventSelector, readEvents, type WatchedEvents } from "./event.ts"
+import { NativeTransferSelector, readTransfers, transferDescription, type WatchedTransfers } from "./native-transfer.ts"
 import {
   readTransactionSelector,
   transactionDescription,
@@ -12,11 +13,17 @@ import {
 } from "./transaction.ts"
 
 /** What a monitor looks for. */
-export const Selector = Schema.Union([EventSelector, CallSelector, TransactionSelector, BlockSelector])
+export const Selector = Schema.Union([
+  EventSelector,
+  CallSelector,
+  TransactionSelector,
+  BlockSelector,
+  NativeTransferSelector,
+])
 export type Selector = typeof Selector.Type
 
 /** A parsed selector. */
-export type Watched = WatchedEvents | WatchedCalls | WatchedTransactions | WatchedBlocks
+export type Watched = WatchedEvents | WatchedCalls | WatchedTransactions | WatchedBlocks | WatchedTransfers
 
 /** Parses a selector, or returns all its problems. */
 export const readSelector = (selector: Selector): Watched | { readonly problems: ReadonlyArray<Problem> } => {
@@ -29,6 +36,8 @@ export const readSelector = (selector: Selector): Watched | { readonly problems:
       return readTransactionSelector(selector)
     case "block":
       return { kind: "block" }
+    case "native_transfer":
+      return readTransfers(selector)
   }
 }
 
@@ -42,6 +51,8 @@ const describe = (watched: Watched): SelectorDescription => {
       return transactionDescription
     case "block":
       return blockDescription
+    case "native_transfer":
+      return transferDescription
   }
 }
 

@@ -61,5 +61,15 @@ export const joinLogs = (logs: ReadonlyArray<Log>, others: ReadonlyArray<Log>): 
 const hashIn = (value: unknown): unknown => (Predicate.hasProperty(value, "hash") ? value.hash : null)
 
 /** The JSON of an event without what depends on the node that answered it. */
-export const fingerprint = ({ kind, block, transaction, address, signature, args }: JsonObject): string =>
-  JSON.stringify([kind, hashIn(block), hashIn(transaction), address, signature, args])
+export const fingerprint = ({
+  kind,
+  block,
+  transaction,
+  address,
+  signature,
+  args,
+  from,
+  to,
+  value,
+}: JsonObject): string =>
+  JSON.stringify([kind, hashIn(block), hashIn(transaction), address, signature, args, from, to, value])

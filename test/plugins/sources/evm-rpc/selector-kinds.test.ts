@@ -130,7 +130,11 @@ describe("what selectors yield", () => {
 describe("selectors that make no sense", () => {
   const one = addressOf(1)
   const refused: ReadonlyArray<readonly [what: string, written: unknown, ...problems: ReadonlyArray<RegExp>]> = [
-    ["another kind", { kind: "log" }, /^kind: must be "event", "call", "transaction" or "block", not "log"$/],
+    [
+      "another kind",
+      { kind: "log" },
+      /^kind: must be "event", "call", "transaction", "block" or "native_transfer", not "log"$/,
+    ],
     ["no kind", { event: TRANSFER }, /^kind: is missing; it must be "event"/],
     ["a key of another kind", { kind: "call", event: TRANSFER }, /^event: is not a known key/],
     ["no event", { kind: "event" }, /^event: is missing; expected a signature such as event Transfer.*or abi/],

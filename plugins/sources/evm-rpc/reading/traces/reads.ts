@@ -1,0 +1,104 @@
+import { Effect, Option, Result, Schema } from "effect"
+import type { Skipped } from "../../../../../core/plugin/source.ts"
+import type { Routing } from "../../routing/routing.ts"
+import type { TraceRouting } from "../../routing/trace-routing.ts"
+import { waitAfter } from "../../rpc/backoff.ts"
+import { isTransient, type RpcFailure } from "../../rpc/errors.ts"
+import { BlockTrace } from "../../traces/block-trace.ts"
+import type { Header } from "../../wire/header.ts"
+import type { Chain } from "../chain.ts"
+import { isBlock } from "../gaps.ts"
+import type { Lost } from "./tracer.ts"
+
+const KEY = "trace"
+const Stored = Schema.fromJsonString(BlockTrace)
+
+/** Blocks that are traced concurrently. Each answer can take several megabytes. */
+const AT_ONCE = 4
+
+/** How often in a row every node must refuse a block before it is skipped, unless that is certain. */
+const ATTEMPTS = 4
+
+const THEN = "to urls, then recheck these blocks"
+const REASONS: Record<Lost["lost"], string> = {
+  unsupported: `no node offers debug_traceBlockByHash with callTracer or trace_block, so calls and transfers by contracts are missing; add a node that does ${THEN}`,
+  pruned: `no node can trace that far back, so calls and transfers by contracts are missing; add an archive node with traces ${THEN}`,
+  unclear: `no node returned a complete trace, so calls and transfers by contracts are missing; add another node with traces ${THEN}`,
+}
+
+/** Traces by block hash. */
+type Traces = Map<string, BlockTrace>
+
+const covers = (trace: BlockTrace | undefined, functions: ReadonlyArray<string>): boolean =>
+  trace !== undefined && functions.every((one) => trace.functions.includes(one))
+
+const hasTransactions = (header: Header): boolean => isBlock(header) && header.number > 0 && header.transactions !== 0
+
+const storedTraces = Effect.fnUntraced(function* ({ answers }: Chain, headers: ReadonlyArray<Header>) {
+  const traces: Traces = new Map()
+  if (headers.length === 0) return traces
+  for (const { hash, value } of yield* answers.get([KEY], headers[0]!.number, headers.at(-1)!.number)) {
+    const trace = Schema.decodeOption(Stored)(value)
+    if (Option.isSome(trace)) traces.set(hash, trace.value)
+  }
+  return traces
+})
+
+/** Asks the nodes once for what `traces` lacks, and adds and stores what they return. Returns the blocks that are lost. */
+const complete = Effect.fnUntraced(function* (
+  { tracer, answers }: Chain,
+  headers: ReadonlyArray<Header>,
+  { needs }: TraceRouting,
+  traces: Traces,
+) {
+  const functions = [...new Set([...needs.values()].flat())]
+  const lost = new Map<Header, Lost>()
+  const failures = new Map<Header, RpcFailure>()
+  const read = Effect.fnUntraced(function* (header: Header) {
+    const { number: primary, hash } = header
+    // One late trace must not cost those of later blocks, but an outage concerns them all.
+    if (covers(traces.get(hash), functions) || failures.values().some(isTransient)) return
+    const kept = new Set([...functions, ...(traces.get(hash)?.functions ?? [])])
+    const result = yield* Effect.result(tracer.trace(header, kept))
+    if (Result.isFailure(result)) failures.set(header, result.failure)
+    else if ("lost" in result.success) lost.set(header, result.success)
+    else {
+      traces.set(hash, result.success)
+      yield* answers.put([{ primary, hash, key: KEY, value: Schema.encodeSync(Stored)(result.success) }])
+    }
+  })
+  yield* Effect.forEach(headers, read, { concurrency: AT_ONCE, discard: true })
+  const late = headers.find((header) => failures.has(header))
+  return late === undefined ? lost : yield* failures.get(late)!
+})
+
+/** The traces of consecutive blocks, stored or from a node, and what is skipped for lack of one. */
+export const readTraces = Effect.fnUntraced(function* (
+  chain: Chain,
+  all: ReadonlyArray<Header>,
+  routing: TraceRouting,
+) {
+  const headers = all.filter(hasTransactions)
+  const traces = yield* storedTraces(chain, headers)
+  let lost = yield* complete(chain, headers, routing, traces)
+  for (let attempt = 1; attempt < ATTEMPTS && lost.values().some(({ isCertain }) => !isCertain); attempt++) {
+    yield* Effect.sleep(waitAfter(attempt))
+    lost = yield* complete(chain, headers, routing, traces)
+  }
+  const skipped = [...routing.needs].flatMap(([interest, functions]) =>
+    headers
+      .filter(({ hash }) => !covers(traces.get(hash), functions))
+      .map((header): Skipped => {
+        const { number } = header
+        return { interest, from: number, to: number, count: 1, reason: REASONS[lost.get(header)!.lost] }
+      }),
+  )
+  return { traces, skipped }
+})
+
+/** Stores the traces of blocks when they are first seen, because nodes drop the state that tracing needs. */
+export const earlyTraces = (chain: Chain) => ({
+  wants: ({ traces }: Routing) => traces !== null,
+  read: (headers: ReadonlyArray<Header>, { traces }: Routing) =>
+    traces === null ? Effect.void : Effect.asVoid(readTraces(chain, headers, traces)),
+})

@@ -1,0 +1,69 @@
+import type { WatchedTransfers } from "../selectors/native-transfer.ts"
+import type { Transaction } from "../wire/transactions.ts"
+import type { Route } from "./log-bucket.ts"
+import { type CallShape, type InterestInCalls, TransactionRouting } from "./transaction-routing.ts"
+
+interface InterestInTransfers {
+  readonly id: string
+  readonly watched: WatchedTransfers
+}
+
+export type Transfer = Pick<Transaction, "from" | "to" | "value">
+
+/** Interests in native transfers. They filter as those in transactions do, and so use the same index. */
+export class TransferRouting {
+  readonly #index: TransactionRouting
+
+  constructor(interests: ReadonlyArray<InterestInTransfers>) {
+    this.#index = new TransactionRouting(
+      [],
+      interests.map(({ id, watched }) => ({ id, watched: { ...watched, kind: "transaction" } })),
+    )
+  }
+
+  /** The interests that want a transfer; none if it moves nothing. */
+  interests({ from, to, value }: Transfer, block: number): ReadonlyArray<string> {
+    if (value === null || value === 0n || to === null || from === to) return []
+    const transaction = { from, to, value, input: "0x", hash: "", index: 0, position: 0, call: 0 }
+    return this.#index.routes(transaction, block)?.interests ?? []
+  }
+
+  /** Whether a transaction's receipt is needed. Only that names the receiver of a creation. */
+  readonly needsReceipt = (transaction: Transaction, block: number): boolean =>
+    transaction.to === null ? (transaction.value ?? 0n) > 0n : this.interests(transaction, block).length > 0
+}
+
+const isTraced = ({ watched }: InterestInCalls | InterestInTransfers): boolean => watched.depth === "any"
+
+/** The interests that need traces. */
+export class TraceRouting {
+  /** For each interest, the selectors of the functions whose inner calls it needs. */
+  readonly needs: ReadonlyMap<string, ReadonlyArray<string>>
+  readonly transfers: TransferRouting
+  readonly #calls: TransactionRouting
+  readonly #delegateCalls: TransactionRouting
+
+  private constructor(calls: ReadonlyArray<InterestInCalls>, transfers: ReadonlyArray<InterestInTransfers>) {
+    this.needs = new Map<string, ReadonlyArray<string>>([
+      ...calls.map(({ id, watched }) => [id, watched.functions.map(({ selector4 }) => selector4)] as const),
+      ...transfers.map(({ id }) => [id, []] as const),
+    ])
+    this.transfers = new TransferRouting(transfers)
+    this.#calls = new TransactionRouting(calls, [])
+    this.#delegateCalls = new TransactionRouting(
+      calls.filter(({ watched }) => watched.delegate),
+      [],
+    )
+  }
+
+  /** Null if none of these interests needs traces. */
+  static of(calls: ReadonlyArray<InterestInCalls>, transfers: ReadonlyArray<InterestInTransfers>): TraceRouting | null {
+    if (!calls.some(isTraced) && !transfers.some(isTraced)) return null
+    return new TraceRouting(calls.filter(isTraced), transfers.filter(isTraced))
+  }
+
+  /** The interests that want an inner call. */
+  calls(call: Transaction, isDelegate: boolean, block: number): ReadonlyArray<Route<CallShape>> {
+    return (isDelegate ? this.#delegateCalls : this.#calls).routes(call, block)?.calls ?? []
+  }
+}

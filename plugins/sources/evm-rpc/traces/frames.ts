@@ -1,0 +1,70 @@
+import { Schema } from "effect"
+import { optionalAddress, optionalInteger } from "../wire/optional.ts"
+import { MalformedAnswer, readAddress, readHash, show } from "../wire/values.ts"
+
+/** A call, creation or self-destruct inside a transaction. Neither it nor any of its callers reverted. */
+export const Frame = Schema.Struct({
+  via: Schema.Literals(["call", "staticcall", "delegatecall", "callcode", "create", "selfdestruct"]),
+  from: Schema.String,
+  to: Schema.String,
+  value: Schema.BigIntFromString,
+  input: Schema.String,
+  /** Its position among the frames of its caller, for each level. */
+  path: Schema.Array(Schema.Int),
+})
+export type Frame = typeof Frame.Type
+
+/** What a node traced of one transaction. */
+export interface TransactionTrace {
+  /** Null if the node names none. */
+  readonly hash: string | null
+  readonly blockHash: string | null
+  /** The receiver of the root call. */
+  readonly to: string | null
+  /** In the order of execution, without the root call. */
+  readonly frames: ReadonlyArray<Frame>
+}
+
+export type Raw = Readonly<Record<string, unknown>>
+
+const VIAS = new Map<string, Frame["via"]>([
+  ...Frame.fields.via.literals.map((via) => [via, via] as const),
+  ["create2", "create"],
+  ["suicide", "selfdestruct"],
+])
+
+export const hasFailed = ({ error }: Raw): boolean => (error ?? "") !== ""
+
+export const optionalHash = (value: unknown): string | null =>
+  value === undefined || value === null ? null : readHash(value, "a hash in a trace")
+
+/** Reads a frame; null for the chain-specific types that are not calls. Throws `MalformedAnswer`. */
+export const readFrame = ({ type, from, to, value, input }: Raw, path: Frame["path"]): Frame | null => {
+  if (typeof type !== "string") throw new MalformedAnswer(`the type of a traced call is ${show(type)}`)
+  const via = VIAS.get(type.toLowerCase())
+  if (via === undefined) return null
+  const amount = value === "0x" ? 0n : optionalInteger(value ?? 0)
+  if (amount === null)
+    throw new MalformedAnswer(`the value of a traced call should be an exact integer, but is ${show(value)}`)
+  if (amount === 0n && optionalAddress(to) === null) return null
+  return {
+    via,
+    from: readAddress(from, "the sender of a traced call"),
+    to: readAddress(to, "the receiver of a traced call"),
+    value: amount,
+    input: via !== "create" && typeof input === "string" ? input : "0x",
+    path,
+  }
+}
+
+export const readList = (value: unknown, what: string): ReadonlyArray<unknown> => {
+  if (value === undefined || value === null) return []
+  if (Array.isArray(value)) return value
+  throw new MalformedAnswer(`${what} should be a list, but is ${show(value)}`)
+}
+
+/** Frames of these types run other code for their caller, and repeat a value that does not move. */
+export const isDelegate = ({ via }: Frame): boolean => via === "delegatecall" || via === "callcode"
+
+export const movesValue = (frame: Frame): boolean =>
+  frame.value > 0n && frame.from !== frame.to && frame.via !== "staticcall" && !isDelegate(frame)

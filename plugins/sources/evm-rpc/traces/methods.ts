@@ -1,0 +1,100 @@
+import type { Call } from "../rpc/client.ts"
+import type { Header } from "../wire/header.ts"
+import { optionalAddress, optionalQuantity } from "../wire/optional.ts"
+import { MalformedAnswer, readObject, show, toQuantity } from "../wire/values.ts"
+import { type Frame, hasFailed, optionalHash, type Raw, readFrame, readList, type TransactionTrace } from "./frames.ts"
+
+/** One way to ask a node for traces. The readers throw `MalformedAnswer`. */
+export interface TraceMethod {
+  readonly name: string
+  readonly ofBlock: (header: Header) => Call
+  readonly readBlock: (answer: unknown) => ReadonlyArray<TransactionTrace>
+  readonly ofTransaction: (hash: string) => Call
+  readonly readTransaction: (answer: unknown, hash: string) => ReadonlyArray<TransactionTrace>
+}
+
+const readTree = (answer: unknown, hash: string | null): ReadonlyArray<TransactionTrace> => {
+  if (answer === undefined || answer === null) return []
+  const root = readObject(answer, "a traced call")
+  // A node that ignores the tracer's name returns opcodes, which would look like a transaction without calls.
+  if (root["type"] === undefined) throw new MalformedAnswer(`callTracer is not supported: it returned ${show(root)}`)
+  const frames: Array<Frame> = []
+  const visit = (raw: Raw, path: Frame["path"]) => {
+    if (hasFailed(raw)) return
+    const frame = path.length === 0 ? null : readFrame(raw, path)
+    if (frame !== null) frames.push(frame)
+    for (const [i, call] of readList(raw["calls"], "the calls of a traced call").entries())
+      visit(readObject(call, "a traced call"), [...path, i])
+  }
+  visit(root, [])
+  return [{ hash, blockHash: null, to: optionalAddress(root["to"]), frames }]
+}
+
+const TRACER = { tracer: "callTracer" }
+
+const callTracer: TraceMethod = {
+  name: "debug_traceBlockByHash",
+  ofBlock: ({ hash }) => ({ method: callTracer.name, params: [hash, TRACER] }),
+  readBlock: (answer) =>
+    readList(answer, "the trace of a block").flatMap((one) => {
+      const item = readObject(one, "the trace of a transaction")
+      if ("type" in item) return readTree(item, optionalHash(item["txHash"]))
+      if (hasFailed(item)) throw new MalformedAnswer(`a transaction was not traced: ${show(item["error"])}`)
+      return readTree(item["result"], optionalHash(item["txHash"]))
+    }),
+  ofTransaction: (hash) => ({ method: "debug_traceTransaction", params: [hash, TRACER] }),
+  readTransaction: readTree,
+}
+
+/** An item of `trace_block` with the field names of `callTracer`. */
+const actionOf = ({ type, action, result }: Raw): Raw => {
+  const raw = readObject(action, "the action of a trace")
+  if (type === "create") return { ...raw, type, to: readObject(result ?? {}, "the result of a trace")["address"] }
+  if (type === "suicide" || type === "selfdestruct")
+    return { type, from: raw["address"], to: raw["refundAddress"], value: raw["balance"] }
+  return { ...raw, type: type === "call" ? raw["callType"] : type }
+}
+
+const keyOf = ({ traceAddress }: Raw): string => readList(traceAddress, "a traceAddress").map(Number).join()
+
+/** Walks the items as a tree, because calls inside a reverted call have no error of their own. */
+const readItems = (hash: string, items: ReadonlyArray<Raw>): TransactionTrace => {
+  const unread = new Map(items.map((item) => [keyOf(item), item]))
+  const root = unread.get("")
+  const incomplete = () => new MalformedAnswer(`the trace of transaction ${hash} lacks some calls`)
+  if (root === undefined) throw incomplete()
+  const frames: Array<Frame> = []
+  const visit = (path: Frame["path"], isInReverted: boolean) => {
+    const item = unread.get(path.join())!
+    unread.delete(path.join())
+    const isReverted = isInReverted || hasFailed(item)
+    const frame = isReverted || path.length === 0 ? null : readFrame(actionOf(item), path)
+    if (frame !== null) frames.push(frame)
+    let calls = 0
+    while (unread.has([...path, calls].join())) visit([...path, calls++], isReverted)
+    if (!isReverted && calls < (optionalQuantity(item["subtraces"]) ?? 0)) throw incomplete()
+  }
+  visit([], false)
+  if (unread.size > 0) throw incomplete()
+  return { hash, blockHash: optionalHash(root["blockHash"]), to: optionalAddress(actionOf(root)["to"]), frames }
+}
+
+const readFlat = (answer: unknown): ReadonlyArray<TransactionTrace> => {
+  const items = readList(answer, "the trace of a block").map((one) => readObject(one, "a trace"))
+  // Rewards belong to no transaction.
+  const byHash = Map.groupBy(items, (item) =>
+    item["type"] === "reward" ? null : optionalHash(item["transactionHash"]),
+  )
+  return [...byHash].flatMap(([hash, own]) => (hash === null ? [] : [readItems(hash, own)]))
+}
+
+const traceBlock: TraceMethod = {
+  name: "trace_block",
+  ofBlock: ({ number }) => ({ method: traceBlock.name, params: [toQuantity(number)] }),
+  readBlock: readFlat,
+  ofTransaction: (hash) => ({ method: "trace_transaction", params: [hash] }),
+  readTransaction: readFlat,
+}
+
+/** `trace_filter` is not among them: its results do not show whether a caller reverted. */
+export const TRACE_METHODS: ReadonlyArray<TraceMethod> = [callTracer, traceBlock]
