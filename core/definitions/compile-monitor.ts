@@ -10,7 +10,7 @@ import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { SelectorDescription, SourcePlugin } from "../plugin/source.ts"
 import { type CompiledKey, compileKey, keySyntax } from "../predicate/key.ts"
-import { type CompiledPredicate, compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
+import { type CompiledPredicate, compileMayMatch, compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
 import { revisionOf } from "./revision.ts"
 
 /** The revision of the fields that decide what a monitor matches. Only a change to these resets `effectiveFrom`. */
@@ -98,12 +98,17 @@ const compileParts = (
 export const monitorProblems = (plugin: SourcePlugin | null, parts: MonitorParts): ReadonlyArray<Problem> =>
   Result.match(compileParts(plugin, parts), { onFailure: (problems) => problems, onSuccess: () => [] })
 
+/** Other gates also observe the events for which the predicate is false. */
+const needsOnlyHits = (gate: MonitorDefinition["gate"]): boolean =>
+  gate === null || ["threshold", "max_once", "sum"].includes(gate.type)
+
 /** Compiles a monitor against the plugin of its network, or returns all its problems. */
 export const compileMonitor = (plugin: SourcePlugin, definition: MonitorDefinition): Compiled<ActiveMonitor> => {
   const { id, network, gate, selector, predicate } = definition
   const parts = compileParts(plugin, { selector, predicate, by: gate?.by ?? null, isGated: gate !== null })
   return Result.map(parts, ({ selector: decoded, shape, predicate: test, key }) => ({
     selector: decoded,
+    mayMatch: predicate !== null && needsOnlyHits(gate) ? compileMayMatch(predicate, shape) : undefined,
     compiled: {
       id,
       matchRevision: matchRevisionOf(definition),

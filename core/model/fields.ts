@@ -56,6 +56,17 @@ export type FieldValue =
 
 export type Fields = { readonly [name: string]: FieldValue }
 
+/**
+ * The key under which an event's fields say what its source could not read, and why: `"reads: …"`. The event is not
+ * evaluated, and becomes a dead letter.
+ */
+export const UNREAD: unique symbol = Symbol.for("blockwatcher/unread")
+
+export const unreadOf = (fields: Fields): string | undefined => (fields as { readonly [UNREAD]?: string })[UNREAD]
+
+/** For fields that a selector lacks, by path: what to do to get them. Shown when an expression uses one. */
+export type FieldHints = { readonly [path: string]: string }
+
 /** How a plugin parses and formats addresses. Events and match ids use the canonical form. */
 export interface AddressFormat {
   /** Converts user input to the canonical form; null if it is not an address. */
@@ -69,6 +80,7 @@ export interface EventShape {
   readonly fields: RecordType
   readonly identity: ReadonlyArray<string>
   readonly address: AddressFormat
+  readonly hints?: FieldHints
 }
 
 export type Json = null | boolean | number | string | ReadonlyArray<Json> | { readonly [key: string]: Json }

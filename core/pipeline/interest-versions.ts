@@ -1,12 +1,18 @@
 import { type Effect, Semaphore } from "effect"
-import type { InterestSet } from "../plugin/source.ts"
+import type { Interest, InterestSet } from "../plugin/source.ts"
 import type { CompiledMonitor } from "./matcher.ts"
 
 /** A compiled monitor with the selector that its source works with. */
 export interface ActiveMonitor {
   readonly compiled: CompiledMonitor
   readonly selector: unknown
+  /** Undefined if the monitor needs every event. */
+  readonly mayMatch?: Interest<unknown>["mayMatch"]
 }
+
+/** `mayMatch` is not enumerable, so that plugins can still compare and clone interests as data. */
+export const interestOf = ({ compiled, selector, mayMatch = () => true }: ActiveMonitor): Interest<unknown> =>
+  Object.defineProperty({ id: compiled.id, selector }, "mayMatch", { value: mayMatch })
 
 /**
  * The versions of a network's interests. A batch is matched by the monitors of the version that it was fetched for, so
@@ -33,7 +39,7 @@ export class InterestVersions {
     const version = this.#current.version + 1
     this.#current = {
       version,
-      interests: monitors.map(({ compiled, selector }) => ({ id: compiled.id, selector })),
+      interests: monitors.map(interestOf),
     }
     this.#compiled.set(version, new Map(monitors.map(({ compiled }) => [compiled.id, compiled])))
   }

@@ -1,5 +1,5 @@
 import { type Cursor, isAfter } from "../model/cursor.ts"
-import type { Fields, JsonObject } from "../model/fields.ts"
+import { type Fields, type JsonObject, unreadOf } from "../model/fields.ts"
 import type { Gate } from "../model/policy.ts"
 import { encodePayload } from "../model/sink-event.ts"
 import type { SourceEvent } from "../plugin/source.ts"
@@ -45,7 +45,7 @@ export interface MatchReport {
 export interface MatchFailure {
   readonly monitor: string
   /** The field of the monitor that failed. */
-  readonly path: "predicate" | "gate" | "gate.by"
+  readonly path: "selector" | "predicate" | "gate" | "gate.by"
   readonly reason: string
 }
 
@@ -53,16 +53,18 @@ const describe = (error: unknown): string => (error instanceof Error ? error.mes
 
 /** The text that is shown as the monitor's error. */
 export const failureText = ({ path, reason }: Omit<MatchFailure, "monitor">): string =>
-  path === "predicate" ? reason : `${path}: ${reason}`
+  path === "predicate" || path === "selector" ? reason : `${path}: ${reason}`
 
 /** The dead-letter reason. A gate's key is an expression, so its failures also have the `predicate` prefix. */
 const deadReason = (failure: Omit<MatchFailure, "monitor">): string =>
-  `permanent: ${failure.path === "gate" ? "" : "predicate: "}${failureText(failure)}`
+  `permanent: ${failure.path === "gate" || failure.path === "selector" ? "" : "predicate: "}${failureText(failure)}`
 
 /** A hit, with its gate if there is one, or a failure. Both are minted. */
 type Verdict = Pick<NewMatch, "gate"> | Omit<MatchFailure, "monitor">
 
 const evaluate = ({ predicate, gate }: CompiledMonitor, fields: Fields, time: number | null): Verdict | null => {
+  const unread = unreadOf(fields)
+  if (unread !== undefined) return { path: "selector", reason: unread }
   let path: MatchFailure["path"] = "predicate"
   try {
     if (predicate !== null && !predicate.evaluate(fields)) return null

@@ -79,7 +79,7 @@ export type {
   RecordType,
   ScalarKind,
 } from "../model/fields.ts"
-export { FORM } from "../model/fields.ts"
+export { FORM, UNREAD } from "../model/fields.ts"
 export { Problem } from "../model/problem.ts"
 export type { Match, ResetEvent, SinkEvent } from "../model/sink-event.ts"
 export type { BlockTime } from "../model/block-time.ts"

@@ -1,7 +1,7 @@
 import { type Effect, type Schema, type Scope, Stream } from "effect"
 import type { BlockTime } from "../model/block-time.ts"
 import type { Cursor } from "../model/cursor.ts"
-import type { AddressFormat, Fields, JsonObject, RecordType } from "../model/fields.ts"
+import type { AddressFormat, FieldHints, Fields, JsonObject, RecordType } from "../model/fields.ts"
 import type { Problem } from "../model/problem.ts"
 import type { Answers } from "./answers.ts"
 import { type Builder, makeOf } from "./builder.ts"
@@ -117,6 +117,11 @@ export interface LateBatch {
 export interface Interest<Selector> {
   readonly id: string
   readonly selector: Selector
+  /**
+   * Whether the monitor may need an event of which only these fields are known. Leave out what is not fetched yet; null
+   * means absent. If it returns false, the source can drop the event. The runtime always sets it.
+   */
+  readonly mayMatch?: (fields: Fields) => boolean
 }
 
 /** One version of the monitors' selectors. A higher version replaces it completely. */
@@ -236,6 +241,7 @@ export interface Source<Selector> {
 export interface SelectorDescription {
   readonly fields: RecordType
   readonly identity: ReadonlyArray<string>
+  readonly hints?: FieldHints
   /**
    * Whether the events are samples: repeated readings of a value. A sample on which a monitor cannot be evaluated is
    * unknown. It is shown as the monitor's `error`, but becomes no dead letter, and gates ignore it.

@@ -1,5 +1,5 @@
-import type { FieldType, Fields, RecordType } from "../model/fields.ts"
-import { PredicateFailure } from "./failure.ts"
+import { type FieldType, type Fields, type FieldValue, FORM, type RecordType } from "../model/fields.ts"
+import { NOT_KNOWN, PredicateFailure } from "./failure.ts"
 import { type Code, type Compiler, type Expression, type Int, type Scope, impossible } from "./expression.ts"
 import { type Node, type NodeOf, excerpt, positionOf } from "./syntax.ts"
 import { BOOL, type CelType, UNKNOWN, aTypeNamed, listFields, typeOfField } from "./types.ts"
@@ -13,13 +13,29 @@ const variable = (scope: Scope, key: string): Expression | undefined => {
   return undefined
 }
 
+/** A field of an incomplete event. A record with a form is complete: what it lacks belongs to another form. */
+const known = (record: Fields, key: string): FieldValue => {
+  const value = record[key]
+  if (value === undefined && !(FORM in record)) throw NOT_KNOWN
+  return value ?? null
+}
+
+const orNull = (record: Fields, key: string): FieldValue => record[key] ?? null
+
+/** How the selector can add a field that it lacks, as the end of a message. */
+const hintFor = ({ shape: { hints = {} } }: Compiler, path: string): string =>
+  Object.hasOwn(hints, path) ? `; for ${path}, ${hints[path]}` : ""
+
 const unknownName = (compiler: Compiler, node: NodeOf<"id">): Expression => {
   const { fields } = compiler.shape.fields
   const meant = Object.entries(fields)
     .filter(([, field]) => field.kind === "record" && own(field.fields, node.args) !== undefined)
     .map(([record]) => `${record}.${node.args}`)
   const hint = meant.length === 0 ? "" : ` (did you mean ${meant.join(" or ")}?)`
-  return compiler.refuse(node, `there is no field ${node.args}${hint}; the event has ${listFields(fields)}`)
+  return compiler.refuse(
+    node,
+    `there is no field ${node.args}${hint}; the event has ${listFields(fields)}${hintFor(compiler, node.args)}`,
+  )
 }
 
 /** A variable of a comprehension or a field of the event. */
@@ -31,6 +47,7 @@ export const nameAccess = (compiler: Compiler, node: NodeOf<"id">, scope: Scope)
   if (field === undefined) return unknownName(compiler, node)
   const type = typeOfField(field)
   const read = reader(type, key)
+  if (compiler.isPartial) return { type, code: (fields) => read(known(fields, key)) }
   return { type, code: (fields) => read(fields[key]) }
 }
 
@@ -51,7 +68,8 @@ const fieldOf = (compiler: Compiler, node: Node, base: Node, type: CelType, key:
   }
   const field = own(type.fields, key)
   if (field !== undefined) return typeOfField(field)
-  compiler.refuse(node, `${excerpt(base)} has no field ${key}; it has ${listFields(type.fields) || "no fields"}`)
+  const hint = hintFor(compiler, `${excerpt(base)}.${key}`)
+  compiler.refuse(node, `${excerpt(base)} has no field ${key}; it has ${listFields(type.fields) || "no fields"}${hint}`)
   return null
 }
 
@@ -93,6 +111,7 @@ export const memberAccess = (compiler: Compiler, node: NodeOf<"." | "[]">, scope
   if (type === null) return impossible
   const from = record.code as Code<Fields>
   const read = reader(type, excerpt(node))
+  if (compiler.isPartial) return { type, code: (fields) => read(known(from(fields), key)) }
   return { type, code: (fields) => read(from(fields)[key]) }
 }
 
@@ -100,10 +119,11 @@ type Lookup = { readonly type: CelType; readonly code: Code }
 
 /** Compiles a path that yields null if the field or a parent record is absent. */
 const lookup = (compiler: Compiler, node: Node, scope: Scope): Lookup => {
+  const get = compiler.isPartial ? known : orNull
   if (node.op === "id" && variable(scope, node.args) === undefined) {
     const { type } = compiler.compile(node, scope)
     const key = node.args
-    return { type, code: (fields) => fields[key] ?? null }
+    return { type, code: (fields) => get(fields, key) }
   }
   const selected = selection(node)
   if (selected === null) return compiler.compile(node, scope)
@@ -111,7 +131,13 @@ const lookup = (compiler: Compiler, node: Node, scope: Scope): Lookup => {
   const record = lookup(compiler, base, scope)
   const type = fieldOf(compiler, node, base, record.type, key)
   const from = record.code as Code<Fields | null>
-  return { type: type ?? UNKNOWN, code: (fields) => from(fields)?.[key] ?? null }
+  return {
+    type: type ?? UNKNOWN,
+    code: (fields) => {
+      const parent = from(fields)
+      return parent === null ? null : get(parent, key)
+    },
+  }
 }
 
 /** `has(path)`: whether an optional field and all its parent records are present. */

@@ -68,7 +68,7 @@ const expressionOf = (compiler: Compiler, node: Node, scope: Scope, expected: Ce
 export const compileTree = (
   root: Node,
   shape: EventShape,
-  { name, accepts, accepted }: Purpose,
+  { name, accepts, accepted, isPartial = false }: Purpose,
 ): Program | { readonly problems: ReadonlyArray<Problem> } => {
   const found: Array<{ readonly offset: number; readonly message: string }> = []
   const warnings = new Set<string>()
@@ -77,6 +77,7 @@ export const compileTree = (
   let tooDeep = false
   const compiler: Compiler = {
     shape,
+    isPartial,
     budget: new Budget(),
     nodes: () => nodes,
     warn: (node, message) => void warnings.add(`${positionOf(node)}: ${message}`),

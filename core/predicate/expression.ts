@@ -24,6 +24,8 @@ export type Scope = { readonly name: string; readonly expression: Expression; re
 export interface Compiler {
   readonly shape: EventShape
   readonly budget: Budget
+  /** Whether the code runs on incomplete events, in which an undefined field is not known yet. */
+  readonly isPartial: boolean
   /** `expected` is the type of what a literal is compared with; it turns string literals into addresses and bytes. */
   readonly compile: (node: Node, scope: Scope, expected?: CelType) => Expression
   /** Records a problem at a node and returns a placeholder expression. */

@@ -1,4 +1,5 @@
-import { type Code, type Compiler, type Expression, type Int, type Scope, impossible } from "./expression.ts"
+import { scaleAmount } from "./amounts.ts"
+import { type Code, type Compiler, type Expression, type Int, type Scope, constant, impossible } from "./expression.ts"
 import { integerOfDouble, integerOfText } from "./exact-integers.ts"
 import { PredicateFailure } from "./failure.ts"
 import { stepsOfString } from "./limits.ts"
@@ -60,6 +61,18 @@ const doubleOfText = (text: string): number => {
 
 const ascii = (pattern: RegExp, change: (part: string) => string) => (text: string) => text.replaceAll(pattern, change)
 
+const AMOUNTS: ReadonlyArray<Overload> = [
+  functionOf("ether", "string", INT, (text: string) => scaleAmount("ether", text, 18)),
+  functionOf("gwei", "string", INT, (text: string) => scaleAmount("gwei", text, 9)),
+  {
+    name: "units",
+    method: false,
+    parameters: ["string", "int"],
+    result: INT,
+    apply: (text: string, decimals: Int) => scaleAmount("units", text, decimals),
+  },
+]
+
 const OVERLOADS: ReadonlyArray<Overload> = [
   functionOf("size", "string", INT, sizeOfText),
   functionOf("size", "list", INT, sizeOfList),
@@ -96,6 +109,7 @@ const OVERLOADS: ReadonlyArray<Overload> = [
   functionOf("string", "int", STRING, (value: Int) => `${value}`),
   functionOf("string", "double", STRING, (value: number) => `${value}`),
   functionOf("string", "bool", STRING, (value: boolean) => `${value}`),
+  ...AMOUNTS,
 ]
 
 const REFUSED: { readonly [name: string]: string } = {
@@ -133,6 +147,20 @@ const call = (compiler: Compiler, overload: Overload, values: ReadonlyArray<Expr
   return (fields) => apply(charged(fields), second(fields), third(fields))
 }
 
+/** A literal amount is checked when the monitor is saved, and computed once if its decimals are known. */
+const amount = (compiler: Compiler, node: Node, overload: Overload, values: ReadonlyArray<Expression>): Expression => {
+  const code = call(compiler, overload, values)
+  const text = values[0]!.constant
+  try {
+    if (values.every((value) => value.constant !== undefined)) return constant(INT, code({}))
+    if (typeof text === "string") scaleAmount(overload.name, text, text.split(".")[1]?.length ?? 0)
+    return { type: INT, code }
+  } catch (error) {
+    if (error instanceof PredicateFailure) return compiler.refuse(node, error.message)
+    throw error
+  }
+}
+
 /** A call of a function, `size(x)`, or of a method, `x.size()`. */
 export const functionCall = (compiler: Compiler, node: NodeOf<"call" | "rcall">, scope: Scope): Expression => {
   const name = node.args[0]
@@ -160,6 +188,7 @@ export const functionCall = (compiler: Compiler, node: NodeOf<"call" | "rcall">,
     const meaning = "size() of bytes counts the characters of their hex text, including 0x, so it is never 0"
     compiler.warn(node, `${meaning}; to count bytes, write byteLength(${excerpt(nodes[0]!)})`)
   }
+  if (overload !== undefined && AMOUNTS.includes(overload)) return amount(compiler, node, overload, values)
   if (overload !== undefined) return { type: overload.result, code: call(compiler, overload, values) }
   const [receiver, ...rest] = types.map(nameOf)
   const tried = method ? `${receiver}.${name}(${rest.join(", ")})` : `${name}(${types.map(nameOf).join(", ")})`

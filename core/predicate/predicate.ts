@@ -1,9 +1,10 @@
 import type { EventShape, Fields } from "../model/fields.ts"
 import type { Problem } from "../model/problem.ts"
+import { PredicateFailure } from "./failure.ts"
 import { compileProgram, syntaxProblems } from "./program.ts"
 import type { Purpose } from "./types.ts"
 
-export { PredicateFailure } from "./failure.ts"
+export { PredicateFailure }
 
 export interface CompiledPredicate {
   /** Whether the event satisfies the predicate. Throws `PredicateFailure`. */
@@ -28,3 +29,21 @@ export const compilePredicate = (
   shape: EventShape,
 ): CompiledPredicate | { readonly problems: ReadonlyArray<Problem> } =>
   compileProgram(source, shape, PURPOSE, (value) => value as boolean)
+
+/**
+ * Tests an incomplete event against a valid predicate. False only if the predicate is false whatever the undefined
+ * fields turn out to be. Compiled at its first use, since few sources need it.
+ */
+export const compileMayMatch = (source: string, shape: EventShape): ((fields: Fields) => boolean) => {
+  let partial: ReturnType<typeof compilePredicate> | undefined
+  return (fields) => {
+    partial ??= compileProgram(source, shape, { ...PURPOSE, isPartial: true }, (value) => value as boolean)
+    try {
+      return "problems" in partial || partial.evaluate(fields)
+    } catch (error) {
+      // An event on which the predicate fails becomes a dead letter, so it is needed too.
+      if (error instanceof PredicateFailure) return true
+      throw error
+    }
+  }
+}

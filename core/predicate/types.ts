@@ -70,4 +70,6 @@ export interface Purpose {
   readonly accepts: (type: CelType) => boolean
   /** What is accepted, for messages. */
   readonly accepted: string
+  /** Whether it runs on incomplete events. */
+  readonly isPartial?: boolean
 }

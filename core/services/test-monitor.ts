@@ -4,7 +4,7 @@ import type { JsonObject } from "../model/fields.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
 import { withReadOnlyAnswers } from "../pipeline/answers.ts"
 import { DecodingStatus } from "../pipeline/decoding-status.ts"
-import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
+import { type ActiveMonitor, interestOf } from "../pipeline/interest-versions.ts"
 import { matchEvents } from "../pipeline/matcher.ts"
 import { skippedText } from "../pipeline/skipped.ts"
 import type { Egress } from "../plugin/egress.ts"
@@ -26,7 +26,7 @@ import type { MatchView } from "../definitions/views.ts"
 export const testMonitor = Effect.fnUntraced(function* (
   network: NetworkDefinition,
   monitor: MonitorDefinition,
-  { compiled, selector }: ActiveMonitor,
+  active: ActiveMonitor,
   primary: number,
   start: Cursor | null,
 ): Effect.fn.Return<
@@ -37,7 +37,7 @@ export const testMonitor = Effect.fnUntraced(function* (
   const source = yield* buildSource(network).pipe(
     Effect.mapError((cause) => new SourceRefused({ reason: cause.reason, cause })),
   )
-  const interests = { version: 1, interests: [{ id: monitor.id, selector }] }
+  const interests = { version: 1, interests: [interestOf(active)] }
   const begun = start === null ? {} : { start }
   const batches = yield* withReadOnlyAnswers(network.id, (answers) =>
     Stream.runCollect(source.scan({ from: primary, to: primary, interests, answers, sampleEnd: true, ...begun })),
@@ -48,7 +48,7 @@ export const testMonitor = Effect.fnUntraced(function* (
     return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems })
   }
   const events = batches.flatMap((batch) => batch.events)
-  const report = matchEvents(network.id, new Map([[monitor.id, compiled]]), () => [], events, null)
+  const report = matchEvents(network.id, new Map([[monitor.id, active.compiled]]), () => [], events, null)
   const [failure] = report.failures
   if (failure !== undefined) {
     const problems = [{ path: failure.path, message: failure.reason }]
