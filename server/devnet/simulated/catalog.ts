@@ -10,6 +10,7 @@ import * as missing from "./faults/missing-logs.ts"
 import * as numbering from "./faults/numbering.ts"
 import * as shapes from "./faults/shapes.ts"
 import * as sockets from "./faults/sockets.ts"
+import * as traces from "./faults/traces.ts"
 import * as transactions from "./faults/transactions.ts"
 import * as transport from "./faults/transport.ts"
 import type { Random } from "./random.ts"
@@ -123,6 +124,13 @@ export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
   found(transactions.unreadableValues),
   hidden(transactions.hiddenStateSyncs),
   hidden(transactions.privateMempool),
+  found(traces.noTraces),
+  found(traces.onlyTraceBlock),
+  found((random) => traces.prunedTraces(random.pick([1, 3, 70]), random.pick(["nothing", "an error"]))),
+  found((random) => traces.lateTraces(random.between(1, 4))),
+  found(traces.partialTraces),
+  found(traces.largeTraces),
+  found(traces.unnamedTraces),
   found(sockets.refusesSockets),
   found(sockets.hangingSockets),
   found(sockets.silentSockets),

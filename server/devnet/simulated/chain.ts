@@ -1,7 +1,8 @@
 import { createHash } from "node:crypto"
+import { stringify } from "viem"
 import { bloomOf } from "./bloom.ts"
 import { isFromPool, TransactionPool, type TransactionSpec } from "./pool.ts"
-import { ChainView, type LogSpec, type SimulatedBlock } from "./view.ts"
+import { ChainView, type LogSpec, type SimulatedBlock, type WithdrawalSpec } from "./view.ts"
 
 /** The contents of new blocks: one list for all of them, or a function of the block number. */
 type Each<Spec> = ReadonlyArray<Spec> | ((block: number) => ReadonlyArray<Spec>)
@@ -17,7 +18,7 @@ const BLOCK_TIME = 12
 const digest = (text: string): string => `0x${createHash("sha256").update(text).digest("hex")}`
 
 const textOf = (transactions: ReadonlyArray<TransactionSpec>): string =>
-  transactions.map(({ value = 0, ...rest }) => `${JSON.stringify(rest)} ${value}`).join("")
+  transactions.map(({ value = 0, ...rest }) => `${stringify(rest)} ${value}`).join("")
 
 export interface ChainOptions {
   readonly chainId?: number
@@ -28,6 +29,8 @@ export interface ChainOptions {
   readonly timestampOf?: (number: number) => number
   /** How many blocks to keep, which bounds memory. Default: all. */
   readonly keep?: number
+  /** The withdrawals of a new block. Default: none. */
+  readonly withdrawalsOf?: (number: number) => ReadonlyArray<WithdrawalSpec>
   /** Heights that get no block. Mining continues past them, so the head is always a block. */
   readonly skips?: (number: number) => boolean
 }
@@ -37,6 +40,7 @@ export class SimulatedChain extends ChainView {
   /** Fills blooms with zeros, as some nodes do. */
   readonly zeroBlooms: boolean
   readonly #timestampOf: (number: number) => number
+  readonly #withdrawalsOf: ChainOptions["withdrawalsOf"]
   readonly #keep: number
   readonly #skips: (number: number) => boolean
   #branch = 0
@@ -45,6 +49,7 @@ export class SimulatedChain extends ChainView {
     super(options.chainId ?? 1, [], new Map(), { safe: null, finalized: null, pool: new TransactionPool() })
     this.zeroBlooms = options.zeroBlooms ?? false
     this.#timestampOf = options.timestampOf ?? ((number) => GENESIS_TIME + number * BLOCK_TIME)
+    this.#withdrawalsOf = options.withdrawalsOf
     this.#keep = options.keep ?? Number.POSITIVE_INFINITY
     this.#skips = options.skips ?? (() => false)
     this.#append([], [], options.seed ?? "")
@@ -64,6 +69,7 @@ export class SimulatedChain extends ChainView {
           parentHash: this.head.hash,
           logs: [],
           transactions: [],
+          withdrawals: [],
           isSkipped: true,
         })
       else this.#append(inBlock(logs, number), inBlock(transactions, number), `${this.#branch}`)
@@ -128,6 +134,7 @@ export class SimulatedChain extends ChainView {
       timestamp: this.#timestampOf(number),
       logs,
       transactions,
+      ...(this.#withdrawalsOf && { withdrawals: this.#withdrawalsOf(number) }),
       logsBloom: bloomOf(this.zeroBlooms ? [] : logs.flatMap(({ address, topics }) => [address, ...topics])),
     }
     this.blocks.push(block)

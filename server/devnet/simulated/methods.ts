@@ -1,6 +1,9 @@
-import { createHash } from "node:crypto"
 import type { PendingTransaction, TransactionSpec } from "./pool.ts"
+import { flatTraces, nestedTraces } from "./traces.ts"
+import { SENDER, transactionHash, transactionsOf } from "./transactions.ts"
 import type { ChainView, LogSpec, SimulatedBlock } from "./view.ts"
+
+export { SENDER, transactionHash }
 
 export interface MethodError {
   readonly code: number
@@ -22,16 +25,6 @@ export interface View {
 
 export const hex = (number: number | bigint): string => `0x${number.toString(16)}`
 
-const derivedHashes = new WeakMap<SimulatedBlock, Array<string>>()
-
-/** The hash of a transaction of a block, by its index. */
-export const transactionHash = (block: SimulatedBlock, index: number): string => {
-  let hashes = derivedHashes.get(block)
-  if (hashes === undefined) derivedHashes.set(block, (hashes = []))
-  return (hashes[index] ??=
-    block.transactions[index]?.hash ?? `0x${createHash("sha256").update(`${block.hash} ${index}`).digest("hex")}`)
-}
-
 /** A log in JSON-RPC format. */
 export const rawLog = (
   block: SimulatedBlock,
@@ -50,15 +43,6 @@ export const rawLog = (
   logIndex: hex(index),
   removed: false,
 })
-
-/** The default sender. */
-export const SENDER = `0x${"5e".repeat(20)}`
-
-/** A block's explicit transactions, followed by one for each remaining log. */
-const transactionsOf = ({ logs, transactions }: SimulatedBlock): ReadonlyArray<TransactionSpec> => [
-  ...transactions,
-  ...logs.slice(transactions.length).map(({ address }) => ({ to: address })),
-]
 
 const bodyOf = (spec: TransactionSpec) => ({
   type: "0x2",
@@ -103,6 +87,9 @@ export const rawBlock = (block: SimulatedBlock, full: boolean): Readonly<Record<
   transactions: transactionsOf(block).map((spec, index) =>
     full ? rawTransaction(block, spec, index) : transactionHash(block, index),
   ),
+  ...(block.withdrawals && {
+    withdrawals: block.withdrawals.map(({ to, gwei }) => ({ address: to, amount: hex(gwei) })),
+  }),
 })
 
 const STATUS = { success: "0x1", reverted: "0x0" } as const
@@ -214,6 +201,22 @@ export const answer = (view: View, method: string, params: ReadonlyArray<any>): 
       if (pending !== undefined) return result(rawPending(pending))
       const found = findTransaction(view, params[0])
       return result(found && rawTransaction(found.block, found.spec, found.index))
+    }
+    case "debug_traceBlockByHash": {
+      const found = visible(chain.byHash(params[0]))
+      return found === undefined ? failure(-32000, `block ${params[0]} not found`) : result(nestedTraces(found))
+    }
+    case "trace_block": {
+      const found = find(params[0])
+      return result(found === undefined ? [] : flatTraces(found).flat())
+    }
+    case "debug_traceTransaction": {
+      const found = findTransaction(view, params[0])
+      return result(found && nestedTraces(found.block)[found.index]!.result)
+    }
+    case "trace_transaction": {
+      const found = findTransaction(view, params[0])
+      return result(found && flatTraces(found.block)[found.index])
     }
     case "txpool_content":
       return poolContent(chain)

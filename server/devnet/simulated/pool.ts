@@ -1,5 +1,17 @@
 import { createHash } from "node:crypto"
 
+/** A call that a contract makes. Its sender follows from its caller. */
+export interface CallSpec {
+  /** Default: CALL. */
+  readonly type?: "CALL" | "STATICCALL" | "DELEGATECALL" | "CALLCODE" | "CREATE" | "CREATE2" | "SELFDESTRUCT"
+  /** For a creation, the new contract. */
+  readonly to: string
+  readonly value?: bigint | number
+  readonly input?: string
+  readonly reverts?: boolean
+  readonly calls?: ReadonlyArray<CallSpec>
+}
+
 /** A transaction to include in a simulated block. Log `i` of the block belongs to transaction `i`. */
 export interface TransactionSpec {
   readonly from?: string
@@ -14,6 +26,8 @@ export interface TransactionSpec {
   /** By default derived from its block and index. A transaction from the pool keeps its hash. */
   readonly hash?: string
   readonly nonce?: number
+  /** The calls that its receiver makes, which only traces show. */
+  readonly calls?: ReadonlyArray<CallSpec>
 }
 
 /** A transaction that waits to be mined. */

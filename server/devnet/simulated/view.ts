@@ -9,6 +9,12 @@ export interface LogSpec {
   readonly transaction?: null
 }
 
+/** A validator's withdrawal to include in a simulated block. */
+export interface WithdrawalSpec {
+  readonly to: string
+  readonly gwei: number
+}
+
 export interface SimulatedBlock {
   readonly number: number
   readonly hash: string
@@ -17,6 +23,7 @@ export interface SimulatedBlock {
   readonly timestamp: number
   readonly logs: ReadonlyArray<LogSpec>
   readonly transactions: ReadonlyArray<TransactionSpec>
+  readonly withdrawals?: ReadonlyArray<WithdrawalSpec>
   readonly logsBloom: string
   /** Set for a height without a block. It is empty, has the hash of the block before it, and no node shows it. */
   readonly isSkipped?: true

@@ -1,0 +1,22 @@
+import { createHash } from "node:crypto"
+import type { TransactionSpec } from "./pool.ts"
+import type { SimulatedBlock } from "./view.ts"
+
+const derivedHashes = new WeakMap<SimulatedBlock, Array<string>>()
+
+/** The hash of a transaction of a block, by its index. */
+export const transactionHash = (block: SimulatedBlock, index: number): string => {
+  let hashes = derivedHashes.get(block)
+  if (hashes === undefined) derivedHashes.set(block, (hashes = []))
+  return (hashes[index] ??=
+    block.transactions[index]?.hash ?? `0x${createHash("sha256").update(`${block.hash} ${index}`).digest("hex")}`)
+}
+
+/** The default sender. */
+export const SENDER = `0x${"5e".repeat(20)}`
+
+/** A block's explicit transactions, followed by one for each remaining log. */
+export const transactionsOf = ({ logs, transactions }: SimulatedBlock): ReadonlyArray<TransactionSpec> => [
+  ...transactions,
+  ...logs.slice(transactions.length).map(({ address }) => ({ to: address })),
+]
