@@ -1,9 +1,12 @@
 import { Clock, Effect, PubSub } from "effect"
 import type { CANCELLABLE, RETRYABLE } from "./decisions.ts"
 import { isResolvable } from "./decisions.ts"
+import { deliveryKey } from "./keys.ts"
 import type { ListError, InternalQueries, Part } from "./queries.ts"
 import { shownId } from "./runner/job.ts"
+import { reopenRefusals } from "./store/calls.ts"
 import { cancelMany, startManyAgain } from "./store/decide.ts"
+import type { Store } from "./store/store.ts"
 import { type DeliveryRow, type DeliveryState, readDeliveries } from "./store/views.ts"
 import type { DeliveryChange, ManyOutcome, ManyRequest } from "./views.ts"
 
@@ -33,6 +36,7 @@ const CANCEL: Change = { operation: "cancel deliveries", to: "cancelled", leaves
 
 export const makeBulkCommands = (
   parts: InternalQueries["parts"],
+  written: Store,
   changes: PubSub.PubSub<DeliveryChange>,
   wake: Effect.Effect<void>,
 ): BulkCommands => {
@@ -44,6 +48,10 @@ export const makeBulkCommands = (
   ) {
     const pks = rows.filter((row) => !leaves(row)).map(({ pk }) => pk)
     if (pks.length === 0) return 0
+    if (to === "waiting") {
+      const keys = rows.map((row) => deliveryKey(store.name, row))
+      yield* written.write("reopen refused calls", (session) => reopenRefusals(session, keys))
+    }
     const now = yield* Clock.currentTimeMillis
     const changed = yield* store.write(operation, (session) => write(session, pks, filter.states ?? [], now))
     for (const { pk, action, event, code } of rows) {

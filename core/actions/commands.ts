@@ -5,10 +5,12 @@ import { deliveryKey } from "./keys.ts"
 import { type Found, type Queries, makeQueries, viewOf } from "./queries.ts"
 import { makeBulkCommands, type BulkCommands } from "./bulk-commands.ts"
 import { payloadProblems } from "./payload-problems.ts"
+import { NO_RESULT, type Outcome } from "./provider/outcome.ts"
 import type { Registry } from "./registry.ts"
-import { cancelDelivery, setResult, startAgain } from "./store/decide.ts"
+import { reopenRefusals, resolveIntent } from "./store/calls.ts"
+import { cancelDelivery, startAgain } from "./store/decide.ts"
 import type { StoreFailed } from "./store/error.ts"
-import { forgetIntent, readRecords } from "./store/records.ts"
+import { readRecords } from "./store/records.ts"
 import type { Store } from "./store/store.ts"
 import { type DeliveryState, readDelivery } from "./store/views.ts"
 import type { CallOutcome, DeliveryChange, DeliveryView } from "./views.ts"
@@ -66,6 +68,9 @@ export const makeCommands = (
     }
     const refused = (state: string) => refuse(id, `it is ${state}; a running or succeeded delivery cannot be retried`)
     if (!isRetryable(row)) return yield* refused(row.state)
+    yield* written.write("reopen a refused call", (session) =>
+      reopenRefusals(session, [deliveryKey(found.store.name, row)]),
+    )
     return (yield* decide(found, "retry a delivery", startAgain, RETRYABLE)) ?? (yield* refused("running"))
   })
 
@@ -109,7 +114,7 @@ export const makeCommands = (
     if (call === undefined) {
       // An earlier resolve recorded its outcome and crashed before requeueing. Do not accept a different outcome.
       const safe = operationsOf(row.action).filter(({ repeat }) => repeat === "safe")
-      const done = recorded.some(({ operation }) => !safe.some(({ name }) => name === operation))
+      const done = recorded.findLast(({ operation }) => !safe.some(({ name }) => name === operation))?.state === "done"
       if (done !== outcome.done) {
         return yield* refuse(
           id,
@@ -117,14 +122,14 @@ export const makeCommands = (
         )
       }
     } else {
-      const result = outcome.done ? yield* resultOf(id, row.action, call.operation, outcome.result) : null
-      const first = yield* written.write("resolve a call", (session) =>
-        outcome.done ? setResult(session, key, call.place, result) : forgetIntent(session, key).then((n) => n > 0),
-      )
+      const resolved: Outcome = outcome.done
+        ? { state: "done", result: yield* resultOf(id, row.action, call.operation, outcome.result) }
+        : { state: "key_spent", result: NO_RESULT }
+      const first = yield* written.write("resolve a call", (session) => resolveIntent(session, key, call, resolved))
       if (!first) return yield* refuse(id, "someone else has resolved it meanwhile; check its state")
     }
     return (yield* decide(found, "resume a delivery", startAgain, ["parked"])) ?? (yield* get(id))
   })
 
-  return { ...queries, ...makeBulkCommands(parts, changes, wake), retry, resolve, cancel }
+  return { ...queries, ...makeBulkCommands(parts, written, changes, wake), retry, resolve, cancel }
 }

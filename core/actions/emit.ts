@@ -6,7 +6,7 @@ import type { EventType } from "./event-type.ts"
 import type { InvalidPayload } from "./invalid-payload.ts"
 import { writerOf } from "./payload.ts"
 import type { Registry } from "./registry.ts"
-import { currentTraceparent } from "./runner/trace.ts"
+import { currentTraceparent, spanOf } from "./runner/trace.ts"
 import { type StoreFailed, storeFailed } from "./store/error.ts"
 import { type NewEvent, writeEvents } from "./store/outbox.ts"
 import { sessionIn } from "./store/session.ts"
@@ -17,6 +17,8 @@ export interface EmitOptions {
   readonly tenant?: string
   /** An EntityManager of the store with an open transaction. The event commits with that transaction. */
   readonly em?: EntityManager
+  /** The `traceparent` header of the request that caused the event. If it is missing or invalid, the current span is used. */
+  readonly traceparent?: string | null | undefined
 }
 
 /** Emits an event of the host program and returns its id. */
@@ -27,34 +29,38 @@ export type Emit = <Name extends string, A>(
 ) => Effect.Effect<string, InvalidPayload | EmitRefused | StoreFailed>
 
 export const makeEmit = (written: Store, registry: Registry, wake: Effect.Effect<void>): Emit =>
-  Effect.fn("Actions.emit")(function* (type, payload, { tenant, em } = {}) {
-    const event: NewEvent = {
-      id: randomUUID(),
-      type: type.name,
-      version: type.version,
-      payload: yield* Effect.fromResult(writerOf(type)(payload)),
-      tenant: tenant ?? null,
-      traceparent: yield* currentTraceparent,
-      depth: 0,
-      actions: registry.subscribers(type.name),
-    }
-    const now = yield* Clock.currentTimeMillis
-    if (em === undefined) {
-      yield* written.write("emit an event", (session) => writeEvents(session, [event], now))
-      yield* wake
+  Effect.fnUntraced(
+    function* (type, payload, { tenant, em } = {}) {
+      const event: NewEvent = {
+        id: randomUUID(),
+        type: type.name,
+        version: type.version,
+        payload: yield* Effect.fromResult(writerOf(type)(payload)),
+        tenant: tenant ?? null,
+        traceparent: yield* currentTraceparent,
+        depth: 0,
+        actions: registry.subscribers(type.name),
+      }
+      const now = yield* Clock.currentTimeMillis
+      if (em === undefined) {
+        yield* written.write("emit an event", (session) => writeEvents(session, [event], now))
+        yield* wake
+        return event.id
+      }
+      if (em.getDriver() !== written.orm.em.getDriver()) {
+        const reason = `its em belongs to another database than the event store ${written.name}; omit em, or use the store's`
+        return yield* new EmitRefused({ type: type.name, reason })
+      }
+      if (!em.isInTransaction()) {
+        const reason = "its em is not in a transaction; emit within em.transactional, or omit em"
+        return yield* new EmitRefused({ type: type.name, reason })
+      }
+      yield* Effect.tryPromise({
+        try: () => writeEvents(sessionIn(em, written.database), [event], now),
+        catch: (cause) => storeFailed(written.name, "emit an event", cause),
+      })
       return event.id
-    }
-    if (em.getDriver() !== written.orm.em.getDriver()) {
-      const reason = `its em belongs to another database than the event store ${written.name}; omit em, or use the store's`
-      return yield* new EmitRefused({ type: type.name, reason })
-    }
-    if (!em.isInTransaction()) {
-      const reason = "its em is not in a transaction; emit within em.transactional, or omit em"
-      return yield* new EmitRefused({ type: type.name, reason })
-    }
-    yield* Effect.tryPromise({
-      try: () => writeEvents(sessionIn(em, written.database), [event], now),
-      catch: (cause) => storeFailed(written.name, "emit an event", cause),
-    })
-    return event.id
-  })
+    },
+    (emit, _type, _payload, options) =>
+      Effect.withSpan(emit, "Actions.emit", { parent: spanOf(options?.traceparent ?? null) }),
+  )

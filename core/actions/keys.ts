@@ -21,6 +21,9 @@ export const deliveryKey = (store: string, { pk, event, action }: DeliveryName):
 /** The idempotency key of a delivery's call. `place` is the call's index, from 0. */
 export const callKey = (delivery: string, place: number): string => hashed(delivery, place)
 
+/** The key that replaces one under which the provider stored a failure. */
+export const nextKey = (key: string): string => hashed(key, "next")
+
 /** The key of the record that a delivery was parked after a restore. */
 export const restoredKey = (delivery: string, generation: number): string => hashed(delivery, "restored", generation)
 

@@ -4,6 +4,7 @@ import { ActionNotFound, DeliveryNotFound, InvalidCursor } from "./error.ts"
 import { callKey, deliveryKey } from "./keys.ts"
 import { type Registry, typeOf } from "./registry.ts"
 import { shownId } from "./runner/job.ts"
+import { readCalls, type RecordedCall } from "./store/calls.ts"
 import type { StoreFailed } from "./store/error.ts"
 import type { Store } from "./store/store.ts"
 import {
@@ -14,13 +15,20 @@ import {
   deliveryStates,
   type DeliveryState,
   readActions,
-  readCalls,
   readDeliveries,
   readDelivery,
 } from "./store/views.ts"
 import type { ActionView, CallView, DeliveriesFilter, DeliveriesRequest, DeliveryPage, DeliveryView } from "./views.ts"
 
 const LIMIT = { usual: 100, most: 1_000 }
+
+const callView = (delivery: string, { place, operation, state, key, sentAt }: RecordedCall): CallView => ({
+  place,
+  operation,
+  key: key ?? callKey(delivery, place),
+  state: state === "intent" || state === "done" ? state : "failed",
+  sentAt,
+})
 
 export type ListError = ActionNotFound | InvalidCursor | StoreFailed
 
@@ -178,12 +186,7 @@ export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, regist
         ]),
       )
       const rows = yield* written.read("read calls", (session) => readCalls(session, [...ids.keys()]))
-      const calls = rows.map(({ delivery, ...call }) => ({
-        of: ids.get(delivery)!,
-        call: { ...call, key: callKey(delivery, call.place) },
-      }))
-      const grouped = Map.groupBy(calls, ({ of }) => of)
-      return new Map([...grouped].map(([id, own]) => [id, own.map(({ call }) => call)]))
+      return new Map([...rows].map(([key, calls]) => [ids.get(key)!, calls.map((call) => callView(key, call))]))
     }),
     overview: Effect.fn("Actions.overview")(function* (states = deliveryStates) {
       const names = yield* actionNames

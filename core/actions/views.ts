@@ -62,8 +62,8 @@ export interface CallView {
   readonly operation: string
   /** The idempotency key that it was sent with. */
   readonly key: string
-  /** `intent`: it may have been sent, and its outcome is unknown. `done`: its result is recorded. */
-  readonly state: "intent" | "done"
+  /** `intent`: its outcome is unknown. `done`: its result is recorded. `failed`: it was refused or counts as not done. */
+  readonly state: "intent" | "done" | "failed"
   /** In ms since 1970. */
   readonly sentAt: number
 }

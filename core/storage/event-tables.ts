@@ -12,6 +12,16 @@ export const eventTables = (dialect: Dialect): ReadonlyArray<string> => [
   ...records(dialect),
 ]
 
+/** Whether a migration failed because another store has created these tables. PostgreSQL translates its messages. */
+export const eventTablesExist = (cause: unknown): boolean =>
+  cause instanceof Error &&
+  cause.message.includes("blockwatcher_events") &&
+  (cause.message.includes("already exists") || ("code" in cause && cause.code === "42P07"))
+
+export const SHARED_DATABASE_ADVICE =
+  "To keep the program's tables in the runtime's database, use EventStore.layerRuntime({ entities, prepare }). " +
+  "Otherwise give the runtime and the event store separate databases."
+
 const events = ({ numbered, text, entryKey }: Dialect) => [
   `create table blockwatcher_events (
     seq ${numbered},

@@ -1,5 +1,6 @@
-import { Cause, type Context, Effect, Struct } from "effect"
+import { Cause, Context, Effect, Struct, Tracer } from "effect"
 import { createYoga, type Plugin, type YogaServerInstance } from "graphql-yoga"
+import { spanOf } from "../../core/actions/runner/trace.ts"
 import { catchUpOverSse } from "./catch-up.ts"
 import type { GraphqlContext } from "./context.ts"
 import type { Services } from "./services.ts"
@@ -22,12 +23,19 @@ const ignoreUnknownProperties: Plugin = {
   },
 }
 
+/** An operation continues the trace of its request. Operations on a WebSocket have no request. */
+const contextOf = (engine: Context.Context<Services>, request: Request | undefined): GraphqlContext => {
+  const parent = spanOf(request?.headers.get("traceparent") ?? null)
+  const services = parent === undefined ? engine : Context.add(engine, Tracer.ParentSpan, parent)
+  return { services, views: new Views(services), subscription: {} }
+}
+
 /** GraphQL over HTTP; `getEnveloped` also serves the WebSocket, so that limits and masking are the same on both. */
 export const makeYoga = (services: Context.Context<Services>): Yoga =>
   createYoga<object, GraphqlContext>({
     schema,
     graphqlEndpoint: GRAPHQL_PATH,
-    context: () => ({ services, views: new Views(services), subscription: {} }),
+    context: ({ request }) => contextOf(services, request),
     plugins: [ignoreUnknownProperties, limits(), catchUpOverSse],
     maskedErrors: {
       maskError: (error) => {

@@ -1,170 +1,259 @@
-import { Cause, Clock, Effect, Exit, Result, Schedule, Schema, Semaphore } from "effect"
+import { Cause, Clock, Effect, Exit, Schedule, Semaphore } from "effect"
 import type { Operations } from "../action.ts"
 import { argumentsHash, callKey } from "../keys.ts"
-import { payloadProblems } from "../payload-problems.ts"
-import { NothingDone, type Operation } from "../provider.ts"
-import type { StoreFailed } from "../store/error.ts"
-import { forgetIntent, holdNumber, Overtaken, type RecordedCall, recordCall, type RunId } from "../store/records.ts"
+import type { Operation } from "../provider/operation.ts"
+import {
+  encodeFailure,
+  encodeValue,
+  INTERRUPTED,
+  NO_RESULT,
+  type Outcome,
+  provenOutcome,
+  replayOf,
+} from "../provider/outcome.ts"
+import { causeChain, describeError } from "../provider/reason.ts"
+import {
+  hasKeyExpired,
+  isSameCall,
+  keyAfter,
+  mayBeRefusal,
+  nextStep,
+  type Request,
+  trustsAction,
+} from "../provider/rules.ts"
+import { type RecordedCall, recordCall } from "../store/calls.ts"
+import { holdNumber, Overtaken, type RunId } from "../store/records.ts"
 import type { Store } from "../store/store.ts"
 import { currentTraceparent } from "./trace.ts"
-import { RunStopped, type Verdict } from "./verdict.ts"
-
-/** The calls of one run. */
-export interface RunCalls {
-  readonly calls: Readonly<Record<string, (input: any) => Effect.Effect<any, any, any>>>
-  /** The verdict that overrides the run's result, or null. `completed` is whether the action succeeded. */
-  readonly verdict: (completed: boolean) => Verdict | null
-}
+import { diverged, RunStopped, unhandledRefusal, unknownOutcome, type Verdict } from "./verdict.ts"
 
 /** Retries recording a call while the database is unavailable, so that its result is not lost. */
 const untilStored = Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced("1 second")]).pipe(
   Schedule.upTo({ duration: "30 seconds" }),
 )
 
-const isTransient = ({ failure }: StoreFailed): boolean => failure !== "refused"
-
-const unknownOutcome = (operation: string): Verdict => ({
-  kind: "park",
-  code: "outcome_unknown",
-  reason: `call ${operation} was sent, and its outcome is unknown; check with the provider, then resolve it as done or not done`,
-  reader: null,
-})
-
-const diverged = (reason: string): Verdict => ({ kind: "park", code: "call_diverged", reason, reader: null })
-
-/** Wraps the declared operations: calls run one at a time, are recorded, and are replayed in a rerun. */
-export const makeCalls = (
-  store: Store,
-  run: RunId,
-  operations: Operations,
-  recorded: ReadonlyArray<RecordedCall>,
-): RunCalls => {
-  const turn = Semaphore.makeUnsafe(1)
-  const before = new Map(recorded.map((call) => [call.place, call]))
-  const changing = new Set(
-    Object.values(operations)
-      .filter(({ repeat }) => repeat !== "safe")
-      .map(({ name }) => name),
-  )
-  const lost = recorded.find(({ state }) => state === "intent")
-  let place = 0
-  let verdict: Verdict | null = lost === undefined ? null : unknownOutcome(lost.operation)
-  /** The name of a `never` call whose outcome is unknown. */
-  let unclear: string | null = null
-
-  const stop = (why: Verdict): Effect.Effect<never> =>
-    Effect.suspend(() => {
-      verdict ??= why
-      return Effect.die(new RunStopped("the run is over"))
-    })
-
-  /** Records a call, unless a later run has begun. */
-  const record = (work: Parameters<typeof store.write<void>>[1]): Effect.Effect<void> =>
-    store
-      .write("record a call", async (session) => {
-        await holdNumber(session, run)
-        await work(session)
-      })
-      .pipe(
-        Effect.retry({ while: isTransient, schedule: untilStored }),
-        Effect.catch((failed) =>
-          stop(
-            failed.cause instanceof Overtaken ? { kind: "overtaken" } : { kind: "unstored", reason: failed.message },
-          ),
-        ),
-      )
-
-  const replay = (operation: Operation, call: RecordedCall, hash: string): Effect.Effect<unknown> => {
-    const { name } = operation
-    if (call.operation !== name) {
-      return stop(diverged(`call ${call.place} was ${call.operation} before, and is ${name} in this run`))
-    }
-    if (call.argumentsHash !== hash) {
-      return stop(diverged(`call ${call.place} to ${name} has different arguments than before`))
-    }
-    const read = Schema.decodeUnknownResult(Schema.toCodecJson(operation.output))(JSON.parse(call.result ?? "null"))
-    return Result.isSuccess(read)
-      ? Effect.succeed(read.success)
-      : stop(diverged(`the recorded result of call ${call.place} to ${name} does not fit its output schema any more`))
-  }
-
-  const send = Effect.fnUntraced(function* (operation: Operation, input: unknown, at: number, hash: string) {
-    const { name, repeat } = operation
-    const call = { place: at, operation: name, argumentsHash: hash, state: "intent", result: null } as const
-    const now = yield* Clock.currentTimeMillis
-    const traceparent = yield* currentTraceparent
-    const options = {
-      key: callKey(run.key, at),
-      headers: traceparent === null ? {} : { traceparent },
-    }
-    return yield* Effect.uninterruptibleMask((restore) =>
-      Effect.gen(function* () {
-        if (repeat === "never") {
-          yield* record((session) => recordCall(session, run.key, call, now))
-          unclear = name
-        }
-        const exit = yield* Effect.exit(restore(Effect.suspend(() => operation.call(input, options))))
-        if (Exit.isFailure(exit)) {
-          if (repeat === "never" && nothingDone(exit.cause)) {
-            yield* record(async (session) => void (await forgetIntent(session, run.key)))
-            unclear = null
-          }
-          return yield* exit
-        }
-        const json = Schema.encodeUnknownResult(Schema.toCodecJson(operation.output))(exit.value)
-        if (Result.isFailure(json)) {
-          const problems = payloadProblems(json.failure.issue).map(({ path, message }) => `${path}: ${message}`)
-          return yield* Effect.die(
-            new Error(`the result of ${name} does not fit its output schema: ${problems.join("; ")}`),
-          )
-        }
-        const result = JSON.stringify(json.success) ?? null
-        yield* record((session) => recordCall(session, run.key, { ...call, state: "done", result }, now))
-        unclear = null
-        return exit.value as unknown
-      }),
-    )
-  })
-
-  const invoke = (operation: Operation) => (input: unknown) =>
-    turn
-      .withPermits(1)(
-        Effect.suspend(() => {
-          if (verdict !== null) return stop(verdict)
-          const json = Schema.encodeUnknownResult(Schema.toCodecJson(operation.input))(input)
-          if (Result.isFailure(json)) {
-            const problems = payloadProblems(json.failure.issue).map(({ path, message }) => `${path}: ${message}`)
-            return Effect.die(
-              new Error(`the input of ${operation.name} does not fit its input schema: ${problems.join("; ")}`),
-            )
-          }
-          const at = place++
-          const hash = argumentsHash(json.success)
-          const known = before.get(at)
-          return known === undefined ? send(operation, input, at, hash) : replay(operation, known, hash)
-        }),
-      )
-      .pipe(Effect.withSpan(`call ${operation.name}`, { kind: "client", attributes: { operation: operation.name } }))
-
-  return {
-    calls: Object.fromEntries(Object.entries(operations).map(([name, operation]) => [name, invoke(operation)])),
-    verdict: (completed) => {
-      if (verdict !== null) return verdict
-      if (unclear !== null) return unknownOutcome(unclear)
-      if (!completed) return null
-      const left = recorded.find(
-        (call) => call.place >= place && (changing.has(call.operation) || !known(call.operation)),
-      )
-      return left === undefined
-        ? null
-        : diverged(`call ${left.place} to ${left.operation} was made before, and this run did not make it`)
-    },
-  }
-
-  function known(operation: string): boolean {
-    return Object.values(operations).some(({ name }) => name === operation)
-  }
+/** A call that has not given the action a recorded outcome. Only the latest call of a run can be open. */
+interface OpenCall {
+  readonly operation: Operation
+  call: RecordedCall
+  /** The provider's failure that the action received. Null if it got no answer, as after an interrupt. */
+  cause: Cause.Cause<unknown> | null
 }
 
-const nothingDone = (cause: Cause.Cause<unknown>): boolean =>
-  cause.reasons.every((reason) => Cause.isFailReason(reason) && reason.error instanceof NothingDone)
+/** Whether the action may continue as if the call had no effect. */
+const mayContinueAfter = ({ operation, call, cause }: OpenCall): boolean =>
+  operation.repeat === "safe" ||
+  (cause !== null && (call.state !== "intent" || (trustsAction(operation) && mayBeRefusal(cause))))
+
+const asFinal = ({ operation, call, cause }: OpenCall): RecordedCall => ({
+  ...call,
+  state: "failed",
+  result: cause === null ? INTERRUPTED : encodeFailure(operation, cause),
+})
+
+const needsOperator = ({ operation, call }: OpenCall): boolean =>
+  operation.repeat === "never" && call.state === "intent"
+
+/** Ends a run that cannot continue after an open call. The next attempt repeats or replays that call. */
+const blockedBy = (open: OpenCall): Verdict => {
+  const detail = open.cause === null ? "it returned no result" : describeError(Cause.squash(open.cause))
+  if (needsOperator(open)) return unknownOutcome(open.call, detail)
+  const reason = `call ${open.operation.name} may have taken effect, so the action cannot continue without its outcome (${detail})`
+  return { kind: "retry", reason }
+}
+
+/** The calls of one run. They run one at a time, are recorded, and are replayed in a rerun. */
+export class RunCalls {
+  readonly calls: Readonly<Record<string, (input: unknown) => Effect.Effect<unknown, unknown, any>>>
+  readonly #store: Store
+  readonly #run: RunId
+  readonly #operations: Operations
+  readonly #recorded: ReadonlyArray<RecordedCall>
+  readonly #turn = Semaphore.makeUnsafe(1)
+  /** The refusals that the action received, with the names of their operations. */
+  readonly #refusals = new Map<unknown, string>()
+  #place = 0
+  #open: OpenCall | null = null
+  #verdict: Verdict | null
+  #finished = false
+
+  constructor(store: Store, run: RunId, operations: Operations, recorded: ReadonlyArray<RecordedCall>) {
+    this.#store = store
+    this.#run = run
+    this.#operations = operations
+    this.#recorded = recorded
+    const unrepeatable = recorded.find(({ state, key }) => state === "intent" && key === null)
+    this.#verdict = unrepeatable === undefined ? null : unknownOutcome(unrepeatable)
+    const wrap = (operation: Operation) => (input: unknown) =>
+      this.#turn
+        .withPermits(1)(this.#invoke(operation, input))
+        .pipe(Effect.withSpan(`call ${operation.name}`, { kind: "client", attributes: { operation: operation.name } }))
+    this.calls = Object.fromEntries(Object.entries(operations).map(([name, operation]) => [name, wrap(operation)]))
+  }
+
+  /** Ends the run's calls. Returns the verdict that overrides the action's result, or null. */
+  finish(exit: Exit.Exit<unknown, unknown>): Effect.Effect<Verdict | null> {
+    return Effect.suspend(() => {
+      this.#finished = true
+      this.#verdict ??= Exit.isSuccess(exit) ? this.#afterSuccess() : this.#afterFailure(exit.cause)
+      const open = this.#open
+      const handled = Exit.isSuccess(exit) && open !== null && open.cause !== null && mayContinueAfter(open)
+      if (this.#verdict !== null || !handled) return Effect.succeed(this.#verdict)
+      // The commit may still conflict, and the rerun must get the same failure.
+      return Effect.map(Effect.exit(this.#record([asFinal(open)])), () => this.#verdict)
+    })
+  }
+
+  #afterSuccess(): Verdict | null {
+    const open = this.#open
+    if (open !== null && !mayContinueAfter(open)) {
+      const isBestEffort = trustsAction(open.operation) && open.call.state === "intent"
+      if (!isBestEffort) return blockedBy(open)
+    }
+    for (const call of this.#recorded) {
+      if (call.place < this.#place || this.#isSafe(call)) continue
+      const reason = `call ${call.place} to ${call.operation} was made before, and this run did not make it`
+      if (call.state === "done") return diverged(reason)
+      if (call.state === "intent") return unknownOutcome(call, reason)
+    }
+    return null
+  }
+
+  #afterFailure(cause: Cause.Cause<unknown>): Verdict | null {
+    const error = Cause.squash(cause)
+    if (this.#open !== null) return needsOperator(this.#open) ? blockedBy({ ...this.#open, cause }) : null
+    // Further attempts would only replay the refusal.
+    const refused = causeChain(error).flatMap((link) => this.#refusals.get(link) ?? [])[0]
+    return refused === undefined ? null : unhandledRefusal(refused, describeError(error))
+  }
+
+  #isSafe({ operation }: RecordedCall): boolean {
+    return Object.values(this.#operations).some(({ name, repeat }) => name === operation && repeat === "safe")
+  }
+
+  #stop(verdict: Verdict | null): Effect.Effect<never> {
+    return Effect.suspend(() => {
+      this.#verdict ??= verdict
+      return Effect.die(new RunStopped("the run is over"))
+    })
+  }
+
+  /** Records calls in one transaction, unless a later run has begun. */
+  #record(calls: ReadonlyArray<RecordedCall>): Effect.Effect<void> {
+    if (calls.length === 0) return Effect.void
+    return this.#store
+      .write("record a call", async (session) => {
+        await holdNumber(session, this.#run)
+        for (const call of calls) await recordCall(session, this.#run.key, call)
+      })
+      .pipe(
+        Effect.retry({ while: ({ failure }) => failure !== "refused", schedule: untilStored }),
+        Effect.catch(({ cause, message }) =>
+          this.#stop(cause instanceof Overtaken ? { kind: "overtaken" } : { kind: "retry", reason: message }),
+        ),
+      )
+  }
+
+  #invoke(operation: Operation, input: unknown): Effect.Effect<unknown, unknown, any> {
+    return Effect.gen({ self: this }, function* () {
+      if (this.#verdict !== null || this.#finished) return yield* this.#stop(null)
+      const hash = argumentsHash(yield* encodeValue(operation, "input", input))
+      const request = { operation, place: this.#place++, argumentsHash: hash }
+      const known = this.#recorded.find(({ place }) => place === request.place)
+      const later = this.#recorded.filter(({ place }) => place > request.place)
+      const step = nextStep(request, known, later, (call) => this.#isSafe(call))
+      if (typeof step === "object") return yield* this.#stop(step)
+
+      const open = this.#open
+      // The action's own retry takes over the key, because the first request may have taken effect.
+      const isRetry =
+        open?.operation.repeat === "keyed" &&
+        open.call.state === "intent" &&
+        open.cause !== null &&
+        isSameCall(open.call, request)
+      if (open !== null && !isRetry && !mayContinueAfter(open)) return yield* this.#stop(blockedBy(open))
+      const handled = open === null ? [] : [asFinal(open)]
+      if (step === "send") return yield* this.#send(request, input, isRetry ? open.call : known, handled)
+      yield* this.#record(handled)
+      this.#open = null
+      return yield* this.#replay(operation, known!)
+    })
+  }
+
+  #replay(operation: Operation, call: RecordedCall): Effect.Effect<unknown, unknown> {
+    const replay = replayOf(operation, call)
+    if (replay === null) {
+      const [what, schema] = call.state === "done" ? ["result", "output"] : ["refusal", "refusal"]
+      return this.#stop(
+        diverged(
+          `the recorded ${what} of call ${call.place} to ${call.operation} does not fit its ${schema} schema any more`,
+        ),
+      )
+    }
+    if (call.state !== "refused") return replay
+    return Effect.tapError(replay, (error) => Effect.sync(() => this.#refusals.set(error, operation.name)))
+  }
+
+  /**
+   * @param earlier the record of an earlier request that this one repeats or replaces
+   * @param handled the failure of the previous call, which must be final before this one is sent
+   */
+  #send(
+    { operation, ...request }: Request,
+    input: unknown,
+    earlier: RecordedCall | undefined,
+    handled: ReadonlyArray<RecordedCall>,
+  ): Effect.Effect<unknown, unknown, any> {
+    return Effect.gen({ self: this }, function* () {
+      const { name, repeat, keyLastsMs } = operation
+      const repeated = earlier?.state === "intent"
+      const firstKey = callKey(this.#run.key, request.place)
+      const key = repeat === "keyed" ? keyAfter(earlier, operation, firstKey) : null
+      const sentAt = repeated ? earlier.sentAt : yield* Clock.currentTimeMillis
+      const intent: RecordedCall = { ...request, operation: name, state: "intent", result: null, key, sentAt }
+      const open: OpenCall = { operation, call: intent, cause: null }
+      const traceparent = yield* currentTraceparent
+      let sent = false
+      const call = Effect.suspend(() => {
+        sent = true
+        return operation.call(input, { key: key ?? firstKey, headers: traceparent === null ? {} : { traceparent } })
+      })
+      const outcomeOf = (exit: Exit.Exit<unknown, unknown>): Effect.Effect<Outcome | null> => {
+        if (Exit.isSuccess(exit)) {
+          return Effect.map(encodeValue(operation, "output", exit.value), (json) => ({
+            state: "done",
+            result: JSON.stringify(json) ?? null,
+          }))
+        }
+        return Effect.succeed(
+          sent || repeated ? provenOutcome(operation, exit.cause, repeated) : { state: "not_done", result: NO_RESULT },
+        )
+      }
+      const exit = yield* Effect.uninterruptibleMask((restore) =>
+        Effect.gen({ self: this }, function* () {
+          this.#open = open
+          // A repeat is recorded too, which stops a run that was taken over.
+          yield* this.#record(repeat === "safe" ? handled : [...handled, intent])
+          if (repeated && hasKeyExpired(operation, intent, yield* Clock.currentTimeMillis)) {
+            const detail = `its key was first sent at ${new Date(sentAt).toISOString()} and lasts only ${keyLastsMs} ms`
+            return yield* this.#stop(unknownOutcome(intent, detail))
+          }
+          const answer = yield* Effect.exit(restore(call))
+          const outcome = yield* outcomeOf(answer)
+          if (outcome !== null) {
+            open.call = { ...intent, ...outcome }
+            yield* this.#record([open.call])
+          }
+          return answer
+        }),
+      )
+      // An interrupt skips the rest. The call then stays open, even if its result was recorded meanwhile.
+      if (Exit.isSuccess(exit)) this.#open = null
+      else if (open.call.state === "refused") {
+        this.#open = null
+        this.#refusals.set(Cause.squash(exit.cause), name)
+      } else if (!Cause.hasInterruptsOnly(exit.cause)) open.cause = exit.cause
+      return yield* exit
+    })
+  }
+}

@@ -9,7 +9,7 @@ import { type Staging, stage } from "../staging/staging.ts"
 import type { Claimed } from "../store/claim.ts"
 import type { NewEvent } from "../store/outbox.ts"
 import type { Store } from "../store/store.ts"
-import { makeCalls } from "./calls.ts"
+import { RunCalls } from "./calls.ts"
 import type { Job } from "./job.ts"
 import { currentTraceparent, spanOf } from "./trace.ts"
 import type { Verdict } from "./verdict.ts"
@@ -84,7 +84,7 @@ export const execute = Effect.fnUntraced(function* (
   const { claimed } = job
   const staging = stage(written, claimed.tenant)
   const emitted: Array<NewEvent> = []
-  const { calls, verdict } = makeCalls(written, job.run, action.calls, job.calls)
+  const runCalls = new RunCalls(written, job.run, action.calls, job.calls)
   const event = eventOf(subscription, claimed, payload)
   const context: ActionContext = {
     event,
@@ -92,7 +92,7 @@ export const execute = Effect.fnUntraced(function* (
     em: staging.em,
     emit: emitter(claimed, subscribers, emitted),
     matches,
-    calls: calls as ActionContext["calls"],
+    calls: runCalls.calls as ActionContext["calls"],
   }
   const parent = spanOf(claimed.traceparent)
   const began = yield* Clock.currentTimeMillis
@@ -117,5 +117,5 @@ export const execute = Effect.fnUntraced(function* (
     Effect.exit,
   )
   const ms = (yield* Clock.currentTimeMillis) - began
-  return { exit, verdict: verdict(exit._tag === "Success"), staging, emitted, ms }
+  return { exit, verdict: yield* runCalls.finish(exit), staging, emitted, ms }
 })

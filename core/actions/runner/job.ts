@@ -1,6 +1,7 @@
+import type { RecordedCall } from "../store/calls.ts"
 import type { Claimed } from "../store/claim.ts"
 import type { Held } from "../store/deliveries.ts"
-import type { RecordedCall, RunId } from "../store/records.ts"
+import type { RunId } from "../store/records.ts"
 import type { Store } from "../store/store.ts"
 
 /** A delivery that was claimed and is to be run. */

@@ -1,6 +1,7 @@
 import { Cause, Clock, Effect, Exit, Random, Result } from "effect"
 import { backoffMs } from "../../delivery/backoff.ts"
 import type { Action } from "../action.ts"
+import { describeError } from "../provider/reason.ts"
 import type { Registry, Subscribed } from "../registry.ts"
 import { LEASE_MARGIN_MS } from "../store/claim.ts"
 import { type Code, extend, fail, Lost, park, retryLater, succeed } from "../store/deliveries.ts"
@@ -39,10 +40,7 @@ export interface InRunner extends Running {
 
 const shortened = (text: string): string => (text.length > REASON ? `${text.slice(0, REASON)}…` : text)
 
-const reasonOf = (cause: Cause.Cause<unknown>): string => {
-  const error = Cause.squash(cause)
-  return shortened(error instanceof Error ? error.message : String(error))
-}
+const reasonOf = (cause: Cause.Cause<unknown>): string => shortened(describeError(Cause.squash(cause)))
 
 /** A run either has an outcome, or must be repeated for the given reason. */
 type RunResult = { readonly over: RunOutcome } | { readonly again: string }
@@ -152,8 +150,8 @@ const runOnce = Effect.fnUntraced(function* (
         return { over: yield* endParked(job, running, verdict) }
       case "overtaken":
         return { over: yield* giveBack(job, running, "overtaken") }
-      case "unstored":
-        return { over: yield* endRetried(job, action, running, verdict.reason) }
+      case "retry":
+        return { over: yield* endRetried(job, action, running, shortened(verdict.reason)) }
     }
   }
   if (Exit.isFailure(exit)) {

@@ -1,13 +1,31 @@
+import type { RecordedCall } from "../store/calls.ts"
 import type { Code } from "../store/deliveries.ts"
 
 /**
- * Ends a run regardless of the action's result: the delivery is parked, a later run has begun, or a call could not be
- * recorded.
+ * Ends a run regardless of the action's result: the delivery is parked, a later run has begun, or the run counts as a
+ * failed attempt.
  */
 export type Verdict =
   | { readonly kind: "park"; readonly code: Code; readonly reason: string; readonly reader: number | null }
   | { readonly kind: "overtaken" }
-  | { readonly kind: "unstored"; readonly reason: string }
+  | { readonly kind: "retry"; readonly reason: string }
+
+const parked = (code: Code, reason: string): Verdict => ({ kind: "park", code, reason, reader: null })
+
+export const unknownOutcome = ({ operation }: RecordedCall, detail?: string): Verdict =>
+  parked(
+    "outcome_unknown",
+    `call ${operation} was sent, and its outcome is unknown; check with the provider, then resolve it as done or not done` +
+      (detail === undefined ? "" : ` (${detail})`),
+  )
+
+export const diverged = (reason: string): Verdict => parked("call_diverged", reason)
+
+export const unhandledRefusal = (operation: string, detail: string): Verdict =>
+  parked(
+    "call_refused",
+    `the action did not handle the refusal of call ${operation}; fix the cause and retry, or cancel (${detail})`,
+  )
 
 /** Stops an action after a verdict. Catching it does not change the verdict. */
 export class RunStopped extends Error {

@@ -1,6 +1,7 @@
 import type { MikroORM } from "@mikro-orm/core"
 import { Effect, Schedule, Schema } from "effect"
-import { eventTables } from "../../storage/event-tables.ts"
+import { eventTables, eventTablesExist, SHARED_DATABASE_ADVICE } from "../../storage/event-tables.ts"
+import { actionStatements } from "../../storage/migrations/0007-rules/index.ts"
 import { type Dialect, dialects } from "../../storage/migrations/dialect.ts"
 import { storeFailed, type StoreFailed } from "./error.ts"
 import { type Session, sessionsOf } from "./session.ts"
@@ -22,7 +23,10 @@ export type EventTablesError = EventStoreUnusable | StoreFailed
 const migrations: ReadonlyArray<{
   readonly name: string
   readonly statements: (dialect: Dialect) => ReadonlyArray<string>
-}> = [{ name: "0001-events", statements: eventTables }]
+}> = [
+  { name: "0001-events", statements: eventTables },
+  { name: "0002-actions", statements: actionStatements },
+]
 
 /** An arbitrary advisory lock key that other programs are unlikely to use. */
 const MIGRATING = 7_042_651_932
@@ -72,7 +76,13 @@ export const createEventTables = Effect.fnUntraced(function* (
             reason: `it was written by a newer version: it holds migration '${cause.message}', this version knows those up to '${migrations.at(-1)!.name}'`,
             advice: "Start the newer version, or restore a backup made before the upgrade.",
           })
-        : storeFailed(store, "create its tables", cause),
+        : eventTablesExist(cause)
+          ? new EventStoreUnusable({
+              store,
+              reason: "its database is also the runtime's",
+              advice: SHARED_DATABASE_ADVICE,
+            })
+          : storeFailed(store, "create its tables", cause),
   }).pipe(
     Effect.retry({
       while: (error) => error._tag === "StoreFailed" && error.failure === "locked",

@@ -48,17 +48,3 @@ export const startManyAgain = changeMany(AGAIN, "and (state <> 'parked' or code 
 
 /** Returns the keys of the cancelled deliveries. */
 export const cancelMany = changeMany(CANCEL, "")
-
-/** Records the result of a call that only has an intent. Returns false if there is no such call. */
-export const setResult = async (
-  session: Session,
-  key: string,
-  place: number,
-  result: string | null,
-): Promise<boolean> => {
-  const changed = await session.run(
-    `update blockwatcher_provider_calls set state = 'done', result = ? where delivery = ? and place = ? and state = 'intent'`,
-    [result, key, place],
-  )
-  return changed > 0
-}

@@ -4,6 +4,7 @@ import { places, type Session } from "./session.ts"
 export type Code =
   | "attempts_exhausted"
   | "call_diverged"
+  | "call_refused"
   | "restored"
   | "event_chain_limit"
   | "outcome_unknown"

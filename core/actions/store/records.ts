@@ -1,3 +1,4 @@
+import { readCalls, type RecordedCall } from "./calls.ts"
 import { places, type Session } from "./session.ts"
 
 /** Identifies a run of a delivery. */
@@ -27,16 +28,6 @@ export class AlreadyHandled extends Error {
   }
 }
 
-/** A recorded provider call. A `never` call is also recorded as an intent before it is sent. */
-export interface RecordedCall {
-  readonly place: number
-  readonly operation: string
-  readonly argumentsHash: string
-  readonly state: "intent" | "done"
-  /** Its JSON, once it is done. */
-  readonly result: string | null
-}
-
 /** The records of several deliveries, by key. */
 export interface Records {
   readonly handled: ReadonlySet<string>
@@ -52,30 +43,10 @@ export const readHandled = async (session: Session, keys: ReadonlyArray<string>)
   return new Set(rows.map(({ delivery }) => delivery))
 }
 
-export const readRecords = async (session: Session, keys: ReadonlyArray<string>): Promise<Records> => {
-  const handled = await readHandled(session, keys)
-  const rows = await session.all<{ readonly [column: string]: unknown }>(
-    `select delivery, place, operation, arguments_hash, state, result from blockwatcher_provider_calls
-      where delivery in ${places(1, keys.length)} order by delivery, place`,
-    keys,
-  )
-  const calls = Map.groupBy(rows, (row) => row["delivery"] as string)
-  return {
-    handled,
-    calls: new Map(
-      [...calls].map(([key, own]) => [
-        key,
-        own.map((row) => ({
-          place: Number(row["place"]),
-          operation: row["operation"] as string,
-          argumentsHash: row["arguments_hash"] as string,
-          state: row["state"] as RecordedCall["state"],
-          result: row["result"] as string | null,
-        })),
-      ]),
-    ),
-  }
-}
+export const readRecords = async (session: Session, keys: ReadonlyArray<string>): Promise<Records> => ({
+  handled: await readHandled(session, keys),
+  calls: await readCalls(session, keys),
+})
 
 /** Returns the latest run numbers, and blocks new runs until the transaction ends. */
 export const holdNumbers = async (
@@ -106,17 +77,3 @@ export const recordHandled = async (session: Session, keys: ReadonlyArray<string
     keys.flatMap((key) => [key, now]),
   )
 }
-
-/** Records a call, or updates the record with the same index. */
-export const recordCall = async (session: Session, key: string, call: RecordedCall, now: number): Promise<void> => {
-  await session.run(
-    `insert into blockwatcher_provider_calls (delivery, place, operation, arguments_hash, state, result, sent_at)
-      values (?, ?, ?, ?, ?, ?, ?)
-      on conflict (delivery, place) do update set state = excluded.state, result = excluded.result`,
-    [key, call.place, call.operation, call.argumentsHash, call.state, call.result, now],
-  )
-}
-
-/** Deletes the intent of a call that had no effect. Returns the number of deleted rows. */
-export const forgetIntent = (session: Session, key: string): Promise<number> =>
-  session.run(`delete from blockwatcher_provider_calls where delivery = ? and state = 'intent'`, [key])

@@ -1,5 +1,5 @@
 import { setImmediate } from "node:timers/promises"
-import { places, type Session, type Value } from "./session.ts"
+import { type Session, type Value } from "./session.ts"
 
 export const deliveryStates = ["waiting", "running", "succeeded", "failed", "parked", "cancelled"] as const
 export type DeliveryState = (typeof deliveryStates)[number]
@@ -170,30 +170,4 @@ export const readBacklog = async (
     `select count(*) as waiting, min(due) as oldest from blockwatcher_action_deliveries where state = 'waiting'`,
   )
   return { waiting: Number(row!["waiting"]), oldest: numberOf(row!["oldest"]) }
-}
-
-/** A recorded call, without its arguments and result. */
-export interface CallRow {
-  readonly delivery: string
-  readonly place: number
-  readonly operation: string
-  readonly state: "intent" | "done"
-  readonly sentAt: number
-}
-
-/** The recorded calls of deliveries, in call order. */
-export const readCalls = async (session: Session, keys: ReadonlyArray<string>): Promise<ReadonlyArray<CallRow>> => {
-  if (keys.length === 0) return []
-  const rows = await session.all<Row>(
-    `select delivery, place, operation, state, sent_at from blockwatcher_provider_calls
-      where delivery in ${places(1, keys.length)} order by delivery, place`,
-    keys,
-  )
-  return rows.map((row) => ({
-    delivery: row["delivery"] as string,
-    place: Number(row["place"]),
-    operation: row["operation"] as string,
-    state: row["state"] as CallRow["state"],
-    sentAt: Number(row["sent_at"]),
-  }))
 }

@@ -66,6 +66,7 @@ export const ProviderCallEntity = defineEntity({
     state: p.text(),
     result: p.text().nullable(),
     sentAt: p.bigint("number").fieldName("sent_at"),
+    idempotencyKey: p.text().fieldName("idempotency_key").nullable(),
   },
 })
 

@@ -1,3 +1,4 @@
+import { eventTablesExist, SHARED_DATABASE_ADVICE } from "../event-tables.ts"
 import { DatabaseUnusable } from "../open-error.ts"
 import { shownAddress } from "./address.ts"
 import { type QueryFailed, queryFailed } from "./error.ts"
@@ -27,5 +28,9 @@ const advise = (failed: QueryFailed): string => {
 /** Says why a database cannot be opened, and what to do. */
 export const unusable = (url: string, cause: unknown): DatabaseUnusable => {
   const failed = queryFailed(cause)
-  return new DatabaseUnusable({ database: shownAddress(url), reason: failed.reason, advice: advise(failed) })
+  return new DatabaseUnusable({
+    database: shownAddress(url),
+    reason: failed.reason,
+    advice: eventTablesExist(cause) ? SHARED_DATABASE_ADVICE : advise(failed),
+  })
 }

@@ -4,6 +4,7 @@ import { dirname } from "node:path"
 import { codeOf } from "../error.ts"
 import { assignDatabaseId } from "../generation.ts"
 import { needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
+import { eventTablesExist, SHARED_DATABASE_ADVICE } from "../event-tables.ts"
 import { DatabaseUnusable, type OpenError } from "../open-error.ts"
 import { connectFile, type Opened } from "./connect.ts"
 import { classify, Locked, reasonOf, whileLocked } from "./error.ts"
@@ -29,7 +30,11 @@ const advise = (code: string): string => {
 }
 
 const unusable = (database: string, cause: unknown): DatabaseUnusable =>
-  new DatabaseUnusable({ database, reason: reasonOf(cause), advice: advise(codeOf(cause)) })
+  new DatabaseUnusable({
+    database,
+    reason: reasonOf(cause),
+    advice: eventTablesExist(cause) ? SHARED_DATABASE_ADVICE : advise(codeOf(cause)),
+  })
 
 const makeFolder = (path: string): Effect.Effect<void, DatabaseUnusable> =>
   path === ":memory:"

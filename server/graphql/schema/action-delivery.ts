@@ -39,6 +39,10 @@ const ProviderCallStateType = builder.enumType("ProviderCallState", {
       description: "The call may have been sent, and its outcome is unknown. Look up its key at the provider.",
     },
     DONE: { value: "done", description: "The result is recorded. A rerun uses it instead of sending the call again." },
+    FAILED: {
+      value: "failed",
+      description: "The call was refused, had no effect, or failed with an error that the action handled.",
+    },
   } as const,
 })
 
@@ -53,7 +57,7 @@ const ProviderCallType = builder.objectRef<CallView>("ProviderCall").implement({
     state: t.expose("state", { type: ProviderCallStateType, description: "Whether its result is known." }),
     sentAt: t.expose("sentAt", {
       type: "DateTime",
-      description: "For an intent, the time just before it was sent; otherwise just before the first attempt.",
+      description: "The time just before the first request that may have taken effect.",
     }),
   }),
 })
@@ -127,7 +131,8 @@ export const ActionDeliveryType = builder.objectRef<ShownDelivery>("ActionDelive
         "such action, or no longer subscribes it), `event_chain_limit` (a chain of 16 events, each caused by the " +
         "previous one). PARKED: `outcome_unknown` (resolve it), `payload_unreadable` (the program's event type " +
         "cannot decode it; a program with a higher version of the type retries it), `call_diverged` (the run did " +
-        "not repeat the recorded calls; fix the action, then retry it), `restored` (it may have run after the backup " +
+        "not repeat the recorded calls; fix the action, then retry it), `call_refused` (the action did not " +
+        "handle a provider's refusal; retry or cancel it), `restored` (it may have run after the backup " +
         "that was restored; check with the providers, then retry or cancel it).",
     }),
     reason: t.exposeString("reason", {

@@ -1,0 +1,76 @@
+/*
+ * Converts between the outcome of a call and its record. A failure is stored as `KIND JSON`. That is not valid JSON, so
+ * a process of an older version cannot mistake it for a result.
+ */
+import { Cause, Effect, Result, Schema } from "effect"
+import { payloadProblems } from "../payload-problems.ts"
+import type { RecordedCall } from "../store/calls.ts"
+import { NothingDone } from "./error.ts"
+import type { Operation } from "./operation.ts"
+import { type Classes, fromSnapshot, knownClasses, takeSnapshot } from "./snapshot.ts"
+
+export type Outcome = Pick<RecordedCall, "state" | "result">
+
+/** The `result` of a call that has nothing to replay. */
+export const NO_RESULT = "none"
+
+/** The `result` of a call that the action stopped waiting for. */
+export const INTERRUPTED = "interrupted"
+
+const classesByOperation = new WeakMap<Operation, Classes>()
+
+const classesOf = (operation: Operation): Classes => {
+  if (!classesByOperation.has(operation)) classesByOperation.set(operation, knownClasses())
+  return classesByOperation.get(operation)!
+}
+
+/** Encodes a call's input or result. A value that does not fit is a defect. */
+export const encodeValue = (
+  operation: Operation,
+  schema: "input" | "output",
+  value: unknown,
+): Effect.Effect<unknown> => {
+  const json = Schema.encodeUnknownResult(Schema.toCodecJson(operation[schema]))(value)
+  if (Result.isSuccess(json)) return Effect.succeed(json.success)
+  const problems = payloadProblems(json.failure.issue).map(({ path, message }) => `${path}: ${message}`)
+  const what = schema === "input" ? "input" : "result"
+  return Effect.die(
+    new Error(`the ${what} of ${operation.name} does not fit its ${schema} schema: ${problems.join("; ")}`),
+  )
+}
+
+export const encodeFailure = (operation: Operation, cause: Cause.Cause<unknown>): string =>
+  `${Cause.hasFails(cause) ? "error" : "defect"} ${JSON.stringify(takeSnapshot(Cause.squash(cause), classesOf(operation)))}`
+
+/**
+ * What a failure proves about a call, or null if it may have taken effect.
+ * @param repeated whether an earlier request with the same key may have taken effect
+ */
+export const provenOutcome = (operation: Operation, cause: Cause.Cause<unknown>, repeated: boolean): Outcome | null => {
+  if (!cause.reasons.every(Cause.isFailReason)) return null
+  const errors = cause.reasons.map(({ error }) => error)
+  if (operation.refusal !== undefined && errors.every(Schema.is(operation.refusal))) {
+    const json = Schema.encodeUnknownSync(Schema.toCodecJson(operation.refusal))(errors[0])
+    return { state: "refused", result: `refusal ${JSON.stringify(json)}` }
+  }
+  if (operation.repeat === "safe") return null
+  if (errors.every((error) => operation.needsNewKey?.(error))) return { state: "key_spent", result: NO_RESULT }
+  const nothingDone = !repeated && errors.every((error) => error instanceof NothingDone)
+  return nothingDone ? { state: "not_done", result: NO_RESULT } : null
+}
+
+/** Reproduces a recorded outcome. Null if it no longer fits the operation's schema. */
+export const replayOf = (operation: Operation, { state, result }: Outcome): Effect.Effect<unknown, unknown> | null => {
+  const decode = (schema: Schema.Codec<unknown, unknown>, json: unknown) =>
+    Schema.decodeUnknownResult(Schema.toCodecJson(schema))(json)
+  const text = result ?? "null"
+  if (state === "done") return Result.getOrNull(Result.map(decode(operation.output, JSON.parse(text)), Effect.succeed))
+  // The action's timeout then ends the call as it did before.
+  if (text === INTERRUPTED) return Effect.never
+  const kind = text.slice(0, text.indexOf(" "))
+  const json = JSON.parse(text.slice(kind.length))
+  if (kind === "refusal")
+    return Result.getOrNull(Result.map(decode(operation.refusal ?? Schema.Never, json), Effect.fail))
+  const error = fromSnapshot(json, classesOf(operation))
+  return kind === "defect" ? Effect.die(error) : Effect.fail(error)
+}

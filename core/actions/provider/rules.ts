@@ -1,0 +1,80 @@
+/* Decides when a call may be sent, and with which key. */
+import { Cause } from "effect"
+import { nextKey } from "../keys.ts"
+import { diverged, unknownOutcome, type Verdict } from "../runner/verdict.ts"
+import type { RecordedCall } from "../store/calls.ts"
+import { NothingDone } from "./error.ts"
+import type { Operation } from "./operation.ts"
+import { NO_RESULT } from "./outcome.ts"
+import { causeChain } from "./reason.ts"
+
+/** A call that a run makes. */
+export interface Request {
+  readonly operation: Operation
+  readonly place: number
+  readonly argumentsHash: string
+}
+
+export const isSameCall = (call: RecordedCall, { operation, argumentsHash }: Request): boolean =>
+  call.operation === operation.name && call.argumentsHash === argumentsHash
+
+const difference = (call: RecordedCall, { operation: { name } }: Request): string =>
+  call.operation === name
+    ? `call ${call.place} to ${name} has different arguments than before`
+    : `call ${call.place} was ${call.operation} before, and is ${name} in this run`
+
+/**
+ * Decides what to do with a call.
+ * @param known the record at its place
+ * @param later the records after it
+ */
+export const nextStep = (
+  request: Request,
+  known: RecordedCall | undefined,
+  later: ReadonlyArray<RecordedCall>,
+  isSafe: (call: RecordedCall) => boolean,
+): "send" | "replay" | Verdict => {
+  const { operation, place } = request
+  if (known?.state === "intent") {
+    // The provider refuses other arguments under a used key, which must not be recorded as the call's refusal.
+    const isRepeat = operation.refusal === undefined ? known.operation === operation.name : isSameCall(known, request)
+    if (!isRepeat) return unknownOutcome(known, difference(known, request))
+    if (operation.repeat === "never") return unknownOutcome(known)
+  } else if (known !== undefined && known.result !== NO_RESULT) {
+    const isBinding = known.state === "done" || later.length > 0
+    if (!isSameCall(known, request)) return isBinding ? diverged(difference(known, request)) : "send"
+    return isBinding || known.state !== "key_spent" ? "replay" : "send"
+  }
+  // Older versions did not record failures, so their records have gaps.
+  const fallback = later.find((call) => !isSafe(call))
+  if (fallback === undefined || operation.repeat === "safe") return "send"
+  return diverged(
+    `call ${place} to ${operation.name} has no recorded outcome, and is not sent again because call ${fallback.place} to ${fallback.operation} followed it`,
+  )
+}
+
+/** The key for a call whose earlier request, if any, is recorded as `earlier`. */
+export const keyAfter = (earlier: RecordedCall | undefined, { name }: Operation, firstKey: string): string => {
+  if (earlier === undefined || earlier.key === null) return firstKey
+  const isSpent = earlier.state === "key_spent" || earlier.state === "refused" || earlier.operation !== name
+  return isSpent ? nextKey(earlier.key) : earlier.key
+}
+
+/** A request needs time to arrive, and clocks differ. A key is therefore not used in the last part of its life. */
+const KEY_MARGIN = { share: 0.1, maxMs: 300_000 }
+
+export const hasKeyExpired = ({ keyLastsMs }: Operation, { sentAt }: RecordedCall, now: number): boolean =>
+  keyLastsMs !== undefined && now - sentAt >= keyLastsMs - Math.min(keyLastsMs * KEY_MARGIN.share, KEY_MARGIN.maxMs)
+
+/** Without a `refusal` schema, only the action knows which errors of a `keyed` call are refusals. */
+export const trustsAction = ({ repeat, refusal }: Operation): boolean => repeat === "keyed" && refusal === undefined
+
+/** Codes and names of errors that mean that the provider did not answer. */
+const NO_ANSWER = /^(TimeoutError|AbortError|ECONNRESET|EPIPE|ETIMEDOUT|UND_ERR_(SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT))$/
+
+export const mayBeRefusal = (cause: Cause.Cause<unknown>): boolean =>
+  !causeChain(Cause.squash(cause)).some(
+    (error) =>
+      error instanceof NothingDone ||
+      (error instanceof Error && [error.name, Reflect.get(error, "code")].some((id) => NO_ANSWER.test(`${id}`))),
+  )
