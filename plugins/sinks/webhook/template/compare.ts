@@ -1,4 +1,4 @@
-import { Predicate } from "effect"
+import * as Predicate from "effect/Predicate"
 import { calculate, Exact, Refusal } from "./exact.ts"
 import { restore } from "./marks.ts"
 

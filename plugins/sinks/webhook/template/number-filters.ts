@@ -1,4 +1,4 @@
-import { Predicate } from "effect"
+import * as Predicate from "effect/Predicate"
 import { compare, entriesOf, isNumericText, numberOf } from "./compare.ts"
 import { abs, calculate, Exact, Refusal } from "./exact.ts"
 
