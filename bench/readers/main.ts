@@ -1,11 +1,12 @@
-// Measures deliveries and /healthz while subscribers read a long feed from "0".
+// Measures deliveries and /healthz while subscribers read a long feed from "0", and during a backup.
 // npx node bench/readers/main.ts [--readers 20] [--items 1000000] [--rate 500] [--transport websocket|sse] [--events]
+import { execFile } from "node:child_process"
 import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { text } from "node:stream/consumers"
-import { parseArgs } from "node:util"
+import { parseArgs, promisify } from "node:util"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect, Schedule, Schema } from "effect"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
@@ -15,6 +16,7 @@ import { startServe, temporaryFolder, waitUntil, writeFiles } from "../../test/s
 import { runContender } from "../processes.ts"
 import { fillFeed } from "./feed.ts"
 
+const BIN = `${import.meta.dirname}/../../bin/blockwatcher.js`
 const LIMIT_MS = 100
 const BLOCK_MS = 80
 
@@ -130,5 +132,11 @@ Effect.gen(function* () {
       runContender("readers", { url, transport, items, readers, fields: events ? "id event" : "id" }),
     ),
   )
+  const backup = Effect.promise(() =>
+    promisify(execFile)(process.execPath, [BIN, "backup", `${folder}/backup.db`], {
+      env: { BLOCKWATCHER_DATABASE_URL: `sqlite:${folder}/rows.db` },
+    }),
+  )
+  passed.push(...(yield* underLoad("a backup", backup)))
   if (passed.includes(false)) return yield* Effect.fail(`a p99 is above ${LIMIT_MS} ms`)
 }).pipe(Effect.scoped, NodeRuntime.runMain)

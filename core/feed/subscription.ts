@@ -4,6 +4,7 @@ import { Storage } from "../storage/storage.ts"
 import type { StalePosition } from "../definitions/error.ts"
 import type { FeedItem } from "./item.ts"
 import type { LiveLog } from "./live-log.ts"
+import type { StoredFeedItem } from "../storage/feed-item.ts"
 import { PageSize, sizeOf, STEP_SIZE } from "./page-size.ts"
 import { encodePosition, type ItemFilter, type Positions, staleness, wouldShow } from "./position.ts"
 import type { RecentPages } from "./recent-pages.ts"
@@ -26,7 +27,7 @@ export class Subscription {
   readonly #pages: RecentPages
   readonly #filter: ItemFilter
   readonly #page: number
-  readonly #pageSize: PageSize
+  readonly #pageSize: PageSize<StoredFeedItem>
   /** How far each network was read, including filtered items. */
   readonly #positions: Map<string, number>
   /** The token of the last item returned, initially that of the start. */
@@ -43,7 +44,7 @@ export class Subscription {
     this.#pages = pages
     this.#filter = filter
     this.#page = page
-    this.#pageSize = new PageSize(page)
+    this.#pageSize = new PageSize(page, sizeOf)
     this.#positions = new Map(accepted.positions)
     this.#token = encodePosition(filter.network, this.#positions)
     this.#checkpointsAfter = accepted.checkpointsAfter

@@ -3,6 +3,7 @@ import { noReplayReasons } from "../definitions/error.ts"
 import type { DeadLetterFilter, DeadLetterRow, LetterFilter } from "../storage/dead-letter.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
+import { letterPages } from "./letter-pages.ts"
 import type { Skipped } from "./skipped.ts"
 
 /** Selects the dead letters of a bulk replay. */
@@ -27,23 +28,17 @@ export interface Choice {
   readonly passed: ReadonlyArray<{ readonly filter: LetterFilter; readonly why: string }>
 }
 
-/** Dead letters per read. */
-const PAGE = 256
-
 /** Dead letters per counting query, which keeps it to a few ms. */
 const STEP = 10_000
 
 /** Pages through the replayable dead letters of one sink, oldest first. */
 class Lane {
-  readonly #read: (after: number) => Effect.Effect<ReadonlyArray<DeadLetterRow>, StorageError>
+  readonly #read: Effect.Effect<ReadonlyArray<DeadLetterRow>, StorageError>
   #page: ReadonlyArray<DeadLetterRow> = []
   #next = 0
-  #after: number
-  #isLast = false
 
-  constructor(read: (after: number) => Effect.Effect<ReadonlyArray<DeadLetterRow>, StorageError>, after: number) {
+  constructor(read: Effect.Effect<ReadonlyArray<DeadLetterRow>, StorageError>) {
     this.#read = read
-    this.#after = after
   }
 
   /** The next dead letter. Valid after `seek`. */
@@ -58,12 +53,9 @@ class Lane {
   /** Reads the next page if necessary. Returns whether there is a `head`. */
   readonly seek: Effect.Effect<boolean, StorageError> = Effect.suspend(() => {
     if (this.head !== undefined) return Effect.succeed(true)
-    if (this.#isLast) return Effect.succeed(false)
-    return Effect.map(this.#read(this.#after), (page) => {
+    return Effect.map(this.#read, (page) => {
       this.#page = page
       this.#next = 0
-      this.#isLast = page.length < PAGE
-      this.#after = page.at(-1)?.died ?? this.#after
       return page.length > 0
     })
   })
@@ -93,7 +85,7 @@ export const chooseLetters = Effect.fnUntraced(function* ({
       { filter: { ...ofSink, kind: "retracted" }, why: unsendable(noReplayReasons.NO_REPLAY_RETRACTED) },
     )
     const sendable: LetterFilter = { ...ofSink, kind: "match", ended: false }
-    lanes.push(new Lane((position) => storage.deadLetters(sendable, { after: position, limit: PAGE }), after))
+    lanes.push(new Lane(letterPages(storage, sendable, after)))
   }
   const letters: Array<Chosen> = []
   while (letters.length < first) {

@@ -7,6 +7,8 @@ import { noReplay } from "../storage/tuples/dead-letter.ts"
 import { deadLetterCursor, deadLetterId, parseDeadLetterCursor, parseDeadLetterId } from "./dead-letter-id.ts"
 import { Engine } from "./engine.ts"
 import { Conflict, InvalidPosition, NotFound, NotReplayable } from "../definitions/error.ts"
+import { MAX_PAGE_SIZE } from "../feed/page-size.ts"
+import { letterPages, letterSize } from "../replays/letter-pages.ts"
 import { type BulkOutcome, replayAll } from "../replays/replay-all.ts"
 import { sinkRefusal } from "../replays/sink-refusal.ts"
 
@@ -104,7 +106,7 @@ const MAX_PAGE = 1000
 
 const MAX_REPLAYS = 10_000
 
-/** Rows per page or transaction, which keeps each to a few ms. */
+/** Rows per transaction, which keeps each to a few ms. */
 const STEP = 256
 
 const badCursor = new InvalidPosition({
@@ -172,19 +174,17 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       return { ...row, id: deadLetterId(row), replayable: whyNot === null, whyNot }
     })
 
-  /** Reads dead letters page by page, oldest first, until `onPage` returns false. */
-  const walk = Effect.fnUntraced(function* <E>(
-    filter: LetterFilter,
-    onPage: (rows: ReadonlyArray<DeadLetterRow>) => Effect.Effect<boolean, E>,
-  ) {
-    let after = 0
-    while (true) {
-      const page = yield* storage.deadLetters(filter, { after, limit: STEP })
-      const continues = yield* onPage(page)
-      if (!continues || page.length < STEP) return
-      after = page.at(-1)!.died
-      yield* Effect.yieldNow
-    }
+  const readPage = Effect.fnUntraced(function* (filter: LetterFilter, after: number, limit: number) {
+    const next = letterPages(storage, filter, after)
+    const rows: Array<DeadLetterRow> = []
+    let payload = 0
+    for (let page = yield* next; page.length > 0; page = yield* next)
+      for (const row of page) {
+        if (rows.length >= limit || payload >= MAX_PAGE_SIZE) return { rows, hasNextPage: true }
+        rows.push(row)
+        payload += letterSize(row)
+      }
+    return { rows, hasNextPage: false }
   })
 
   return DeadLetters.of({
@@ -193,11 +193,11 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       const place = yield* placeOf(after)
       yield* checkNames(filter)
       const limit = Math.max(1, Math.min(first, MAX_PAGE))
-      const rows = yield* storage.deadLetters(filter, { after: place, limit: limit + 1 })
+      const { rows, hasNextPage } = yield* readPage(filter, place, limit)
       const totalCount = yield* storage.deadLetterCount(filter)
       const view = yield* viewsOf(filter.network)
-      const items = rows.slice(0, limit).map((row) => ({ cursor: deadLetterCursor(row.died), node: view(row) }))
-      return { items, hasNextPage: rows.length > limit, endCursor: items.at(-1)?.cursor ?? null, totalCount }
+      const items = rows.map((row) => ({ cursor: deadLetterCursor(row.died), node: view(row) }))
+      return { items, hasNextPage, endCursor: items.at(-1)?.cursor ?? null, totalCount }
     }),
 
     replay: Effect.fn("DeadLetters.replay")(function* (id) {
@@ -255,18 +255,15 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       // Limit it to the current count: the operator has not seen dead letters that arrive meanwhile.
       let left = yield* storage.deadLetterCount(filter)
       let discarded = 0
-      yield* walk(filter, (page) => {
-        const known = page.slice(0, left)
-        left -= known.length
-        const seqs = known.map(({ seq }) => seq)
-        const discard = replays.holding(seqs, (held) =>
+      const next = letterPages(storage, filter, 0)
+      while (left > 0) {
+        const seqs = (yield* next).slice(0, left).map(({ seq }) => seq)
+        if (seqs.length === 0) break
+        left -= seqs.length
+        discarded += yield* replays.holding(seqs, (held) =>
           held.length === 0 ? Effect.succeed(0) : storage.discard(owner, held),
         )
-        return Effect.map(discard, (count) => {
-          discarded += count
-          return left > 0
-        })
-      })
+      }
       yield* Effect.logInfo(`${discarded} dead letters were discarded on request`).pipe(
         Effect.annotateLogs({ ...filter }),
       )

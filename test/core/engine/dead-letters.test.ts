@@ -3,6 +3,7 @@ import { Effect, Layer } from "effect"
 import { Blockwatcher } from "../../../core/services/blockwatcher.ts"
 import { parseDeadLetterId } from "../../../core/services/dead-letter-id.ts"
 import { DeadLetters, type DeadLettersRequest } from "../../../core/services/dead-letters.ts"
+import { Feed } from "../../../core/services/feed.ts"
 import { encodePayload } from "../../../core/model/sink-event.ts"
 import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
 import { Storage } from "../../../core/storage/storage.ts"
@@ -15,14 +16,14 @@ const database = () =>
     Layer.merge(Layer.succeedContext(storage), Blockwatcher.layer({ storage: Layer.succeedContext(storage) })),
   )
 
-const payload = (network: string, id: string, monitor: string) =>
-  encodePayload({ id, monitor, network, event: { of: id } })
+const payload = (network: string, id: string, monitor: string, size = 0) =>
+  encodePayload({ id, monitor, network, event: { of: id.padEnd(size) } })
 
 /**
  * Mints one match a primary, for the sinks `s` and `t` and by turns the monitors `m` and `n`, and lets all their
  * deliveries die: the youngest first.
  */
-const die = Effect.fnUntraced(function* (network: string, count: number) {
+const die = Effect.fnUntraced(function* (network: string, count: number, size = 0) {
   const store = yield* Storage
   const owner = yield* store.claim(network, lease())
   yield* store.begin(owner, { primary: 0, secondary: 0 })
@@ -40,7 +41,7 @@ const die = Effect.fnUntraced(function* (network: string, count: number) {
         revision: "r",
         cursor,
         time: null,
-        payload: payload(network, id, monitor),
+        payload: payload(network, id, monitor, size),
         sinks: ["s", "t"],
       }
     }),
@@ -175,3 +176,23 @@ describe("dead letters", () => {
     assert.deepStrictEqual(parseDeadLetterId(token("letter:a:5")), { network: "a", seq: 5 })
   })
 })
+
+it.effect("a page of large matches or dead letters ends at 2 MB, and the next one continues without a gap", () =>
+  Effect.gen(function* () {
+    yield* die("a", 90, 50_000)
+    const feed = yield* Feed
+    const sizes: Array<ReadonlyArray<number>> = []
+    const after: Record<"matches" | "letters", string | null> = { matches: null, letters: null }
+    for (const hasNextPage of [true, true, false]) {
+      const matches = yield* feed.matches({ network: "a", first: 1000, after: after.matches })
+      const letters = yield* list({ network: "a", sink: "s", first: 1000, after: after.letters })
+      assert.deepStrictEqual([matches.hasNextPage, letters.hasNextPage], [hasNextPage, hasNextPage])
+      assert.strictEqual(matches.items[0]?.match.id, `a${1 + 40 * sizes.length}`)
+      assert.strictEqual(letters.items[0]?.node.matchId, `a${90 - 40 * sizes.length}`)
+      sizes.push([matches.items.length, letters.items.length])
+      after.matches = matches.endCursor
+      after.letters = letters.endCursor
+    }
+    assert.deepStrictEqual(sizes.flat(), [40, 40, 40, 40, 10, 10])
+  }).pipe(Effect.provide(database())),
+)
