@@ -11,6 +11,7 @@ import * as numbering from "./faults/numbering.ts"
 import * as shapes from "./faults/shapes.ts"
 import * as sockets from "./faults/sockets.ts"
 import * as traces from "./faults/traces.ts"
+import * as state from "./faults/state.ts"
 import * as transactions from "./faults/transactions.ts"
 import * as transport from "./faults/transport.ts"
 import type { Random } from "./random.ts"
@@ -140,4 +141,9 @@ export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
   found(sockets.disorderlySockets),
   found(sockets.forgottenRemovals),
   found(sockets.repeatedRemovals),
+  found((random) => state.noArchive(random.pick([1, 8, 128]))),
+  found((random) => state.callGasLimit(random.between(1, 5))),
+  found((random) => state.callSizeLimit(random.between(200, 400))),
+  found(state.noRevertData),
+  found(state.stateByNumberOnly),
 ]

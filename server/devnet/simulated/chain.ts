@@ -2,7 +2,7 @@ import { createHash } from "node:crypto"
 import { stringify } from "viem"
 import { bloomOf } from "./bloom.ts"
 import { isFromPool, TransactionPool, type TransactionSpec } from "./pool.ts"
-import { ChainView, type LogSpec, type SimulatedBlock, type WithdrawalSpec } from "./view.ts"
+import { ChainView, type LogSpec, type SimulatedBlock, type StateOf, type WithdrawalSpec } from "./view.ts"
 
 /** The contents of new blocks: one list for all of them, or a function of the block number. */
 type Each<Spec> = ReadonlyArray<Spec> | ((block: number) => ReadonlyArray<Spec>)
@@ -33,6 +33,8 @@ export interface ChainOptions {
   readonly withdrawalsOf?: (number: number) => ReadonlyArray<WithdrawalSpec>
   /** Heights that get no block. Mining continues past them, so the head is always a block. */
   readonly skips?: (number: number) => boolean
+  /** What contracts answer. It must depend on its arguments alone. */
+  readonly state?: StateOf
 }
 
 /** A deterministic in-memory chain. */
@@ -43,6 +45,7 @@ export class SimulatedChain extends ChainView {
   readonly #withdrawalsOf: ChainOptions["withdrawalsOf"]
   readonly #keep: number
   readonly #skips: (number: number) => boolean
+  readonly #state: StateOf | undefined
   #branch = 0
 
   constructor(options: ChainOptions = {}) {
@@ -51,6 +54,7 @@ export class SimulatedChain extends ChainView {
     this.#timestampOf = options.timestampOf ?? ((number) => GENESIS_TIME + number * BLOCK_TIME)
     this.#withdrawalsOf = options.withdrawalsOf
     this.#keep = options.keep ?? Number.POSITIVE_INFINITY
+    this.#state = options.state
     this.#skips = options.skips ?? (() => false)
     this.#append([], [], options.seed ?? "")
   }
@@ -135,6 +139,7 @@ export class SimulatedChain extends ChainView {
       logs,
       transactions,
       ...(this.#withdrawalsOf && { withdrawals: this.#withdrawalsOf(number) }),
+      state: this.#state,
       logsBloom: bloomOf(this.zeroBlooms ? [] : logs.flatMap(({ address, topics }) => [address, ...topics])),
     }
     this.blocks.push(block)

@@ -1,6 +1,7 @@
 import type { PendingTransaction, TransactionSpec } from "./pool.ts"
 import { flatTraces, nestedTraces } from "./traces.ts"
 import { SENDER, transactionHash, transactionsOf } from "./transactions.ts"
+import { answerState } from "./state.ts"
 import type { ChainView, LogSpec, SimulatedBlock } from "./view.ts"
 
 export { SENDER, transactionHash }
@@ -217,6 +218,13 @@ export const answer = (view: View, method: string, params: ReadonlyArray<any>): 
     case "trace_transaction": {
       const found = findTransaction(view, params[0])
       return result(found && flatTraces(found.block)[found.index])
+    }
+    case "eth_call":
+    case "eth_getBalance":
+    case "eth_getStorageAt": {
+      const at = params.at(-1)
+      const found = at?.blockHash === undefined ? find(at) : visible(chain.byHash(at.blockHash))
+      return found === undefined ? failure(-32000, "header not found") : answerState(found, method, params)
     }
     case "txpool_content":
       return poolContent(chain)

@@ -15,6 +15,16 @@ export interface WithdrawalSpec {
   readonly gwei: number
 }
 
+/** One read of state. `data` is the input of a call, a slot, or empty for a balance. */
+export interface StateQuestion {
+  readonly kind: "call" | "balance" | "storage"
+  readonly address: string
+  readonly data: string
+}
+
+/** The state after a block: a word, hex data, or null for a call that reverts. */
+export type StateOf = (question: StateQuestion, block: SimulatedBlock) => bigint | string | null
+
 export interface SimulatedBlock {
   readonly number: number
   readonly hash: string
@@ -25,6 +35,7 @@ export interface SimulatedBlock {
   readonly transactions: ReadonlyArray<TransactionSpec>
   readonly withdrawals?: ReadonlyArray<WithdrawalSpec>
   readonly logsBloom: string
+  readonly state?: StateOf | undefined
   /** Set for a height without a block. It is empty, has the hash of the block before it, and no node shows it. */
   readonly isSkipped?: true
 }
