@@ -3,6 +3,7 @@ import type { RecordType } from "../../../core/model/fields.ts"
 import type { Problem } from "../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../core/plugin/source.ts"
 import { CallSelector, readCalls, signedCall, type WatchedCalls } from "../evm-rpc/selectors/call.ts"
+import { includeKey, readsKey } from "../evm-rpc/selectors/details.ts"
 import { isFactory } from "../evm-rpc/selectors/factory.ts"
 import {
   readTransactionSelector,
@@ -12,23 +13,32 @@ import {
 } from "../evm-rpc/selectors/transaction.ts"
 
 /** Selectors have the same form as those of `evm-rpc`. */
-export const Selector = Schema.Union([CallSelector, TransactionSelector])
+export const Selector = Schema.Union([
+  Schema.Struct({ ...CallSelector.fields, ...includeKey, ...readsKey }),
+  Schema.Struct({ ...TransactionSelector.fields, ...includeKey }),
+])
 export type Selector = typeof Selector.Type
 
 /** Parses a selector, or returns all its problems. */
 export const readSelector = (
   selector: Selector,
 ): WatchedCalls | WatchedTransactions | { readonly problems: ReadonlyArray<Problem> } => {
-  if (selector.kind === "transaction") return readTransactionSelector(selector)
-  const watched = readCalls(selector)
+  const watched = selector.kind === "call" ? readCalls(selector) : readTransactionSelector(selector)
   const problems = "problems" in watched ? [...watched.problems] : []
-  if (isFactory(selector.address))
+  for (const path of ["include", "reads"])
+    if (path in selector)
+      problems.push({
+        path,
+        message:
+          "evm-mempool reads no receipts and no state; leave it out, or watch the transactions with evm-rpc once they are mined",
+      })
+  if (selector.kind === "call" && isFactory(selector.address))
     problems.push({
       path: "address.factory",
       message:
         "evm-mempool reads no logs, so it does not know which contracts a factory creates; list addresses, or watch the calls with evm-rpc once they are mined",
     })
-  if (selector.depth === "any")
+  if (selector.kind === "call" && selector.depth === "any")
     problems.push({
       path: "depth",
       message:

@@ -10,6 +10,7 @@ import { ForkDetector } from "./forks/detector.ts"
 import { HashWindow } from "./forks/hash-window.ts"
 import type { HeadAnnouncements } from "./head/announcements.ts"
 import { Confirmations, KNOWN_TAGS } from "./head/confirmations.ts"
+import { earlyReads } from "./head/early-reads.ts"
 import { FirstSeen } from "./head/first-seen.ts"
 import type { LagWatch } from "./head/lag-watch.ts"
 import { HeadPoller, type Poll } from "./head/poller.ts"
@@ -99,7 +100,10 @@ export class Follower {
     this.#known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
     this.#confirmations = new Confirmations(config.confirmations, nodes, run.resume.records, (id) => this.#record(id))
     this.#poller = new HeadPoller(chain, config, announcements, this.#confirmations)
-    this.#firstSeen = new FirstSeen(chain, config.poll_interval_ms, [earlyTraces(chain)])
+    this.#firstSeen = new FirstSeen(chain, config.poll_interval_ms, [
+      earlyTraces(chain),
+      earlyReads(chain, run.interests, this.#factories),
+    ])
     this.agreement = new Agreement(chain, nodes, this.#known, watch.pace, config.poll_interval_ms)
     this.#forks = new ForkDetector({
       chain,
@@ -112,7 +116,7 @@ export class Follower {
     this.#standstill = new Standstill(config, run, this.#known)
     this.#watch = watch
     this.#ahead = ahead
-    this.audit = config.audit === undefined ? null : new Audit(nodes, config, run, this.#routing)
+    this.audit = config.audit === undefined ? null : new Audit(chain, config, run, this.#routing)
     this.#cursor = run.resume.cursor
   }
 

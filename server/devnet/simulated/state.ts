@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto"
-import { MARKER, SHARED_CODE } from "../../../plugins/sources/evm-rpc/reads/shared-call.ts"
+import { MARKER, SHARED_CODE } from "../../../plugins/sources/evm-rpc/reading/state/shared-call.ts"
 import type { SimulatedBlock, StateQuestion } from "./view.ts"
 
 export const STATE_METHODS: ReadonlySet<string> = new Set(["eth_call", "eth_getBalance", "eth_getStorageAt"])

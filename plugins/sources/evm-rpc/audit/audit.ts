@@ -4,6 +4,8 @@ import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Anchor, SourceRecord, SourceRun } from "../../../../core/plugin/source.ts"
 import type { Config } from "../config.ts"
 import type { ReadBatch } from "../reading/batches.ts"
+import type { Chain } from "../reading/chain.ts"
+import { withDetails } from "../reading/details/complete.ts"
 import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
 import { timestampsOf } from "../reading/logs/reads.ts"
 import { toEvents } from "../routing/log-events.ts"
@@ -52,6 +54,7 @@ interface Comparison {
  * by a few blocks. Only a backfill waits for it, and only while the audit makes progress.
  */
 export class Audit {
+  readonly #chain: Chain
   readonly #nodes: Nodes
   readonly #config: Config
   readonly #run: SourceRun<Selector>
@@ -65,8 +68,9 @@ export class Audit {
   #failures = 0
   #error: string | null = null
 
-  constructor(nodes: Nodes, config: Config, run: SourceRun<Selector>, routing: Effect.Effect<Routing>) {
-    this.#nodes = nodes
+  constructor(chain: Chain, config: Config, run: SourceRun<Selector>, routing: Effect.Effect<Routing>) {
+    this.#chain = chain
+    this.#nodes = chain.nodes
     this.#config = config
     this.#run = run
     this.#routing = routing
@@ -191,7 +195,7 @@ export class Audit {
     const timestamps = new Map(compared.flatMap((one) => [...one.timestamps]))
     const hashes = new Map(missed.map(({ block, blockHash }) => [block, blockHash]))
     for (const { anchor } of made) hashes.set(anchor.primary, anchor.hash)
-    yield* this.#run.late({
+    const late = yield* withDetails(this.#chain, routing.details, {
       events: toEvents(missed, routing.logs, (block) => timestamps.get(block) ?? null, piece.after),
       resume: [...hashes].map(([primary, hash]) => ({ primary, hash })),
       interests: routing.version,
@@ -199,6 +203,7 @@ export class Audit {
       ...(piece.seen === null ? { fingerprint } : {}),
       records: made.map(({ record }) => record),
     })
+    yield* this.#run.late(late)
     this.#made = []
     if (piece.by !== null && missed.length > 0) yield* this.#reportOmission(piece.by, missed)
   })

@@ -11,6 +11,7 @@ import { blockEvents } from "./block-events.ts"
 import { blockTimeOf } from "./block-times.ts"
 import type { Block } from "./blocks.ts"
 import type { Chain } from "./chain.ts"
+import { withDetails } from "./details/complete.ts"
 import { followCalls } from "./factory-calls.ts"
 import { followBlocks, followRange } from "./factory-reads.ts"
 import type { AnsweredLogs } from "./logs/near-head.ts"
@@ -54,7 +55,7 @@ export const deepBatch = Effect.fnUntraced(function* (
     pending: routing.pending,
     decoding: routing.signatures.check(logs),
   })
-  const read: ReadBatch = { batch, logs, by, routing, span }
+  const read: ReadBatch = { batch: yield* withDetails(chain, routing.details, batch), logs, by, routing, span }
   return read
 })
 
@@ -125,5 +126,5 @@ const readNear = Effect.fnUntraced(function* (
     pending: routing.pending,
     decoding: routing.signatures.check(logs),
   })
-  return { batch, logs, by, routing }
+  return { batch: yield* withDetails(chain, routing.details, batch), logs, by, routing }
 })

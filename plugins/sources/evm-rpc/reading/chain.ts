@@ -8,6 +8,7 @@ import { type Nodes, noteHead, type RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { blockByNumber, latestHeader } from "./block-reads.ts"
 import { type Block, blocksOfHeaders } from "./blocks.ts"
+import { Tokens } from "./details/tokens.ts"
 import { heightReader, isBlock } from "./gaps.ts"
 import { headersInRange } from "./header-ranges.ts"
 import { type Expected, type Head, readHead } from "./head-read.ts"
@@ -23,6 +24,8 @@ export type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
 export interface Chain {
   /** What was read earlier and stored, because nodes drop it. */
   readonly answers: Answers
+  readonly nodes: Nodes
+  readonly tokens: Tokens
   readonly tracer: Tracer
   /** The newest block and those of `tags`, and in the same request what is `expected` to be read next. */
   readonly tagged: (tags: ReadonlyArray<string>, expected?: Expected) => Reading<Head>
@@ -109,6 +112,8 @@ export const makeChain = (nodes: Nodes): Chain => {
 
   return {
     answers: noAnswers,
+    nodes,
+    tokens: new Tokens(nodes),
     tracer: new Tracer(nodes),
     tagged,
     headersOn,

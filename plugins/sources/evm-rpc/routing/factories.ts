@@ -101,6 +101,11 @@ export class Factories {
     return this.#known.get(key)!
   }
 
+  /** The children of each factory in use. */
+  get used(): ReadonlyArray<Children> {
+    return [...this.#used.values()].map((factory) => this.of(factory))
+  }
+
   /** The factories in use whose past is not known. */
   get unknown(): ReadonlyArray<WatchedFactory> {
     return [...this.#used.values()].filter((factory) => !this.of(factory).followed)

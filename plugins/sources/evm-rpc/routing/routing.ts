@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import type { InterestSet } from "../../../../core/plugin/source.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { readSelector, type Selector, type Watched } from "../selectors/selector.ts"
+import { compileDetails, type Details } from "./details.ts"
 import { Factories } from "./factories.ts"
 import { compileLogs, type LogRouting } from "./log-routing.ts"
 import { SignatureCheck } from "./signature-check.ts"
@@ -26,13 +27,20 @@ export class Routing {
   /** These two are null while no interest needs them. */
   readonly transfers: TransferRouting | null
   readonly traces: TraceRouting | null
+  readonly details: Details
   /** The interests in blocks. */
   readonly blocks: ReadonlyArray<string>
   /** Interests that are left out until the past of their factory is known, with what they wait for. */
   readonly pending: ReadonlyMap<string, string>
 
-  constructor(version: number, read: ReadonlyArray<WatchedInterest>, factories: Factories = new Factories()) {
+  constructor(
+    version: number,
+    read: ReadonlyArray<WatchedInterest>,
+    factories: Factories = new Factories(),
+    details: Details = new Map(),
+  ) {
     this.version = version
+    this.details = details
     const ofKind = <Kind extends Watched["kind"]>(kind: Kind) =>
       read.filter(
         (one): one is WatchedInterest & { readonly watched: Extract<Watched, { kind: Kind }> } =>
@@ -68,7 +76,7 @@ export class Routing {
       const watched = readSelector(selector)
       return "problems" in watched ? [] : [{ id, watched }]
     })
-    return new Routing(version, read, factories)
+    return new Routing(version, read, factories, compileDetails(interests))
   }
 
   get need(): BlockNeed {

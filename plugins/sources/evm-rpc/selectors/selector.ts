@@ -3,6 +3,7 @@ import type { Problem } from "../../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"
 import { blockDescription, BlockSelector, type WatchedBlocks } from "./block.ts"
 import { CallSelector, describeCalls, readCalls, type WatchedCalls } from "./call.ts"
+import { describeDetails, includeKey, readsKey } from "./details.ts"
 import { describeEvents, EventSelector, readEvents, type WatchedEvents } from "./event.ts"
 import { NativeTransferSelector, readTransfers, transferDescription, type WatchedTransfers } from "./native-transfer.ts"
 import {
@@ -14,11 +15,11 @@ import {
 
 /** What a monitor looks for. */
 export const Selector = Schema.Union([
-  EventSelector,
-  CallSelector,
-  TransactionSelector,
+  Schema.Struct({ ...EventSelector.fields, ...includeKey, ...readsKey }),
+  Schema.Struct({ ...CallSelector.fields, ...includeKey, ...readsKey }),
+  Schema.Struct({ ...TransactionSelector.fields, ...includeKey }),
   BlockSelector,
-  NativeTransferSelector,
+  Schema.Struct({ ...NativeTransferSelector.fields, ...includeKey }),
 ])
 export type Selector = typeof Selector.Type
 
@@ -61,5 +62,5 @@ export const describeSelector = (
   selector: Selector,
 ): SelectorDescription | { readonly problems: ReadonlyArray<Problem> } => {
   const watched = readSelector(selector)
-  return "problems" in watched ? watched : describe(watched)
+  return describeDetails(selector, "problems" in watched ? watched : describe(watched))
 }

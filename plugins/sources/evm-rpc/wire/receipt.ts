@@ -7,6 +7,9 @@ export interface Receipt {
   readonly status: "success" | "reverted" | null
   /** Its `contractAddress`, which some chains also set for calls. */
   readonly creates: string | null
+  /** As the node sent them, since few monitors read them. */
+  readonly gasUsed?: unknown
+  readonly effectiveGasPrice?: unknown
 }
 
 /** A receipt with the transaction and the block that it names. */
@@ -33,6 +36,8 @@ export const readReceipt = (answer: unknown): PlacedReceipt => {
     blockNumber: optionalQuantity(raw["blockNumber"]),
     status,
     creates: status === "reverted" || address === ZERO_ADDRESS ? null : address,
+    gasUsed: raw["gasUsed"],
+    effectiveGasPrice: raw["effectiveGasPrice"],
   }
 }
 

@@ -1,6 +1,6 @@
-import type { Call } from "../rpc/client.ts"
-import { areDigits, HASH_LENGTH, MalformedAnswer, show } from "../wire/values.ts"
-import type { StateRequest } from "./request.ts"
+import type { Call } from "../../rpc/client.ts"
+import { areDigits, HASH_LENGTH, MalformedAnswer, show } from "../../wire/values.ts"
+import type { StateRequest } from "../../selectors/reads/request.ts"
 import { findOutput, sharedInput } from "./shared-call.ts"
 
 /** A block by its hash (EIP-1898), or by its number in hex. */

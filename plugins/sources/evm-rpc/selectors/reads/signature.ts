@@ -1,12 +1,12 @@
 import { type AbiParameter, toFunctionSelector } from "viem"
-import type { Problem } from "../../../../core/model/problem.ts"
-import { entriesOf, looksLikeJson } from "../selectors/abi-entries.ts"
-import { readItems, type Signature } from "../selectors/items.ts"
-import { type JsonItem, readParameters } from "../selectors/json-abi.ts"
-import { ParameterReader } from "../selectors/parameters.ts"
-import { orMessage } from "../selectors/signatures.ts"
-import { Tokens } from "../selectors/solidity.ts"
-import { type NamedParameter, nameParameters, parameterProblems } from "../wire/abi.ts"
+import type { Problem } from "../../../../../core/model/problem.ts"
+import { entriesOf, looksLikeJson } from "../abi-entries.ts"
+import { readItems, type Signature } from "../items.ts"
+import { type JsonItem, readParameters } from "../json-abi.ts"
+import { ParameterReader } from "../parameters.ts"
+import { orMessage } from "../signatures.ts"
+import { Tokens } from "../solidity.ts"
+import { type NamedParameter, nameParameters, parameterProblems } from "../../wire/abi.ts"
 
 /** The function that a read calls. */
 export interface ReadFunction {

@@ -1,8 +1,8 @@
 import { Effect } from "effect"
-import { NEAR_BLOCKS } from "../reading/near-blocks.ts"
-import { isTooLarge, type RpcFailure } from "../rpc/errors.ts"
-import type { RpcNode } from "../rpc/nodes.ts"
-import { readQuantity } from "../wire/values.ts"
+import { NEAR_BLOCKS } from "../near-blocks.ts"
+import { isTooLarge, type RpcFailure } from "../../rpc/errors.ts"
+import type { RpcNode } from "../../rpc/nodes.ts"
+import { readQuantity } from "../../wire/values.ts"
 
 const NO_STATE =
   /missing trie node|prun|archiv|historical|\bstate\b.*(?:not available|unavailable|not found|discarded)|no state|version does not exist|too old/i

@@ -1,7 +1,7 @@
-import type { FieldValue } from "../../../../core/model/fields.ts"
-import type { NamedParameter } from "../wire/abi.ts"
-import { compileArguments } from "../wire/decode.ts"
-import { HASH_LENGTH } from "../wire/values.ts"
+import type { FieldValue } from "../../../../../core/model/fields.ts"
+import type { NamedParameter } from "../../wire/abi.ts"
+import { compileArguments } from "../../wire/decode.ts"
+import { HASH_LENGTH } from "../../wire/values.ts"
 
 /** Turns an answer into a value. Null if the call reverted, or the answer does not fit the type. */
 export type Decode = (answer: string | null) => FieldValue

@@ -1,4 +1,4 @@
-import type { StateRequest } from "./request.ts"
+import type { StateRequest } from "../../selectors/reads/request.ts"
 import compiled from "./shared-call.json" with { type: "json" }
 
 /** The bytecode of shared-call.yul, which describes the input and the output. */

@@ -1,10 +1,10 @@
 import { Effect, Result } from "effect"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
-import { RpcFailure } from "../rpc/errors.ts"
-import type { Nodes, RpcNode } from "../rpc/nodes.ts"
+import type { SourceRefused } from "../../../../../core/plugin/error.ts"
+import { RpcFailure } from "../../rpc/errors.ts"
+import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import { type BlockId, readOnNode } from "./node-reader.ts"
 import { hasDropped, lacksState } from "./refusals.ts"
-import type { StateAnswers, StateRequest, Unread } from "./request.ts"
+import type { StateAnswers, StateRequest, Unread } from "../../selectors/reads/request.ts"
 
 /**
  * Reads the state after a block. What one node leaves unanswered is asked of the next, once, so a read that no node

@@ -1,11 +1,14 @@
 import { Predicate } from "effect"
-import type { FieldType, FieldValue } from "../../../../core/model/fields.ts"
-import type { Problem } from "../../../../core/model/problem.ts"
-import { topicOf } from "../selectors/arguments.ts"
-import { itemType, type NamedParameter, recordOf } from "../wire/abi.ts"
+import type { FieldType, FieldValue } from "../../../../../core/model/fields.ts"
+import type { Problem } from "../../../../../core/model/problem.ts"
+import { topicOf } from "../arguments.ts"
+import { itemType, type NamedParameter, recordOf } from "../../wire/abi.ts"
 
 /** The names that may follow `$`, with their types. Null stands for text, which is checked when it is used. */
-export type Placeholders = ReadonlyMap<string, FieldType | null>
+export interface Placeholders {
+  readonly get: (name: string) => FieldType | null | undefined
+  readonly keys: () => Iterable<string>
+}
 
 export type ValueOf = (placeholder: string) => FieldValue
 

@@ -1,0 +1,54 @@
+import { Effect } from "effect"
+import { startOf } from "../../../../core/model/cursor.ts"
+import type { InterestSet } from "../../../../core/plugin/source.ts"
+import type { EarlyReader } from "./first-seen.ts"
+import { nearBatch } from "../reading/batches.ts"
+import type { Chain } from "../reading/chain.ts"
+import { type Children, Factories } from "../routing/factories.ts"
+import { routingOf } from "../routing/routing.ts"
+import type { Selector } from "../selectors/selector.ts"
+import { wantsReads } from "../selectors/details.ts"
+
+/**
+ * Stores the `reads` of events in blocks that are not emitted yet. It builds their batch for the interests that have
+ * reads, and discards it.
+ */
+export const earlyReads = (
+  chain: Chain,
+  interests: Effect.Effect<InterestSet<Selector>>,
+  emitted: Factories,
+): EarlyReader => {
+  // A copy, because the run must discover each child itself in order to record it.
+  const factories = new Factories()
+  const withReads = Effect.map(interests, (set) => ({
+    ...set,
+    interests: set.interests.filter(({ selector }) => wantsReads(selector)),
+  }))
+  const routing = routingOf(withReads, factories)
+  /** The block of the newest child that was copied. */
+  const copiedTo = new WeakMap<Children, number>()
+
+  const copyChildren = () => {
+    for (const own of factories.used) {
+      const original = emitted.used.find(({ key }) => key === own.key)
+      if (original?.followed !== true) continue
+      const { list } = original
+      const from = copiedTo.get(own) ?? 0
+      for (const child of list.slice(list.findLastIndex(({ block }) => block < from) + 1)) factories.add(own, child)
+      copiedTo.set(own, list.at(-1)?.block ?? 0)
+      own.followed = true
+    }
+    // Frees the children of factories that are no longer used.
+    factories.drain("all")
+  }
+
+  return {
+    wants: ({ details }) => details.size > 0 && details.values().some(({ reads }) => reads !== null),
+    read: Effect.fnUntraced(function* (headers) {
+      // The first routing names the factories, and the second has their children.
+      yield* routing
+      copyChildren()
+      yield* nearBatch(chain, headers, yield* routing, startOf(headers[0]!.number))
+    }),
+  }
+}

@@ -1,0 +1,36 @@
+import { type Fields, type FieldValue, UNREAD } from "../../../../../core/model/fields.ts"
+import type { SourceEvent } from "../../../../../core/plugin/source.ts"
+import type { BlockId } from "../state/node-reader.ts"
+import type { DetailedInterest } from "../../routing/details.ts"
+
+/** An event for one interest, while its details are fetched. */
+export interface Draft {
+  readonly event: SourceEvent
+  readonly interest: DetailedInterest
+  readonly block: BlockId
+  readonly fields: { [name: string]: FieldValue; [UNREAD]?: string }
+}
+
+/** Copies by name, because the fields of a log are getters of its class. */
+export const draftOf = (event: SourceEvent, interest: DetailedInterest, fields: Fields): Draft => ({
+  event,
+  interest,
+  block: fields["block"] as BlockId,
+  fields: Object.fromEntries(interest.names.filter((name) => name in fields).map((name) => [name, fields[name]!])),
+})
+
+export const eventOf = ({ event: { cursor, index, time }, interest, fields }: Draft): SourceEvent => ({
+  cursor,
+  index,
+  time,
+  interests: [interest.id],
+  fields: () => fields,
+})
+
+/** The field at a path such as `args.to`; null if it is absent. */
+export const fieldAt = ({ fields }: Draft, path: string): FieldValue =>
+  path.split(".").reduce<FieldValue>((record, name) => (record as Fields | null)?.[name] ?? null, fields)
+
+export const byBlock = (drafts: ReadonlyArray<Draft>): ReadonlyArray<ReadonlyArray<Draft>> => [
+  ...Map.groupBy(drafts, ({ block }) => block.hash).values(),
+]

@@ -1,0 +1,106 @@
+import { Effect } from "effect"
+import type { Fields } from "../../../../../core/model/fields.ts"
+import type { SourceRefused } from "../../../../../core/plugin/error.ts"
+import { fetchLatestHeader } from "../block-reads.ts"
+import type { BlockId } from "../state/node-reader.ts"
+import { readState } from "../state/reader.ts"
+import { stateRequest, type Unread } from "../../selectors/reads/request.ts"
+import { outputDecoder } from "../../selectors/reads/values.ts"
+import type { RpcFailure } from "../../rpc/errors.ts"
+import type { Nodes } from "../../rpc/nodes.ts"
+import { nameParameters } from "../../wire/abi.ts"
+
+const MAX_CACHED = 10_000
+const MAX_TEXT = 100
+const MAX_DECIMALS = 255n
+
+export const NO_TOKEN: Fields = { symbol: null, name: null, decimals: null }
+
+/** `symbol()`, `name()` and `decimals()`. */
+const requestsOf = (address: string) =>
+  ["0x95d89b41", "0x06fdde03", "0x313ce567"].map((data) => stateRequest("view", address, data))
+
+const decodeText = outputDecoder(nameParameters([{ type: "string" }]))
+const decodeInteger = outputDecoder(nameParameters([{ type: "uint256" }]))
+
+const textOf = (answer: string | null): string | null => {
+  const text = decodeText(answer)
+  if (typeof text !== "string") return null
+  return Array.from(text.slice(0, 2 * MAX_TEXT))
+    .slice(0, MAX_TEXT)
+    .join("")
+}
+
+const decimalsOf = (answer: string | null): number | null => {
+  const decimals = decodeInteger(answer)
+  return typeof decimals === "bigint" && decimals <= MAX_DECIMALS ? Number(decimals) : null
+}
+
+/** Each address is in one of the two maps. */
+interface TokenAnswers {
+  readonly tokens: Map<string, Fields>
+  readonly unread: Map<string, Unread>
+}
+
+/** The symbols, names and decimals of a chain's tokens. */
+export class Tokens {
+  readonly #nodes: Nodes
+  /** Least recently used first. */
+  readonly #cache = new Map<string, Fields>()
+
+  constructor(nodes: Nodes) {
+    this.#nodes = nodes
+  }
+
+  /** Reads at `block`, or else at the head: these values rarely change, and a backfill then needs no archive node. */
+  readonly read = Effect.fnUntraced(function* (
+    this: Tokens,
+    addresses: ReadonlySet<string>,
+    block: BlockId,
+  ): Effect.fn.Return<TokenAnswers, RpcFailure | SourceRefused> {
+    const found: TokenAnswers = { tokens: new Map(), unread: new Map() }
+    for (const address of addresses) {
+      const cached = this.#cache.get(address)
+      if (cached !== undefined) found.tokens.set(address, cached)
+    }
+    yield* this.#fetch(
+      [...addresses].filter((address) => !found.tokens.has(address)),
+      block,
+      found,
+    )
+    if (found.unread.size > 0) {
+      const latest = yield* this.#nodes.use(fetchLatestHeader)
+      if (latest.number > block.number) yield* this.#fetch([...found.unread.keys()], latest, found)
+    }
+    for (const [address, token] of found.tokens) this.#remember(address, token)
+    return found
+  })
+
+  readonly #fetch = Effect.fnUntraced(function* (
+    this: Tokens,
+    addresses: ReadonlyArray<string>,
+    block: BlockId,
+    found: TokenAnswers,
+  ) {
+    const { answers, unread } = yield* readState(this.#nodes, block, addresses.flatMap(requestsOf))
+    for (const address of addresses) {
+      const keys = requestsOf(address).map(({ key }) => key)
+      const missing = keys.find((key) => unread.has(key))
+      if (missing !== undefined) {
+        found.unread.set(address, unread.get(missing)!)
+        continue
+      }
+      const [symbol = null, name = null, decimals = null] = keys.map((key) => answers.get(key))
+      found.unread.delete(address)
+      found.tokens.set(address, { symbol: textOf(symbol), name: textOf(name), decimals: decimalsOf(decimals) })
+    }
+  })
+
+  #remember(address: string, token: Fields): void {
+    // Without a symbol, it may be a token that is not deployed or initialised yet.
+    if (!token["symbol"]) return
+    this.#cache.delete(address)
+    this.#cache.set(address, token)
+    if (this.#cache.size > MAX_CACHED) this.#cache.delete(this.#cache.keys().next().value!)
+  }
+}

@@ -1,0 +1,87 @@
+import { Schema } from "effect"
+import type { FieldHints, FieldType, RecordType } from "../../../../core/model/fields.ts"
+import type { Problem } from "../../../../core/model/problem.ts"
+import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
+
+const Include = Schema.Array(Schema.Literals(["transaction", "token"]))
+
+/** The keys with which a selector asks for details: fields that cost further requests. */
+export const includeKey = { include: Schema.optionalKey(Include) }
+export const readsKey = { reads: Schema.optionalKey(Reads) }
+
+export interface DetailedSelector {
+  readonly kind: string
+  readonly include?: typeof Include.Type
+  readonly reads?: Reads
+}
+
+const KINDS = new Set(["event", "call", "transaction", "native_transfer"])
+
+export const wantsReads = ({ kind, reads }: DetailedSelector): boolean => KINDS.has(kind) && reads !== undefined
+
+export const wantsDetails = (selector: DetailedSelector): boolean =>
+  selector.include !== undefined || wantsReads(selector)
+
+const TRANSACTION: RecordType["fields"] = {
+  from: { kind: "address", optional: true },
+  to: { kind: "address", optional: true },
+  value: { kind: "int", optional: true },
+  nonce: { kind: "number", optional: true },
+  gas_used: { kind: "int", optional: true },
+  effective_gas_price: { kind: "int", optional: true },
+  input: { kind: "bytes", optional: true },
+  status: { kind: "string", optional: true },
+}
+
+const TOKEN: RecordType = {
+  kind: "record",
+  fields: {
+    symbol: { kind: "string", optional: true },
+    name: { kind: "string", optional: true },
+    decimals: { kind: "number", optional: true },
+  },
+}
+
+const hintOf = (include: string) => `add "include": ["${include}"] to the selector`
+
+const HINTS: FieldHints = {
+  token: hintOf("token"),
+  ...Object.fromEntries(Object.keys(TRANSACTION).map((name) => [`transaction.${name}`, hintOf("transaction")])),
+}
+
+/** Every field is a placeholder: `$address`, `$args.order.maker`. */
+const pathsOf = (fields: RecordType["fields"], prefix = ""): ReadonlyArray<readonly [string, FieldType]> =>
+  Object.entries(fields).flatMap(([name, type]) => [
+    [prefix + name, type] as const,
+    ...(type.kind === "record" ? pathsOf(type.fields, `${prefix}${name}.`) : []),
+  ])
+
+/** The reads of a selector whose events have these fields. Adds errors to `problems`. */
+export const readsOf = (
+  { reads = {} }: DetailedSelector,
+  fields: RecordType["fields"],
+  problems: Array<Problem>,
+): ReadonlyArray<Read> => parseReads(reads, new Map(pathsOf(fields)), problems)
+
+type Described = SelectorDescription | { readonly problems: ReadonlyArray<Problem> }
+
+/** Adds the fields of `include` and `reads`, or their problems, to the description of a selector. */
+export const describeDetails = (selector: DetailedSelector, described: Described): Described => {
+  if (!KINDS.has(selector.kind)) return described
+  const { include = [], reads } = selector
+  if ("problems" in described) {
+    const problems = [...described.problems]
+    // The fields are not known, so any placeholder is accepted.
+    parseReads(reads ?? {}, { get: () => null, keys: () => [] }, problems)
+    return { problems }
+  }
+  const fields = { ...described.fields.fields }
+  const { transaction } = fields
+  if (include.includes("transaction") && transaction?.kind === "record")
+    fields["transaction"] = { ...transaction, fields: { ...transaction.fields, ...TRANSACTION } }
+  if (include.includes("token")) fields["token"] = TOKEN
+  const problems: Array<Problem> = []
+  if (reads !== undefined) fields["reads"] = readsType(readsOf(selector, fields, problems))
+  return problems.length > 0 ? { problems } : { ...described, fields: { ...described.fields, fields }, hints: HINTS }
+}
