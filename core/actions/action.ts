@@ -61,6 +61,7 @@ export interface Action<E = any, R = any> {
   readonly retry: Retry
   /** The longest that one run may take, in ms. */
   readonly timeoutMs: number
+  readonly oneAtATime?: ((event: any) => string | number | bigint | null) | undefined
   readonly run: (context: ActionContext<any, any>) => Effect.Effect<unknown, E, R>
 }
 

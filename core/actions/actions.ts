@@ -1,4 +1,5 @@
 import { Context, Effect, Layer, Option, PubSub, type Scope, Stream } from "effect"
+import { persistently } from "../delivery/repeat-forever.ts"
 import { makeHolder } from "../storage/holder.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
@@ -12,6 +13,7 @@ import { makeRegistry } from "./registry.ts"
 import { shownId } from "./runner/job.ts"
 import { ActionMetrics } from "./runner/metrics.ts"
 import { startRunner } from "./runner/runner.ts"
+import { announceActions } from "./runner/unknown.ts"
 import { makeStore, RUNTIME } from "./store/store.ts"
 import type { DeliveryChange, DeliveryState } from "./views.ts"
 
@@ -22,12 +24,16 @@ export interface ActionSettings {
   readonly drainTimeoutMs: number
   /** How long an event is kept after all its deliveries have finished, in ms. */
   readonly retentionMs: number
+  /** How long a due delivery waits for a process that has its action, in ms. Default: ten minutes. */
+  readonly unknownTimeoutMs?: number | undefined
 }
 
 export interface ActionsOptions<A extends Action> {
   readonly actions: ReadonlyArray<A>
   readonly settings: ActionSettings
 }
+
+const UNKNOWN_TIMEOUT_MS = 600_000
 
 const NO_ENTITIES = { entities: [], discovery: { warnWhenNoEntities: false } }
 
@@ -82,6 +88,11 @@ const make = Effect.fnUntraced(function* ({
   const stores = [ofRuntime, ...ofProgram]
   const written = stores.at(-1)!
 
+  const { unknownTimeoutMs = UNKNOWN_TIMEOUT_MS } = settings
+  for (const store of actions.length === 0 ? [] : stores) {
+    yield* Effect.forkScoped(persistently("announce the actions")(announceActions(store, registry, unknownTimeoutMs)))
+  }
+
   const hub = yield* Effect.acquireRelease(PubSub.sliding<DeliveryChange>(CHANGES), PubSub.shutdown)
   const runner =
     actions.length === 0 || settings.concurrency === 0
@@ -94,6 +105,7 @@ const make = Effect.fnUntraced(function* ({
           generation: storage.generation,
           holder: makeHolder(),
           ...settings,
+          unknownTimeoutMs,
           metrics: new ActionMetrics(services),
           subscribers: registry.subscribers,
           matches: {
@@ -103,10 +115,10 @@ const make = Effect.fnUntraced(function* ({
                 (error) => new MatchStateUnavailable({ reason: error.message, cause: error }),
               ),
           },
-          changed: ({ store, held, claimed }, state, code) =>
+          changed: ({ store, claimed }, state, code) =>
             Effect.asVoid(
               PubSub.publish(hub, {
-                id: shownId(store.name, held.pk),
+                id: shownId(store.name, claimed.pk),
                 store: store.name,
                 action: claimed.action,
                 event: claimed.event,

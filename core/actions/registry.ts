@@ -3,6 +3,7 @@ import { matchType } from "../storage/events.ts"
 import type { Action, Subscription } from "./action.ts"
 import { DefinitionInvalid } from "./definition-invalid.ts"
 import { type Reader, readerOf } from "./payload.ts"
+import type { Subscriber } from "./store/known.ts"
 
 /** How an action reads events of one type. */
 export interface Subscribed {
@@ -13,6 +14,8 @@ export interface Subscribed {
 /** A program's actions and their subscriptions. */
 export interface Registry {
   readonly actions: ReadonlyMap<string, Action>
+  /** Each action with each of its types. Sorted, so that processes lock their rows in the same order. */
+  readonly known: ReadonlyArray<Subscriber>
   /** The actions that get events of this type. */
   readonly subscribers: (type: string) => ReadonlyArray<string>
   /** How an action reads events of a type; undefined if it does not get them. */
@@ -55,6 +58,9 @@ export const makeRegistry = Effect.fnUntraced(function* (
   }
   return {
     actions: new Map(all.map((action) => [action.name, action])),
+    known: names
+      .toSorted()
+      .flatMap((action) => [...read.get(action)!.keys()].toSorted().map((type) => ({ action, type }))),
     subscribers: (type) => subscribers.get(type) ?? [],
     subscribed: (action, type) => read.get(action)?.get(type),
   }

@@ -112,6 +112,7 @@ export class Blockwatcher extends Context.Service<
         concurrency: settings.actionConcurrency,
         drainTimeoutMs: settings.drainTimeoutMs,
         retentionMs: settings.actionRetentionMs,
+        unknownTimeoutMs: settings.unknownActionTimeoutMs,
       },
     })
     const eventStore: Layer.Layer<EventStore, E2 | StorageError, R2 | Storage> = options.eventStore ?? noEntities

@@ -35,6 +35,8 @@ export interface EngineSettings {
   readonly actionConcurrency: number
   /** How long finished action deliveries and their events are kept. */
   readonly actionRetentionMs: number
+  /** How long a due delivery waits for a process that has its action, in ms. Default: ten minutes. */
+  readonly unknownActionTimeoutMs?: number
 }
 
 export const defaultSettings: EngineSettings = {

@@ -1,24 +1,87 @@
 import { Clock, Effect } from "effect"
 import { deliveryKey } from "../keys.ts"
-import { type Claim, claim, type Claimed, takeNumbers } from "../store/claim.ts"
+import type { Registry } from "../registry.ts"
+import {
+  awaitKeys,
+  beginClaim,
+  claim,
+  type Claimed,
+  LEASE_MARGIN_MS,
+  readHeldKeys,
+  takeNumbers,
+} from "../store/claim.ts"
+import { readDue } from "../store/due.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { readRecords } from "../store/records.ts"
 import type { Session } from "../store/session.ts"
 import { RUNTIME, type Store } from "../store/store.ts"
+import { choose } from "./choose.ts"
 import type { Job } from "./job.ts"
+import type { Slots } from "./slots.ts"
+
+/** How many deliveries per action a claim reads while it passes over those whose key is held. */
+const LOOK_AHEAD = 256
+
+interface Claims<A> {
+  readonly claimed: ReadonlyArray<A>
+  /** Whether another claim may find more at once. */
+  readonly more: boolean
+  /** Whether deliveries were left because another run holds their key or match. */
+  readonly contended: boolean
+}
+
+interface Claimer {
+  readonly stores: ReadonlyArray<Store>
+  readonly written: Store
+  readonly registry: Registry
+  readonly holder: string
+}
 
 /**
- * Claims deliveries, numbers their runs and reads their records. This takes one transaction, or two if actions write to
- * another store.
+ * Claims deliveries of a store for the free slots, numbers their runs and reads their records. This takes one
+ * transaction, or two if actions write to another store.
  */
-export const claimJobs = Effect.fnUntraced(function* (
+export const makeClaim = (
   store: Store,
-  written: Store,
-  terms: Omit<Claim, "now">,
-): Effect.fn.Return<ReadonlyArray<Job>, StoreFailed> {
-  const now = yield* Clock.currentTimeMillis
-  const number = async (session: Session, all: ReadonlyArray<Claimed>): Promise<ReadonlyArray<Job>> => {
-    const runs = all.map((claimed) => {
+  slots: Slots,
+  { stores, written, registry, holder }: Claimer,
+): Effect.Effect<Claims<Job>, StoreFailed> => {
+  const withKeys = registry.actions.values().some(({ oneAtATime }) => oneAtATime !== undefined)
+  const other = stores.find((one) => one !== store)
+  let passedOver = false
+
+  const take = async (
+    session: Session,
+    now: number,
+    heldElsewhere = async (): Promise<ReadonlyArray<string>> => [],
+  ): Promise<Claims<Claimed>> => {
+    const subscribers = registry.known.filter(({ action }) => slots.allows(action))
+    if (subscribers.length === 0) return { claimed: [], more: false, contended: false }
+    const limit = Math.max(slots.free, passedOver ? LOOK_AHEAD : 0)
+    await beginClaim(session, withKeys && store === written)
+    const due = await readDue(session, { subscribers, limit, withKeys, withMatches: store.name === RUNTIME, now })
+    const held = withKeys && due.length > 0 ? [...(await readHeldKeys(session)), ...(await heldElsewhere())] : []
+    const { chosen, blocked } = choose(due, held, slots, registry)
+    const moved = blocked.filter(({ delivery, key }) => delivery.awaitedKey !== key)
+    await awaitKeys(
+      session,
+      moved.map(({ delivery: { pk }, key }) => ({ pk, key })),
+    )
+    const leases = chosen.map(({ delivery: { pk, action }, key }) => {
+      return { pk, key, until: now + registry.actions.get(action)!.timeoutMs + LEASE_MARGIN_MS }
+    })
+    const taken = await claim(session, holder, leases)
+    passedOver = moved.length > chosen.length
+    return {
+      claimed: chosen.map(({ delivery }) => delivery).filter(({ pk }) => taken.has(pk)),
+      more: taken.size + moved.length > 0 && due.filter(({ awaitedKey }) => awaitedKey === null).length >= limit,
+      contended: blocked.length > 0 || taken.size < chosen.length,
+    }
+  }
+
+  const number = async (session: Session, claims: Claims<Claimed>): Promise<Claims<Job>> => {
+    if (claims.claimed.length === 0) return { ...claims, claimed: [] }
+    const runs = claims.claimed.map((claimed) => {
       const key = deliveryKey(store.name, claimed)
       return { claimed, key, subject: claimed.matchId ?? key }
     })
@@ -30,23 +93,45 @@ export const claimJobs = Effect.fnUntraced(function* (
       session,
       runs.map(({ key }) => key),
     )
-    return runs.map(({ claimed, key, subject }) => ({
+    const jobs = runs.map(({ claimed, key, subject }) => ({
       store,
       claimed,
-      held: { pk: claimed.pk, holder: terms.holder },
+      held: { pk: claimed.pk, holder },
       run: { key, subject, number: numbers.get(subject)! },
       handled: records.handled.has(key),
       calls: records.calls.get(key) ?? [],
     }))
+    return { ...claims, claimed: jobs }
   }
-  const take = (session: Session) => claim(session, store.name === RUNTIME, { ...terms, now })
-  if (store === written) {
-    return yield* store.writeInParallel("claim deliveries", async (session) => {
-      const claimed = await take(session)
-      return claimed.length === 0 ? [] : number(session, claimed)
-    })
-  }
-  const claimed = yield* store.writeInParallel("claim deliveries", take)
-  if (claimed.length === 0) return []
-  return yield* written.writeInParallel("number runs", (session) => number(session, claimed))
-})
+
+  return Effect.gen(function* () {
+    const now = yield* Clock.currentTimeMillis
+    const run = Effect.runPromiseWith(yield* Effect.context<never>())
+    if (store === written) {
+      const heldElsewhere = other && (() => run(other.read("read held keys", readHeldKeys)))
+      return yield* store.writeInParallel("claim deliveries", async (session) =>
+        number(session, await take(session, now, heldElsewhere)),
+      )
+    }
+    if (withKeys) {
+      // Keys apply across stores, so every claim holds the lock of the store that actions write to.
+      return yield* written.writeInParallel("number runs", async (session) => {
+        await beginClaim(session, true)
+        const held = await readHeldKeys(session)
+        return number(
+          session,
+          await run(store.writeInParallel("claim deliveries", (own) => take(own, now, async () => held))),
+        )
+      })
+    }
+    const claims = yield* store.writeInParallel("claim deliveries", (session) => take(session, now))
+    if (claims.claimed.length === 0) return { ...claims, claimed: [] }
+    return yield* written.writeInParallel("number runs", (session) => number(session, claims))
+  }).pipe(
+    // Another process claimed a delivery of the same match at the same moment.
+    Effect.catchIf(
+      ({ failure }) => failure === "conflict",
+      () => Effect.succeed({ claimed: [], more: false, contended: true }),
+    ),
+  )
+}

@@ -41,7 +41,7 @@ export interface Environment {
   readonly services: Context.Context<never>
 }
 
-const eventOf = (subscription: Subscription, claimed: Claimed, payload: unknown): EventOf<Subscription> => {
+export const eventOf = (subscription: Subscription, claimed: Claimed, payload: unknown): EventOf<Subscription> => {
   if (subscription.kind === "event") return { type: claimed.type, id: claimed.event, payload }
   const { kind, matchId, life, network, emission } = claimed
   const type = kind ?? "match"

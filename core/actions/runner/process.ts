@@ -2,11 +2,13 @@ import { Cause, Clock, Effect, Exit, Random, Result } from "effect"
 import { backoffMs } from "../../delivery/backoff.ts"
 import type { Action } from "../action.ts"
 import { describeError } from "../provider/reason.ts"
+import type { DeliveryName } from "../keys.ts"
 import type { Registry, Subscribed } from "../registry.ts"
 import { LEASE_MARGIN_MS } from "../store/claim.ts"
 import { type Code, extend, fail, Lost, park, retryLater, succeed } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { AlreadyHandled, Overtaken, readRecords } from "../store/records.ts"
+import type { Store } from "../store/store.ts"
 import { commitRun, release, settleDelivery } from "./commit.ts"
 import { type Environment, execute } from "./execute.ts"
 import { type Job, shownId } from "./job.ts"
@@ -29,13 +31,17 @@ export interface Running extends Environment {
   readonly generation: number
   readonly metrics: ActionMetrics
   /** Called when a delivery's state changes. */
-  readonly changed: (job: Job, state: string, code: Code | null) => Effect.Effect<void>
+  readonly changed: (
+    delivery: { readonly store: Store; readonly claimed: DeliveryName },
+    state: string,
+    code: Code | null,
+  ) => Effect.Effect<void>
 }
 
 /** Adds what the runner itself provides. */
 export interface InRunner extends Running {
   /** Frees the run's concurrency slot while it waits for its commit. */
-  readonly withoutSlot: <A, E>(commit: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  readonly withoutSlot: <A, E>(action: string, commit: Effect.Effect<A, E>) => Effect.Effect<A, E>
 }
 
 const shortened = (text: string): string => (text.length > REASON ? `${text.slice(0, REASON)}…` : text)
@@ -72,12 +78,8 @@ const decide = Effect.fnUntraced(function* (
 ): Effect.fn.Return<RunOutcome, StoreFailed> {
   const { claimed } = job
   if (job.handled) return yield* endSucceeded(job, running, "repeated")
-  const action = running.registry.actions.get(claimed.action)
-  const subscribed = running.registry.subscribed(claimed.action, claimed.type)
-  if (action === undefined || subscribed === undefined) {
-    const missing = action === undefined ? "has no action of this name" : `does not subscribe it to ${claimed.type}`
-    return yield* endFailed(job, running, "unknown_action", `the program ${missing}; add it and retry, or cancel`, 0)
-  }
+  const action = running.registry.actions.get(claimed.action)!
+  const subscribed = running.registry.subscribed(claimed.action, claimed.type)!
   if (claimed.depth >= CHAIN_LIMIT) {
     const reason = `the event is ${claimed.depth} deep in a chain of events that lead to each other; ${CHAIN_LIMIT} is the limit`
     return yield* endFailed(job, running, "event_chain_limit", reason, 0)
@@ -158,7 +160,7 @@ const runOnce = Effect.fnUntraced(function* (
     if (Cause.hasInterruptsOnly(exit.cause)) return { over: yield* giveBack(job, running) }
     return yield* failedRun(job, action, running, exit.cause)
   }
-  const committed = yield* Effect.exit(running.withoutSlot(commitRun(job, running.written, done.value)))
+  const committed = yield* Effect.exit(running.withoutSlot(action.name, commitRun(job, running.written, done.value)))
   if (Exit.isSuccess(committed)) {
     yield* running.changed(job, "succeeded", null)
     return { over: "succeeded" }

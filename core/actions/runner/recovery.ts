@@ -1,10 +1,9 @@
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Result } from "effect"
 import { isGone } from "../../storage/holder.ts"
-import { readsEncoding } from "../payload.ts"
 import type { Registry } from "../registry.ts"
-import { releaseExpired, releaseHeldBy, holders } from "../store/claim.ts"
+import { forgetAwaitedKeys, releaseExpired, releaseHeldBy, holders } from "../store/claim.ts"
 import type { StoreFailed } from "../store/error.ts"
-import type { Store } from "../store/store.ts"
+import { RUNTIME, type Store } from "../store/store.ts"
 import { readUnreadable, tryAgain } from "../store/unreadable.ts"
 
 /** Releases deliveries whose lease has expired or whose holder has exited. */
@@ -18,10 +17,20 @@ export const releaseAbandoned = Effect.fnUntraced(function* (store: Store): Effe
   return given > 0
 })
 
+/** Requeues the deliveries that await a key although their action no longer has `oneAtATime`. */
+export const releaseUnkeyed = (store: Store, registry: Registry): Effect.Effect<boolean, StoreFailed> =>
+  store.write("release deliveries", async (session) => {
+    let released = 0
+    for (const name of [...registry.actions.keys()].toSorted()) {
+      if (registry.actions.get(name)!.oneAtATime === undefined) released += await forgetAwaitedKeys(session, name)
+    }
+    return released > 0
+  })
+
 /** Unreadable payloads per query. */
 const PAGE = 200
 
-/** Requeues parked deliveries whose payload this build may be able to read. */
+/** Requeues the deliveries that another release, older or newer, parked and whose payload this one reads. */
 export const tryUnreadableAgain = Effect.fnUntraced(function* (
   store: Store,
   registry: Registry,
@@ -31,12 +40,12 @@ export const tryUnreadableAgain = Effect.fnUntraced(function* (
     let after = 0
     while (true) {
       const rows = yield* store.read("read unreadable payloads", (session) =>
-        readUnreadable(session, action, after, PAGE),
+        readUnreadable(session, store.name === RUNTIME, action, after, PAGE),
       )
-      const readable = rows.filter(({ type, encoding, reader }) => {
+      const readable = rows.filter(({ type, payload, reader }) => {
         const subscribed = registry.subscribed(action, type)
-        if (subscribed === undefined || !readsEncoding(encoding)) return false
-        return reader === null || subscribed.subscription.version > reader
+        if (subscribed === undefined || subscribed.subscription.version === reader) return false
+        return Result.isSuccess(subscribed.read(payload))
       })
       if (readable.length > 0) {
         const now = yield* Clock.currentTimeMillis
@@ -46,6 +55,7 @@ export const tryUnreadableAgain = Effect.fnUntraced(function* (
       }
       if (rows.length < PAGE) break
       after = rows.at(-1)!.pk
+      yield* Effect.yieldNow
     }
   }
   return any

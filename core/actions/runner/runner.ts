@@ -1,16 +1,17 @@
 import { Clock, Effect, Fiber, FiberSet, Latch, Scope } from "effect"
 import { Shutdown } from "../../storage/shutdown.ts"
 import { persistently } from "../../delivery/repeat-forever.ts"
-import type { Claim } from "../store/claim.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
 import { readBacklog } from "../store/views.ts"
-import { claimJobs } from "./claims.ts"
+import { makeClaim } from "./claims.ts"
 import { type Backlog, exposeBacklog } from "./metrics.ts"
 import { type InRunner, processJob, type Running } from "./process.ts"
 import type { Job } from "./job.ts"
 import { makeSweep } from "./sweep.ts"
-import { releaseAbandoned, tryUnreadableAgain } from "./recovery.ts"
+import { releaseAbandoned, releaseUnkeyed, tryUnreadableAgain } from "./recovery.ts"
+import { Slots } from "./slots.ts"
+import { makeFailUnknown } from "./unknown.ts"
 
 export interface RunnerOptions extends Running {
   /** The stores that hold events. */
@@ -23,6 +24,7 @@ export interface RunnerOptions extends Running {
   readonly drainTimeoutMs: number
   /** How long an event is kept after all its deliveries have finished, in ms. */
   readonly retentionMs: number
+  readonly unknownTimeoutMs: number
 }
 
 export interface Runner {
@@ -31,13 +33,13 @@ export interface Runner {
 }
 
 /** The polling interval while idle. Other processes commit events without waking this runner. */
-const IDLE_MS = { least: 250, most: 1_000 }
+const IDLE_MS = { contended: 5, least: 250, most: 1_000 }
 
 /** The longest wait for half of the slots to become free, in ms. Runs may take minutes. */
 const GATHER_MS = 50
 
 const RECOVERY_EVERY = "1 second"
-const UNREADABLE_EVERY = "1 minute"
+const REQUEUE_EVERY = "1 minute"
 const BACKLOG_EVERY = "2 seconds"
 const SWEEP_EVERY = "10 seconds"
 
@@ -51,79 +53,74 @@ const CLOSE_MS = 2_000
 export const startRunner = Effect.fnUntraced(function* (
   options: RunnerOptions,
 ): Effect.fn.Return<Runner, never, Scope.Scope> {
-  const { stores, written, registry, holder, concurrency } = options
-  const limits: Claim["limits"] = new Map([...registry.actions].map(([name, { timeoutMs }]) => [name, timeoutMs]))
+  const { stores, written, registry, concurrency } = options
   const own = yield* Scope.make()
   const runs = yield* FiberSet.make<void>().pipe(Scope.provide(own))
   const wanted = Latch.makeUnsafe(true)
   const wake = Effect.sync(() => void wanted.openUnsafe())
 
-  /** The claimed deliveries, and those that use a concurrency slot. A run that waits for its commit uses none. */
-  const taken = { held: 0, places: 0 }
-  // A concurrency of 1 means strictly one at a time, including the commit.
-  const most = concurrency === 1 ? 1 : 2 * concurrency
-  const room = (): number => Math.min(concurrency - taken.places, most - taken.held)
+  const slots = new Slots(concurrency, registry.actions.keys())
   const process = (job: Job): Effect.Effect<void> => {
-    taken.held++
-    taken.places++
+    slots.take(job.claimed.action)
     const over = Effect.sync(() => {
-      taken.held--
-      taken.places--
+      slots.release(job.claimed.action)
       wanted.openUnsafe()
     })
     return Effect.ensuring(processJob(job, inRunner), over)
   }
   const inRunner: InRunner = {
     ...options,
-    withoutSlot: (commit) =>
+    withoutSlot: (action, commit) =>
       Effect.suspend(() => {
-        taken.places--
+        slots.beginCommit(action)
         wanted.openUnsafe()
         return Effect.ensuring(
           commit,
-          Effect.sync(() => void taken.places++),
+          Effect.sync(() => slots.endCommit(action)),
         )
       }),
   }
 
-  /** Claims deliveries for the free slots. Returns whether it found any. */
-  const claimAll = Effect.gen(function* () {
-    let any = false
-    for (const store of stores) {
-      const limit = room()
-      if (limit <= 0) break
-      const jobs = yield* Effect.uninterruptible(
-        Effect.gen(function* () {
-          const claimed = yield* claimJobs(store, written, { holder, limits, limit })
-          for (const job of claimed) {
-            yield* options.changed(job, "running", null)
-            yield* FiberSet.run(runs, process(job))
-          }
-          return claimed
-        }),
-      )
-      any ||= jobs.length > 0
+  const startRuns = Effect.fnUntraced(function* ({ claimed }: { readonly claimed: ReadonlyArray<Job> }) {
+    for (const job of claimed) {
+      yield* options.changed(job, "running", null)
+      yield* FiberSet.run(runs, process(job))
     }
-    return any
   })
+  const claims = stores.map((store) =>
+    makeClaim(store, slots, options).pipe(Effect.tap(startRuns), Effect.uninterruptible),
+  )
 
-  /** Claim in batches: one delivery costs as much as many. */
-  const untilHalfFree: Effect.Effect<void> = Effect.suspend(() => {
-    if (2 * room() >= concurrency) return Effect.void
+  /** Claim in batches: one delivery costs as much as many. A batch is half of the slots, unless long runs use more. */
+  let batch = concurrency / 2
+  const untilBatchIsFree: Effect.Effect<void> = Effect.suspend(() => {
+    if (slots.free >= batch) return Effect.void
     wanted.closeUnsafe()
-    return Effect.andThen(wanted.await, untilHalfFree)
+    return Effect.andThen(wanted.await, untilBatchIsFree)
   })
 
   let idle = IDLE_MS.least
+  let wasContended = false
   const work = Effect.gen(function* () {
-    wanted.closeUnsafe()
     // Let the runs that committed together free their slots first.
     yield* Effect.yieldNow
-    yield* Effect.timeoutOption(untilHalfFree, GATHER_MS)
-    const any = yield* claimAll
-    idle = any ? IDLE_MS.least : Math.min(idle * 2, IDLE_MS.most)
-    if (any && room() > 0) return
-    yield* Effect.timeoutOption(wanted.await, idle)
+    if (slots.free < batch) yield* Effect.timeoutOption(untilBatchIsFree, GATHER_MS)
+    if (slots.free > 0) batch = Math.min(slots.free, concurrency / 2)
+    wanted.closeUnsafe()
+    let [any, more, contended] = [false, false, false]
+    for (const claim of [...claims]) {
+      if (slots.free <= 0) break
+      // The stores take turns, so that a backlog in one does not hold up the other.
+      claims.push(claims.shift()!)
+      const found = yield* claim
+      any ||= found.claimed.length > 0
+      more ||= found.more
+      contended ||= found.contended
+    }
+    if (contended && (any || !wasContended)) idle = IDLE_MS.contended
+    else idle = any ? IDLE_MS.least : Math.min(idle * 2, IDLE_MS.most)
+    wasContended = contended
+    if (!wanted.isOpen() && !(more && slots.free > 0)) yield* Effect.timeoutOption(wanted.await, idle)
   })
 
   const forAll = (each: (store: Store) => Effect.Effect<boolean, StoreFailed>) =>
@@ -148,12 +145,16 @@ export const startRunner = Effect.fnUntraced(function* (
         persistently("release the deliveries of stopped runners")(
           Effect.andThen(forAll(releaseAbandoned), Effect.sleep(RECOVERY_EVERY)),
         ),
-        persistently("try unreadable payloads again")(
-          Effect.andThen(
-            forAll((store) => tryUnreadableAgain(store, registry)),
-            Effect.sleep(UNREADABLE_EVERY),
+        persistently("requeue the deliveries that another release left")(
+          forAll((store) => tryUnreadableAgain(store, registry)).pipe(
+            Effect.andThen(forAll((store) => releaseUnkeyed(store, registry))),
+            Effect.andThen(Effect.sleep(REQUEUE_EVERY)),
           ),
         ),
+        ...stores.map((store) => {
+          const fail = makeFailUnknown(store, options, options.unknownTimeoutMs)
+          return persistently("fail the deliveries of unknown actions")(Effect.delay(fail, RECOVERY_EVERY))
+        }),
         ...stores.map((store) => {
           const sweep = makeSweep(store, written, options.retentionMs)
           return persistently("remove expired events")(Effect.andThen(sweep, Effect.sleep(SWEEP_EVERY)))

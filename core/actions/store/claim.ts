@@ -1,19 +1,7 @@
-import { places, type Session, type Value } from "./session.ts"
+import { places, type Session } from "./session.ts"
 
 /** How much longer than the action's timeout a lease lasts, in ms. */
 export const LEASE_MARGIN_MS = 60_000
-
-/** How many candidates are scanned per claimed delivery. Several may belong to the same match. */
-const LOOK_AT = 4
-
-/** A request to claim deliveries. */
-export interface Claim {
-  readonly holder: string
-  /** Each action's time limit, in ms. */
-  readonly limits: ReadonlyMap<string, number>
-  readonly limit: number
-  readonly now: number
-}
 
 /** A delivery that was claimed, with its event. */
 export interface Claimed {
@@ -40,85 +28,72 @@ export interface Claimed {
 
 type Row = { readonly [column: string]: unknown }
 
-/** An arbitrary advisory lock key that other programs are unlikely to use. */
-const CLAIMING = 7_042_651_933
+/** Arbitrary advisory lock keys that other programs are unlikely to use. */
+const KEYS_LOCK = 7_042_651_933
+const MATCH_LOCKS = 704_265_193
 
-const claimSql = (actions: number): string => `
-  with candidates as (
-    select d.pk, d.match_id, d.due from blockwatcher_action_deliveries d
-    where d.state = 'waiting' and d.due <= ? and not exists (
-      select 1 from blockwatcher_action_deliveries r where r.match_id = d.match_id and r.state = 'running'
-    )
-    order by d.due, d.pk limit ?
-  ), firsts as (
-    select pk, due, row_number() over (partition by coalesce(match_id, cast(pk as text)) order by due, pk) as place
-    from candidates
+/** The statistics of a queue are always out of date, so the planner must keep to the indexes. */
+const USE_INDEXES = ["enable_seqscan", "enable_bitmapscan", "enable_sort", "enable_hashjoin", "enable_mergejoin", "jit"]
+  .map((setting) => `set_config('${setting}', 'off', true)`)
+  .join(", ")
+
+/** Prepares a transaction for claims. With `lockKeys`, no other claim can take a `oneAtATime` key until it ends. */
+export const beginClaim = async (session: Session, lockKeys: boolean): Promise<void> => {
+  if (session.database === "sqlite") return
+  await session.all(`select ${USE_INDEXES}${lockKeys ? `, pg_advisory_xact_lock(${KEYS_LOCK})` : ""}`)
+}
+
+export const readHeldKeys = async (session: Session): Promise<ReadonlyArray<string>> => {
+  const rows = await session.all<{ readonly held_key: string }>(
+    "select held_key from blockwatcher_action_deliveries where state = 'running' and held_key is not null",
   )
-  update blockwatcher_action_deliveries
-  set state = 'running', holder = ?,
-    lease_until = cast(? as bigint) + ${actions === 0 ? "0" : `case action ${"when ? then ? ".repeat(actions)}else 0 end`}
-  where pk in (select pk from firsts where place = 1 order by due, pk limit ?) and state = 'waiting'
-  returning pk, event_seq, action, attempts`
+  return rows.map((row) => row.held_key)
+}
 
-const eventSql = (count: number, withMatches: boolean): string => `
-  select e.seq, e.id, e.type, e.version, e.encoding, e.tenant, e.traceparent, e.depth, e.match_id, e.life, e.kind, e.network,
-    e.emission, ${withMatches ? "coalesce(e.payload, m.payload)" : "e.payload"} as payload,
-    ${withMatches ? "coalesce(m.event_time, e.created_at)" : "e.created_at"} as occurred_at
-  from blockwatcher_events e${withMatches ? " left join matches m on m.pk = e.match_pk" : ""}
-  where e.seq in (${Array.from({ length: count }, () => "?").join(", ")})`
+/** Puts deliveries in the queues of their keys. */
+export const awaitKeys = async (
+  session: Session,
+  deliveries: ReadonlyArray<{ readonly pk: number; readonly key: string | null }>,
+): Promise<void> => {
+  if (deliveries.length === 0) return
+  await session.run(
+    `with blocked (id, name) as (values ${places(deliveries.length, 2)})
+      update blockwatcher_action_deliveries set awaited_key = name from blocked where pk = cast(id as bigint)`,
+    deliveries.flatMap(({ pk, key }) => [pk, key]),
+  )
+}
 
-const numberOf = (value: unknown): number | null => (value == null ? null : Number(value))
+/** Takes an action's deliveries out of the queues of their keys. Returns their number. */
+export const forgetAwaitedKeys = (session: Session, action: string): Promise<number> =>
+  session.run(
+    `update blockwatcher_action_deliveries set awaited_key = null
+      where state = 'waiting' and action = ? and awaited_key > ''`,
+    [action],
+  )
 
-/**
- * Claims the deliveries that have been due longest, and returns them with their events. At most one delivery per match
- * runs at a time.
- * @param withMatches whether this is the runtime's store, which holds the payloads of matches
- */
+/** Skips a match that another process is claiming. The unique index would refuse it too, but only after waiting. */
+const MATCH_IS_FREE = `and (d.match_id is null or (
+  pg_try_advisory_xact_lock(${MATCH_LOCKS}, hashtext(d.match_id)) and (select 1 from blockwatcher_action_deliveries r
+    where r.match_id = d.match_id and r.state = 'running') is null))`
+
+/** Marks waiting deliveries as running, and returns the keys of those that it got. */
 export const claim = async (
   session: Session,
-  withMatches: boolean,
-  { holder, limits, limit, now }: Claim,
-): Promise<ReadonlyArray<Claimed>> => {
-  const terms: ReadonlyArray<Value> = [...limits].flat()
-  // Without the lock, concurrent claims could take two deliveries for the same match.
-  if (session.database === "postgres") await session.all("select pg_advisory_xact_lock(?)", [CLAIMING])
-  const claimed = await session.all<Row>(claimSql(limits.size), [
-    now,
-    limit * LOOK_AT,
-    holder,
-    now + LEASE_MARGIN_MS,
-    ...terms,
-    limit,
-  ])
-  if (claimed.length === 0) return []
-  const seqs = [...new Set(claimed.map((row) => Number(row["event_seq"])))]
-  const events = new Map(
-    (await session.all<Row>(eventSql(seqs.length, withMatches), seqs)).map((row) => [Number(row["seq"]), row]),
+  holder: string,
+  leases: ReadonlyArray<{ readonly pk: number; readonly until: number; readonly key: string | null }>,
+): Promise<ReadonlySet<number>> => {
+  if (leases.length === 0) return new Set()
+  // The concatenation keeps the planner from scanning the index of all waiting deliveries.
+  const rows = await session.all<Row>(
+    `with candidates (id, ends, name) as (values ${places(leases.length, 3)})
+      update blockwatcher_action_deliveries as d
+      set state = 'running', holder = ?, lease_until = cast(ends as bigint), held_key = name, awaited_key = null
+      from candidates where d.pk = cast(id as bigint) and d.state || '' = 'waiting'
+        ${session.database === "postgres" ? MATCH_IS_FREE : ""}
+      returning pk`,
+    [...leases.flatMap(({ pk, until, key }) => [pk, until, key]), holder],
   )
-  return claimed
-    .toSorted((a, b) => Number(a["pk"]) - Number(b["pk"]))
-    .map((row) => {
-      const event = events.get(Number(row["event_seq"]))!
-      return {
-        pk: Number(row["pk"]),
-        action: row["action"] as string,
-        attempts: Number(row["attempts"]),
-        event: event["id"] as string,
-        type: event["type"] as string,
-        version: Number(event["version"]),
-        encoding: numberOf(event["encoding"]),
-        payload: event["payload"] as string | null,
-        tenant: event["tenant"] as string | null,
-        traceparent: event["traceparent"] as string | null,
-        depth: Number(event["depth"]),
-        occurredAt: Number(event["occurred_at"]),
-        matchId: event["match_id"] as string | null,
-        life: numberOf(event["life"]),
-        kind: event["kind"] as Claimed["kind"],
-        network: event["network"] as string | null,
-        emission: event["emission"] as string | null,
-      }
-    })
+  return new Set(rows.map((row) => Number(row["pk"])))
 }
 
 /** Increments and returns each subject's run number. This fences the writes of its earlier runs. */

@@ -14,11 +14,13 @@ export const NETWORK_TABLES = [
 
 export const RESOURCE_TABLES = ["networks", "monitors", "sinks"]
 
-/** What actions have done, keyed by a hash of the delivery. */
+/** What actions have done, and which of them the processes have. */
 export const ACTION_RECORD_TABLES = [
   "blockwatcher_handled_deliveries",
   "blockwatcher_provider_calls",
   "blockwatcher_runs",
+  "blockwatcher_applied_matches",
+  "blockwatcher_known_actions",
 ]
 
 /** The tables whose rows are copied between databases. */

@@ -44,6 +44,8 @@ export const ActionDeliveryEntity = defineEntity({
     reader: p.bigint("number").nullable(),
     createdAt: p.bigint("number").fieldName("created_at"),
     settledAt: p.bigint("number").fieldName("settled_at").nullable(),
+    heldKey: p.text().fieldName("held_key").nullable(),
+    awaitedKey: p.text().fieldName("awaited_key").nullable(),
   },
 })
 

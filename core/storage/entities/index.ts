@@ -1,3 +1,4 @@
+import { AppliedMatchEntity, KnownActionEntity } from "./actions.ts"
 import { SourceAnswerEntity } from "./answers.ts"
 import { ActionDeliveryEntity, EventEntity, HandledDeliveryEntity, ProviderCallEntity, RunEntity } from "./events.ts"
 import { MonitorEntity, NetworkEntity, SeedEntity, SinkEntity } from "./resources.ts"
@@ -36,4 +37,6 @@ export const entities = [
   HandledDeliveryEntity,
   ProviderCallEntity,
   RunEntity,
+  KnownActionEntity,
+  AppliedMatchEntity,
 ]

@@ -5,13 +5,14 @@ import { many } from "./contract/many.ts"
 import { matches } from "./contract/matches.ts"
 import { operators } from "./contract/operators.ts"
 import { payloads } from "./contract/payloads.ts"
+import { releases } from "./contract/releases.ts"
 import { runners } from "./contract/runners.ts"
 import { running } from "./contract/running.ts"
 import { testOn } from "./contract/support.ts"
 import { tenants } from "./contract/tenants.ts"
 import type { World } from "./program.ts"
 
-const parts = { running, calls, payloads, tenants, matches, operators, many, runners }
+const parts = { running, calls, payloads, tenants, matches, operators, many, runners, releases }
 
 /**
  * What actions do whatever database they write. `make` makes empty databases, each time it is run.

@@ -19,7 +19,7 @@ const file = databaseFiles()
 const postgres = postgresServer()
 
 /** What a runner writes that has nothing to do. */
-const IDLE = /subject = ''|lease_until <=/
+const IDLE = /subject = ''|lease_until <=|known_actions|with recursive|set awaited_key = null/
 
 /** A process that ends before its n-th write: from then on, nothing of it reaches the database. */
 class Process {

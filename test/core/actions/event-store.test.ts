@@ -10,7 +10,16 @@ import { entities } from "./program.ts"
 const file = databaseFiles()
 const postgres = postgresServer()
 
-const TABLES = ["action_deliveries", "events", "handled_deliveries", "migrations", "provider_calls", "runs"]
+const TABLES = [
+  "action_deliveries",
+  "applied_matches",
+  "events",
+  "handled_deliveries",
+  "known_actions",
+  "migrations",
+  "provider_calls",
+  "runs",
+]
 
 const kinds = {
   SQLite: {

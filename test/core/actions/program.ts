@@ -1,7 +1,7 @@
 import { defineEntity, type MikroORM, p } from "@mikro-orm/core"
 import { Context, Effect, Layer, type Scope } from "effect"
 import type { Action, Requirements } from "../../../core/actions/action.ts"
-import { Actions } from "../../../core/actions/actions.ts"
+import { Actions, type ActionSettings } from "../../../core/actions/actions.ts"
 import { EventStore } from "../../../core/actions/event-store.ts"
 import type { DeliveryState, DeliveryView } from "../../../core/actions/views.ts"
 import type { MatchState } from "../../../core/storage/events.ts"
@@ -75,7 +75,7 @@ export const start = <A extends Action = never>(
   actions: ReadonlyArray<A>,
   options: {
     readonly states?: ReadonlyMap<string, MatchState>
-    readonly settings?: Partial<typeof SETTINGS>
+    readonly settings?: Partial<ActionSettings>
   } = {},
 ): Effect.Effect<Started, never, Scope.Scope | Requirements<A>> =>
   Effect.gen(function* () {

@@ -79,13 +79,15 @@ export const many = (test: Test): void => {
       const fails = { now: true }
       yield* Effect.scoped(
         Effect.gen(function* () {
-          const { actions, until } = yield* start(world, [failing("dropped", fails)])
+          const { actions, until } = yield* start(world, [failing("dropped", fails)], {
+            settings: { unknownTimeoutMs: 0 },
+          })
           yield* actions.emit(Deposited, { id: "1", amount: 1n })
           yield* until("failed", "dropped")
         }),
       )
       const hears = Action.make({ name: "hears", on: [Noted, Deposited], run: () => Effect.void })
-      const { actions, until } = yield* start(world, [hears])
+      const { actions, until } = yield* start(world, [hears], { settings: { unknownTimeoutMs: 0 } })
       yield* actions.emit(Noted, { text: "x" })
       yield* until("succeeded", "hears")
       const views = yield* actions.overview()

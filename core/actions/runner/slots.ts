@@ -1,0 +1,55 @@
+/**
+ * Shares a process's concurrency among its actions. A run cannot be preempted, so one slot stays free for each action
+ * that has none, up to a quarter of all slots. An action that hangs then cannot keep another from starting.
+ */
+export class Slots {
+  readonly #concurrency: number
+  readonly #running: Map<string, number>
+  #used = 0
+  #idleActions: number
+  #committing = 0
+
+  constructor(concurrency: number, actions: Iterable<string>) {
+    this.#concurrency = concurrency
+    this.#running = new Map(Array.from(actions, (action) => [action, 0]))
+    this.#idleActions = this.#running.size
+  }
+
+  /** How many more runs may start. A run that commits has no slot, but only as many may commit as there are slots. */
+  get free(): number {
+    // A concurrency of 1 means strictly one at a time, including the commit.
+    const mayCommit = this.#concurrency === 1 ? 0 : this.#concurrency
+    return this.#concurrency - this.#used - Math.max(0, this.#committing - mayCommit)
+  }
+
+  usedBy(action: string): number {
+    return this.#running.get(action)!
+  }
+
+  allows(action: string): boolean {
+    const reserved = this.usedBy(action) === 0 ? 0 : Math.min(this.#idleActions, Math.ceil(this.#concurrency / 4))
+    return this.free > 0 && this.#concurrency - this.#used > reserved
+  }
+
+  take(action: string): void {
+    if (this.usedBy(action) === 0) this.#idleActions--
+    this.#running.set(action, this.usedBy(action) + 1)
+    this.#used++
+  }
+
+  release(action: string): void {
+    this.#running.set(action, this.usedBy(action) - 1)
+    if (this.usedBy(action) === 0) this.#idleActions++
+    this.#used--
+  }
+
+  beginCommit(action: string): void {
+    this.release(action)
+    this.#committing++
+  }
+
+  endCommit(action: string): void {
+    this.#committing--
+    this.take(action)
+  }
+}

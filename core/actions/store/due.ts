@@ -1,0 +1,99 @@
+import type { Claimed } from "./claim.ts"
+import type { Subscriber } from "./known.ts"
+import { type Database, places, type Session } from "./session.ts"
+
+/** A delivery that could be claimed. */
+export interface Due extends Claimed {
+  readonly due: number
+  readonly awaitedKey: string | null
+}
+
+export interface DueQuery {
+  readonly subscribers: ReadonlyArray<Subscriber>
+  /** The most deliveries per action, besides those that await a key. */
+  readonly limit: number
+  /** Whether to add the first delivery that awaits each key. The caller must hold the lock for keys. */
+  readonly withKeys: boolean
+  /** Whether this is the runtime's store, which holds the payloads of matches. */
+  readonly withMatches: boolean
+  readonly now: number
+}
+
+const WAITING = {
+  sqlite: "blockwatcher_action_deliveries w indexed by blockwatcher_action_deliveries_waiting",
+  postgres: "blockwatcher_action_deliveries w",
+}
+
+/** The oldest deliveries of the action in row `q` that this process can run now. */
+const oldest = (database: Database, awaited: string): string => `
+  select w.pk from ${WAITING[database]}
+  where w.state = 'waiting' and w.action = q.action and w.awaited_key ${awaited} and w.due <= ?
+    and (select 1 from blockwatcher_events t cross join known k
+      where t.seq = w.event_seq and k.action = w.action and k.type = t.type) = 1
+    and (w.match_id is null or (select 1 from blockwatcher_action_deliveries r
+      where r.match_id = w.match_id and r.state = 'running') is null)
+  order by w.awaited_key, w.due, w.pk`
+
+const nextKey = (database: Database, after: string): string => `(
+  select w.awaited_key from ${WAITING[database]}
+  where w.state = 'waiting' and w.action = q.action and w.awaited_key > ${after} order by w.awaited_key limit 1)`
+
+const dueSql = (database: Database, { subscribers, withKeys, withMatches }: DueQuery): string => {
+  const free = `${oldest(database, "is null")} limit cast(? as integer)`
+  const ofActions =
+    database === "postgres"
+      ? `select o.pk from names q cross join lateral (${free} ${withKeys ? "" : "for update skip locked"}) o`
+      : `select o.pk from names q cross join blockwatcher_action_deliveries o where o.pk in (${free})`
+  // One index lookup per key, however many deliveries await it.
+  const keys = `, awaited (action, name) as (
+    select q.action, ${nextKey(database, "''")} from names q
+    union all select q.action, ${nextKey(database, "q.name")} from awaited q where q.name is not null)`
+  const ofKeys = `union all select (${oldest(database, "= q.name")} limit 1) from awaited q where q.name is not null`
+  return `
+    with recursive known (action, type) as (values ${places(subscribers.length, 2)}),
+      names as (select distinct action from known) ${withKeys ? keys : ""}
+    select d.pk, d.action, d.attempts, d.due, d.awaited_key, e.id, e.type, e.version, e.encoding, e.tenant, e.traceparent,
+      e.depth, e.match_id, e.life, e.kind, e.network, e.emission,
+      ${withMatches ? "coalesce(e.payload, m.payload)" : "e.payload"} as payload,
+      ${withMatches ? "coalesce(m.event_time, e.created_at)" : "e.created_at"} as occurred_at
+    from (${ofActions} ${withKeys ? ofKeys : ""}) found
+      cross join blockwatcher_action_deliveries d cross join blockwatcher_events e
+      ${withMatches ? "left join matches m on m.pk = e.match_pk" : ""}
+    where d.pk = found.pk and e.seq = d.event_seq`
+}
+
+const numberOf = (value: unknown): number | null => (value == null ? null : Number(value))
+
+/** Reads the deliveries of each action that have been due longest, the oldest first. */
+export const readDue = async (session: Session, query: DueQuery): Promise<ReadonlyArray<Due>> => {
+  const { subscribers, limit, withKeys, now } = query
+  const rows = await session.all<{ readonly [column: string]: unknown }>(dueSql(session.database, query), [
+    ...subscribers.flatMap(({ action, type }) => [action, type]),
+    now,
+    limit,
+    ...(withKeys ? [now] : []),
+  ])
+  return rows
+    .map((row) => ({
+      pk: Number(row["pk"]),
+      action: row["action"] as string,
+      attempts: Number(row["attempts"]),
+      due: Number(row["due"]),
+      awaitedKey: row["awaited_key"] as string | null,
+      event: row["id"] as string,
+      type: row["type"] as string,
+      version: Number(row["version"]),
+      encoding: numberOf(row["encoding"]),
+      payload: row["payload"] as string | null,
+      tenant: row["tenant"] as string | null,
+      traceparent: row["traceparent"] as string | null,
+      depth: Number(row["depth"]),
+      occurredAt: Number(row["occurred_at"]),
+      matchId: row["match_id"] as string | null,
+      life: numberOf(row["life"]),
+      kind: row["kind"] as Claimed["kind"],
+      network: row["network"] as string | null,
+      emission: row["emission"] as string | null,
+    }))
+    .toSorted((a, b) => a.due - b.due || a.pk - b.pk)
+}

@@ -1,0 +1,63 @@
+import { places, type Session } from "./session.ts"
+
+/** An action and one of the event types that it subscribes to. */
+export interface Subscriber {
+  readonly action: string
+  readonly type: string
+}
+
+/** Keeps other processes from failing the deliveries of these subscribers before `until`. */
+export const markKnown = async (
+  session: Session,
+  subscribers: ReadonlyArray<Subscriber>,
+  until: number,
+): Promise<void> => {
+  await session.run(
+    `insert into blockwatcher_known_actions (action, type, known_until) values ${places(subscribers.length, 3)}
+      on conflict (action, type) do update set known_until = excluded.known_until
+      where blockwatcher_known_actions.known_until < excluded.known_until`,
+    subscribers.flatMap(({ action, type }) => [action, type, until]),
+  )
+}
+
+/** A position among the waiting deliveries. */
+export interface DuePosition {
+  readonly due: number
+  readonly pk: number
+}
+
+export interface Overdue extends Subscriber, DuePosition {
+  readonly event: string
+  readonly knownUntil: number
+}
+
+/** A page of the deliveries that were due at `before` and still wait. */
+export const readOverdue = async (
+  session: Session,
+  after: DuePosition,
+  before: number,
+  limit: number,
+): Promise<ReadonlyArray<Overdue>> => {
+  const rows = await session.all<Overdue>(
+    `select d.pk, d.due, d.action, e.type, e.id as event, coalesce(k.known_until, 0) as "knownUntil"
+      from blockwatcher_action_deliveries d join blockwatcher_events e on e.seq = d.event_seq
+      left join blockwatcher_known_actions k on k.action = d.action and k.type = e.type
+      where d.state = 'waiting' and (d.due, d.pk) > (?, ?) and d.due <= ? order by d.due, d.pk limit ?`,
+    [after.due, after.pk, before, limit],
+  )
+  return rows.map((row) => ({ ...row, pk: Number(row.pk), due: Number(row.due), knownUntil: Number(row.knownUntil) }))
+}
+
+/** Fails those of the deliveries that are still overdue, and returns their keys. */
+export const failUnknown = async (
+  session: Session,
+  pks: ReadonlyArray<number>,
+  { reason, before, now }: { readonly reason: string; readonly before: number; readonly now: number },
+): Promise<ReadonlySet<number>> => {
+  const rows = await session.all<{ readonly pk: number | string }>(
+    `update blockwatcher_action_deliveries set state = 'failed', code = 'unknown_action', reason = ?, settled_at = ?
+      where pk in ${places(1, pks.length)} and state = 'waiting' and due <= ? returning pk`,
+    [reason, now, ...pks, before],
+  )
+  return new Set(rows.map(({ pk }) => Number(pk)))
+}

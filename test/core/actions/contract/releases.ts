@@ -1,0 +1,56 @@
+import { assert } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { Action } from "../../../../core/actions/action.ts"
+import { EventType } from "../../../../core/actions/event-type.ts"
+import { waitUntil } from "../../../support/scripted-source.ts"
+import { start } from "../program.ts"
+import { Deposited, Noted, type Test } from "./support.ts"
+
+const run = () => Effect.void
+
+/** The part of the contract about two releases of a program on one database. */
+export const releases = (test: Test): void => {
+  test("an older release leaves new actions and subscriptions alone until no process has had them for ten minutes", (world) =>
+    Effect.gen(function* () {
+      const { actions, until, sql } = yield* start(world, [Action.make({ name: "kept", on: Noted, run })])
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          const kept = Action.make({ name: "kept", on: [Noted, Deposited], run })
+          const added = Action.make({ name: "added", on: Noted, run })
+          const newer = yield* start(world, [kept, added], { settings: { concurrency: 0 } })
+          yield* newer.actions.emit(Deposited, { id: "a", amount: 1n })
+          yield* newer.actions.emit(Noted, { text: "a" })
+          const known = Effect.map(sql("select * from blockwatcher_known_actions"), (rows) => rows.length === 3)
+          yield* waitUntil("the newer release has announced its actions", known)
+        }),
+      )
+      yield* until("succeeded", "kept")
+      assert.strictEqual(yield* actions.count({ state: "waiting" }), 2)
+
+      // Both are long overdue, but a process had one of them until a moment ago.
+      yield* sql("update blockwatcher_action_deliveries set due = 0")
+      yield* sql("update blockwatcher_known_actions set known_until = known_until - 660000 where type = 'deposited'")
+      assert.deepInclude(yield* until("failed", "kept"), {
+        code: "unknown_action",
+        reason: "no process has had action kept on deposited for 10m; add it and retry, or cancel",
+      })
+      assert.strictEqual(yield* actions.count({ state: "waiting", action: "added" }), 1)
+    }))
+
+  test("after a rollback, what the newer release could not read runs again; an unknown outcome stays parked", (world) =>
+    Effect.gen(function* () {
+      const Renamed = EventType.make({ name: "noted", version: 2, schema: Schema.Struct({ note: Schema.String }) })
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          const { actions, until, sql } = yield* start(world, [Action.make({ name: "reads", on: Renamed, run })])
+          for (const text of ["a", "b"]) yield* actions.emit(Noted, { text })
+          yield* until("parked", "reads", 2)
+          yield* sql(`update blockwatcher_action_deliveries set code = 'outcome_unknown'
+            where pk = (select min(pk) from blockwatcher_action_deliveries)`)
+        }),
+      )
+      const { until } = yield* start(world, [Action.make({ name: "reads", on: Noted, run })])
+      yield* until("succeeded", "reads")
+      assert.strictEqual((yield* until("parked", "reads")).code, "outcome_unknown")
+    }))
+}
