@@ -59,10 +59,11 @@ export const provenOutcome = (operation: Operation, cause: Cause.Cause<unknown>,
   return nothingDone ? { state: "not_done", result: NO_RESULT } : null
 }
 
+const decode = (schema: Schema.Codec<unknown, unknown>, json: unknown) =>
+  Schema.decodeUnknownResult(Schema.toCodecJson(schema))(json)
+
 /** Reproduces a recorded outcome. Null if it no longer fits the operation's schema. */
 export const replayOf = (operation: Operation, { state, result }: Outcome): Effect.Effect<unknown, unknown> | null => {
-  const decode = (schema: Schema.Codec<unknown, unknown>, json: unknown) =>
-    Schema.decodeUnknownResult(Schema.toCodecJson(schema))(json)
   const text = result ?? "null"
   if (state === "done") return Result.getOrNull(Result.map(decode(operation.output, JSON.parse(text)), Effect.succeed))
   // The action's timeout then ends the call as it did before.
