@@ -1,0 +1,42 @@
+import { Context, Effect } from "effect"
+import { DeadLetters, type HostSink } from "../../../../core/index.ts"
+import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
+import { resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
+import { quick } from "./driver.ts"
+
+export const monitor = (id: string, selector: object, predicate?: string) => ({
+  id,
+  network: "mainnet",
+  sinks: ["alerts"],
+  selector,
+  ...(predicate === undefined ? {} : { predicate }),
+})
+
+/** A runtime with the network `mainnet` and the sink `alerts`. */
+export const watch = Effect.fnUntraced(function* (config: object, monitors: ReadonlyArray<any>) {
+  const standing = new Map<string, any>()
+  const retracted: Array<any> = []
+  const deliver: HostSink["deliver"] = (event) =>
+    Effect.sync(() => {
+      if (event.type === "match") standing.set(event.id, event)
+      if (event.type !== "retracted") return
+      retracted.push(standing.get(event.match_id))
+      standing.delete(event.match_id)
+    })
+  const networks = [{ id: "mainnet", module: "evm-rpc", config: { ...quick, start: 1, ...config } }]
+  const runtime = yield* startRuntime({
+    plugins: [evmRpc],
+    resources: { networks, monitors, sinks: [{ id: "alerts", deliver }] },
+  })
+  const matches = (id: string) => [...standing.values()].filter((match) => match.monitor === id)
+  return {
+    resources: resourcesOf(runtime),
+    retracted,
+    matches,
+    events: (id: string) => matches(id).map(({ event }) => event),
+    reach: (block: number) => waitForCheckpoint(runtime, "mainnet", block),
+    deadReasons: Context.get(runtime, DeadLetters)
+      .list({ network: "mainnet", first: 100, after: null })
+      .pipe(Effect.map(({ items }) => items.map(({ node }) => node.reason))),
+  }
+})
