@@ -29,6 +29,8 @@ import { type Routing, routingOf } from "./routing/routing.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
 import type { Nodes, RpcNode } from "./rpc/nodes.ts"
 import type { Selector } from "./selectors/selector.ts"
+import { EarlySamples } from "./state/early-samples.ts"
+import { Sampler } from "./state/sampler.ts"
 import type { Header } from "./wire/header.ts"
 
 /** The minimum number of emitted block hashes that are kept to find where a fork began. */
@@ -69,6 +71,7 @@ export class Follower {
   readonly #known: HashWindow
   readonly #confirmations: Confirmations
   readonly #poller: HeadPoller
+  readonly #sampler: Sampler
   readonly #firstSeen: FirstSeen
   readonly #watch: LagWatch
   readonly #forks: ForkDetector
@@ -100,8 +103,10 @@ export class Follower {
     this.#known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
     this.#confirmations = new Confirmations(config.confirmations, nodes, run.resume.records, (id) => this.#record(id))
     this.#poller = new HeadPoller(chain, config, announcements, this.#confirmations)
+    this.#sampler = new Sampler(chain)
     this.#firstSeen = new FirstSeen(chain, config.poll_interval_ms, [
       earlyTraces(chain),
+      new EarlySamples(chain, this.#sampler),
       earlyReads(chain, run.interests, this.#factories),
     ])
     this.agreement = new Agreement(chain, nodes, this.#known, watch.pace, config.poll_interval_ms)
@@ -151,7 +156,7 @@ export class Follower {
       if (by.isForked) return idle
     }
     this.#lastSeen = latest
-    yield* this.#routing
+    this.#sampler.track(yield* this.#routing)
     this.#past.settle(this.#cursor)
     if (!this.#past.isKnown && this.#isAtStart) return yield* this.#readPast(latest, null)
     const deepEnd = Math.min(target, latest.number - nearBlocks(this.#config))
@@ -246,9 +251,14 @@ export class Follower {
     return this.#run.head(endOf(latest.number))
   }
 
-  #emitRead(read: ReadBatch): Effect.Effect<void> {
+  /** Emits a batch with its samples. `headers` are those of its last blocks. */
+  #emitRead(read: ReadBatch, headers: ReadonlyArray<Header>): Reading<void> {
     const [from, after] = [this.#next, this.#cursor]
-    const emitted = within(read.span, this.#emit(read.batch, "all"))
+    const sampled = this.#sampler.addTo(read, after, headers)
+    const emitted = within(
+      read.span,
+      Effect.flatMap(sampled, (batch) => this.#emit(batch, "all")),
+    )
     return Effect.flatMap(emitted, () => this.audit?.add(read, from, after) ?? Effect.void)
   }
 
@@ -259,7 +269,7 @@ export class Follower {
       ...batch,
       records: [...records, ...(batch.records ?? [])],
       forget,
-      pending: this.#past.explain(batch.pending),
+      pending: this.#sampler.withPending(this.#past.explain(batch.pending)),
     }
     return Effect.map(this.#run.emit(whole), () => {
       for (const anchor of batch.resume) this.#known.put(anchor)
@@ -282,9 +292,10 @@ export class Follower {
 
   #emitRange(read: ReadRange): Effect.Effect<null, RpcFailure | SourceRefused> {
     const keptFrom = this.#highest - this.#run.resume.depth
+    const { end } = read.contents
     const batch = deepBatch(this.#chain, read, this.#next, this.#cursor, keptFrom)
     return Effect.as(
-      Effect.flatMap(batch, (read) => this.#emitRead(read)),
+      Effect.flatMap(batch, (read) => this.#emitRead(read, [end])),
       null,
     )
   }
@@ -305,7 +316,7 @@ export class Follower {
     this.#factories.forgetAfter(this.#cursor)
     for (let i = 0; i < ROUND_RANGES && this.#next <= deepEnd; i++) {
       if (this.audit !== null) yield* this.audit.room
-      const invalidated = yield* this.#emitNextRange(deepEnd)
+      const invalidated = yield* this.#emitNextRange(this.#sampler.limit(this.#next, deepEnd))
       if (invalidated !== null) return invalidated
     }
     return advanced
@@ -317,7 +328,7 @@ export class Follower {
     prove: Effect.Effect<void, RpcFailure>,
   ) {
     const from = this.#next
-    const to = Math.min(poll.last, from + NEAR_BATCH - 1)
+    const to = this.#sampler.limit(from, Math.min(poll.last, from + NEAR_BATCH - 1))
     const headers = yield* this.#poller.headers(poll, from, to)
     const first = headers[0]!
     const isOther = (this.#known.hashOf(first.number) ?? first.hash) !== first.hash
@@ -333,7 +344,7 @@ export class Follower {
     const known = prefetchedLogs(poll.prefetched, headers, routing)
     this.#isDeep = false
     this.#unlinkedPolls = 0
-    yield* this.#emitRead(yield* nearBatch(this.#chain, headers, routing, this.#cursor, known))
+    yield* this.#emitRead(yield* nearBatch(this.#chain, headers, routing, this.#cursor, known), headers)
     return this.#next <= poll.last ? advanced : idle
   })
 

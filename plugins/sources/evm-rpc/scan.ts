@@ -5,7 +5,7 @@ import type { Anchor, InterestSet, SourceBatch } from "../../../core/plugin/sour
 import { type Config, readStart } from "./config.ts"
 import { FactoryPast } from "./past/factory-past.ts"
 import { deepBatch, nearBatch } from "./reading/batches.ts"
-import type { Chain } from "./reading/chain.ts"
+import type { Chain, Reading } from "./reading/chain.ts"
 import { NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./reading/near-blocks.ts"
 import { checkLink } from "./reading/range-reads.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
@@ -15,6 +15,7 @@ import { waitAfter } from "./rpc/backoff.ts"
 import { type RpcFailure, unavailable } from "./rpc/errors.ts"
 import type { Nodes } from "./rpc/nodes.ts"
 import type { Selector } from "./selectors/selector.ts"
+import { Sampler } from "./state/sampler.ts"
 
 /** A user waits for the result, so retries are limited. */
 const ATTEMPTS = 4
@@ -26,6 +27,7 @@ interface Range {
   readonly interests: InterestSet<Selector>
   /** Where the network began. */
   readonly start?: Cursor
+  readonly sampleEnd?: boolean
 }
 
 /**
@@ -50,6 +52,7 @@ const scanOnce = (
   const factories = new Factories()
   const routing = routingOf(Effect.succeed(range.interests), factories)
   const ahead = new RangesAhead(chain, nodes, scope, config.requests_per_second)
+  const sampler = new Sampler(chain, range.sampleEnd === true ? range.to : null)
   let at = range.from
   /** The last block that was yielded. */
   let last: Anchor | undefined
@@ -58,14 +61,14 @@ const scanOnce = (
   const near = Effect.fnUntraced(function* (head: number) {
     const next = Math.min(range.to, at + NEAR_BATCH - 1)
     const end = next <= head - NEAR_BLOCKS ? next : range.to
-    const batches: Array<SourceBatch> = []
+    const batches: Array<Reading<SourceBatch>> = []
     let before = last
     for (let from = at; from <= end; from += NEAR_BATCH) {
       const headers = yield* chain.headers(from, Math.min(end, from + NEAR_BATCH - 1))
       yield* checkLink(before, headers[0]!.parentHash)
-      const { batch } = yield* nearBatch(chain, headers, yield* routing, startOf(from))
-      batches.push(batch)
-      before = batch.resume.at(-1)
+      const read = yield* nearBatch(chain, headers, yield* routing, startOf(from))
+      batches.push(sampler.addTo(read, startOf(from), headers))
+      before = read.batch.resume.at(-1)
     }
     return batches
   })
@@ -73,10 +76,14 @@ const scanOnce = (
   const deep = (from: number, to: number) =>
     Stream.unfold(from, (next) => {
       if (next > to) return Effect.undefined
-      return ahead.next({ from: next, to }, routing).pipe(
+      return ahead.next({ from: next, to: sampler.limit(next, to) }, routing).pipe(
         Effect.tap((read) => checkLink(last, read.contents.parentHash)),
-        Effect.flatMap((read) => deepBatch(chain, read, next, startOf(next))),
-        Effect.map(({ batch }) => [batch, batch.upTo.primary + 1] as const),
+        Effect.flatMap((read) =>
+          Effect.flatMap(deepBatch(chain, read, next, startOf(next)), (deep) =>
+            sampler.addTo(deep, startOf(next), [read.contents.end]),
+          ),
+        ),
+        Effect.map((batch) => [batch, batch.upTo.primary + 1] as const),
       )
     })
 
@@ -110,9 +117,10 @@ const scanOnce = (
       })
     const deepEnd = Math.min(range.to, latest.number - nearBlocks(config))
     yield* readPast(deepEnd)
+    sampler.track(yield* routing)
     factories.forgetAfter(startOf(at))
     if (at <= deepEnd) return deep(at, deepEnd)
-    return Stream.fromIterableEffect(near(latest.number))
+    return Stream.flattenEffect(Stream.fromIterableEffect(near(latest.number)))
   })
 
   /** Streams batches, and resumes after the last one when a read fails. */

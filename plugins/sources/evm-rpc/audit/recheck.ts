@@ -12,6 +12,7 @@ import { waitAfter } from "../rpc/backoff.ts"
 import { isTransient, RpcFailure, unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
+import { Sampler } from "../state/sampler.ts"
 import type { Header } from "../wire/header.ts"
 import { fingerprint, joinLogs } from "../wire/log-identity.ts"
 import type { Log } from "../wire/logs.ts"
@@ -88,13 +89,15 @@ export const recheckChain = (
   request: RecheckRequest<Selector>,
 ): Stream.Stream<RecheckedPiece, SourceError> => {
   let { records } = request
+  const sampler = new Sampler(chain)
 
   const read = Effect.fnUntraced(function* (from: number, to: number) {
     const headers = yield* verifiedHeaders(chain, request.anchors, from, to)
     const problems = new Map<number, string>()
     // Built for each attempt: a contract that a failed attempt discovered must be new to the next one too.
     const routing = Routing.of(request.interests, new Factories(records))
-    const { batch } = yield* nearBatch(withAudit(chain, nodes, problems), headers, routing, startOf(from))
+    const near = yield* nearBatch(withAudit(chain, nodes, problems), headers, routing, startOf(from))
+    const batch = yield* sampler.addTo(near, startOf(from), headers)
     for (const { from: first, to: last, reason } of batch.skipped ?? [])
       for (const number of blockNumbers(first, last)) problems.set(number, `read in part: ${reason}`)
     const discovered = batch.records ?? []

@@ -1,11 +1,12 @@
 import { Effect } from "effect"
-import type { InterestSet } from "../../../../core/plugin/source.ts"
+import type { Interest, InterestSet } from "../../../../core/plugin/source.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { readSelector, type Selector, type Watched } from "../selectors/selector.ts"
 import { compileDetails, type Details } from "./details.ts"
 import { Factories } from "./factories.ts"
 import { compileLogs, type LogRouting } from "./log-routing.ts"
 import { SignatureCheck } from "./signature-check.ts"
+import { StateRoute } from "./state-route.ts"
 import { TraceRouting, TransferRouting } from "./trace-routing.ts"
 import { TransactionRouting } from "./transaction-routing.ts"
 
@@ -13,8 +14,7 @@ import { TransactionRouting } from "./transaction-routing.ts"
 export type BlockNeed = "nothing" | "headers" | "transactions"
 
 /** An interest with its parsed selector. */
-interface WatchedInterest {
-  readonly id: string
+interface WatchedInterest extends Omit<Interest<Selector>, "selector"> {
   readonly watched: Watched
 }
 
@@ -28,6 +28,7 @@ export class Routing {
   readonly transfers: TransferRouting | null
   readonly traces: TraceRouting | null
   readonly details: Details
+  readonly states: ReadonlyArray<StateRoute>
   /** The interests in blocks. */
   readonly blocks: ReadonlyArray<string>
   /** Interests that are left out until the past of their factory is known, with what they wait for. */
@@ -47,7 +48,7 @@ export class Routing {
           one.watched.kind === kind,
       )
     const [events, calls] = [ofKind("event"), ofKind("call")]
-    const made = [...events, ...calls].flatMap(({ id, watched: { factory } }) =>
+    const made = [...events, ...calls, ...ofKind("state")].flatMap(({ id, watched: { factory } }) =>
       factory === null ? [] : [{ id, factory }],
     )
     factories.use(made.map(({ factory }) => factory))
@@ -67,14 +68,17 @@ export class Routing {
     this.transfers = transfers.length === 0 ? null : new TransferRouting(transfers)
     this.transactions = new TransactionRouting(readyCalls, ofKind("transaction"), this.transfers?.needsReceipt)
     this.traces = TraceRouting.of(readyCalls, transfers)
+    this.states = ofKind("state")
+      .filter(isReady)
+      .map((one) => new StateRoute(one, factories))
     this.blocks = ofKind("block").map(({ id }) => id)
   }
 
   /** Compiles the interests of a version. */
   static of({ version, interests }: InterestSet<Selector>, factories?: Factories): Routing {
-    const read = interests.flatMap(({ id, selector }) => {
+    const read = interests.flatMap(({ id, selector, mayMatch, lists }) => {
       const watched = readSelector(selector)
-      return "problems" in watched ? [] : [{ id, watched }]
+      return "problems" in watched ? [] : [{ id, watched, ...(mayMatch && { mayMatch }), ...(lists && { lists }) }]
     })
     return new Routing(version, read, factories, compileDetails(interests))
   }

@@ -12,7 +12,7 @@ const expectedStart = { message: "expected the number of a block" }
  * A contract that creates others and announces their addresses in an event. `start` is the first block to scan for
  * them. It defaults to the network's first block.
  */
-const Factory = Schema.Struct({
+export const Factory = Schema.Struct({
   address: Addresses,
   event: Signature,
   param: Schema.String,
@@ -21,7 +21,7 @@ const Factory = Schema.Struct({
     Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER }, expectedStart)),
   ),
 })
-type Factory = typeof Factory.Type
+export type Factory = typeof Factory.Type
 
 /** One address, a list of addresses, or the children of a factory. */
 export const Contracts = Schema.Union([Schema.String, Schema.Array(Schema.String), Schema.Struct({ factory: Factory })])
@@ -51,7 +51,7 @@ const keyOf = ({ addresses, event, param, start }: Omit<WatchedFactory, "key">):
 }
 
 /** Parses a factory, or adds all its errors to `problems`. */
-const readFactory = (path: string, factory: Factory, problems: Array<Problem>): WatchedFactory | null => {
+export const readFactory = (path: string, factory: Factory, problems: Array<Problem>): WatchedFactory | null => {
   const { param, args = {}, start = null } = factory
   const wrong: Array<Problem> = []
   const addresses = readAddresses("address", factory.address, wrong) ?? []

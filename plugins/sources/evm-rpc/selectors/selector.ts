@@ -6,6 +6,7 @@ import { CallSelector, describeCalls, readCalls, type WatchedCalls } from "./cal
 import { describeDetails, includeKey, readsKey } from "./details.ts"
 import { describeEvents, EventSelector, readEvents, type WatchedEvents } from "./event.ts"
 import { NativeTransferSelector, readTransfers, transferDescription, type WatchedTransfers } from "./native-transfer.ts"
+import { describeState, readStateSelector, StateSelector, type WatchedState } from "./state.ts"
 import {
   readTransactionSelector,
   transactionDescription,
@@ -20,11 +21,18 @@ export const Selector = Schema.Union([
   Schema.Struct({ ...TransactionSelector.fields, ...includeKey }),
   BlockSelector,
   Schema.Struct({ ...NativeTransferSelector.fields, ...includeKey }),
+  StateSelector,
 ])
 export type Selector = typeof Selector.Type
 
 /** A parsed selector. */
-export type Watched = WatchedEvents | WatchedCalls | WatchedTransactions | WatchedBlocks | WatchedTransfers
+export type Watched =
+  | WatchedEvents
+  | WatchedCalls
+  | WatchedTransactions
+  | WatchedBlocks
+  | WatchedTransfers
+  | WatchedState
 
 /** Parses a selector, or returns all its problems. */
 export const readSelector = (selector: Selector): Watched | { readonly problems: ReadonlyArray<Problem> } => {
@@ -39,6 +47,8 @@ export const readSelector = (selector: Selector): Watched | { readonly problems:
       return { kind: "block" }
     case "native_transfer":
       return readTransfers(selector)
+    case "state":
+      return readStateSelector(selector)
   }
 }
 
@@ -54,6 +64,8 @@ const describe = (watched: Watched): SelectorDescription => {
       return blockDescription
     case "native_transfer":
       return transferDescription
+    case "state":
+      return describeState(watched)
   }
 }
 

@@ -71,5 +71,6 @@ export const fingerprint = ({
   from,
   to,
   value,
+  key,
 }: JsonObject): string =>
-  JSON.stringify([kind, hashIn(block), hashIn(transaction), address, signature, args, from, to, value])
+  JSON.stringify([kind, hashIn(block), hashIn(transaction), address, signature, args, from, to, value, key])

@@ -1,0 +1,51 @@
+import { Schema } from "effect"
+import type { Fields } from "../../../../core/model/fields.ts"
+import type { Problem } from "../../../../core/model/problem.ts"
+import { ListReference } from "../../../../core/plugin/lists.ts"
+import { evmAddress } from "../wire/address.ts"
+import { Factory, readFactory, type WatchedFactory } from "./factory.ts"
+
+export const MAX_MEMBERS = 10_000
+
+const Table = Schema.Array(Schema.Record(Schema.String, Schema.Json))
+
+/** The members that a `state` selector samples one by one. */
+export const Each = Schema.Union([Table, ListReference, Schema.Struct({ factory: Factory })])
+
+/** The values of a member's placeholders. */
+export type Row = Fields & { readonly key: string }
+
+/** A parsed `each`. It has a factory, a list or rows. */
+export interface WatchedMembers {
+  readonly factory: WatchedFactory | null
+  readonly list: string | null
+  readonly rows: ReadonlyArray<Row>
+}
+
+export const columnsOf = (rows: ReadonlyArray<Fields>): ReadonlySet<string> =>
+  new Set(["key", ...rows.flatMap(Object.keys)])
+
+const readTable = (table: typeof Table.Type, problems: Array<Problem>): ReadonlyArray<Row> => {
+  if (table.length === 0 || table.length > MAX_MEMBERS)
+    problems.push({ path: "each", message: `expected 1 to ${MAX_MEMBERS} members, but found ${table.length}` })
+  const positions = new Map<string, number>()
+  return table.map((row, i) => {
+    const path = `each.${i}.key`
+    const text = typeof row["key"] === "string" || Number.isSafeInteger(row["key"]) ? String(row["key"]) : ""
+    const key = evmAddress.parse(text) ?? text
+    if (key === "") problems.push({ path, message: "expected an address, a name or a whole number" })
+    else if (positions.has(key))
+      problems.push({ path, message: `each.${positions.get(key)} has the same key; give every member its own` })
+    else positions.set(key, i)
+    return { ...row, key }
+  })
+}
+
+/** Parses `each`, and adds errors to `problems`. Without it there is one member, whose key is empty. */
+export const readEach = (each: typeof Each.Type | undefined, problems: Array<Problem>): WatchedMembers => {
+  const none = { factory: null, list: null, rows: [] }
+  if (each === undefined) return { ...none, rows: [{ key: "" }] }
+  if ("list" in each) return { ...none, list: each.list }
+  if ("factory" in each) return { ...none, factory: readFactory("each.factory", each.factory, problems) }
+  return { ...none, rows: readTable(each, problems) }
+}

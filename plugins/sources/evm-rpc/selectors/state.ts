@@ -1,0 +1,114 @@
+import { Schema } from "effect"
+import { durationMs } from "../../../../core/model/duration.ts"
+import type { Problem } from "../../../../core/model/problem.ts"
+import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
+import type { StateRequest } from "./reads/request.ts"
+import { evmAddress } from "../wire/address.ts"
+import { columnsOf, Each, readEach, type Row, type WatchedMembers } from "./each.ts"
+import { blockFields } from "./fields.ts"
+
+/** What contracts answer at regular blocks. */
+export const StateSelector = Schema.Struct({
+  kind: Schema.Literal("state"),
+  every: Schema.optionalKey(Schema.Union([Schema.String, Schema.Finite])),
+  each: Schema.optionalKey(Each),
+  reads: Reads,
+})
+export type StateSelector = typeof StateSelector.Type
+
+/** A block is sampled when its number, or its time in seconds, reaches a multiple of `length`. */
+export interface Interval {
+  readonly unit: "blocks" | "seconds"
+  readonly length: number
+}
+
+/** A parsed selector. */
+export interface WatchedState extends WatchedMembers {
+  readonly kind: "state"
+  readonly every: Interval
+  readonly reads: ReadonlyArray<Read>
+  /** Null without `each`. */
+  readonly keyKind: "address" | "string" | null
+}
+
+const readInterval = (every: string | number, problems: Array<Problem>): Interval => {
+  const interval: Interval =
+    typeof every === "number"
+      ? { unit: "blocks", length: every }
+      : { unit: "seconds", length: durationMs(every) / 1000 }
+  if (!Number.isSafeInteger(interval.length) || interval.length < 1) {
+    const message = `expected a number of blocks such as 5, or a time such as "60s" or "1h", but found ${JSON.stringify(every)}`
+    problems.push({ path: "every", message })
+  }
+  return interval
+}
+
+/** A member's request for each read, or why one of its values does not fit. */
+export const requestsOf = (reads: ReadonlyArray<Read>, row: Row): ReadonlyArray<StateRequest> | string => {
+  const requests: Array<StateRequest> = []
+  for (const read of reads) {
+    const request = read.request((name) => row[name] ?? null)
+    if ("problem" in request) return request.problem
+    requests.push(request)
+  }
+  return requests
+}
+
+const keyKindOf = ({ list, rows }: WatchedMembers, reads: ReadonlyArray<Read>): "address" | "string" => {
+  if (list === null) return rows.every(({ key }) => evmAddress.parse(key) !== null) ? "address" : "string"
+  // A list has no type. Its values are addresses if the reads accept no shorter hex.
+  const fits = (key: string) => typeof requestsOf(reads, { key }) !== "string"
+  return fits(`0x${"11".repeat(20)}`) && !fits("0x11") ? "address" : "string"
+}
+
+/** Parses a selector, or returns all its problems. */
+export const readStateSelector = (
+  selector: StateSelector,
+): WatchedState | { readonly problems: ReadonlyArray<Problem> } => {
+  const problems: Array<Problem> = []
+  const every = readInterval(selector.every ?? "60s", problems)
+  const members = readEach(selector.each, problems)
+  const columns = selector.each === undefined ? [] : [...columnsOf(members.rows)]
+  const type = members.factory === null ? null : ({ kind: "address" } as const)
+  const ofReads: Array<Problem> = []
+  const reads = parseReads(selector.reads, new Map(columns.map((name) => [name, type])), ofReads)
+  if (ofReads.length > 0) return { problems: [...problems, ...ofReads] }
+  if (reads.length === 0) problems.push({ path: "reads", message: "expected at least one read" })
+  for (const [i, row] of members.rows.entries()) {
+    const requests = requestsOf(reads, row)
+    if (typeof requests === "string") problems.push({ path: `each.${i}`, message: `does not fit ${requests}` })
+  }
+  if (problems.length > 0) return { problems }
+  return {
+    kind: "state",
+    every,
+    reads,
+    ...members,
+    keyKind: selector.each === undefined ? null : keyKindOf(members, reads),
+  }
+}
+
+/** The fields of a sample, and those that identify it. */
+export const describeState = ({ reads, keyKind, list }: WatchedState): SelectorDescription => {
+  const values = readsType(reads)
+  const check = (key: string) => {
+    const requests = requestsOf(reads, { key })
+    return typeof requests === "string" ? `a value that fits $key (${requests})` : null
+  }
+  return {
+    fields: {
+      kind: "record",
+      fields: {
+        kind: { kind: "string" },
+        ...(keyKind === null ? {} : { key: { kind: keyKind } }),
+        reads: values,
+        previous: { kind: "record", optional: true, fields: { reads: values, block: blockFields } },
+        block: blockFields,
+      },
+    },
+    identity: ["block.number", "block.hash", ...(keyKind === null ? [] : ["key"])],
+    samples: true,
+    ...(list === null ? {} : { lists: [{ list, path: "each", check }] }),
+  }
+}

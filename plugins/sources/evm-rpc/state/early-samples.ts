@@ -1,0 +1,75 @@
+import { Effect } from "effect"
+import type { EarlyReader } from "../head/first-seen.ts"
+import type { Chain } from "../reading/chain.ts"
+import { Factories } from "../routing/factories.ts"
+import { compileLogs } from "../routing/log-routing.ts"
+import type { Routing } from "../routing/routing.ts"
+import type { StateRoute } from "../routing/state-route.ts"
+import type { Row } from "../selectors/each.ts"
+import type { Header } from "../wire/header.ts"
+import type { Wanted } from "./sample-reader.ts"
+import { sampledBlocks } from "./sampled-blocks.ts"
+import type { Sampler } from "./sampler.ts"
+
+/** An unknown sample is asked for again after this many further reads. */
+const RETRIES = [1, 2, 4, 8, 16, 32]
+
+/** Reads and stores samples when their blocks are first seen. */
+export class EarlySamples implements EarlyReader {
+  readonly #chain: Chain
+  readonly #sampler: Sampler
+  /** The children that factories announced in the blocks seen here. Those of orphaned blocks are read, but never emitted. */
+  readonly #announced = new Factories()
+  #unknown: ReadonlyArray<Wanted & { readonly age: number }> = []
+
+  constructor(chain: Chain, sampler: Sampler) {
+    this.#chain = chain
+    this.#sampler = sampler
+  }
+
+  wants({ states }: Routing): boolean {
+    return states.length > 0
+  }
+
+  readonly read = Effect.fnUntraced(function* (
+    this: EarlySamples,
+    headers: ReadonlyArray<Header>,
+    { states }: Routing,
+  ) {
+    yield* this.#findChildren(headers, states)
+    const from = headers[0]!.number
+    const fork = this.#sampler.forkOf(from, headers)
+    const waiting = this.#unknown
+      .filter(({ age, block, route }) => age < RETRIES.at(-1)! && block.number < from && states.includes(route))
+      .map((one) => ({ ...one, age: one.age + 1 }))
+    const wanted = waiting.filter(({ age }) => RETRIES.includes(age))
+    for (const route of states)
+      for (const block of (yield* sampledBlocks(fork, from, route.watched.every)).headers)
+        wanted.push({ route, block, members: this.#membersAt(route, block.number), age: 0 })
+    const due = yield* this.#sampler.reader.read(fork, wanted)
+    this.#unknown = [...waiting.filter(({ age }) => !RETRIES.includes(age)), ...wanted.filter((_, i) => due[i]!.isOpen)]
+  })
+
+  readonly #findChildren = Effect.fnUntraced(function* (
+    this: EarlySamples,
+    headers: ReadonlyArray<Header>,
+    states: ReadonlyArray<StateRoute>,
+  ) {
+    const factories = states.flatMap(({ watched }) => watched.factory ?? [])
+    if (factories.length === 0) return
+    this.#announced.use(factories)
+    // Frees the children of factories that are no longer used.
+    this.#announced.drain("all")
+    const routing = compileLogs([], factories, this.#announced)
+    routing.creations!.discover((yield* this.#chain.logsOf(headers, routing, null)).logs)
+  })
+
+  #membersAt(route: StateRoute, block: number): ReadonlyArray<Row> {
+    const members = route.membersAt(block)
+    const { factory } = route.watched
+    if (factory === null) return members
+    const keys = new Set(members.map(({ key }) => key))
+    for (const child of this.#announced.of(factory).list) if (child.block <= block) keys.add(child.address)
+    return Array.from(keys, (key) => ({ key }))
+  }
+}

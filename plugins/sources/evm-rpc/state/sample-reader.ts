@@ -1,0 +1,113 @@
+import { Effect } from "effect"
+import { zeroAddress } from "viem"
+import type { Answers } from "../../../../core/plugin/answers.ts"
+import { readState } from "../reading/state/reader.ts"
+import { stateRequest, type Unread } from "../selectors/reads/request.ts"
+import type { StateRoute } from "../routing/state-route.ts"
+import { waitAfter } from "../rpc/backoff.ts"
+import type { Nodes } from "../rpc/nodes.ts"
+import type { Row } from "../selectors/each.ts"
+import { DueSample } from "./due-sample.ts"
+import type { Fork } from "./fork.ts"
+import { encodeSample, type SampleBlock, sampleKey } from "./sample.ts"
+
+/** Blocks that are read at the same time. */
+const CONCURRENCY = 4
+
+/** Attempts without any progress after which a sample is unknown. They take 1.4 s of waiting. */
+const ATTEMPTS = 4
+
+/** After this many blocks in a row without an answer for an interest, its older ones are not asked for. */
+const FAILED_BLOCKS = 8
+
+export interface Wanted {
+  readonly route: StateRoute
+  readonly block: SampleBlock
+  readonly members: ReadonlyArray<Row>
+}
+
+/** Takes samples from the stored answers, and asks the nodes for the rest: once per block for all interests. */
+export class SampleReader {
+  readonly #nodes: Nodes
+  readonly #answers: Answers
+  /** Why the last sample of an interest was unknown. Its next ones get one attempt, so that it delays no other. */
+  readonly #failing = new WeakMap<StateRoute, string>()
+
+  constructor(nodes: Nodes, answers: Answers) {
+    this.#nodes = nodes
+    this.#answers = answers
+  }
+
+  /** Returns the samples in the given order. Fails only if the blocks themselves cannot be read. */
+  readonly read = Effect.fnUntraced(function* (this: SampleReader, fork: Fork, wanted: ReadonlyArray<Wanted>) {
+    const due = yield* this.#load(wanted)
+    for (let failures = 0; due.some(({ isOpen }) => isOpen);) {
+      failures = (yield* this.#attempt(due)) ? 1 : failures + 1
+      if (due.every(({ isComplete }) => isComplete)) break
+      // An outage or a reorganisation must not cost a sample: the caller reads these blocks again.
+      yield* fork.verify
+      if (failures >= ATTEMPTS || due.every(({ isOpen, route }) => !isOpen || this.#failing.has(route))) break
+      yield* Effect.sleep(waitAfter(failures))
+    }
+    for (const one of due) {
+      if (one.isComplete) this.#failing.delete(one.route)
+      if (!one.isOpen) continue
+      // Nodes name the block in their errors. The first text is kept, so that the monitor shows one error.
+      one.unread = { isGone: false, reason: this.#failing.get(one.route) ?? one.unread!.reason }
+      this.#failing.set(one.route, one.unread.reason)
+    }
+    return due
+  })
+
+  /** Whether neither the nodes nor the stored answers have any state from `from` to the end of the fork. */
+  readonly isGone = Effect.fnUntraced(function* (
+    this: SampleReader,
+    { end }: Fork,
+    from: number,
+    routes: ReadonlyArray<StateRoute>,
+  ) {
+    for (const { id } of routes) {
+      const [newest] = yield* this.#answers.before(sampleKey(id), end.number + 1)
+      if (newest !== undefined && newest.primary >= from) return false
+    }
+    const probe = stateRequest("balance", zeroAddress, "")
+    return (yield* readState(this.#nodes, end, [probe])).unread.get(probe.key)?.isGone === true
+  })
+
+  readonly #load = Effect.fnUntraced(function* (this: SampleReader, wanted: ReadonlyArray<Wanted>) {
+    if (wanted.length === 0) return []
+    const numbers = wanted.map(({ block }) => block.number).toSorted((a, b) => a - b)
+    const keys = new Set(wanted.map(({ route }) => sampleKey(route.id)))
+    const rows = yield* this.#answers.get([...keys], numbers[0]!, numbers.at(-1)!)
+    const stored = new Map(rows.map((row) => [row.hash + row.key, row]))
+    return yield* Effect.forEach(wanted, ({ route, block, members }) => {
+      const due = new DueSample(route, block, stored.get(block.hash + sampleKey(route.id)))
+      return Effect.as(due.addMembers(members), due)
+    })
+  })
+
+  /** Asks for each open block once, newest first, and stores the answers. Returns whether there were any. */
+  readonly #attempt = Effect.fnUntraced(function* (this: SampleReader, due: ReadonlyArray<DueSample>) {
+    const open = due.filter(({ isOpen }) => isOpen).toSorted((a, b) => b.sample.block.number - a.sample.block.number)
+    const [nodes, answers] = [this.#nodes, this.#answers]
+    const failed = new Map<StateRoute, ReadonlyArray<Unread>>()
+    let hasRead = false
+    const readBlock = Effect.fnUntraced(function* (samples: ReadonlyArray<DueSample>) {
+      for (const one of samples) one.unread = failed.get(one.route)?.[FAILED_BLOCKS - 1] ?? null
+      const asked = samples.filter(({ unread }) => unread === null)
+      const state = yield* readState(
+        nodes,
+        samples[0]!.sample.block,
+        asked.flatMap(({ requests }) => requests),
+      )
+      const changed = new Set(asked.filter((one) => one.accept(state)))
+      for (const one of asked)
+        failed.set(one.route, changed.has(one) ? [] : [...(failed.get(one.route) ?? []), one.unread!])
+      hasRead ||= changed.size > 0
+      yield* answers.put(Array.from(changed, ({ sample }) => encodeSample(sample)))
+    })
+    const blocks = Map.groupBy(open, ({ sample }) => sample.block.hash).values()
+    yield* Effect.forEach(blocks, readBlock, { concurrency: CONCURRENCY, discard: true })
+    return hasRead
+  })
+}

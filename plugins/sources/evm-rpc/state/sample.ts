@@ -1,0 +1,42 @@
+import type { StoredAnswer } from "../../../../core/plugin/answers.ts"
+import type { Header } from "../wire/header.ts"
+
+export type SampleBlock = Pick<Header, "number" | "hash" | "timestamp">
+
+/** A member's answers at one block, by the key of each request. Raw answers stay usable when a monitor is edited. */
+export interface MemberAnswers {
+  readonly block: SampleBlock
+  readonly answers: Readonly<Record<string, string | null>>
+}
+
+/** What is known about the members of one interest at a block. A member that was not read there keeps older answers. */
+export interface Sample {
+  readonly interest: string
+  readonly block: SampleBlock
+  readonly members: Map<string, MemberAnswers>
+  keptUntil: number
+}
+
+type Stored = readonly [
+  timestamp: number | null,
+  members: ReadonlyArray<readonly [key: string, answers: MemberAnswers["answers"], older: SampleBlock | null]>,
+]
+
+const PREFIX = "state:"
+
+export const sampleKey = (interest: string): string => PREFIX + interest
+
+export const encodeSample = ({ interest, block, members, keptUntil }: Sample): StoredAnswer => {
+  const stored: Stored = [
+    block.timestamp,
+    Array.from(members, ([key, one]) => [key, one.answers, one.block.hash === block.hash ? null : one.block]),
+  ]
+  return { key: sampleKey(interest), primary: block.number, hash: block.hash, keptUntil, value: JSON.stringify(stored) }
+}
+
+export const decodeSample = ({ key, primary, hash, value, keptUntil = primary }: StoredAnswer): Sample => {
+  const [timestamp, stored] = JSON.parse(value) as Stored
+  const block = { number: primary, hash, timestamp }
+  const members = new Map(stored.map(([member, answers, older]) => [member, { answers, block: older ?? block }]))
+  return { interest: key.slice(PREFIX.length), block, members, keptUntil }
+}

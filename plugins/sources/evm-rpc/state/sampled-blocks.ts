@@ -1,0 +1,95 @@
+import { Effect } from "effect"
+import { blockNumbers } from "../reading/block-reads.ts"
+import type { Reading } from "../reading/chain.ts"
+import { isBlock } from "../reading/gaps.ts"
+import type { Range } from "../reading/range-reads.ts"
+import type { Interval } from "../selectors/state.ts"
+import type { Header } from "../wire/header.ts"
+import type { Fork } from "./fork.ts"
+
+/** Only for estimates. */
+const USUAL_BLOCK_SECONDS = 12
+
+/** About how many blocks apart samples are. */
+export const usualDistance = ({ unit, length }: Interval): number =>
+  unit === "blocks" ? length : Math.ceil(length / USUAL_BLOCK_SECONDS)
+
+export interface SampledBlocks {
+  /** Oldest first. */
+  readonly headers: ReadonlyArray<Header>
+  /** Blocks that may be due, but a timestamp is missing. */
+  readonly untimed: ReadonlyArray<Range>
+}
+
+/** The number of whole intervals from 1970 to a block; null if its time is not known. */
+const periodOf = (header: Header | null, seconds: number): number | null =>
+  header === null || header.timestamp === null ? null : Math.floor(header.timestamp / seconds)
+
+const periodBefore = (fork: Fork, block: number, seconds: number): Reading<number | null> =>
+  block === 0 ? Effect.succeed(-1) : Effect.map(fork.earlier(block - 1), (parent) => periodOf(parent, seconds))
+
+/** The blocks `from` to `last`, and the period of the block before them. */
+interface Span {
+  readonly before: number | null
+  readonly from: number
+  readonly last: Header
+}
+
+/** Halves each span in which the period changes, so that a long range needs few headers. */
+const byTime = Effect.fnUntraced(function* (fork: Fork, first: number, seconds: number) {
+  const headers: Array<Header> = []
+  const untimed: Array<Range> = []
+  let spans: ReadonlyArray<Span> = [{ before: yield* periodBefore(fork, first, seconds), from: first, last: fork.end }]
+  while (spans.length > 0) {
+    const open: Array<Span> = []
+    for (const span of spans) {
+      const { before, from, last } = span
+      const period = periodOf(last, seconds)
+      if (period !== before && from < last.number) open.push(span)
+      else if (period === null || before === null) untimed.push({ from, to: last.number })
+      else if (period > before) headers.push(last)
+    }
+    const middles = yield* fork.headers(open.map(({ from, last }) => Math.floor((from + last.number) / 2)))
+    spans = middles.flatMap((middle, i) => [
+      { ...open[i]!, last: middle },
+      { before: periodOf(middle, seconds), from: middle.number + 1, last: open[i]!.last },
+    ])
+  }
+  return { headers: headers.toSorted((a, b) => a.number - b.number), untimed }
+})
+
+const multiples = (from: number, to: number, length: number): ReadonlyArray<number> =>
+  blockNumbers(Math.ceil(from / length), Math.floor(to / length)).map((i) => i * length)
+
+/** The sampled blocks from `from` to the end of the fork. They depend on the chain alone. */
+export const sampledBlocks = (fork: Fork, from: number, { unit, length }: Interval): Reading<SampledBlocks> =>
+  unit === "seconds"
+    ? byTime(fork, from, length)
+    : Effect.map(fork.headers(multiples(from, fork.end.number, length)), (found) => ({
+        headers: found.filter(isBlock),
+        untimed: [],
+      }))
+
+/** Counts them without their headers. The result is too high if the chain paused for a whole interval. */
+export const countSampled = Effect.fnUntraced(function* (fork: Fork, from: number, { unit, length }: Interval) {
+  if (unit === "blocks") return multiples(from, fork.end.number, length).length
+  const blocks = fork.end.number - from + 1
+  const [before, last] = [yield* periodBefore(fork, Math.max(1, from), length), periodOf(fork.end, length)]
+  return before === null || last === null ? blocks : Math.min(blocks, last - before + Number(from === 0))
+})
+
+/** The newest sampled block before the end of the fork, if the nodes have it. */
+export const sampledBeforeEnd = Effect.fnUntraced(function* (fork: Fork, { unit, length }: Interval) {
+  const parent = fork.end.number - 1
+  if (parent < 0) return []
+  let found = yield* fork.earlier(unit === "blocks" ? parent - (parent % length) : parent)
+  if (found === null) return []
+  if (unit === "seconds")
+    for (let [low, step] = [0, 1]; low < found.number; step *= 2) {
+      const number: number = Math.max(found.number - step, Math.floor((low + found.number) / 2))
+      const header: Header | null = yield* fork.earlier(number)
+      if (header !== null && periodOf(header, length) === periodOf(found, length)) found = header
+      else low = number + 1
+    }
+  return [found]
+})

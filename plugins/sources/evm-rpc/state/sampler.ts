@@ -1,0 +1,171 @@
+import { Effect } from "effect"
+import { compareCursors, type Cursor, isAfter, nextOf } from "../../../../core/model/cursor.ts"
+import type { Skipped, SourceBatch } from "../../../../core/plugin/source.ts"
+import type { ReadBatch } from "../reading/batches.ts"
+import type { Chain, Reading } from "../reading/chain.ts"
+import { isBlock } from "../reading/gaps.ts"
+import type { Routing } from "../routing/routing.ts"
+import type { StateRoute } from "../routing/state-route.ts"
+import type { Header } from "../wire/header.ts"
+import type { DueSample } from "./due-sample.ts"
+import { Fork } from "./fork.ts"
+import { SampleReader, type Wanted } from "./sample-reader.ts"
+import { encodeSample, type Sample } from "./sample.ts"
+import { countSampled, sampledBeforeEnd, sampledBlocks, usualDistance } from "./sampled-blocks.ts"
+import { continueSeries, sampleBefore } from "./series.ts"
+
+/** Headers that are kept from when they are first seen, enough for half an hour of 200 ms blocks. */
+const KEPT_HEADERS = 10_000
+
+/** About how many answers one batch may hold. */
+const BATCH_ANSWERS = 20_000
+
+/** Before a range of this many blocks is searched for samples, one request checks whether it has any state. */
+const LONG_RANGE = 64
+
+const PENDING = "waiting for the first sample"
+const GONE = "no node has the state any more; add an archive node to urls to sample old blocks"
+const UNTIMED = "the nodes give no timestamp for the block or its parent; set every to a number of blocks"
+
+const skippedOf = ({ route, sample: { block }, unread, problem }: DueSample): ReadonlyArray<Skipped> => {
+  const reason = unread === null ? problem : unread.isGone ? GONE : `no node answered the reads (${unread.reason})`
+  return reason === null ? [] : [{ interest: route.id, from: block.number, to: block.number, count: 1, reason }]
+}
+
+interface Progress {
+  /** The newest sample; undefined until it was looked up. */
+  last?: Sample | null
+  isPending: boolean
+  /** The head when the monitor was added. It misses nothing by having no samples up to there. */
+  readonly addedAt: number
+}
+
+/** Adds the samples of `state` selectors to the consecutive batches of a run, scan or recheck. */
+export class Sampler {
+  readonly reader: SampleReader
+  readonly #chain: Chain
+  readonly #tested: number | null
+  readonly #headers = new Map<number, Header>()
+  readonly #progress = new Map<string, Progress>()
+  /** Null before the first `track`. */
+  #states: ReadonlyArray<StateRoute> | null = null
+
+  /** @param tested the block of a monitor test, which is sampled whatever the intervals say */
+  constructor(chain: Chain, tested: number | null = null) {
+    this.#chain = chain
+    this.#tested = tested
+    this.reader = new SampleReader(chain.nodes, chain.answers)
+  }
+
+  /** Shortens a range whose samples would be too many for one batch. */
+  limit(from: number, to: number): number {
+    let perBlock = 0
+    for (const route of this.#states ?? [])
+      perBlock +=
+        (Math.max(1, route.membersAt(to).length) * route.watched.reads.length) / usualDistance(route.watched.every)
+    return Math.min(to, from + Math.floor(BATCH_ANSWERS / perBlock))
+  }
+
+  /** Adds the interests that have had no sample yet. */
+  withPending(pending: Routing["pending"]): Routing["pending"] {
+    const waiting = [...this.#progress].flatMap(([id, { isPending }]) => (isPending ? [[id, PENDING] as const] : []))
+    return waiting.length === 0 ? pending : new Map([...waiting, ...pending])
+  }
+
+  /** The fork that ends in these linked headers, with the earlier ones that were seen, back to the parent of `from`. */
+  forkOf(from: number, headers: ReadonlyArray<Header>): Fork {
+    const seen = this.#headers
+    for (const header of headers) seen.set(header.number, { ...header, bloom: null })
+    while (seen.size > KEPT_HEADERS) seen.delete(seen.keys().next().value!)
+    const known = headers.toReversed()
+    for (let number = headers[0]!.number - 1; number >= from - 1; number--) {
+      if (seen.get(number)?.hash !== known.at(-1)!.parentHash) break
+      known.push(seen.get(number)!)
+    }
+    return new Fork(this.#chain, known.toReversed())
+  }
+
+  /**
+   * Completes the batch that follows `after`.
+   *
+   * @param headers the last blocks of the batch, at least one
+   */
+  addTo(read: ReadBatch, after: Cursor, headers: ReadonlyArray<Header>): Reading<SourceBatch> {
+    this.track(read.routing)
+    if (read.routing.states.length === 0) return Effect.succeed(read.batch)
+    return this.#sample(read, after, this.forkOf(nextOf(after), headers))
+  }
+
+  /** Notes which interests were added or removed. Those of the first call may have been in effect before. */
+  track({ states }: Routing): void {
+    if (states === this.#states) return
+    const ids = new Set(states.map(({ id }) => id))
+    for (const id of this.#progress.keys()) if (!ids.has(id)) this.#progress.delete(id)
+    const addedAt = this.#states === null ? -1 : Math.max(...this.#chain.nodes.list.map(({ head }) => head))
+    for (const id of ids) if (!this.#progress.has(id)) this.#progress.set(id, { isPending: true, addedAt })
+    this.#states = states
+  }
+
+  readonly #sample = Effect.fnUntraced(function* (
+    this: Sampler,
+    { batch, routing }: ReadBatch,
+    after: Cursor,
+    fork: Fork,
+  ) {
+    const from = nextOf(after)
+    const { answers } = this.#chain
+    for (const [id, progress] of this.#progress)
+      if (progress.last === undefined) progress.last = yield* sampleBefore(answers, fork, id, from)
+    const plan = yield* this.#plan(routing.states, fork, from)
+    const due = yield* this.reader.read(fork, plan.wanted)
+    const skipped = [...plan.skipped, ...due.flatMap(skippedOf)].filter(({ interest, to, reason }) => {
+      const { isPending, addedAt } = this.#progress.get(interest)!
+      return to >= from && !(reason === GONE && isPending && to <= addedAt)
+    })
+    const byRoute = Map.groupBy(due, ({ route }) => route)
+    const series = routing.states.map((route) => {
+      const progress = this.#progress.get(route.id)!
+      const own = byRoute.get(route) ?? []
+      const continued = continueSeries(progress.last ?? null, own, fork.end.number)
+      progress.last = continued.last
+      if (continued.events.length > 0 || own.some(({ isComplete }) => isComplete)) progress.isPending = false
+      return continued
+    })
+    yield* answers.put(series.flatMap(({ changed }) => changed.map(encodeSample)))
+    const samples = series.flatMap(({ events }) => events).filter(({ cursor }) => isAfter(cursor, after))
+    return {
+      ...batch,
+      events: [...batch.events, ...samples].toSorted((a, b) => compareCursors(a.cursor, b.cursor)),
+      skipped: [...(batch.skipped ?? []), ...skipped],
+    } satisfies SourceBatch
+  })
+
+  /** The samples that are due from `from` to the end of the fork, and the blocks that are skipped unread. */
+  readonly #plan = Effect.fnUntraced(function* (
+    this: Sampler,
+    states: ReadonlyArray<StateRoute>,
+    fork: Fork,
+    from: number,
+  ) {
+    const to = fork.end.number
+    const wanted: Array<Wanted> = []
+    const skipped: Array<Skipped> = []
+    const isGone = to - from >= LONG_RANGE && (yield* this.reader.isGone(fork, from, states))
+    for (const route of states) {
+      const { id: interest, watched } = route
+      if (isGone) {
+        const count = yield* countSampled(fork, from, watched.every)
+        if (count > 0) skipped.push({ interest, from, to, count, reason: GONE })
+        continue
+      }
+      const { headers, untimed } =
+        from === this.#tested
+          ? { headers: [...(yield* sampledBeforeEnd(fork, watched.every)), fork.end].filter(isBlock), untimed: [] }
+          : yield* sampledBlocks(fork, from, watched.every)
+      for (const block of headers) wanted.push({ route, block, members: route.membersAt(block.number) })
+      for (const range of untimed)
+        skipped.push({ interest, ...range, count: range.to - range.from + 1, reason: UNTIMED })
+    }
+    return { wanted, skipped }
+  })
+}

@@ -1,0 +1,113 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { endOf } from "../../../../../core/model/cursor.ts"
+import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
+import { noArchive } from "../../../../../server/devnet/simulated/faults/state.ts"
+import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
+import { stateAt } from "../../../../../server/devnet/simulated/state.ts"
+import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
+import { temporaryFolder } from "../../../../support/process.ts"
+import { until } from "../driver.ts"
+import { assetsOf, countingChain, countStateRequests, monitorOf, Receiver, stateOf, watch } from "./support.ts"
+
+describe("state monitors in a runtime", () => {
+  it.live("100 reads of 20 monitors cost one request per sampled block, and none if no predicate can be true", () =>
+    Effect.gen(function* () {
+      const chain = countingChain().mine(20)
+      const node = yield* simulatedNode(chain)
+      const counter = countStateRequests(node)
+      const monitors = Array.from({ length: 20 }, (_, i) => {
+        const at = (n: number) => addressOf(5 * i + n)
+        const reads = {
+          a: assetsOf(at(0)),
+          b: assetsOf(at(1)),
+          c: assetsOf(at(2)),
+          d: { balance: at(3) },
+          e: { storage: at(4), slot: 0 },
+        }
+        return monitorOf(`m${i}`, stateOf({ every: 5, reads }), { predicate: "reads.a >= 0 && block.number >= 10" })
+      })
+      const receiver = new Receiver()
+      const { reached } = yield* watch(receiver, { url: node.url, confirmations: 2 }, monitors)
+      yield* reached(18)
+      chain.mine(2)
+      yield* reached(20)
+      assert.strictEqual(counter.requests, 3)
+      assert.strictEqual(receiver.held.size, 60)
+    }),
+  )
+
+  it.live(
+    "a restart, a rewind and the return of a fork give the same matches after the node has dropped the state",
+    () =>
+      Effect.gen(function* () {
+        const chain = new SimulatedChain().mine(7)
+        const node = yield* simulatedNode(chain)
+        const receiver = new Receiver()
+        const monitor = monitorOf("m", stateOf({ every: 2, reads: { x: { balance: addressOf(1) } } }))
+        const start = watch(receiver, { url: node.url }, [monitor], `${yield* temporaryFolder}/rows.db`)
+        const assertCanonical = () => {
+          const values = chain.fromGenesis
+            .filter(({ number }) => number % 2 === 0)
+            .map((block) => `${stateAt(block, { kind: "balance", address: addressOf(1), data: "" })}`)
+          assert.deepStrictEqual(
+            receiver.of("m").map(({ reads, previous }) => [reads.x, previous?.reads.x]),
+            values.map((value, i) => [value, values[i - 1]]),
+          )
+        }
+        yield* Effect.scoped(Effect.flatMap(start, ({ reached }) => reached(7)))
+        const [first, fork] = [[...receiver.held], chain.fork()]
+
+        chain.reorg(4, { length: 5 })
+        const { reached, resources } = yield* start
+        yield* reached(8)
+        assertCanonical()
+
+        node.misbehave(noArchive(2))
+        chain.switchTo(fork).mine(2)
+        yield* reached(9)
+        assertCanonical()
+        const before = [...receiver.held]
+        assert.deepStrictEqual(before.slice(0, 4), first)
+
+        const retracted = receiver.retracted.length
+        yield* resources.rewindNetwork("net", endOf(5))
+        yield* until(
+          "the replay is delivered",
+          () => receiver.retracted.length === retracted + 2 && receiver.held.size === 5,
+        )
+        assert.deepStrictEqual([...receiver.held], before)
+        yield* reached(9)
+        assert.deepInclude(yield* resources.recheckNetwork("net", { from: 1, to: 9 }), { found: 0, checked: 9 })
+        const [tested] = yield* resources.testMonitor(monitor, 4)
+        assert.deepStrictEqual(tested!.event, receiver.held.get(tested!.id)!.event)
+      }),
+  )
+
+  it.live("shows skipped blocks, finds them in a recheck, keeps previous over an edit, and tests any block", () =>
+    Effect.gen(function* () {
+      const chain = countingChain().mine(5)
+      const node = yield* simulatedNode(chain)
+      const receiver = new Receiver()
+      const { reached, resources, monitor } = yield* watch(receiver, { url: node.url }, [monitorOf("m", stateOf())])
+      yield* reached(5)
+      node.misbehave(noArchive(1))
+      chain.mine(3)
+      yield* reached(8)
+      assert.match((yield* monitor("m")).error!, /^2 blocks from 6 to 7 were skipped: .* archive node/)
+      assert.deepStrictEqual(receiver.of("m").at(-1).previous.reads, { x: "5" })
+      node.faults.clear()
+      assert.strictEqual((yield* resources.recheckNetwork("net", { last: 8 })).found, 2)
+
+      const reads = { renamed: assetsOf(addressOf(0)), added: assetsOf(addressOf(1)) }
+      yield* resources.putMonitor(monitorOf("m", stateOf({ reads })))
+      chain.mine(1)
+      yield* reached(9)
+      const edited = receiver.of("m").find(({ block }) => block.number === 9)
+      assert.deepStrictEqual(edited.previous.reads, { renamed: "8", added: null })
+
+      const [{ event }]: any = yield* resources.testMonitor(monitorOf("new", stateOf({ every: "60s" })), 7)
+      assert.deepStrictEqual([event.reads, event.previous.reads], [{ x: "7" }, { x: "4" }])
+    }),
+  )
+})
