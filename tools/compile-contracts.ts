@@ -2,7 +2,11 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 
-const SOURCES = ["../plugins/sources/evm-rpc/reading/state/shared-call.yul", "../test/support/contracts/State.sol"]
+const SOURCES = [
+  "../plugins/sources/evm-rpc/reading/state/shared-call.yul",
+  "../test/support/contracts/Payments.sol",
+  "../test/support/contracts/State.sol",
+]
 
 interface Output {
   readonly errors?: ReadonlyArray<{ readonly formattedMessage: string }>

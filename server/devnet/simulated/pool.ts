@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto"
+import { stringify } from "viem"
 
 /** A call that a contract makes. Its sender follows from its caller. */
 export interface CallSpec {
@@ -54,7 +55,7 @@ export class TransactionPool {
     this.#nonces.set(spec.from, Math.max(nonce + 1, this.#nonces.get(spec.from) ?? 0))
     const { value = 0, ...rest } = spec
     const hash = `0x${createHash("sha256")
-      .update(`${JSON.stringify({ ...rest, nonce })} ${value}`)
+      .update(`${stringify({ ...rest, nonce })} ${value}`)
       .digest("hex")}`
     for (const other of this.pending) if (other.from === spec.from && other.nonce === nonce) this.drop(other.hash)
     const added = { ...spec, nonce, hash }

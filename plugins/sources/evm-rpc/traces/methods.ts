@@ -55,26 +55,32 @@ const actionOf = ({ type, action, result }: Raw): Raw => {
   return { ...raw, type: type === "call" ? raw["callType"] : type }
 }
 
-const keyOf = ({ traceAddress }: Raw): string => readList(traceAddress, "a traceAddress").map(Number).join()
+const pathOf = ({ traceAddress }: Raw): Frame["path"] => readList(traceAddress, "a traceAddress").map(Number)
 
-/** Walks the items as a tree, because calls inside a reverted call have no error of their own. */
+/**
+ * Walks the items as a tree, because calls inside a reverted call have no error of their own. Paths may have gaps
+ * where a node leaves out calls of precompiled contracts.
+ */
 const readItems = (hash: string, items: ReadonlyArray<Raw>): TransactionTrace => {
-  const unread = new Map(items.map((item) => [keyOf(item), item]))
-  const root = unread.get("")
+  const distinct = new Map(items.map((item) => [pathOf(item).join(), item]))
+  if (distinct.size < items.length) throw new MalformedAnswer(`the trace of transaction ${hash} repeats a traceAddress`)
+  const root = distinct.get("")
+  distinct.delete("")
+  const unread = Map.groupBy(distinct.values(), (item) => pathOf(item).slice(0, -1).join())
   const incomplete = () => new MalformedAnswer(`the trace of transaction ${hash} lacks some calls`)
   if (root === undefined) throw incomplete()
   const frames: Array<Frame> = []
-  const visit = (path: Frame["path"], isInReverted: boolean) => {
-    const item = unread.get(path.join())!
+  const visit = (item: Raw, isInReverted: boolean) => {
+    const path = pathOf(item)
+    const calls = unread.get(path.join()) ?? []
     unread.delete(path.join())
     const isReverted = isInReverted || hasFailed(item)
-    const frame = isReverted || path.length === 0 ? null : readFrame(actionOf(item), path)
+    if (!isReverted && calls.length < (optionalQuantity(item["subtraces"]) ?? 0)) throw incomplete()
+    const frame = isReverted || item === root ? null : readFrame(actionOf(item), path)
     if (frame !== null) frames.push(frame)
-    let calls = 0
-    while (unread.has([...path, calls].join())) visit([...path, calls++], isReverted)
-    if (!isReverted && calls < (optionalQuantity(item["subtraces"]) ?? 0)) throw incomplete()
+    for (const call of calls.toSorted((a, b) => pathOf(a).at(-1)! - pathOf(b).at(-1)!)) visit(call, isReverted)
   }
-  visit([], false)
+  visit(root, false)
   if (unread.size > 0) throw incomplete()
   return { hash, blockHash: optionalHash(root["blockHash"]), to: optionalAddress(actionOf(root)["to"]), frames }
 }

@@ -23,7 +23,7 @@ const BLOCKED = /: HTTP (?:40[1235]|501)\b/
 export const refusalOf = ({ client }: RpcNode, failure: RpcFailure): Refusal => {
   const { kind } = failure
   const words = failure.reason.slice(client.label.length)
-  if (kind === "quota" || /temporar/i.test(words)) return "outage"
+  if (kind === "quota" || /temporar|not JSON-RPC/i.test(words)) return "outage"
   if (PRUNED.test(words)) return "pruned"
   if (kind === "unsupported" || BLOCKED.test(words)) return "unsupported"
   if (isTransient(failure)) return "outage"

@@ -107,7 +107,7 @@ export const withTransfersAndInnerCalls = Effect.fnUntraced(function* (
   const { transfers, traces } = routing
   if (transfers === null && traces === null) return batch
   const headers = blocks.map(({ header }) => header)
-  const read = traces === null ? null : yield* readTraces(chain, headers, traces)
+  const read = traces === null ? null : yield* readTraces(chain, headers, traces, "emitted")
   const added = blocks
     .filter(({ header }) => isBlock(header))
     .flatMap((block) => {

@@ -4,7 +4,7 @@ import type { RpcNode } from "../../rpc/nodes.ts"
 import { type BlockTrace, keptOf } from "../../traces/block-trace.ts"
 import type { TransactionTrace } from "../../traces/frames.ts"
 import type { TraceMethod } from "../../traces/methods.ts"
-import { isTooHeavy } from "../../traces/refusals.ts"
+import { isTooHeavy, refusalOf } from "../../traces/refusals.ts"
 import { type Header, readHeader } from "../../wire/header.ts"
 import { readTransactions, type Transaction } from "../../wire/transactions.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
@@ -55,7 +55,9 @@ export const traceOn = Effect.fnUntraced(function* (
     Effect.flatMap((answer) => client.read(() => method.readBlock(answer))),
     Effect.catchIf(isTooHeavy, (heavy) =>
       // A node that lacks the method for transactions still has the one for blocks.
-      Effect.mapError(traceSingly(node, method, header), (failure) => (failure.kind === "quota" ? failure : heavy)),
+      Effect.mapError(traceSingly(node, method, header), (failure) =>
+        refusalOf(node, failure) === "unsupported" ? heavy : failure,
+      ),
     ),
   )
   if (answered.some(({ blockHash }) => (blockHash ?? header.hash) !== header.hash))

@@ -16,11 +16,11 @@ const Stored = Schema.fromJsonString(BlockTrace)
 /** Blocks that are traced concurrently. Each answer can take several megabytes. */
 const AT_ONCE = 4
 
-/** How often in a row every node must refuse a block before it is skipped, unless that is certain. */
+/** How often in a row every node must refuse a block before it is skipped. A URL may lead to several machines. */
 const ATTEMPTS = 4
 
 const THEN = "to urls, then recheck these blocks"
-const REASONS: Record<Lost["lost"], string> = {
+const REASONS: Record<Lost, string> = {
   unsupported: `no node offers debug_traceBlockByHash with callTracer or trace_block, so calls and transfers by contracts are missing; add a node that does ${THEN}`,
   pruned: `no node can trace that far back, so calls and transfers by contracts are missing; add an archive node with traces ${THEN}`,
   unclear: `no node returned a complete trace, so calls and transfers by contracts are missing; add another node with traces ${THEN}`,
@@ -36,7 +36,6 @@ const hasTransactions = (header: Header): boolean => isBlock(header) && header.n
 
 const storedTraces = Effect.fnUntraced(function* ({ answers }: Chain, headers: ReadonlyArray<Header>) {
   const traces: Traces = new Map()
-  if (headers.length === 0) return traces
   for (const { hash, value } of yield* answers.get([KEY], headers[0]!.number, headers.at(-1)!.number)) {
     const trace = Schema.decodeOption(Stored)(value)
     if (Option.isSome(trace)) traces.set(hash, trace.value)
@@ -57,11 +56,12 @@ const complete = Effect.fnUntraced(function* (
   const read = Effect.fnUntraced(function* (header: Header) {
     const { number: primary, hash } = header
     // One late trace must not cost those of later blocks, but an outage concerns them all.
-    if (covers(traces.get(hash), functions) || failures.values().some(isTransient)) return
+    if (failures.size >= AT_ONCE || failures.values().some(isTransient)) return
+    if (covers(traces.get(hash), functions)) return
     const kept = new Set([...functions, ...(traces.get(hash)?.functions ?? [])])
     const result = yield* Effect.result(tracer.trace(header, kept))
     if (Result.isFailure(result)) failures.set(header, result.failure)
-    else if ("lost" in result.success) lost.set(header, result.success)
+    else if (typeof result.success === "string") lost.set(header, result.success)
     else {
       traces.set(hash, result.success)
       yield* answers.put([{ primary, hash, key: KEY, value: Schema.encodeSync(Stored)(result.success) }])
@@ -72,25 +72,31 @@ const complete = Effect.fnUntraced(function* (
   return late === undefined ? lost : yield* failures.get(late)!
 })
 
-/** The traces of consecutive blocks, stored or from a node, and what is skipped for lack of one. */
+/** The traces of consecutive blocks, stored or from a node, and what is skipped for lack of one. Null if all are empty. */
 export const readTraces = Effect.fnUntraced(function* (
   chain: Chain,
   all: ReadonlyArray<Header>,
   routing: TraceRouting,
+  kind: "early" | "emitted",
 ) {
   const headers = all.filter(hasTransactions)
+  if (headers.length === 0) return null
   const traces = yield* storedTraces(chain, headers)
   let lost = yield* complete(chain, headers, routing, traces)
-  for (let attempt = 1; attempt < ATTEMPTS && lost.values().some(({ isCertain }) => !isCertain); attempt++) {
+  const { losing } = chain.tracer
+  const isExpected = losing.has(kind) && lost.size === headers.length
+  for (let attempt = 1; attempt < ATTEMPTS && lost.size > 0 && !isExpected; attempt++) {
     yield* Effect.sleep(waitAfter(attempt))
     lost = yield* complete(chain, headers, routing, traces)
   }
+  if (lost.has(headers.at(-1)!)) losing.add(kind)
+  else losing.delete(kind)
   const skipped = [...routing.needs].flatMap(([interest, functions]) =>
     headers
       .filter(({ hash }) => !covers(traces.get(hash), functions))
       .map((header): Skipped => {
         const { number } = header
-        return { interest, from: number, to: number, count: 1, reason: REASONS[lost.get(header)!.lost] }
+        return { interest, from: number, to: number, count: 1, reason: REASONS[lost.get(header)!] }
       }),
   )
   return { traces, skipped }
@@ -100,5 +106,5 @@ export const readTraces = Effect.fnUntraced(function* (
 export const earlyTraces = (chain: Chain) => ({
   wants: ({ traces }: Routing) => traces !== null,
   read: (headers: ReadonlyArray<Header>, { traces }: Routing) =>
-    traces === null ? Effect.void : Effect.asVoid(readTraces(chain, headers, traces)),
+    traces === null ? Effect.void : Effect.asVoid(readTraces(chain, headers, traces, "early")),
 })

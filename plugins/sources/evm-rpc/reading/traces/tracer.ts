@@ -1,4 +1,4 @@
-import { Effect, Result } from "effect"
+import { Clock, Effect, Result } from "effect"
 import { isTransient, RpcFailure } from "../../rpc/errors.ts"
 import { inOrderOfHealth } from "../../rpc/health.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
@@ -10,12 +10,8 @@ import { blockByNumber, fetchLatestHeader, headerOrNull } from "../block-reads.t
 import { NEAR_BLOCKS } from "../near-blocks.ts"
 import { traceOn } from "./one-node.ts"
 
-/** No node will trace the block. */
-export interface Lost {
-  readonly lost: Exclude<Refusal, "outage">
-  /** Whether asking again is pointless. One of several machines at a URL may have given these answers by chance. */
-  readonly isCertain: boolean
-}
+/** Why no node will trace a block. */
+export type Lost = Exclude<Refusal, "outage">
 
 /** What was learned about the traces of a node. */
 interface Learned {
@@ -23,21 +19,30 @@ interface Learned {
   methods: ReadonlyArray<TraceMethod>
   /** The newest block that it traced; -1 if none. */
   newest: number
+  /** When it last traced that block, in ms since 1970. */
+  newestAt: number
   /** Whether it never traced, and offered no method when it last answered. Nothing waits for such a node. */
   offersNone: boolean
 }
 
 /** How far before a node's head to look for a block that it can trace. */
-const PROBED = [1, 0, 2, 4, 8, 16, 32]
+const PROBED = [0, 1, 4, 16]
+
+/** How long a trace proves that its node can trace. Shorter than the retries before a block is skipped. */
+const EVIDENCE_MS = 500
 
 /** Gets the trace of a block from any node, and tells a trace that is not there yet from one that is lost. */
 export class Tracer {
+  /** The kinds of read whose last block was lost. Further losses of these are not checked by asking again. */
+  readonly losing = new Set<"early" | "emitted">()
   readonly #nodes: Nodes
   readonly #learned: ReadonlyMap<RpcNode, Learned>
 
   constructor(nodes: Nodes) {
     this.#nodes = nodes
-    this.#learned = new Map(nodes.list.map((node) => [node, { methods: TRACE_METHODS, newest: -1, offersNone: false }]))
+    this.#learned = new Map(
+      nodes.list.map((node) => [node, { methods: TRACE_METHODS, newest: -1, newestAt: 0, offersNone: false }]),
+    )
   }
 
   /** Fails if some node may still have the trace later. */
@@ -50,18 +55,17 @@ export class Tracer {
     const order = inOrderOfHealth(this.#nodes.list).toSorted((a, b) => Number(offersNone(a)) - Number(offersNone(b)))
     const losses: Array<Lost> = []
     const failures: Array<RpcFailure> = []
+    const ignored: Array<RpcFailure> = []
     for (const node of order) {
       const result = yield* Effect.result(this.#ask(node, header, functions))
       if (Result.isSuccess(result)) {
-        if (!("lost" in result.success)) return result.success
+        if (typeof result.success !== "string") return result.success
         losses.push(result.success)
       } else if (!offersNone(node)) failures.push(result.failure)
+      else ignored.push(result.failure)
     }
-    if (failures.length > 0) return yield* waitsFor(header, failures)
-    return {
-      lost: losses.find(({ lost }) => lost !== "unsupported")?.lost ?? "unsupported",
-      isCertain: losses.every(({ isCertain }) => isCertain),
-    }
+    if (failures.length > 0 || losses.length === 0) return yield* waitsFor(header, [...failures, ...ignored])
+    return losses.find((lost) => lost !== "unsupported") ?? "unsupported"
   })
 
   readonly #ask = Effect.fnUntraced(function* (
@@ -92,6 +96,7 @@ const tryMethods = Effect.fnUntraced(function* (
     if (Result.isSuccess(result)) {
       learned.methods = [method, ...TRACE_METHODS.filter((other) => other !== method)]
       learned.newest = Math.max(learned.newest, header.number)
+      if (learned.newest === header.number) learned.newestAt = yield* Clock.currentTimeMillis
       learned.offersNone = false
       return Result.succeed(result.success)
     }
@@ -110,27 +115,25 @@ const judge = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Lost | null, RpcFailure> {
   const refusals = new Set(failures.map((failure) => refusalOf(node, failure)))
   refusals.delete("unsupported")
-  if (refusals.size === 0 && learned.offersNone) return { lost: "unsupported", isCertain: true }
+  if (refusals.size === 0 && learned.offersNone) return "unsupported"
   // This also proves that the node does not refuse everything, as it would with a revoked key.
   const head = (yield* fetchLatestHeader(node)).number
   learned.offersNone = refusals.size === 0 && learned.newest < 0
-  if (refusals.size === 0) return { lost: "unsupported", isCertain: false }
+  if (refusals.size === 0) return "unsupported"
   if (refusals.has("outage") || head <= number) return null
-  const isOld = head - number >= NEAR_BLOCKS
-  if (refusals.has("pruned")) return { lost: "pruned", isCertain: isOld }
-  return isOld && (yield* tracesLater(node, learned, number, head)) ? { lost: "unclear", isCertain: false } : null
+  if (refusals.has("pruned")) return "pruned"
+  return head - number >= NEAR_BLOCKS && (yield* tracesLater(node, learned, number, head)) ? "unclear" : null
 })
 
-/** Whether the node traces a later block, which shows that its traces are not just late. */
+/** Whether the node traces a later block now, which shows that its traces are not just late or down. */
 const tracesLater = Effect.fnUntraced(function* (node: RpcNode, learned: Learned, block: number, head: number) {
-  for (const back of PROBED) {
-    if (learned.newest > block) break
-    const header = yield* headerOrNull(node, blockByNumber(head - back), ({ kind }) => kind === "missing")
+  if (learned.newest > block && (yield* Clock.currentTimeMillis) - learned.newestAt < EVIDENCE_MS) return true
+  for (const number of [learned.newest, ...PROBED.map((back) => head - back)].filter((one) => one > block)) {
+    const header = yield* headerOrNull(node, blockByNumber(number), ({ kind }) => kind === "missing")
     if (header === null || header.transactions === 0) continue
-    yield* tryMethods(node, learned, header, new Set())
-    break
+    if (Result.isSuccess(yield* tryMethods(node, learned, header, new Set()))) return true
   }
-  return learned.newest > block
+  return false
 })
 
 const waitsFor = ({ number }: Header, failures: ReadonlyArray<RpcFailure>): RpcFailure =>

@@ -1,0 +1,254 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Result } from "effect"
+import { decodeConfig } from "../../../../core/plugin/decode-config.ts"
+import evmMempool from "../../../../plugins/sources/evm-mempool/index.ts"
+import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
+import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
+import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
+import { batchLimit, REFUSAL_FORMS } from "../../../../server/devnet/simulated/faults/capacity.ts"
+import { staysBehind } from "../../../../server/devnet/simulated/faults/chain.ts"
+import { upperCase } from "../../../../server/devnet/simulated/faults/shapes.ts"
+import * as faults from "../../../../server/devnet/simulated/faults/traces.ts"
+import { neverRan } from "../../../../server/devnet/simulated/faults/transactions.ts"
+import { badGateway, lacksMethod } from "../../../../server/devnet/simulated/faults/transport.ts"
+import { type Fault, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
+import { flatTraces, nestedTraces } from "../../../../server/devnet/simulated/traces.ts"
+import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
+import { CREATED, created, FACTORY } from "../../../support/factory.ts"
+import { drive, makeSource, quick, scan, until, watching } from "./driver.ts"
+import { live } from "./live.ts"
+import { places, scanned, TRANSFER_CALL } from "./selector-support.ts"
+import { DEPOSIT, expectedLines, lineOf, payingChain, payments, TOKEN, TRANSFERS, WALLET } from "./trace-support.ts"
+
+const nodeWith = (chain: SimulatedChain, ...own: ReadonlyArray<NodeFault>) =>
+  Effect.tap(simulatedNode(chain), (node) => Effect.sync(() => node.misbehave(...own)))
+
+/** Watches all transfers of a chain. */
+const follow = Effect.fnUntraced(function* (chain: SimulatedChain, ...nodes: ReadonlyArray<{ readonly url: string }>) {
+  const source = yield* makeSource({ ...quick, chain_id: chain.chainId, urls: nodes.map(({ url }) => url) })
+  const { driven } = yield* drive(source, { interests: watching(TRANSFERS) })
+  const reachesHead = until("the head is emitted", () => driven.upTo === chain.head.number)
+  return {
+    driven,
+    reachesHead,
+    waitsFor: (block: number) =>
+      until("the network waits", () => driven.trouble?.includes(`waiting for the trace of block ${block}:`) === true),
+    /** Asserts that everything is found, except that blocks 1 to `untraced` are reported as skipped. */
+    findsAll: Effect.fnUntraced(function* (untraced = 0, reason = /./) {
+      yield* reachesHead
+      assert.deepStrictEqual(
+        driven.events.map((event) => lineOf(event.fields())),
+        expectedLines(chain, untraced),
+      )
+      const skipped = driven.batches.flatMap((batch) => batch.skipped ?? [])
+      assert.deepStrictEqual(
+        skipped.map(({ from }) => from),
+        Array.from({ length: untraced }, (_, i) => i + 1),
+      )
+      for (const one of skipped) assert.match(one.reason, reason)
+    }),
+  }
+})
+
+const error = (message: string, code = -32_000): Fault => ({ error: { code, message } })
+const onTraces = (answer: () => Fault | undefined) => (method: string) =>
+  method.includes("trace") ? answer() : undefined
+
+describe("native transfers", () => {
+  for (const own of [
+    [faults.onlyTraceBlock()],
+    [faults.largeTraces()],
+    [faults.largeTraces(), faults.onlyTraceBlock()],
+    [faults.unnamedTraces(), lacksMethod("trace_block")],
+    [neverRan(), upperCase(), batchLimit(1, { form: REFUSAL_FORMS[0]!, status: 200 })],
+  ])
+    live(
+      `are all found at a node with ${own.map(({ name }) => name).join(", ")}`,
+      Effect.gen(function* () {
+        const chain = payingChain(4)
+        yield* (yield* follow(chain, yield* nodeWith(chain, ...own))).findsAll()
+      }),
+    )
+
+  live(
+    "of transactions and withdrawals need no traces, and are filtered like inner ones",
+    Effect.gen(function* () {
+      const node = yield* nodeWith(payingChain(2))
+      const own = yield* scanned(node, { ...TRANSFERS, depth: "transaction", to: DEPOSIT }, 1, 1)
+      assert.deepStrictEqual(places(own), ["1:1", `1:${2 ** 29}`, `1:${2 ** 29 + 1}`])
+      assert.deepInclude(own[1]!.fields(), { via: "withdrawal", from: null, value: 10n ** 9n, transaction: null })
+      assert.notMatch([...node.counts.keys()].join(), /trace/)
+      const inner = yield* scanned(node, { ...TRANSFERS, from: WALLET, min_value: 2 }, 1, 2)
+      assert.deepStrictEqual(places(inner), ["2:3", "2:3"])
+      assert.deepStrictEqual(
+        inner.map((event) => event.fields()["path"]),
+        [[3], [4]],
+      )
+    }),
+  )
+
+  live(
+    "are all found in a flat trace with rewards, another order and gaps in its paths",
+    Effect.gen(function* () {
+      const chain = payingChain(1)
+      const node = yield* nodeWith(chain, faults.onlyTraceBlock())
+      const items = flatTraces(chain.head)
+        .flat()
+        .map((item: any) => ({ ...item, traceAddress: item.traceAddress.map((i: number) => 3 * i + 1) }))
+      const reward = { type: "reward", action: { author: DEPOSIT, value: "0x1" }, traceAddress: [] }
+      node.fault = (method) => (method === "trace_block" ? { result: [...items.toReversed(), reward] } : undefined)
+      yield* (yield* follow(chain, node)).findsAll()
+    }),
+  )
+
+  live(
+    "do not include the withdrawals of Gnosis, which are paid in a token",
+    Effect.gen(function* () {
+      const chain = payingChain(1, 100)
+      const { driven, reachesHead } = yield* follow(chain, yield* nodeWith(chain))
+      yield* reachesHead
+      assert.deepStrictEqual(places(driven.events), ["1:1", "1:3", "1:3"])
+    }),
+  )
+
+  live(
+    "count once where a system call wraps the transaction, and state syncs are not traced",
+    Effect.gen(function* () {
+      const chain = new SimulatedChain().mine(
+        1,
+        [],
+        [
+          { to: DEPOSIT, value: 5 },
+          { from: addressOf(0), to: addressOf(0) },
+        ],
+      )
+      const node = yield* nodeWith(chain)
+      const root = {
+        type: "Call",
+        from: addressOf(0),
+        to: addressOf(0x8001),
+        calls: [nestedTraces(chain.head)[0]!.result],
+      }
+      node.fault = onTraces(() => ({ result: [{ result: root }] }))
+      yield* (yield* follow(chain, node)).findsAll()
+    }),
+  )
+})
+
+describe("the network waits for a trace", () => {
+  for (const fault of [faults.lateTraces(100), faults.partialTraces(), badGateway(), staysBehind(100)])
+    live(
+      `while the only node with traces ${fault.says}`,
+      Effect.gen(function* () {
+        const chain = payingChain(1).mine(70).mine(1, [], payments)
+        const node = yield* nodeWith(chain, fault)
+        const { waitsFor, findsAll } = yield* follow(chain, yield* nodeWith(chain, faults.noTraces()), node)
+        yield* waitsFor(1)
+        node.faults.clear()
+        yield* findsAll()
+      }),
+    )
+
+  const ofOtherFork = flatTraces(payingChain(1).head)
+    .flat()
+    .map((item) => ({ ...item, blockHash: `0x${"1".repeat(64)}` }))
+  for (const [what, answer] of [
+    ["with the trace of another fork", { result: ofOtherFork }],
+    ["that it lacks the state of its newest block", error("missing trie node")],
+    ["that a transaction timed out", { result: [{ error: "execution timeout" }] }],
+    ["that the plan's quota is used up", error("daily request count exceeded; upgrade your plan")],
+  ] as const)
+    live(
+      `while the node answers ${what}`,
+      Effect.gen(function* () {
+        const chain = payingChain(1)
+        const node = yield* nodeWith(chain)
+        node.fault = onTraces(() => answer)
+        const { waitsFor, findsAll } = yield* follow(chain, node)
+        yield* waitsFor(1)
+        node.fault = () => undefined
+        yield* findsAll()
+      }),
+    )
+
+  live(
+    "of an old block while a node that traced later ones fails on all",
+    Effect.gen(function* () {
+      const chain = payingChain(1).mine(100).mine(1, [], payments)
+      const node = yield* nodeWith(chain)
+      const source = yield* makeSource({ ...quick, url: node.url })
+      yield* scan(source, 102, 102, watching(TRANSFERS))
+      node.fault = onTraces(() => error("method handler crashed"))
+      const { reason } = yield* Effect.flip(scan(source, 1, 1, watching(TRANSFERS)))
+      assert.include(reason, "waiting for the trace of block 1")
+    }),
+  )
+
+  live(
+    "that a node refuses briefly as unsupported",
+    Effect.gen(function* () {
+      const chain = payingChain(1)
+      const node = yield* nodeWith(chain)
+      let refusals = 4
+      node.fault = onTraces(() => (refusals-- > 0 ? error("Method not found", -32_601) : undefined))
+      yield* (yield* follow(chain, node)).findsAll()
+    }),
+  )
+})
+
+describe("inner transfers are skipped and reported", () => {
+  for (const [what, answer] of [
+    ["the standard error", error("Method not found", -32_601)],
+    ["its own words", error("this is not available on the Free tier", -32_600)],
+    ["HTTP 403", { http: { status: 403, body: "Forbidden" } }],
+  ] as const)
+    live(
+      `if the node refuses both methods with ${what}`,
+      Effect.gen(function* () {
+        const chain = payingChain(2)
+        const node = yield* nodeWith(chain)
+        node.fault = onTraces(() => answer)
+        yield* (yield* follow(chain, node)).findsAll(2, /debug_traceBlockByHash.*trace_block/)
+      }),
+    )
+
+  for (const answers of ["an error", "nothing"] as const)
+    live(
+      `only if no node has old traces, for which it answers ${answers}`,
+      Effect.gen(function* () {
+        const chain = payingChain(2).mine(100).mine(2, [], payments)
+        const pruned = yield* nodeWith(chain, faults.prunedTraces(10, answers))
+        yield* (yield* follow(chain, pruned)).findsAll(2, /add an\w* (archive )?node with traces/)
+        yield* (yield* follow(chain, pruned, yield* nodeWith(chain))).findsAll()
+      }),
+    )
+})
+
+describe("inner calls", () => {
+  const calls = { kind: "call", function: TRANSFER_CALL, depth: "any" } as const
+
+  live(
+    "of a factory's contract are found from its creation on",
+    Effect.gen(function* () {
+      const chain = payingChain(1)
+        .mine(1, [created(Number(TOKEN))], payments)
+        .mine(1, [], payments)
+      const address = { factory: { address: FACTORY, event: CREATED, param: "pool" } }
+      assert.deepStrictEqual(places(yield* scanned(yield* nodeWith(chain), { ...calls, address }, 1, 3)), [
+        "2:3",
+        "3:3",
+      ])
+    }),
+  )
+
+  it("are refused where they cannot be seen, and transfers without a depth", () => {
+    assert.nestedInclude(evmRpc.describe({ ...calls, depth: "transaction", delegate: true }), {
+      "problems[0].path": "delegate",
+    })
+    assert.nestedInclude(evmMempool.describe(calls), { "problems[0].path": "depth" })
+    assert.deepStrictEqual(
+      decodeConfig(evmRpc.selector, { kind: "native_transfer" }),
+      Result.fail([{ path: "depth", message: 'is missing; it must be "transaction" or "any"' }]),
+    )
+  })
+})
