@@ -25,6 +25,11 @@ export class SkippedStatus {
     return Math.clz32(total.count) < Math.clz32(before.count) ? skippedText(total, reason) : null
   }
 
+  /** Forgets the ranges that a recheck has read completely. */
+  forget(isChecked: (range: Total) => boolean): void {
+    for (const [reason, total] of this.#totals) if (isChecked(total)) this.#totals.delete(reason)
+  }
+
   get error(): string | null {
     return [...this.#totals].map(([reason, total]) => skippedText(total, reason)).join("; ") || null
   }

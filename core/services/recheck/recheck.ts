@@ -161,6 +161,10 @@ export const makeRecheck = Effect.fnUntraced(function* () {
       Effect.provideService(Storage, storage),
       Effect.ensuring(applyNewRecords(supervisor, progress)),
     )
+    for (const { id: monitor, skipped } of monitors.flatMap(({ active }) =>
+      active._tag === "Success" ? [active.success.compiled] : [],
+    ))
+      skipped.forget((blocks) => progress.hasChecked(monitor, blocks))
     const { report } = progress
     yield* Effect.logInfo(
       `network ${id}: the recheck found ${report.found} missed matches; ${report.checked} of ${report.to - report.from + 1} blocks were checked completely`,

@@ -55,6 +55,12 @@ export class RecheckProgress {
     this.next = to + 1
   }
 
+  /** Whether a finished recheck read all of a range for a monitor. */
+  hasChecked(monitor: string, { from, to }: Pick<UncheckedRange, "from" | "to">): boolean {
+    const overlaps = (gap: UncheckedRange) => (gap.monitor ?? monitor) === monitor && gap.from <= to && gap.to >= from
+    return from >= this.from && to <= this.to && !this.#unchecked.some(overlaps)
+  }
+
   get report(): RecheckReport {
     const { from, to, found } = this
     const unchecked = this.#unchecked.toSorted((a, b) => a.from - b.from)

@@ -22,14 +22,16 @@ const outline = (type: RecordType): unknown =>
 
 const outlineOf = (json: object): unknown =>
   Object.entries(json).map(([name, value]) =>
-    typeof value === "object" && value !== null && name !== "args" ? [name, outlineOf(value)] : name,
+    typeof value === "object" && value !== null && !Array.isArray(value) && name !== "args"
+      ? [name, outlineOf(value)]
+      : name,
   )
 
 describe("docs/selectors.md", () => {
   it("has an example of each kind, which is accepted and yields what it says", () => {
     assert.deepStrictEqual(
       examples.map(([selector]) => selector.kind),
-      ["event", "call", "transaction", "block"],
+      ["event", "call", "transaction", "native_transfer", "block"],
     )
     for (const [written, event] of examples) {
       const selector = Result.getOrThrow(decodeConfig(evmRpc.selector, written))

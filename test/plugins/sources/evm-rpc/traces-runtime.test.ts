@@ -47,8 +47,8 @@ describe("a monitor of native transfers", () => {
       chain.finalized = 0
       const { node, start, ledger, retracted, lines } = yield* setUp(chain, "finalized")
       node.misbehave(prunedTraces(6, "an error"))
- const traced = new Set<string>()
- node.fault = (method, [hash]) => void (method === "debug_traceBlockByHash" && traced.add(hash))
+      const traced = new Set<string>()
+      node.fault = (method, [hash]) => void (method === "debug_traceBlockByHash" && traced.add(hash))
       yield* Effect.scoped(
         Effect.gen(function* () {
           yield* start
@@ -93,9 +93,11 @@ describe("a monitor of native transfers", () => {
       const counter = (yield* Metric.snapshot).find(({ id }) => id === "blockwatcher_skipped_blocks_total")
       assert.nestedInclude(counter, { "state.count": 3, "attributes.monitor": "deposits" })
       assert.include(yield* recheckNetwork("net", { from: 1 }), { checked: 0, found: 0 })
+      assert.isNotNull((yield* monitors)[0]!.error)
 
       upgrade()
       assert.include(yield* recheckNetwork("net", { from: 1 }), { checked: 3, found: 6 })
+      assert.isNull((yield* monitors)[0]!.error)
       yield* waitUntil("the missed transfers arrive", () => ledger.size === 15)
 
       chain.mine(1, [], payments)
