@@ -112,13 +112,7 @@ const fieldOf = (value: unknown, name: string): unknown =>
 /** The parts of a monitor that can be compiled even if other fields are invalid. */
 const partsOf = (input: unknown, { selector, predicate = null }: Partial<MonitorDefinition>): MonitorParts => {
   const gate = fieldOf(input, "gate")
-  const by = fieldOf(gate, "by")
-  return {
-    selector: selector ?? null,
-    predicate,
-    by: typeof by === "string" ? by : null,
-    isGated: typeof gate === "object" && gate !== null,
-  }
+  return { selector: selector ?? null, predicate, gate: typeof gate === "object" && gate !== null ? { ...gate } : null }
 }
 
 /** The sinks that a monitor lists, including invalid ids. */

@@ -1,16 +1,18 @@
 import { Result } from "effect"
 import { eventRenderer } from "../model/event-json.ts"
 import type { EventShape } from "../model/fields.ts"
+import { observesMisses, windowOf } from "../model/gate.ts"
 import { matchIdDeriver } from "../model/match-id.ts"
 import { type Problem, under } from "../model/problem.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 import { DecodingStatus } from "../pipeline/decoding-status.ts"
 import { SkippedStatus } from "../pipeline/skipped.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
+import type { GateExpressions } from "../pipeline/matcher.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { SelectorDescription, SourcePlugin } from "../plugin/source.ts"
-import { type CompiledKey, compileKey, keySyntax } from "../predicate/key.ts"
 import { type CompiledPredicate, compileMayMatch, compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
+import { compileGate, gateSyntax, timeProblems, type WrittenGate } from "./compile-gate.ts"
 import { revisionOf } from "./revision.ts"
 
 /** The revision of the fields that decide what a monitor matches. Only a change to these resets `effectiveFrom`. */
@@ -31,16 +33,14 @@ const describe = (plugin: SourcePlugin, selector: unknown): ReturnType<SourcePlu
 export interface MonitorParts {
   readonly selector: MonitorDefinition["selector"] | null
   readonly predicate: string | null
-  /** The key of its gate. */
-  readonly by: string | null
-  readonly isGated: boolean
+  readonly gate: WrittenGate | null
 }
 
 interface CompiledParts {
   readonly selector: unknown
   readonly shape: EventShape & SelectorDescription
   readonly predicate: CompiledPredicate | null
-  readonly key: CompiledKey | null
+  readonly gate: GateExpressions
 }
 
 type Compiled<A> = Result.Result<A, ReadonlyArray<Problem>>
@@ -57,63 +57,47 @@ const readSelector = (
   return Result.succeed({ selector: selector.success, shape: { ...description, address: plugin.address } })
 }
 
-const problemsAt = (
-  path: string,
-  compiled: CompiledPredicate | CompiledKey | { readonly problems: ReadonlyArray<Problem> } | null,
-): ReadonlyArray<Problem> => (compiled !== null && "problems" in compiled ? under(path, compiled.problems) : [])
-
 /** Compiles as much as possible. Without a valid selector, expressions get only a syntax check. */
 const compileParts = (
   plugin: SourcePlugin | null,
-  { selector, predicate, by, isGated }: MonitorParts,
+  { selector, predicate, gate }: MonitorParts,
 ): Compiled<CompiledParts> => {
-  const noTime: ReadonlyArray<Problem> =
-    plugin === null || !isGated || plugin.eventTime
-      ? []
-      : [
-          {
-            path: "gate",
-            message: `cannot be used here: a gate needs event time, and the events of ${plugin.name} have none`,
-          },
-        ]
+  const noTime = plugin === null || gate === null ? [] : timeProblems(plugin, gate)
   const read = plugin === null || selector === null ? Result.fail([]) : readSelector(plugin, selector)
   if (Result.isFailure(read)) {
     return Result.fail([
       ...read.failure,
       ...under("predicate", predicate === null ? [] : predicateSyntax(predicate)),
       ...noTime,
-      ...under("gate.by", by === null ? [] : keySyntax(by)),
+      ...gateSyntax(gate ?? {}),
     ])
   }
   const { shape } = read.success
   const test = predicate === null ? null : compilePredicate(predicate, shape)
-  const key = by === null ? null : compileKey(by, shape)
-  if ((test !== null && "problems" in test) || (key !== null && "problems" in key) || noTime.length > 0) {
-    return Result.fail([...problemsAt("predicate", test), ...noTime, ...problemsAt("gate.by", key)])
-  }
-  return Result.succeed({ ...read.success, predicate: test, key })
+  const expressions = compileGate(gate ?? {}, shape)
+  const gateProblems = [...noTime, ...(Result.isFailure(expressions) ? expressions.failure : [])]
+  if (test !== null && "problems" in test) return Result.fail([...under("predicate", test.problems), ...gateProblems])
+  if (Result.isFailure(expressions) || noTime.length > 0) return Result.fail(gateProblems)
+  return Result.succeed({ ...read.success, predicate: test, gate: expressions.success })
 }
 
 /** The problems of a monitor that is incomplete, or whose network has no usable plugin. */
 export const monitorProblems = (plugin: SourcePlugin | null, parts: MonitorParts): ReadonlyArray<Problem> =>
   Result.match(compileParts(plugin, parts), { onFailure: (problems) => problems, onSuccess: () => [] })
 
-/** Other gates also observe the events for which the predicate is false. */
-const needsOnlyHits = (gate: MonitorDefinition["gate"]): boolean =>
-  gate === null || ["threshold", "max_once", "sum"].includes(gate.type)
-
 /** Compiles a monitor against the plugin of its network, or returns all its problems. */
 export const compileMonitor = (plugin: SourcePlugin, definition: MonitorDefinition): Compiled<ActiveMonitor> => {
   const { id, network, gate, selector, predicate } = definition
-  const parts = compileParts(plugin, { selector, predicate, by: gate?.by ?? null, isGated: gate !== null })
-  return Result.map(parts, ({ selector: decoded, shape, predicate: test, key }) => ({
+  const parts = compileParts(plugin, { selector, predicate, gate })
+  return Result.map(parts, ({ selector: decoded, shape, predicate: test, gate: expressions }) => ({
     selector: decoded,
-    mayMatch: predicate !== null && needsOnlyHits(gate) ? compileMayMatch(predicate, shape) : undefined,
+    mayMatch:
+      predicate !== null && (gate === null || !observesMisses(gate)) ? compileMayMatch(predicate, shape) : undefined,
     compiled: {
       id,
       matchRevision: matchRevisionOf(definition),
       predicate: test,
-      gate: gate === null ? null : { gate, ...(key ?? { keyOf: () => "" }) },
+      gate: gate === null ? null : { gate, windowMs: windowOf(gate), ...expressions },
       samples: shape.samples,
       render: eventRenderer(shape),
       matchId: matchIdDeriver(shape, { network, monitor: id }),

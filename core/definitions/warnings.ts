@@ -16,7 +16,7 @@ const monitorWarnings = ({ active }: MonitorEntry): ReadonlyArray<string> => {
   const { id, predicate, gate } = active.success.compiled
   return [
     ...(predicate?.warnings ?? []).map((text) => `monitor ${id}: predicate: ${text}`),
-    ...(gate?.warnings ?? []).map((text) => `monitor ${id}: gate.by: ${text}`),
+    ...(gate?.warnings ?? []).map((text) => `monitor ${id}: ${text}`),
   ]
 }
 

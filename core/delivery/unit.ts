@@ -107,12 +107,8 @@ const piecesOf = (seqs: ReadonlyArray<number>): ReadonlyArray<ReadonlyArray<numb
 
 const idOf = (items: ReadonlyArray<WorkItem>): string => digestId(items.map(({ row }) => row))
 
-const matchOf = ({ matchId, monitor, network, payload, event }: DeliveryRow): Match => ({
-  id: matchId,
-  monitor,
-  network,
-  event: event ?? (JSON.parse(payload) as Match).event,
-})
+const matchOf = ({ matchId, monitor, network, payload, event }: DeliveryRow): Match =>
+  event === undefined ? (JSON.parse(payload) as Match) : { id: matchId, monitor, network, event }
 
 /** A unit as its sink gets it. */
 export interface Sent {

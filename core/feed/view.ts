@@ -3,10 +3,11 @@ import type { MatchItem, StoredFeedItem } from "../storage/feed-item.ts"
 import type { MatchView } from "../definitions/views.ts"
 import type { FeedItem } from "./item.ts"
 
-export const matchView = (item: MatchItem): MatchView => {
-  const { id, monitor, network, event } = JSON.parse(item.payload) as Match
-  return { id, monitor, network, event, cursor: item.cursor, time: item.time }
-}
+export const matchView = (item: MatchItem): MatchView => ({
+  ...(JSON.parse(item.payload) as Match),
+  cursor: item.cursor,
+  time: item.time,
+})
 
 /** A stored item that subscribers share, so that its payload is parsed only once. */
 export class SharedItem {

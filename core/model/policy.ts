@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { durationMs } from "./duration.ts"
 import { between, orElse, positiveInt } from "./schemas.ts"
 
 /** @param length the maximum in words */
@@ -47,6 +48,16 @@ export type Aggregate = typeof Aggregate.Type
 
 /** Every held hit is a row, so a window's cost grows with its hits. 24 days fit into GraphQL's 32-bit Int. */
 const gateWindow = msUpTo(2_073_600_000, "24 days")
+const window = Schema.String.check(
+  Schema.makeFilter((text) => durationMs(text) > 0 && durationMs(text) <= durationMs("366d"), {
+    expected: 'a duration of up to a year, such as "90s", "15m", "25h" or "7d"',
+  }),
+)
+const limit = Schema.Union([
+  Schema.String.check(Schema.isPattern(/^\d{1,100}$/, { expected: 'a string of digits, such as "1000000"' })),
+  Schema.Natural,
+])
+const expression = Schema.optionalKey(Schema.String)
 const by = Schema.NullOr(Schema.String).pipe(orElse<string | null>(null))
 
 /**
@@ -54,6 +65,9 @@ const by = Schema.NullOr(Schema.String).pipe(orElse<string | null>(null))
  * - `threshold`: `count` hits within `windowMs` become one digest, then counting restarts. They are minted in one
  *   transaction, which the limit of 1,000 keeps below 100 ms.
  * - `max_once`: the first hit becomes a match, and hits within `windowMs` of it are dropped.
+ * - `sum`: the hit that takes the total of `of` within `window` over `above` becomes a match, then the total restarts.
+ * - `edge`: an alert fires when the predicate begins to hold, and resolves when it no longer does.
+ * - `absence`: an alert fires when no hit came for `window`, and resolves at the next hit.
  */
 export const Gate = Schema.Union([
   Schema.Struct({ type: Schema.Literal("threshold"), count: between(1, 1_000), windowMs: gateWindow, by }),
@@ -67,6 +81,9 @@ export const Gate = Schema.Union([
       }),
     ),
   }),
+  Schema.Struct({ type: Schema.Literal("sum"), of: Schema.String, above: limit, window, by }),
+  Schema.Struct({ type: Schema.Literal("edge"), by, resolves: expression }),
+  Schema.Struct({ type: Schema.Literal("absence"), window, by, opens: expression }),
 ])
 export type Gate = typeof Gate.Type
 

@@ -2,12 +2,29 @@ import { hash } from "node:crypto"
 import type { Cursor } from "./cursor.ts"
 import type { JsonObject } from "./fields.ts"
 
+/** Says that a match of an `edge` or `absence` gate begins or ends an alert. */
+export interface Alert {
+  readonly status: "firing" | "resolved"
+  /** The value of the gate's `by`; empty without one. */
+  readonly key: string
+  /** When the predicate began to hold, or the absence began, in seconds since 1970. */
+  readonly since: number
+  /** The id of the firing match. */
+  readonly id: string
+  /** Set if a change of the monitor or its list resolved it. */
+  readonly reason?: "monitor_edited" | "monitor_disabled" | "monitor_deleted" | "key_removed"
+}
+
 /** A monitor's hit that passed its gate. `id` is the same whenever the same event is matched again. */
 export interface Match {
   readonly id: string
   readonly monitor: string
   readonly network: string
   readonly event: JsonObject
+  readonly alert?: Alert
+  /** For a `sum` gate: the total as a decimal string, and the number of hits in it. */
+  readonly sum?: string
+  readonly count?: number
 }
 
 /** What a sink receives: a match, the retraction of a match, or a digest of several matches. */
@@ -23,9 +40,9 @@ export interface ResetEvent {
   readonly after: Cursor
 }
 
-/** The stored form of a match: the JSON of `{id, monitor, network, event}`, byte for byte what every attempt sends. */
-export const encodePayload = (match: Match): string =>
-  JSON.stringify({ id: match.id, monitor: match.monitor, network: match.network, event: match.event })
+/** The stored form of a match: its JSON, byte for byte what every attempt sends. */
+export const encodePayload = ({ id, monitor, network, event, alert, sum, count }: Match): string =>
+  JSON.stringify({ id, monitor, network, event, alert, sum, count })
 
 /** The wire body of a match, from its stored payload. */
 export const matchBody = (payload: string): string => `{"type":"match",${payload.slice(1)}`

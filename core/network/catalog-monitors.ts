@@ -1,10 +1,16 @@
 import type { Catalog, MonitorEntry } from "../definitions/catalog.ts"
+import type { SinkRegistry } from "../definitions/sink-registry.ts"
 import type { InterestVersions } from "../pipeline/interest-versions.ts"
 import type { CompiledMonitor } from "../pipeline/matcher.ts"
 import { NetworkMonitors } from "../pipeline/monitors.ts"
 
 /** Connects a network's pipeline to its monitors in the catalog. */
-export const catalogMonitors = (catalog: Catalog, network: string, interests: InterestVersions) => {
+export const catalogMonitors = (
+  catalog: Catalog,
+  sinks: SinkRegistry,
+  network: string,
+  interests: InterestVersions,
+) => {
   /** Undefined if the monitor was edited or deleted since it was compiled. */
   const entryOf = (monitor: CompiledMonitor): MonitorEntry | undefined => {
     const entry = catalog.monitors.get(monitor.id)
@@ -13,6 +19,7 @@ export const catalogMonitors = (catalog: Catalog, network: string, interests: In
   return NetworkMonitors.of({
     interests,
     sinksOf: (monitor) => catalog.sinksOf(network, monitor),
+    hasSink: (sink) => sinks.get(sink) !== undefined,
     isEffective: (monitor) => entryOf(monitor)?.effectiveFrom !== null,
     effectiveFrom: (monitor) => entryOf(monitor)?.effectiveFrom ?? null,
     onEffective: (monitor, from) => {

@@ -48,12 +48,12 @@ export const withPipelineRun = Effect.fnUntraced(function* <R>(
 })
 
 const openPipeline = Effect.gen(function* () {
-  const { network, catalog, condition, interests } = yield* SupervisedNetwork
+  const { network, catalog, sinks, condition, interests } = yield* SupervisedNetwork
   const hub = yield* FeedHub
   condition.pipeline = yield* makePipeline((cursor, updatedAt) => {
     condition.checkpoint = { network, cursor, updatedAt }
     return hub.checkpoint(condition.checkpoint)
-  }).pipe(Effect.provideService(NetworkMonitors, catalogMonitors(catalog, network, interests)))
+  }).pipe(Effect.provideService(NetworkMonitors, catalogMonitors(catalog, sinks, network, interests)))
   return condition.pipeline
 })
 
@@ -91,6 +91,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
 
   const refresh = Effect.gen(function* () {
     publishInterests()
+    pipeline.resolveEndedAlerts()
     const readiness = readinessOf(catalog, sinks, network)
     if (readiness._tag === "Broken") {
       yield* stopSource

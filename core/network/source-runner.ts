@@ -176,6 +176,7 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
   const storage = yield* Storage
   const { owner, status } = yield* OwnedNetwork
   const { condition, interests } = yield* SupervisedNetwork
+  pipeline.useSource(source)
   // The previous run's batches must be minted before the resume cursor is read.
   status.source = "waits until earlier events are matched and enqueued for the sinks"
   yield* pipeline.settled

@@ -1,15 +1,14 @@
 import { compareCursors, type Cursor, endOf } from "../model/cursor.ts"
-import type { NewMatch } from "../storage/storage.ts"
 
 /** About how many matches are minted in one transaction, which keeps it to about 5 ms. */
-const MINT = 100
+export const MINT = 100
 
 /**
  * Splits matches into transactions, never between those of one cursor. Where it can, a chunk ends with a
  * primary: after a restart inside a block, a node that numbers its logs differently would repeat or skip some.
  * `upTo` is null for the last chunk.
  */
-export function* chunks<M extends NewMatch>(
+export function* chunks<M extends { readonly cursor: Cursor }>(
   matches: ReadonlyArray<M>,
 ): Iterable<{ readonly matches: ReadonlyArray<M>; readonly upTo: Cursor | null }> {
   for (let start = 0; start < matches.length;) {

@@ -1,7 +1,16 @@
 import { Effect } from "effect"
+import type { NetworkMetrics } from "../delivery/metrics.ts"
 import { OwnedNetwork } from "../delivery/owned-network.ts"
 import { failureText, type MatchReport } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
+
+/** Reports the events that did not decode since the last call. */
+export const reportUndecodable = (metrics: NetworkMetrics, report: MatchReport): Effect.Effect<void> => {
+  if (report.undecodable.length === 0) return Effect.void
+  const reasons = report.undecodable.splice(0)
+  metrics.count("undecodable", reasons.length)
+  return Effect.logWarning(`${reasons.length} events did not decode and were skipped: ${reasons[0]}`)
+}
 
 /** Returns a function that reports what could not be decoded or evaluated: in metrics, in the log and at the monitor. */
 export const makeFailureReporter = Effect.gen(function* () {
@@ -10,11 +19,9 @@ export const makeFailureReporter = Effect.gen(function* () {
   /** Monitors whose last samples were unknown. Samples repeat, so only the first failure is logged. */
   const unknown = new Set<string>()
 
-  return Effect.fnUntraced(function* ({ undecodable, failures, sampled }: MatchReport) {
-    if (undecodable.length > 0) {
-      metrics.count("undecodable", undecodable.length)
-      yield* Effect.logWarning(`${undecodable.length} events did not decode and were skipped: ${undecodable[0]}`)
-    }
+  return Effect.fnUntraced(function* (report: MatchReport) {
+    const { failures, sampled } = report
+    yield* reportUndecodable(metrics, report)
     for (const failure of failures) {
       metrics.count("predicateFailures", 1, { monitor: failure.monitor })
       onPredicateFailure(failure.monitor, failureText(failure))

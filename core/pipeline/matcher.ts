@@ -3,7 +3,6 @@ import { type Fields, type JsonObject, unreadOf } from "../model/fields.ts"
 import type { Gate } from "../model/policy.ts"
 import { encodePayload } from "../model/sink-event.ts"
 import type { SourceEvent } from "../plugin/source.ts"
-import type { CompiledKey } from "../predicate/key.ts"
 import { type CompiledPredicate, PredicateFailure } from "../predicate/predicate.ts"
 import type { NewMatch } from "../storage/storage.ts"
 import type { DecodingStatus } from "./decoding-status.ts"
@@ -23,9 +22,32 @@ export interface CompiledMonitor {
   readonly skipped: SkippedStatus
 }
 
-/** A gate with its key function. Each key has its own count or window. */
-export interface CompiledGate extends CompiledKey {
+/** The compiled expressions of a gate. They throw `PredicateFailure`. */
+export interface GateExpressions {
+  readonly keyOf: (fields: Fields) => string
+  /** Shows a key as events show its value. */
+  readonly formatKey: (key: string) => string
+  readonly resolves: ((fields: Fields) => boolean) | undefined
+  readonly opens: ((fields: Fields) => boolean) | undefined
+  readonly amountOf: ((fields: Fields) => bigint) | undefined
+  readonly warnings: ReadonlyArray<string>
+}
+
+export interface CompiledGate extends GateExpressions {
   readonly gate: Gate
+  readonly windowMs: number
+}
+
+/** An event that may change the state of a key of an `edge` or `absence` gate. */
+export interface Observation {
+  readonly monitor: string
+  readonly key: string
+  /** `fire` and `resolve` are for `edge`, `restart` is a hit of `absence`, and `open` and `close` are for `opens`. */
+  readonly signal: "fire" | "resolve" | "restart" | "open" | "close"
+  readonly cursor: Cursor
+  readonly time: number
+  /** Its id and JSON, which few observations need. If that fails, it returns null and adds to `undecodable`. */
+  readonly show: () => { readonly id: string; readonly event: JsonObject } | null
 }
 
 /** A monitor's current sinks; null if it was deleted or disabled. */
@@ -33,6 +55,7 @@ export type SinksOf = (monitor: string) => ReadonlyArray<string> | null
 
 export interface MatchReport {
   readonly matches: Array<NewMatch>
+  readonly observations: Array<Observation>
   /** Events that did not decode, one reason each at most. */
   readonly undecodable: Array<string>
   /** Predicates and gates that could not be evaluated. */
@@ -45,7 +68,7 @@ export interface MatchReport {
 export interface MatchFailure {
   readonly monitor: string
   /** The field of the monitor that failed. */
-  readonly path: "selector" | "predicate" | "gate" | "gate.by"
+  readonly path: "selector" | "predicate" | "gate" | `gate.${"by" | "of" | "opens" | "resolves"}`
   readonly reason: string
 }
 
@@ -55,23 +78,50 @@ const describe = (error: unknown): string => (error instanceof Error ? error.mes
 export const failureText = ({ path, reason }: Omit<MatchFailure, "monitor">): string =>
   path === "predicate" || path === "selector" ? reason : `${path}: ${reason}`
 
-/** The dead-letter reason. A gate's key is an expression, so its failures also have the `predicate` prefix. */
+/** The dead-letter reason. The failures of a gate's expressions also have the `predicate` prefix. */
 const deadReason = (failure: Omit<MatchFailure, "monitor">): string =>
   `permanent: ${failure.path === "gate" || failure.path === "selector" ? "" : "predicate: "}${failureText(failure)}`
 
-/** A hit, with its gate if there is one, or a failure. Both are minted. */
-type Verdict = Pick<NewMatch, "gate"> | Omit<MatchFailure, "monitor">
+/** A hit, with its gate if there is one, an observation, or a failure. */
+type Verdict = Pick<NewMatch, "gate"> | Pick<Observation, "signal" | "key" | "time"> | Omit<MatchFailure, "monitor">
+
+const signalOf = (
+  { gate, resolves, opens }: CompiledGate,
+  isHit: boolean,
+  fields: Fields,
+): Observation["signal"] | null => {
+  if (gate.type === "edge") return isHit ? "fire" : (resolves?.(fields) ?? true) ? "resolve" : null
+  if (gate.type !== "absence") return null
+  if (opens === undefined) return isHit ? "restart" : null
+  return opens(fields) ? "open" : isHit ? "close" : null
+}
+
+const show = (monitor: CompiledMonitor, { cursor, index }: SourceEvent, fields: Fields, report: MatchReport) => {
+  try {
+    return { id: monitor.matchId(cursor, index, fields), event: monitor.render(fields) }
+  } catch (error) {
+    // The fields do not have the types that the selector declares.
+    report.undecodable.push(describe(error))
+    return null
+  }
+}
 
 const evaluate = ({ predicate, gate }: CompiledMonitor, fields: Fields, time: number | null): Verdict | null => {
   const unread = unreadOf(fields)
   if (unread !== undefined) return { path: "selector", reason: unread }
   let path: MatchFailure["path"] = "predicate"
   try {
-    if (predicate !== null && !predicate.evaluate(fields)) return null
-    if (gate === null) return PLAIN
+    const isHit = predicate === null || predicate.evaluate(fields)
+    if (gate === null) return isHit ? PLAIN : null
+    path = gate.gate.type === "edge" ? "gate.resolves" : "gate.opens"
+    const signal = signalOf(gate, isHit, fields)
+    if (!isHit && signal === null) return null
     if (time === null) return { path: "gate", reason: "the event has no time" }
     path = "gate.by"
-    return { gate: { gate: gate.gate, key: gate.keyOf(fields) } }
+    const key = gate.keyOf(fields)
+    if (signal !== null) return { signal, key, time }
+    path = "gate.of"
+    return { gate: { gate: gate.gate, key, amount: gate.amountOf?.(fields) } }
   } catch (error) {
     if (!(error instanceof PredicateFailure)) throw error
     return { path, reason: error.message }
@@ -93,13 +143,12 @@ export const matchEvents = (
   events: ReadonlyArray<SourceEvent>,
   after: Cursor | null,
 ): MatchReport => {
-  const report: MatchReport = { matches: [], undecodable: [], failures: [], sampled: new Set() }
+  const report: MatchReport = { matches: [], observations: [], undecodable: [], failures: [], sampled: new Set() }
   // Events are ordered, so only a prefix is skipped.
   const first = after === null ? 0 : events.findIndex(({ cursor }) => isAfter(cursor, after))
   if (first === -1) return report
   for (const event of first === 0 ? events : events.slice(first)) {
     let fields: Fields | undefined
-    const skip = (error: unknown) => report.undecodable.push(describe(error))
     for (const interest of event.interests) {
       const monitor = monitors.get(interest)
       if (monitor === undefined) continue
@@ -107,7 +156,7 @@ export const matchEvents = (
         try {
           fields = event.fields()
         } catch (error) {
-          skip(error)
+          report.undecodable.push(describe(error))
           break
         }
       }
@@ -120,24 +169,24 @@ export const matchEvents = (
       }
       const sinks = sinksOf(monitor.id)
       if (sinks === null) continue
-      try {
-        const id = monitor.matchId(event.cursor, event.index, fields)
-        const rendered = monitor.render(fields)
-        report.matches.push({
-          id,
-          monitor: monitor.id,
-          revision: monitor.matchRevision,
-          cursor: event.cursor,
-          time: event.time,
-          payload: encodePayload({ id, monitor: monitor.id, network, event: rendered }),
-          event: rendered,
-          sinks,
-          ...("path" in verdict ? { failure: deadReason(verdict) } : verdict),
-        })
-      } catch (error) {
-        // The fields do not have the types that the selector declares.
-        skip(error)
+      if ("signal" in verdict) {
+        const lazily = show.bind(null, monitor, event, fields, report)
+        report.observations.push({ monitor: monitor.id, cursor: event.cursor, show: lazily, ...verdict })
+        continue
       }
+      const shown = show(monitor, event, fields, report)
+      if (shown === null) continue
+      report.matches.push({
+        id: shown.id,
+        monitor: monitor.id,
+        revision: monitor.matchRevision,
+        cursor: event.cursor,
+        time: event.time,
+        payload: encodePayload({ id: shown.id, monitor: monitor.id, network, event: shown.event }),
+        event: shown.event,
+        sinks,
+        ...("path" in verdict ? { failure: deadReason(verdict) } : verdict),
+      })
     }
   }
   return report

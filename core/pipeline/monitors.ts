@@ -9,6 +9,7 @@ export class NetworkMonitors extends Context.Service<
   {
     readonly interests: InterestVersions
     readonly sinksOf: SinksOf
+    readonly hasSink: (sink: string) => boolean
     /** False while a monitor waits for its first batch. A revision that was edited or deleted waits for none. */
     readonly isEffective: (monitor: CompiledMonitor) => boolean
     /** The cursor after which a monitor sees events; null before its first batch, or if it was edited or deleted. */

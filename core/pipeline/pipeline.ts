@@ -18,7 +18,7 @@ import type { NetworkMonitors } from "./monitors.ts"
 import { makeProcessor, type Processor } from "./processor.ts"
 
 /** A network's pipeline: everything between its source and its sinks, in one scope. */
-export interface Pipeline {
+export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAlerts"> {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   readonly late: Processor["late"]
   /** The cursor of the last stored batch; null until the start is resolved. */
@@ -166,6 +166,8 @@ export const makePipeline = Effect.fnUntraced(function* (
   return {
     emit: processor.emit,
     late: processor.late,
+    useSource: processor.useSource,
+    resolveEndedAlerts: processor.resolveEndedAlerts,
     minted: () => minted,
     begin: (start) =>
       storage.begin(owner, start).pipe(

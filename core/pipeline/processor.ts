@@ -4,16 +4,20 @@ import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { compareCursors, type Cursor, formatCursor, isAfter } from "../model/cursor.ts"
-import type { Anchor, LateBatch, RecordId, SourceBatch, SourceEvent, SourceRecord } from "../plugin/source.ts"
+import type { LateBatch, Source, SourceBatch, SourceEvent } from "../plugin/source.ts"
 import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
-import { type DeliveryRow, type NewMatch, Storage } from "../storage/storage.ts"
+import { type DeliveryRow, type LateMintInput, type NewMatch, type StateChanges, Storage } from "../storage/storage.ts"
+import { makeAlerts } from "./alerts/alerts.ts"
+import { BlockTimes } from "./alerts/block-times.ts"
+import type { Changes } from "./alerts/fold.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks } from "./chunks.ts"
 import { noteDecoding } from "./decoding-status.ts"
-import { makeFailureReporter } from "./failures.ts"
+import { makeFailureReporter, reportUndecodable } from "./failures.ts"
 import { groupByCursor } from "./group-matches.ts"
 import { type CompiledMonitor, matchEvents } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
+import { type Effective, type Progress, splitAt } from "./progress.ts"
 import { checkRecords, isAmong } from "./records.ts"
 import { withoutRepeats } from "./repeats.ts"
 import { noteSkipped } from "./skipped.ts"
@@ -23,6 +27,10 @@ export interface Processor {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   /** `onFound` is called with the number of matches that were not stored before. */
   readonly late: (batch: LateBatch, onFound?: OnFound) => Effect.Effect<void>
+  /** Sets the source that is asked for the times of blocks. */
+  readonly useSource: (source: Source<unknown>) => void
+  /** Resolves the alerts of monitors that were edited, disabled or deleted, without waiting for the next batch. */
+  readonly resolveEndedAlerts: () => void
   readonly run: Effect.Effect<void, NetworkFault, Storage>
   /** Signals that no more batches follow. `run` ends when all are minted and enqueued. */
   readonly end: Effect.Effect<void>
@@ -40,6 +48,7 @@ type Message =
       readonly onFound: OnFound
       readonly span: Tracer.AnySpan | null
     }
+  | { readonly _tag: "Resolve" }
   | { readonly _tag: "Settle"; readonly done: Deferred.Deferred<void> }
 
 /** Batches that may wait to be matched. Beyond this, `emit` waits. */
@@ -55,18 +64,6 @@ const QUIET_MS = 250
 
 /** With this many anchors and records, they are written without waiting. */
 const QUIET_ROWS = 512
-
-type Effective = ReadonlyArray<{ readonly monitor: CompiledMonitor; readonly from: Cursor }>
-
-/** What a mint stores apart from matches. */
-interface Progress {
-  readonly upTo: Cursor
-  readonly anchors: ReadonlyArray<Anchor>
-  readonly records: ReadonlyArray<SourceRecord>
-  readonly forget: ReadonlyArray<RecordId>
-  /** Monitors that saw their first batch. */
-  readonly effective: Effective
-}
 
 /** The unwritten progress of batches without matches. */
 interface Pending extends Progress {
@@ -96,10 +93,10 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     attributes: { "blockwatcher.network": network, "blockwatcher.matches": matches.length },
   })
 
-  const mint = (progress: Progress, matches: ReadonlyArray<NewMatch>) => {
+  const mint = (progress: Progress, matches: ReadonlyArray<NewMatch>, states?: StateChanges) => {
     const written = (span: Tracer.Span | null) =>
       Effect.suspend(() => {
-        const writing = write(progress, matches, span)
+        const writing = write(progress, { matches, states }, span)
         return progress.effective.length === 0 ? writing : interests.recording(writing)
       })
     // No span without matches: the write may cover several batches, and no delivery follows.
@@ -112,7 +109,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
 
   const write = Effect.fnUntraced(function* (
     { upTo, anchors, records, forget, effective: seen }: Progress,
-    matches: ReadonlyArray<NewMatch>,
+    { matches, states }: Changes,
     span: Tracer.Span | null,
   ) {
     const sinks = [...new Set(matches.flatMap((match) => match.sinks))].filter(isSent)
@@ -129,6 +126,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
         records,
         forget,
         matches,
+        states,
         offer,
         durable,
         checkpoint,
@@ -151,6 +149,33 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     else checkpoints.wake()
     return items
   })
+
+  /** Mints the part of what is pending up to a cursor. */
+  const mintPart = (upTo: Cursor, { matches, states }: Changes) =>
+    Effect.suspend(() => {
+      const [part, rest] = splitAt(pending!, upTo)
+      pending = { ...rest, since: pending!.since }
+      return mint(part, matches, states)
+    })
+
+  const mintLate = Effect.fnUntraced(function* (input: LateMintInput, onFound?: OnFound) {
+    const items = yield* inSpan(
+      "mint",
+      () => minting(input.alerts?.matches ?? input.matches),
+      Effect.fnUntraced(function* (span) {
+        const late = yield* storage
+          .mintLate(owner, { ...input, traceparent: traceparentOf(span) })
+          .pipe(untilStored(status))
+        onFound?.(late.shown)
+        if (late.shown > 0) yield* onShown(late.feedPosition)
+        return late.rows.map((row): WorkItem => ({ row, slot: null, span }))
+      }),
+    )
+    yield* options.dispatch(items)
+  })
+
+  const blocks = new BlockTimes(status)
+  const alerts = yield* makeAlerts(blocks, mintLate)
 
   const flush = Effect.suspend(() => {
     if (pending === null) return Effect.void
@@ -224,20 +249,29 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     yield* report(matched)
     pending = extend(batch, monitors.values(), before ?? batch.upTo, yield* Clock.currentTimeMillis)
     position = batch.upTo
-    if (matched.matches.length === 0) {
+    let last: Changes = { matches: [] }
+    if (alerts.isUsed(monitors)) {
+      const { effective } = pending
+      const hasBegun = (monitor: CompiledMonitor) =>
+        effectiveFrom(monitor) !== null || effective.some((each) => each.monitor === monitor)
+      last = yield* alerts.batch({ batch, before: before ?? batch.upTo, mint: mintPart }, monitors, hasBegun, matched)
+      yield* reportUndecodable(metrics, matched)
+    } else {
+      for (const { matches, upTo } of chunks(matched.matches)) {
+        if (upTo === null) last = { matches }
+        else yield* mintPart(upTo, { matches })
+      }
+    }
+    if (last.matches.length === 0 && last.states === undefined) {
       // At the head, no further batch is due soon, so write at once.
       const atHead = status.head !== null && compareCursors(batch.upTo, status.head) >= 0
       const { anchors, records, forget } = pending
       const isLarge = anchors.length + records.length + forget.length >= QUIET_ROWS
       return yield* atHead || isLarge ? flush : Effect.void
     }
-    let rest: Progress = pending
+    const rest = pending
     pending = null
-    for (const { matches, upTo } of chunks(matched.matches)) {
-      const [piece, remainder] = upTo === null ? [rest, rest] : splitAt(rest, upTo)
-      yield* mint(piece, matches)
-      rest = remainder
-    }
+    yield* mint(rest, last.matches, last.states)
   })
 
   const processLate = Effect.fnUntraced(function* (batch: LateBatch, onFound: OnFound) {
@@ -271,26 +305,12 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     let records = (batch.records ?? []).filter(isMinted).flatMap(withHash)
     const pieces = found.length === 0 && records.length > 0 ? [{ matches: [] }] : chunks(found)
     for (const { matches } of pieces) {
-      const items = yield* inSpan(
-        "mint",
-        () => minting(matches),
-        Effect.fnUntraced(function* (span) {
-          const late = yield* storage
-            .mintLate(owner, {
-              anchors: batch.resume,
-              matches,
-              records,
-              traceparent: traceparentOf(span),
-            })
-            .pipe(untilStored(status))
-          onFound?.(late.shown)
-          if (late.shown > 0) yield* onShown(late.feedPosition)
-          return late.rows.map((row): WorkItem => ({ row, slot: null, span }))
-        }),
-      )
+      yield* mintLate({ anchors: batch.resume, matches, records }, onFound)
       records = []
-      yield* options.dispatch(items)
     }
+    if (!alerts.isUsed(monitors)) return
+    yield* alerts.late(monitors, matched.observations, batch.resume, onFound)
+    yield* reportUndecodable(metrics, matched)
   })
 
   const next = Effect.suspend(() => {
@@ -308,7 +328,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     })
   })
 
-  const matching = ({ batch, span }: Exclude<Message, { readonly _tag: "Settle" }>): SpanOptions => ({
+  const matching = ({ batch, span }: Extract<Message, { readonly batch: unknown }>): SpanOptions => ({
     parents: span === null ? [] : [span],
     attributes: {
       "blockwatcher.network": network,
@@ -318,6 +338,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   })
 
   const handle = (message: Message): Effect.Effect<void, NetworkFault, Storage> => {
+    if (message._tag === "Resolve") return alerts.resolveEnded
     if (message._tag === "Settle")
       return Effect.andThen(flush, Effect.asVoid(Deferred.succeed(message.done, undefined)))
     const process = () =>
@@ -330,6 +351,11 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   return {
     emit: (batch) => Effect.flatMap(activeSpan, (span) => accept({ _tag: "Batch", batch, span })),
     late: (batch, onFound) => Effect.flatMap(activeSpan, (span) => accept({ _tag: "Late", batch, onFound, span })),
+    useSource: (source) => {
+      blocks.source = source
+    },
+    // If the queue is full, the batches in it do the same.
+    resolveEndedAlerts: () => void (alerts.isUsed() && Queue.offerUnsafe(queue, { _tag: "Resolve" })),
     run: step.pipe(
       Effect.forever({ disableYield: true }),
       Effect.catchTag("Done", () => flush),
@@ -342,26 +368,3 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     }),
   }
 })
-
-/**
- * Splits progress at a cursor. Each anchor and record goes with the part that contains it, so a restart between the
- * parts finds exactly those of the blocks that were stored.
- */
-const splitAt = (
-  { upTo, anchors, records, forget, effective }: Progress,
-  at: Cursor,
-): readonly [Progress, Progress] => {
-  const isLater = ({ cursor }: SourceRecord) => compareCursors(cursor, at) > 0
-  const first = anchors.findIndex(({ primary }) => primary > at.primary)
-  const until = first === -1 ? anchors.length : first
-  return [
-    {
-      upTo: at,
-      anchors: anchors.slice(0, until),
-      records: records.filter((record) => !isLater(record)),
-      forget,
-      effective,
-    },
-    { upTo, anchors: anchors.slice(until), records: records.filter(isLater), forget: [], effective: [] },
-  ]
-}

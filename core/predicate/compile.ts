@@ -13,6 +13,7 @@ import { type CelType, type Purpose, aTypeNamed } from "./types.ts"
 
 /** A compiled expression. Reset `budget` before each run. */
 export interface Program {
+  readonly type: CelType
   readonly code: Code
   readonly budget: Budget
   readonly warnings: ReadonlyArray<string>
@@ -102,7 +103,7 @@ export const compileTree = (
   if (type.kind !== "unknown" && !accepts(type)) {
     compiler.refuse(root, `${name} is ${aTypeNamed(type)}; it must be ${accepted}`)
   }
-  if (found.length === 0) return { code, budget: compiler.budget, warnings: [...warnings] }
+  if (found.length === 0) return { type, code, budget: compiler.budget, warnings: [...warnings] }
   const inOrder = found.toSorted((a, b) => a.offset - b.offset)
   return { problems: inOrder.map(({ offset, message }) => problemAt(root.input, offset, message)) }
 }

@@ -2,7 +2,7 @@ import { hash } from "node:crypto"
 import type { EventShape, Fields } from "../model/fields.ts"
 import type { Problem } from "../model/problem.ts"
 import { compileProgram, syntaxProblems } from "./program.ts"
-import type { Purpose } from "./types.ts"
+import type { CelType, Purpose } from "./types.ts"
 
 /** A gate's compiled `by` expression. */
 export interface CompiledKey {
@@ -11,6 +11,7 @@ export interface CompiledKey {
    * use their canonical form. Throws `PredicateFailure`.
    */
   readonly keyOf: (fields: Fields) => string
+  readonly kind: CelType["kind"]
   /** What is valid but probably a mistake, with line and column. */
   readonly warnings?: ReadonlyArray<string>
 }
@@ -47,5 +48,7 @@ export const compileKey = (
   const program = compileProgram(source, shape, PURPOSE, (value) =>
     typeof value === "string" ? keyOfText(value) : String(value),
   )
-  return "problems" in program ? program : { keyOf: program.evaluate, warnings: program.warnings }
+  return "problems" in program
+    ? program
+    : { keyOf: program.evaluate, kind: program.type.kind, warnings: program.warnings }
 }

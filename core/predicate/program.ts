@@ -3,7 +3,7 @@ import type { Problem } from "../model/problem.ts"
 import { compileTree } from "./compile.ts"
 import { PredicateFailure } from "./failure.ts"
 import { parse } from "./syntax.ts"
-import type { Purpose } from "./types.ts"
+import type { CelType, Purpose } from "./types.ts"
 
 const failureOf = (error: unknown): PredicateFailure => {
   if (error instanceof PredicateFailure) return error
@@ -31,13 +31,13 @@ export const compileProgram = <A>(
   purpose: Purpose,
   finish: (value: unknown) => A,
 ):
-  | { readonly evaluate: (fields: Fields) => A; readonly warnings: ReadonlyArray<string> }
+  | { readonly evaluate: (fields: Fields) => A; readonly type: CelType; readonly warnings: ReadonlyArray<string> }
   | { readonly problems: ReadonlyArray<Problem> } => {
   const tree = parse(source, purpose)
   if ("problem" in tree) return { problems: [tree.problem] }
   const program = compileTree(tree, shape, purpose)
   if ("problems" in program) return program
-  const { code, budget, warnings } = program
+  const { type, code, budget, warnings } = program
   const evaluate = (fields: Fields) => {
     budget.reset()
     try {
@@ -46,5 +46,5 @@ export const compileProgram = <A>(
       throw failureOf(error)
     }
   }
-  return { evaluate, warnings }
+  return { evaluate, type, warnings }
 }

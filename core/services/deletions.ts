@@ -30,6 +30,9 @@ export interface Deletions {
   ) => Effect.Effect<void, Exclude<Fault, StaleResources> | NotFound>
 }
 
+/** The alerts of one monitor nearly always have the same sinks. */
+const ALERTS_CHECKED = 1000
+
 const unfinished = (id: string) =>
   Effect.fail(
     new Conflict({
@@ -60,15 +63,29 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
   const { catalog, sinks, supervisors, change, exclusively, withLock } = options
   const { refresh, withoutPipeline, ownedHere } = supervisors
 
+  /** Whether alerts of changed monitors wait for their resolving matches, as they do while a network is paused. */
+  const hasAlertsToResolve = Effect.fnUntraced(function* (by: { readonly network?: string; readonly sink?: string }) {
+    for (const network of by.network === undefined ? catalog.networks.keys() : [by.network]) {
+      for (const { id, endReason } of yield* storage.alertSeries(network)) {
+        const states = endReason === null ? [] : yield* storage.firingKeys(network, id, ALERTS_CHECKED)
+        if (states.some(({ firing }) => firing!.sinks.some((sink) => sink === (by.sink ?? sink)))) return true
+      }
+    }
+    return false
+  })
+
   /** Fails if there are undelivered deliveries or dead letters, unless `discard` is set. */
   const requireNoBacklog = Effect.fnUntraced(function* (
     label: string,
     by: Parameters<Storage["Service"]["debts"]>[0],
     discard: boolean,
   ) {
+    // Read first, because these alerts turn into a backlog.
+    const hasAlerts = by.monitor === undefined && (yield* hasAlertsToResolve(by))
     const { owed, dead, actions } = yield* storage.debts(by)
-    if (discard || owed + dead + actions === 0) return
+    if (discard || (owed + dead + actions === 0 && !hasAlerts)) return
     const remaining = [
+      ...(hasAlerts ? ["has alerts to resolve"] : []),
       ...(owed > 0 ? [`has a backlog of ${owed} deliveries`] : []),
       ...(dead > 0 ? [`keeps ${dead} dead letters`] : []),
       ...(actions > 0 ? [`has ${actions} unfinished action deliveries`] : []),

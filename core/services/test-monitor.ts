@@ -49,6 +49,10 @@ export const testMonitor = Effect.fnUntraced(function* (
   }
   const events = batches.flatMap((batch) => batch.events)
   const report = matchEvents(network.id, new Map([[monitor.id, active.compiled]]), () => [], events, null)
+  const hits = report.observations.flatMap(({ signal, show, cursor, time }): ReadonlyArray<MatchView> => {
+    const shown = signal === "resolve" || signal === "open" ? null : show()
+    return shown === null ? [] : [{ ...shown, monitor: monitor.id, network: network.id, cursor, time }]
+  })
   const [failure] = report.failures
   if (failure !== undefined) {
     const problems = [{ path: failure.path, message: failure.reason }]
@@ -56,12 +60,13 @@ export const testMonitor = Effect.fnUntraced(function* (
   }
   const decoding = new DecodingStatus()
   for (const one of batches.flatMap((batch) => batch.decoding ?? [])) decoding.note(one)
-  if (report.matches.length === 0 && decoding.error !== null) {
+  if (report.matches.length + hits.length === 0 && decoding.error !== null) {
     const problems = [{ path: "selector", message: decoding.error }]
     return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems })
   }
-  return report.matches.map(({ payload, cursor, time }): MatchView => {
+  const matches = report.matches.map(({ payload, cursor, time }): MatchView => {
     const match: { id: string; monitor: string; network: string; event: JsonObject } = JSON.parse(payload)
     return { ...match, cursor, time }
   })
+  return [...matches, ...hits]
 }, Effect.scoped)

@@ -32,7 +32,7 @@ export const emissionOf = (members: ReadonlyArray<OpenedMatch>, slot: boolean): 
     sinks: first.sinks,
     emission: several ? digestId(members.map(({ match, life }) => ({ matchId: match.id, life }))) : null,
     kept: several ? newestOf(members.map(({ match }) => match)) : null,
-    slot: slot && !several && first.gate === undefined,
+    slot: slot && !several && first.gate === undefined && first.series === undefined,
   }
 }
 

@@ -1,5 +1,7 @@
 import { compareCursors, type Cursor } from "../model/cursor.ts"
+import { windowOf } from "../model/gate.ts"
 import type { Gate } from "../model/policy.ts"
+import { encodePayload, type Match } from "../model/sink-event.ts"
 import type { NewMatch } from "./storage.ts"
 
 /** A hit of a gated monitor, before it is stored. */
@@ -20,7 +22,34 @@ export interface GateHit {
   readonly cursor: Cursor
   /** Event time, in ms since 1970. */
   readonly time: number
+  /** What it adds to a `sum`. */
+  readonly amount?: bigint | undefined
 }
+
+export type HitTuple = readonly [
+  pk: number,
+  id: string,
+  primary: number,
+  secondary: number,
+  time: number,
+  amount: string | null,
+]
+
+export const storedHit = ([pk, id, primary, secondary, time, amount]: HitTuple): GateHit => ({
+  pk,
+  id,
+  cursor: { primary, secondary },
+  time,
+  amount: amount === null ? undefined : BigInt(amount),
+})
+
+export const newHit = (pk: number, { id, cursor, time, gate }: GatedMatch): GateHit => ({
+  pk,
+  id,
+  cursor,
+  time,
+  amount: gate.amount,
+})
 
 /** Evaluates a gate for the hits of one key within one transaction. The caller reads and writes the rows. */
 export interface GateSession {
@@ -79,7 +108,7 @@ const threshold = (gate: Gate & { readonly type: "threshold" }, held: ReadonlyAr
  * `max_once`: a hit passes and opens a window at its time. Hits inside an open window are discarded.
  * @param openers hits that opened a window
  */
-const maxOnce = ({ windowMs }: Gate, openers: ReadonlyArray<GateHit>): GateSession => {
+const maxOnce = (windowMs: number, openers: ReadonlyArray<GateHit>): GateSession => {
   const opened = openers.map(({ time }) => time)
   return {
     add: (hit) => {
@@ -90,12 +119,57 @@ const maxOnce = ({ windowMs }: Gate, openers: ReadonlyArray<GateHit>): GateSessi
   }
 }
 
+const totalOf = (hits: ReadonlyArray<GateHit>): bigint => hits.reduce((total, { amount }) => total + amount!, 0n)
+
+/**
+ * `sum`: a hit is added to the earlier unconsumed hits within the window. If the total exceeds the limit, all of them are
+ * consumed. A late hit is inserted at its cursor, so a later held hit may be the one that exceeds it.
+ * @param held the unconsumed hits, in any order
+ */
+const sum = (above: bigint, windowMs: number, held: ReadonlyArray<GateHit>): GateSession => {
+  const open = held.toSorted((a, b) => compareCursors(a.cursor, b.cursor) || a.pk - b.pk)
+  /** A window that slides over `open`, from `first` up to but not including `end`. */
+  let [first, end, total] = [0, 0, 0n]
+  return {
+    add: (hit) => {
+      const at = open.findLastIndex(({ cursor }) => compareCursors(cursor, hit.cursor) <= 0) + 1
+      open.splice(at, 0, hit)
+      if (at < end) [first, end, total] = [0, 0, 0n]
+      while (end < open.length) {
+        const newest = open[end++]!
+        total += newest.amount!
+        while (newest.time - open[first]!.time > windowMs) total -= open[first++]!.amount!
+        if (total <= above || end <= at) continue
+        const members = open.splice(first, end - first)
+        ;[first, end, total] = [0, 0, 0n]
+        return members
+      }
+      return "held"
+    },
+  }
+}
+
+/** The matches that consumed hits become: all of them, or for a `sum` the last one with the total. */
+export const matchesOf = (
+  { type }: Gate,
+  consumed: ReadonlyArray<GateHit>,
+  toMatch: (hit: GateHit) => NewMatch,
+): ReadonlyArray<NewMatch> => {
+  if (type !== "sum") return consumed.map(toMatch)
+  // Without `event`, deliveries read the whole payload.
+  const { event: _, payload, ...match } = toMatch(consumed.at(-1)!)
+  const total = { sum: String(totalOf(consumed)), count: consumed.length }
+  return [{ ...match, payload: encodePayload({ ...(JSON.parse(payload) as Match), ...total }) }]
+}
+
 /**
  * Creates the session of a key.
- * @param recorded the stored hits within `reachOf`: held hits for `threshold`, window openers for `max_once`
+ * @param recorded the stored hits within `reachOf`: window openers for `max_once`, otherwise held hits
  */
-export const gateSession = (gate: Gate, recorded: ReadonlyArray<GateHit>): GateSession =>
-  gate.type === "threshold" ? threshold(gate, recorded) : maxOnce(gate, recorded)
+export const gateSession = (gate: Gate, recorded: ReadonlyArray<GateHit>): GateSession => {
+  if (gate.type === "threshold") return threshold(gate, recorded)
+  return gate.type === "sum" ? sum(BigInt(gate.above), windowOf(gate), recorded) : maxOnce(windowOf(gate), recorded)
+}
 
 /** The inclusive range of event times in which stored hits can affect hits with these times. */
 export const reachOf = (gate: Gate, times: ReadonlyArray<number>): { readonly from: number; readonly to: number } => {
@@ -103,5 +177,5 @@ export const reachOf = (gate: Gate, times: ReadonlyArray<number>): { readonly fr
   const last = Math.max(...times)
   // A late hit may complete the count of a later hit, which has a window of its own.
   const windows = gate.type === "threshold" ? 2 : 1
-  return { from: first - windows * gate.windowMs, to: last + windows * gate.windowMs }
+  return { from: first - windows * windowOf(gate), to: last + windows * windowOf(gate) }
 }

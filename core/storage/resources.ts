@@ -3,6 +3,7 @@ import { Effect, Result, type Schema } from "effect"
 import { type Problem, under } from "../model/problem.ts"
 import { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
+import { endSeries } from "./alerts/series.ts"
 import { MonitorEntity, NetworkEntity, SeedEntity, SinkEntity } from "./entities/resources.ts"
 import { CounterEntity } from "./entities/rows.ts"
 import { StaleResources, StorageError } from "./error.ts"
@@ -78,6 +79,7 @@ const apply = async <Manager extends EntityManager>(
   await release(em, changes, now)
   for (const id of changes.deleteMonitors ?? []) {
     await removeHits(em, id)
+    await endSeries(em, id, "monitor_deleted")
     await em.nativeDelete(MonitorEntity, { id })
   }
   for (const id of changes.deleteSinks ?? []) await em.nativeDelete(SinkEntity, { id })
@@ -96,6 +98,9 @@ const apply = async <Manager extends EntityManager>(
     const before = await em.findOne(MonitorEntity, { id: definition.id })
     const isSameRevision = before?.matchRevision === matchRevision
     if (before !== null && !isSameRevision) await dropHits(em, definition.id)
+    if (before !== null && !(isSameRevision && definition.enabled)) {
+      await endSeries(em, definition.id, definition.enabled ? "monitor_edited" : "monitor_disabled")
+    }
     // A batch may have stored `effectiveFrom` since the change was prepared. Ignore that value if the monitor was
     // disabled, because it has missed events since.
     const recorded =

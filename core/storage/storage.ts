@@ -2,6 +2,7 @@ import type { MikroORM } from "@mikro-orm/core"
 import { Context, type Effect, type Scope } from "effect"
 import type { StorageError } from "./error.ts"
 import type { AnswerOperations } from "./operations/answers.ts"
+import type { AlertOperations } from "./operations/alerts.ts"
 import type { DeadLetterOperations } from "./operations/dead-letters.ts"
 import type { DeliveryOperations } from "./operations/deliveries.ts"
 import type { FeedOperations } from "./operations/feed.ts"
@@ -12,6 +13,7 @@ import type { ResourceOperations } from "./operations/resources.ts"
 import type { RollbackOperations } from "./operations/rollback.ts"
 import type { OrmOptions } from "./orm-options.ts"
 
+export type * from "./operations/alerts.ts"
 export type * from "./operations/deliveries.ts"
 export type * from "./operations/minting.ts"
 export type * from "./operations/networks.ts"
@@ -22,6 +24,7 @@ export interface StorageOperations
   extends
     NetworkOperations,
     MintOperations,
+    AlertOperations,
     AnswerOperations,
     DeliveryOperations,
     RollbackOperations,

@@ -68,7 +68,9 @@ const seedWords = (message: string): string => message.replaceAll(/\w+/g, (word)
 export const seedProblem = ({ path, message }: Problem): Problem => {
   const [field = ""] = path.split(".", 1)
   // In other fields and in expressions, such words are the user's and must not be rewritten.
-  const isOurs = (Object.hasOwn(NAMES, field) && path !== "gate.by") || message.startsWith("is not a known key")
+  const isOurs =
+    (Object.hasOwn(NAMES, field) && !/^gate\.(by|of|opens|resolves)$/.test(path)) ||
+    message.startsWith("is not a known key")
   return { path: seedPath(path), message: isOurs ? seedWords(message) : message }
 }
 

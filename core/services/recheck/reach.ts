@@ -33,7 +33,7 @@ export const reachOf = (
   const watchedFrom = effectiveFrom === null ? Infinity : nextOf(effectiveFrom)
   const isInFeed = gate == null && !trims.some((trim) => trim.monitor === monitor && trim.kind === "match")
   if (isInFeed || watchedFrom >= journalFrom) return { monitor, watchedFrom, from: watchedFrom, reason: PRUNED }
-  return gate == null || gate.type === "threshold"
+  return gate?.type !== "max_once"
     ? { monitor, watchedFrom, from: journalFrom, reason: PRUNED }
     : { monitor, watchedFrom, from: Infinity, reason: PRUNED_WINDOWS }
 }

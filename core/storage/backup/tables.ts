@@ -7,6 +7,8 @@ export const NETWORK_TABLES = [
   "invalidations",
   "feed_trims",
   "gate_hits",
+  "alert_series",
+  "alert_states",
   "matches",
   "deliveries",
   "blockwatcher_events",

@@ -67,6 +67,9 @@ export const takeOver = (native: Native): TakenOver => {
   // As with any change of a monitor. A recheck would skip the events of these hits.
   native.exec(`DELETE FROM main.gate_hits
     WHERE consumed = 0 AND (monitor, revision) NOT IN (SELECT id, match_revision FROM main.monitors)`)
+  native.exec(`UPDATE main.alert_series SET end_reason = 'monitor_edited' WHERE end_reason IS NULL
+    AND (monitor, revision) NOT IN (SELECT id, match_revision FROM main.monitors
+      WHERE json_valid(definition) AND definition ->> 'enabled')`)
   native.exec("INSERT OR IGNORE INTO main.seeds SELECT * FROM replaced.seeds")
   return {
     networks: column(native, "SELECT id FROM main.networks WHERE id NOT IN temp.deleted"),

@@ -96,6 +96,7 @@ export const GateHitEntity = defineEntity({
     eventTime: p.bigint("number").fieldName("event_time"),
     windowMs: p.bigint("number").fieldName("window_ms"),
     consumed: p.integer(),
+    amount: p.text().nullable(),
     keptPrimary: p.bigint("number").fieldName("kept_primary"),
     keptSecondary: p.bigint("number").fieldName("kept_secondary"),
     payload: p.text(),

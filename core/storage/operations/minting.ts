@@ -3,6 +3,7 @@ import type { JsonObject } from "../../model/fields.ts"
 import type { Gate } from "../../model/policy.ts"
 import type { Anchor, RecordId, SourceRecord } from "../../plugin/source.ts"
 import type { EventTerms } from "../events.ts"
+import type { StateChanges } from "./alerts.ts"
 import type { DeliveryRow } from "./deliveries.ts"
 import type { Read, Write } from "./effects.ts"
 import type { Owner } from "./networks.ts"
@@ -26,7 +27,9 @@ export interface NewMatch {
    */
   readonly failure?: string
   /** Set for a hit of a gated monitor. The gate decides in the same transaction whether it becomes a match. */
-  readonly gate?: { readonly gate: Gate; readonly key: string }
+  readonly gate?: { readonly gate: Gate; readonly key: string; readonly amount?: bigint | undefined }
+  /** Set for a match that fires or resolves an alert. */
+  readonly series?: number
 }
 
 export interface MintInput extends Partial<EventTerms> {
@@ -37,6 +40,7 @@ export interface MintInput extends Partial<EventTerms> {
   readonly anchors: ReadonlyArray<Anchor>
   /** In cursor order. */
   readonly matches: ReadonlyArray<NewMatch>
+  readonly states?: StateChanges | undefined
   /** How many rows each sink's idle worker can take now. That many are minted as `offered`. */
   readonly offer: ReadonlyMap<string, number>
   /** Sinks with a durable buffer. The checkpoint does not wait for their deliveries. */
@@ -53,6 +57,8 @@ export interface LateMintInput extends Partial<EventTerms> {
   /** The anchors of the late matches. They are stored only for heights that have none. */
   readonly anchors: ReadonlyArray<Anchor>
   readonly matches: ReadonlyArray<NewMatch & { readonly hash: string }>
+  /** Matches and rows of alerts, which need no hash. */
+  readonly alerts?: Pick<MintInput, "matches" | "states">
   /** Source records to store if their hash equals the stored anchor. */
   readonly records?: ReadonlyArray<SourceRecord & { readonly hash: string }>
 }

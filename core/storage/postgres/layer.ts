@@ -1,10 +1,12 @@
 import { type EntityManager, LockMode } from "@mikro-orm/postgresql"
 import { Clock, Effect, Layer, PubSub, Redacted, type Scope, Stream } from "effect"
+import { alertOperations } from "../alerts/operations.ts"
 import { GENERATION, inGeneration } from "../generation.ts"
 import { withMetrics } from "../metrics.ts"
 import { Storage } from "../storage.ts"
 import type { ResourceChanges } from "../stored.ts"
 import { connection as makeConnection } from "./connection.ts"
+import { runQueries } from "./queries/alerts.ts"
 import { putAnswers, readAnswers, readAnswersBefore } from "./queries/answers.ts"
 import {
   countDeadLetters,
@@ -128,6 +130,11 @@ const make = Effect.fnUntraced(function* (
       ),
     pause: (owner, paused) => writeAs("pause", owner, ({ network }) => Effect.sync(() => network.pause(paused))),
     prune: (owner, input) => at((now) => writeAs("prune", owner, (group) => prune(group, input, now))),
+
+    ...alertOperations(
+      (operation, queries) => read(operation, (session) => runQueries(session, queries())),
+      (operation, owner, queries) => writeAs(operation, owner, ({ session }) => runQueries(session, queries())),
+    ),
 
     invalidate: (owner, what) => writeAs("invalidate", owner, (group) => invalidate(group, what)),
     invalidation: (network) => read("invalidation", (session) => readInvalidation(session, network)),

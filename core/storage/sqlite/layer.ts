@@ -1,9 +1,11 @@
 import { statSync } from "node:fs"
 import { Clock, Effect, Layer, PubSub, type Scope, Stream } from "effect"
+import { alertOperations } from "../alerts/operations.ts"
 import { GENERATION, inGeneration } from "../generation.ts"
 import { withMetrics } from "../metrics.ts"
 import { Storage } from "../storage.ts"
 import { connection as makeConnection } from "./connection.ts"
+import { makeRunQueries } from "./queries/alerts.ts"
 import { makeAnswers } from "./queries/answers.ts"
 import { makeDeadLetterReads, makeDeadLetterWrites } from "./queries/dead-letters.ts"
 import { makeFeedReads } from "./queries/feed.ts"
@@ -53,6 +55,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
   const invalidation = makeInvalidationRead(native)
   const { invalidate, retract, remember } = makeRetract(native)
   const finishRollback = makeFinishRollback(native)
+  const runQueries = makeRunQueries(native)
   const reads = makeRowReads(native)
   const answers = makeAnswers(native)
   const existing = native.prepare(sql.exists)
@@ -93,6 +96,11 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
       at((now) => writeAs("prune", owner, (_, network) => prune(network, input, now))).pipe(
         Effect.flatMap((more) => (more ? Effect.succeed(true) : run("prune", reclaim))),
       ),
+
+    ...alertOperations(
+      (operation, queries) => run(operation, () => runQueries(queries())),
+      (operation, owner, queries) => writeAs(operation, owner, () => runQueries(queries())),
+    ),
 
     invalidate: (owner, what) => writeAs("invalidate", owner, (_, network) => invalidate(network, what)),
     invalidation: (network) => run("invalidation", () => invalidation(network)),

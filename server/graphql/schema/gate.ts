@@ -1,3 +1,4 @@
+import { Record } from "effect"
 import type { Gate } from "../../../core/model/policy.ts"
 import { builder } from "../builder.ts"
 
@@ -12,8 +13,31 @@ const GateTypeType = builder.enumType("GateType", {
       value: "max_once",
       description: "A hit becomes a match, and hits less than `windowMs` after it are dropped.",
     },
+    SUM: {
+      value: "sum",
+      description:
+        "The hit that takes the total of `of` within `window` over `above` becomes a match. The total then starts again.",
+    },
+    EDGE: {
+      value: "edge",
+      description: "An alert fires when the predicate begins to hold, and resolves when it no longer does.",
+    },
+    ABSENCE: {
+      value: "absence",
+      description: "An alert fires when no hit came for `window`, and resolves at the next hit.",
+    },
   } as const,
 })
+
+const TEXTS = {
+  window: "For SUM and ABSENCE: the length of the window in event time, such as `90s`, `25h` or `7d`; at most a year.",
+  of: "For SUM: a CEL expression, such as `args.value`, whose integer values are added up.",
+  above: "For SUM: the limit that the total must exceed, in decimal digits.",
+  resolves: "For EDGE: a second predicate that must hold for an alert to resolve.",
+  opens: "For ABSENCE: a predicate for the events that start the clock. They are not hits.",
+}
+
+const textOf = (gate: { readonly [field: string]: unknown }, field: string) => gate[field]?.toString() ?? null
 
 export const GateType = builder.objectRef<Gate>("Gate").implement({
   description: "Decides which hits of a monitor become matches.",
@@ -21,10 +45,16 @@ export const GateType = builder.objectRef<Gate>("Gate").implement({
     type: t.expose("type", { type: GateTypeType, description: "How it decides." }),
     count: t.int({
       nullable: true,
-      description: "How many hits a threshold needs; null for MAX_ONCE.",
-      resolve: (gate) => gate.count ?? null,
+      description: "How many hits a threshold needs; null for other types.",
+      resolve: (gate) => (gate.type === "threshold" ? gate.count : null),
     }),
-    windowMs: t.exposeInt("windowMs", { description: "The length of the window, in milliseconds of event time." }),
+    windowMs: t.int({
+      description: "The window of THRESHOLD and MAX_ONCE, in milliseconds of event time; 0 for other types.",
+      resolve: (gate) => ("windowMs" in gate ? gate.windowMs : 0),
+    }),
+    ...Record.map(TEXTS, (description, field) =>
+      t.string({ nullable: true, description, resolve: (gate) => textOf(gate, field) }),
+    ),
     by: t.exposeString("by", {
       nullable: true,
       description: "A CEL expression; each of its values has its own window. Null: all hits share one window.",
@@ -36,8 +66,13 @@ export const GateInput = builder.inputType("GateInput", {
   description: "Decides which hits of a monitor become matches.",
   fields: (t) => ({
     type: t.field({ type: GateTypeType, description: "How it decides." }),
-    count: t.int({ required: false, description: "How many hits a threshold needs, 1 to 1000. Not for MAX_ONCE." }),
-    windowMs: t.int({ description: "The length of the window, in milliseconds of event time; at most 24 days." }),
+    count: t.int({ required: false, description: "How many hits a threshold needs, 1 to 1000." }),
+    windowMs: t.int({
+      required: false,
+      description:
+        "For THRESHOLD and MAX_ONCE: the length of the window, in milliseconds of event time; at most 24 days.",
+    }),
+    ...Record.map(TEXTS, (description) => t.string({ required: false, description })),
     by: t.string({
       required: false,
       description:

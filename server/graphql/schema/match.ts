@@ -1,3 +1,4 @@
+import type { Alert } from "../../../core/model/sink-event.ts"
 import { Feed, type MatchPage } from "../../../core/services/feed.ts"
 import { type MatchView, Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
@@ -7,6 +8,32 @@ import { run } from "../run.ts"
 import { CursorType } from "./cursor.ts"
 import { MonitorInput } from "./monitor.ts"
 import { PageInfoType } from "./page-info.ts"
+
+const AlertStatusType = builder.enumType("AlertStatus", {
+  description: "Whether a match begins or ends an alert.",
+  values: {
+    FIRING: { value: "firing", description: "The alert begins." },
+    RESOLVED: { value: "resolved", description: "The alert ends." },
+  } as const,
+})
+
+const AlertType = builder.objectRef<Alert>("Alert").implement({
+  description: "An alert of an EDGE or ABSENCE gate. Its two matches have the same `key`, `since` and `id`.",
+  fields: (t) => ({
+    status: t.expose("status", { type: AlertStatusType, description: "What this match does to it." }),
+    key: t.exposeString("key", { description: "The value of the gate's `by`; empty without one." }),
+    since: t.field({
+      type: "DateTime",
+      description: "When the predicate began to hold, or the absence began.",
+      resolve: ({ since }) => since * 1000,
+    }),
+    id: t.exposeID("id", { description: "The id of the firing match." }),
+    reason: t.exposeString("reason", {
+      nullable: true,
+      description: "Set if a change resolved it: monitor_edited, monitor_disabled, monitor_deleted or key_removed.",
+    }),
+  }),
+})
 
 export const MatchType = builder.objectRef<MatchView>("Match").implement({
   description: "A monitor's hit that passed its gate.",
@@ -19,6 +46,9 @@ export const MatchType = builder.objectRef<MatchView>("Match").implement({
       type: "JSON",
       description: "What matched. Integers of ABI types are decimal strings, whatever their size.",
     }),
+    alert: t.expose("alert", { type: AlertType, nullable: true, description: "Set for EDGE and ABSENCE gates." }),
+    sum: t.exposeString("sum", { nullable: true, description: "For a SUM gate: the total, in decimal digits." }),
+    count: t.exposeInt("count", { nullable: true, description: "For a SUM gate: the number of hits in the total." }),
     time: t.expose("time", {
       type: "DateTime",
       nullable: true,

@@ -1,6 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
-import type { Gate } from "../../../core/model/policy.ts"
+import type { Gate as AnyGate } from "../../../core/model/policy.ts"
 import { type GateHit, gateSession, reachOf } from "../../../core/storage/gate-evaluation.ts"
+
+type Gate = Extract<AnyGate, { readonly windowMs: number }>
 
 /** A small generator of numbers that a seed fixes. */
 const numbers = (seed: number) => () => {

@@ -3,9 +3,11 @@ import type { Cursor } from "../../../model/cursor.ts"
 import type { QueryFailed } from "../error.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
+import { rollBackStates } from "../../alerts/states.ts"
+import { runQueries } from "./alerts.ts"
 
 /**
- * Rolls back gates: removes the hits after a cursor. The remaining hits of retracted emissions are held again if they
+ * Rolls back gates: removes the hits and alert rows after a cursor. The remaining hits of retracted emissions are held again if they
  * belong to their monitor's current revision. Changes up to `limit` rows and returns their number.
  */
 export const cutGates = Effect.fnUntraced(function* (
@@ -25,5 +27,6 @@ export const cutGates = Effect.fnUntraced(function* (
   const [foreign, held] = [of(0), of(1)]
   if (foreign.length > 0) yield* session.run(sql.deleteHits, [foreign])
   if (held.length > 0) yield* session.run(sql.holdHits, [held])
-  return removed + survivors.length
+  const changed = removed + survivors.length
+  return changed + (yield* runQueries(session, rollBackStates(network.id, { primary, secondary }, limit - changed)))
 })

@@ -1,21 +1,26 @@
 import { Effect } from "effect"
 import type { Cursor } from "../../../model/cursor.ts"
+import { windowOf } from "../../../model/gate.ts"
 import { newestOf } from "../../emission.ts"
 import {
   type GatedMatch,
   type GateHit,
   type GateSession,
   gateSession,
+  type HitTuple,
   isGated,
+  matchesOf,
+  newHit,
   reachOf,
   sessionOf,
+  storedHit,
 } from "../../gate-evaluation.ts"
 import type { NewMatch } from "../../storage.ts"
 import { QueryFailed, SERIALIZATION_FAILURE } from "../error.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
 
-type SessionTuple = readonly [place: number, pk: number, id: string, primary: number, secondary: number, time: number]
+type SessionTuple = readonly [place: number, ...HitTuple]
 
 /** A hit to store. `kept` is the cursor of the newest member of the emission that consumed it. */
 interface RecordedHit {
@@ -77,18 +82,13 @@ const openSessions = Effect.fnUntraced(function* (
     keyed.map(({ monitor }) => monitor),
     keyed.map(({ revision }) => revision),
     keyed.map(({ gate }) => gate.key),
-    keyed.map(({ gate }) => (gate.gate.type === "threshold" ? 0 : 1)),
+    keyed.map(({ gate }) => (gate.gate.type === "max_once" ? 1 : 0)),
     keyed.map(({ reach }) => reach.from),
     keyed.map(({ reach }) => reach.to),
   ])
   const recorded = Map.groupBy(found, ([place]) => place - 1)
   keyed.forEach(({ name, gate }, i) => {
-    const ofKey = (recorded.get(i) ?? []).map(([, pk, id, primary, secondary, time]): GateHit => ({
-      pk,
-      id,
-      cursor: { primary, secondary },
-      time,
-    }))
+    const ofKey = (recorded.get(i) ?? []).map(([, ...hit]) => storedHit(hit))
     sessions.set(name, gateSession(gate.gate, ofKey))
   })
   return sessions
@@ -110,11 +110,12 @@ const addHits = (
     matches.map(({ cursor }) => cursor.primary),
     matches.map(({ cursor }) => cursor.secondary),
     matches.map(({ time }) => time),
-    matches.map(({ gate }) => gate.gate.windowMs),
+    matches.map(({ gate }) => windowOf(gate.gate)),
     hits.map((hit) => (hit.kept === null ? 0 : 1)),
     kept.map(({ primary }) => primary),
     kept.map(({ secondary }) => secondary),
     matches.map(({ payload }) => payload),
+    matches.map(({ gate }) => gate.amount?.toString() ?? null),
   ])
 }
 
@@ -162,7 +163,7 @@ export const passGates = Effect.fnUntraced(function* (
   const consumed = new Map<number, Cursor>()
 
   const fold = (match: GatedMatch): ReadonlyArray<GateHit> => {
-    const hit: GateHit = { pk: pks.next().value!, id: match.id, cursor: match.cursor, time: match.time }
+    const hit = newHit(pks.next().value!, match)
     const end = sessions.get(sessionOf(match))!.add(hit)
     if (end === "discarded") return []
     arrived.set(hit.pk, { pk: hit.pk, match, kept: null })
@@ -187,6 +188,6 @@ export const passGates = Effect.fnUntraced(function* (
 
   return emissions.flatMap(({ match, members }): ReadonlyArray<ReadonlyArray<NewMatch>> => {
     if (members === null) return [[match]]
-    return members.length === 0 ? [] : [members.map((hit) => member(hit, match))]
+    return members.length === 0 ? [] : [matchesOf(match.gate!.gate, members, (hit) => member(hit, match))]
   })
 })

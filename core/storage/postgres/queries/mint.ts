@@ -9,6 +9,8 @@ import { addEvents } from "./events.ts"
 import { passGates } from "./gates.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
+import { storeStates } from "../../alerts/states.ts"
+import { runQueries } from "./alerts.ts"
 
 /** Whether any match is stored in the range of these. If so, each must be looked up. */
 const anyStored = (
@@ -173,7 +175,8 @@ export const mint = Effect.fnUntraced(function* (
   }
   yield* keepRecords(group, input)
   const mayExist = yield* anyStored(group, input.matches)
-  const minted = yield* insert(group, input.matches, { ...input, late: false, mayExist }, now)
+  const matches = yield* runQueries(session, storeStates(network.id, input))
+  const minted = yield* insert(group, matches, { ...input, late: false, mayExist }, now)
   network.advanceMinted(input.upTo)
   if (input.checkpoint !== null) network.advanceCheckpoint(input.checkpoint, now)
   return minted
@@ -208,5 +211,6 @@ export const mintLate = Effect.fnUntraced(function* (
     recorded.get(cursor.primary) === hash
   yield* keepRecords(group, { records: records.filter(isProven) })
   const terms = { ...input, late: true, offer: new Map(), durable: new Set<string>(), mayExist: true }
-  return yield* insert(group, matches.filter(isProven), terms, now)
+  const alerts = input.alerts === undefined ? [] : yield* runQueries(session, storeStates(network.id, input.alerts))
+  return yield* insert(group, [...matches.filter(isProven), ...alerts], terms, now)
 })

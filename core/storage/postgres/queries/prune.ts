@@ -5,6 +5,8 @@ import type { Group } from "../group.ts"
 import { PRUNE_ANSWERS } from "./answers.ts"
 import { sql } from "./sql.ts"
 import { makeSweep } from "./sweep.ts"
+import { pruneStates } from "../../alerts/states.ts"
+import { runQueries } from "./alerts.ts"
 
 type ItemTuple = readonly [pk: number, position: number, monitor: string, primary: number]
 
@@ -116,6 +118,7 @@ export const makePrune = () => {
     }
     if (left > 0) remove(yield* removeAnchors(group, bound, left))
     if (left > 0) remove(yield* group.session.run(PRUNE_ANSWERS, [network.id, bound, left]))
+    if (left > 0) remove(yield* runQueries(group.session, pruneStates(network, bound, left)))
     if (left <= 0) return true
     const sweptHits = yield* sweepHits(group, bound, left, now)
     const sweptEvents = yield* sweepEvents(group, bound, now - input.actionRetention, left, now)

@@ -83,6 +83,9 @@ export const removeNetwork = async (em: EntityManager, network: string): Promise
   await deleteRows(em, "source_records", network)
   await run(em, `DELETE FROM dead_letter_counts WHERE network = ?`, [network])
   await run(em, `DELETE FROM source_answers WHERE network = ?`, [network])
+  const states = `DELETE FROM alert_states WHERE ctid = ANY(ARRAY(SELECT ctid FROM alert_states WHERE network = ? LIMIT ${CHUNK}))`
+  while ((await run(em, states, [network])) > 0);
+  await run(em, `DELETE FROM alert_series WHERE network = ?`, [network])
   await run(em, `DELETE FROM anchors WHERE network = ?`, [network])
   await run(em, `DELETE FROM invalidations WHERE network = ?`, [network])
   await run(em, `DELETE FROM feed_trims WHERE network = ?`, [network])

@@ -1,11 +1,16 @@
+import { windowOf } from "../../../model/gate.ts"
 import {
   type GatedMatch,
   type GateHit,
   type GateSession,
   gateSession,
+  type HitTuple,
   isGated,
+  matchesOf,
+  newHit,
   reachOf,
   sessionOf,
+  storedHit,
 } from "../../gate-evaluation.ts"
 import { newestOf } from "../../emission.ts"
 import type { NetworkRow } from "../../network-row.ts"
@@ -15,14 +20,12 @@ import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
 import { hitColumns, sql } from "./sql.ts"
 
-type SessionTuple = readonly [pk: number, id: string, primary: number, secondary: number, time: number]
-
 /** Prepares the evaluation of gates, which runs in the minting transaction. */
 export const makeGates = (native: Native) => {
   const hasRevision = rows<readonly [number]>(native, sql.hasRevision)
   const inRange = rows<readonly [number]>(native, sql.hitsInRange)
   const recorded = rows<readonly [number]>(native, sql.hit)
-  const sessionHits = rows<SessionTuple>(native, sql.sessionHits)
+  const sessionHits = rows<HitTuple>(native, sql.sessionHits)
   const payloadOf = rows<readonly [string]>(native, sql.hitPayload)
   const consume = native.prepare(sql.consumeHit)
   const hitRows = bulkInsert(native, "gate_hits", hitColumns)
@@ -35,13 +38,8 @@ export const makeGates = (native: Native) => {
       gate.gate,
       hits.map(({ time }) => time),
     )
-    const consumed = gate.gate.type === "threshold" ? 0 : 1
-    return gateSession(
-      gate.gate,
-      sessionHits
-        .all(monitor, revision, gate.key, consumed, from, to)
-        .map(([pk, id, primary, secondary, time]): GateHit => ({ pk, id, cursor: { primary, secondary }, time })),
-    )
+    const consumed = gate.gate.type === "max_once" ? 1 : 0
+    return gateSession(gate.gate, sessionHits.all(monitor, revision, gate.key, consumed, from, to).map(storedHit))
   }
 
   /**
@@ -90,11 +88,12 @@ export const makeGates = (native: Native) => {
       }
 
     const fold = (match: GatedMatch): ReadonlyArray<NewMatch> => {
-      const hit: GateHit = { pk: pk++, id: match.id, cursor: match.cursor, time: match.time }
+      const hit = newHit(pk++, match)
       const end = sessions.get(sessionOf(match))!.add(hit)
       if (end === "discarded") return []
       arrived.set(hit.pk, match)
-      if (!isCurrent(match)) return end === "held" ? [] : end.map((consumed) => member(consumed, match))
+      if (!isCurrent(match))
+        return end === "held" ? [] : matchesOf(match.gate.gate, end, (consumed) => member(consumed, match))
       const { primary, secondary } = match.cursor
       insert.add(
         hit.pk,
@@ -106,18 +105,19 @@ export const makeGates = (native: Native) => {
         primary,
         secondary,
         match.time,
-        match.gate.gate.windowMs,
+        windowOf(match.gate.gate),
         0,
         primary,
         secondary,
         match.payload,
+        hit.amount?.toString() ?? null,
       )
       if (end === "held") return []
       // The hits must be inserted before they are marked as consumed.
       insert.flush()
       const kept = newestOf(end)
       for (const consumed of end) consume.run(kept.primary, kept.secondary, consumed.pk)
-      return end.map((consumed) => member(consumed, match))
+      return matchesOf(match.gate.gate, end, (consumed) => member(consumed, match))
     }
 
     const units = matches.flatMap((match): ReadonlyArray<ReadonlyArray<NewMatch>> => {

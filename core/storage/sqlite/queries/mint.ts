@@ -10,6 +10,8 @@ import { makeGates } from "./gates.ts"
 import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
 import { deliveryColumns, matchColumns, sql } from "./sql.ts"
+import { storeStates } from "../../alerts/states.ts"
+import { makeRunQueries } from "./alerts.ts"
 
 /** The checkpoint does not wait for late matches, and they are never minted as offered. */
 interface Terms extends RowTerms {
@@ -19,6 +21,7 @@ interface Terms extends RowTerms {
 }
 
 export const makeMint = (native: Native) => {
+  const runQueries = makeRunQueries(native)
   const anyInRange = rows<readonly [number]>(native, sql.anyInRange)
   const newestLife = rows<readonly [life: number, ended: number]>(native, sql.newestLife)
   const matchRows = bulkInsert(native, "matches", matchColumns)
@@ -159,7 +162,7 @@ export const makeMint = (native: Native) => {
       for (const { key, value } of input.forget ?? []) forgetRecord.run(network.id, key, value)
       keepRecords(network, input.records ?? [])
       const terms = { ...input, late: false, fresh: isFresh(network.id, input.matches) }
-      const minted = insert(group, network, input.matches, terms, now)
+      const minted = insert(group, network, runQueries(storeStates(network.id, input)), terms, now)
       network.advanceMinted(input.upTo)
       if (input.checkpoint !== null) network.advanceCheckpoint(input.checkpoint, now)
       return minted
@@ -183,7 +186,8 @@ export const makeMint = (native: Native) => {
       keepRecords(network, (input.records ?? []).filter(isProven))
       const proven = input.matches.filter(isProven)
       const terms = { ...input, late: true, offer: new Map(), durable: new Set<string>(), fresh: false }
-      return insert(group, network, proven, terms, now)
+      const alerts = input.alerts === undefined ? [] : runQueries(storeStates(network.id, input.alerts))
+      return insert(group, network, [...proven, ...alerts], terms, now)
     },
   }
 }

@@ -4,11 +4,14 @@ import { type SweptTuple, Sweeps } from "../../sweep.ts"
 import { type Native, rows } from "../native.ts"
 import { PRUNE_ANSWERS } from "./answers.ts"
 import { sql } from "./sql.ts"
+import { pruneStates } from "../../alerts/states.ts"
+import { makeRunQueries } from "./alerts.ts"
 
 type ItemTuple = readonly [pk: number, position: number, monitor: string, primary: number]
 
 /** Prepares one bounded step of pruning. */
 export const makePrune = (native: Native) => {
+  const runQueries = makeRunQueries(native)
   const deliveries = new Sweeps()
   const hits = new Sweeps()
   const events = new Sweeps()
@@ -107,6 +110,7 @@ export const makePrune = (native: Native) => {
     }
     if (left > 0) remove(removeAnchors(network.id, bound, left))
     if (left > 0) remove(deleteAnswers.run(network.id, bound, left).changes)
+    if (left > 0) remove(runQueries(pruneStates(network, bound, left)))
     if (left <= 0) return true
     const sweptHits = sweepHits(network.id, bound, left, now)
     const sweptEvents = sweepEvents(network.id, bound, now - input.actionRetention, left, now)

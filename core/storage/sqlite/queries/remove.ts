@@ -48,6 +48,12 @@ export const removeNetwork = async (em: EntityManager, network: string): Promise
     [network],
   )
   await once(`DELETE FROM source_answers WHERE network = ?`)
+  await inChunks(
+    em,
+    `DELETE FROM alert_states WHERE rowid IN (SELECT rowid FROM alert_states WHERE network = ? LIMIT ${CHUNK})`,
+    [network],
+  )
+  await once(`DELETE FROM alert_series WHERE network = ?`)
   await once(`DELETE FROM anchors WHERE network = ?`)
   await once(`DELETE FROM dead_letter_counts WHERE network = ?`)
   await once(`DELETE FROM invalidations WHERE network = ?`)

@@ -1,0 +1,58 @@
+import { Result } from "effect"
+import type { EventShape } from "../model/fields.ts"
+import { type Problem, under } from "../model/problem.ts"
+import type { GateExpressions } from "../pipeline/matcher.ts"
+import type { SourcePlugin } from "../plugin/source.ts"
+import { compileKey, keySyntax } from "../predicate/key.ts"
+import { compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
+import { compileSummand, summandSyntax } from "../predicate/summand.ts"
+
+/** A gate as it was written. Its expressions are checked even if other fields are invalid. */
+export type WrittenGate = { readonly [field: string]: unknown }
+
+const SYNTAX = { by: keySyntax, resolves: predicateSyntax, opens: predicateSyntax, of: summandSyntax }
+
+/** Whether the plugin tells the times that the gate needs. */
+export const timeProblems = (plugin: SourcePlugin, gate: WrittenGate): ReadonlyArray<Problem> => {
+  if (plugin.eventTime && (gate["type"] !== "absence" || plugin.blockTimes === true)) return []
+  const reason = plugin.eventTime
+    ? `absence needs to know the time when no event comes, and ${plugin.name} does not tell it`
+    : `a gate needs event time, and the events of ${plugin.name} have none`
+  return [{ path: "gate", message: `cannot be used here: ${reason}` }]
+}
+
+/** Checks only the syntax of a gate's expressions, which needs no event shape. */
+export const gateSyntax = (gate: WrittenGate): ReadonlyArray<Problem> =>
+  Object.entries(SYNTAX).flatMap(([field, check]) => {
+    const source = gate[field]
+    return typeof source === "string" ? under(`gate.${field}`, check(source)) : []
+  })
+
+export const compileGate = (
+  gate: WrittenGate,
+  shape: EventShape,
+): Result.Result<GateExpressions, ReadonlyArray<Problem>> => {
+  const problems: Array<Problem> = []
+  const warnings: Array<string> = []
+  const expression = <A extends { readonly warnings?: ReadonlyArray<string> }>(
+    field: keyof typeof SYNTAX,
+    compile: (source: string, shape: EventShape) => A | { readonly problems: ReadonlyArray<Problem> },
+  ): A | undefined => {
+    const source = gate[field]
+    if (typeof source !== "string") return undefined
+    const compiled = compile(source, shape)
+    if ("problems" in compiled) return void problems.push(...under(`gate.${field}`, compiled.problems))
+    warnings.push(...(compiled.warnings ?? []).map((text) => `gate.${field}: ${text}`))
+    return compiled
+  }
+  const by = expression("by", compileKey)
+  const expressions: GateExpressions = {
+    keyOf: by?.keyOf ?? (() => ""),
+    formatKey: by?.kind === "address" ? shape.address.format : (key) => key,
+    resolves: expression("resolves", compilePredicate)?.evaluate,
+    opens: expression("opens", compilePredicate)?.evaluate,
+    amountOf: expression("of", compileSummand)?.evaluate,
+    warnings,
+  }
+  return problems.length === 0 ? Result.succeed(expressions) : Result.fail(problems)
+}

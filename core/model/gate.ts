@@ -1,0 +1,19 @@
+import { durationMs } from "./duration.ts"
+import type { Gate } from "./policy.ts"
+
+/** The length of a gate's window in ms; 0 if it has none. */
+export const windowOf = (gate: Gate): number => {
+  if (gate.type === "edge") return 0
+  return "window" in gate ? durationMs(gate.window) : gate.windowMs
+}
+
+/** Whether its matches are alerts, which fire and resolve. */
+export const isAlertGate = ({ type }: Gate): boolean => type === "edge" || type === "absence"
+
+/** Whether it also observes the events for which the predicate is false. */
+export const observesMisses = (gate: Gate): boolean =>
+  gate.type === "edge" || (gate.type === "absence" && gate.opens !== undefined)
+
+/** Whether its keys are known in advance, and have a clock before their first hit. */
+export const expectsKeys = (gate: Gate): boolean =>
+  gate.type === "absence" && gate.opens === undefined && gate.by === null

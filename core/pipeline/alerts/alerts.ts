@@ -1,0 +1,149 @@
+import { Context, Effect } from "effect"
+import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
+import { untilStored } from "../../delivery/until-stored.ts"
+import { compareCursors } from "../../model/cursor.ts"
+import { expectsKeys, isAlertGate } from "../../model/gate.ts"
+import type { Anchor } from "../../plugin/source.ts"
+import { type LateMintInput, type Series, Storage } from "../../storage/storage.ts"
+import { MINT } from "../chunks.ts"
+import type { CompiledMonitor, MatchReport, Observation } from "../matcher.ts"
+import { NetworkMonitors } from "../monitors.ts"
+import { foldBatch, loadStates, type Pass } from "./batch.ts"
+import type { BlockTimes } from "./block-times.ts"
+import { type Changes, Fold, type OpenSeries } from "./fold.ts"
+import { startClocks } from "./keys.ts"
+import { isObservation, pieces } from "./pieces.ts"
+
+type Monitors = ReadonlyMap<string, CompiledMonitor>
+
+const NO_TIME = "gate: a block has no time, so absences cannot fire; use another node"
+
+/**
+ * Runs the `edge` and `absence` gates of a pipeline. Only the pipeline changes the state of a key while it runs, so it
+ * reads the rows, folds outside a transaction, and stores the new rows together with their matches.
+ */
+export const makeAlerts = Effect.fnUntraced(function* (
+  blocks: BlockTimes,
+  mintLate: (input: LateMintInput, onFound?: (matches: number) => void) => Effect.Effect<void, NetworkFault>,
+) {
+  const storage = yield* Storage
+  const { network, owner, status } = yield* OwnedNetwork
+  const monitors = yield* NetworkMonitors
+  const services = Context.pick(Storage, OwnedNetwork)(yield* Effect.context<Storage | OwnedNetwork>())
+  const fold = new Fold(network, monitors)
+  const started = new WeakSet<OpenSeries>()
+  const gated = new WeakMap<Monitors, ReadonlyArray<CompiledMonitor>>()
+  let open: ReadonlyMap<string, OpenSeries> = new Map()
+  /** False once the database is known to have no series. */
+  let isUsed = true
+
+  const gatedOf = (all: Monitors): ReadonlyArray<CompiledMonitor> => {
+    if (!gated.has(all))
+      gated.set(
+        all,
+        [...all.values()].filter(({ gate }) => gate !== null && isAlertGate(gate.gate)),
+      )
+    return gated.get(all)!
+  }
+
+  const resolveAll = Effect.fnUntraced(function* (series: Series) {
+    while (true) {
+      const firing = yield* storage.firingKeys(network, series.id, MINT).pipe(untilStored(status))
+      if (firing.length === 0) return
+      for (const state of firing) fold.close(series, state)
+      const { matches, states } = fold.take()
+      yield* mintLate({ anchors: [], matches: [], alerts: { matches, states: { ...states!, afterEnd: true } } })
+    }
+  })
+
+  /** Resolves the alerts of the series that have ended, and returns the other series by monitor. */
+  const resolveEnded = Effect.gen(function* () {
+    const all = yield* storage.alertSeries(network).pipe(untilStored(status))
+    for (const series of all) if (series.endReason !== null) yield* resolveAll(series)
+    isUsed = all.length > 0
+    return new Map(all.flatMap((series) => (series.endReason === null ? [[series.monitor, series]] : [])))
+  })
+
+  /** Finds the series of the monitors. One whose revision is outdated gets none. */
+  const openSeries = Effect.fnUntraced(function* (all: Monitors, hasBegun: (monitor: CompiledMonitor) => boolean) {
+    const stored = yield* resolveEnded
+    const next = new Map<string, OpenSeries>()
+    for (const compiled of gatedOf(all)) {
+      const { id: monitor, matchRevision: revision } = compiled
+      const gate = compiled.gate!
+      let series = stored.get(monitor) ?? null
+      const known = open.get(monitor)
+      if (known?.gate === gate && known.id === series?.id) {
+        next.set(monitor, known)
+        continue
+      }
+      if (series === null && hasBegun(compiled)) {
+        isUsed = true
+        const start = storage.startSeries(owner, { monitor, revision, expectsKeys: expectsKeys(gate.gate) })
+        series = yield* start.pipe(untilStored(status))
+      }
+      if (series?.revision === revision) next.set(monitor, { ...series, gate, oldestSince: -Infinity })
+    }
+    open = next
+  })
+
+  /** Keeps the observations whose block has the stored hash, as a late mint does with matches. */
+  const canonical = Effect.fnUntraced(function* (
+    observations: ReadonlyArray<Observation>,
+    anchors: ReadonlyArray<Anchor>,
+  ) {
+    const observed = new Set(observations.map(({ cursor }) => cursor.primary))
+    const proven = new Set<number>()
+    for (const { primary, hash } of anchors.filter((anchor) => observed.has(anchor.primary))) {
+      const [stored] = yield* storage.anchors(network, primary, 1).pipe(untilStored(status))
+      if (stored?.primary !== primary || stored.hash === hash) proven.add(primary)
+    }
+    return observations.filter(({ monitor, cursor }) => open.has(monitor) && proven.has(cursor.primary))
+  })
+
+  return {
+    /** Whether there is work for `resolveEnded`, or for `batch` with these monitors. */
+    isUsed: (all?: Monitors): boolean => isUsed || (all !== undefined && gatedOf(all).length > 0),
+    resolveEnded: Effect.asVoid(resolveEnded),
+
+    /** Mints a batch in pieces, and returns the changes of the last one, which the caller mints. */
+    batch: Effect.fnUntraced(function* (
+      input: Pick<Pass, "batch" | "before" | "mint">,
+      all: Monitors,
+      hasBegun: (monitor: CompiledMonitor) => boolean,
+      matched: MatchReport,
+    ): Effect.fn.Return<Changes, NetworkFault, Storage | OwnedNetwork> {
+      const { batch, before } = input
+      yield* openSeries(all, hasBegun)
+      blocks.next(batch, before.primary)
+      const pass: Pass = { ...input, fold, blocks, open }
+      const hasTime = batch.times?.at(-1)?.time != null
+      for (const series of open.values()) {
+        if (series.gate.gate.type === "absence" && !hasTime) {
+          if (batch.upTo.primary > before.primary) monitors.onPredicateFailure(series.monitor, NO_TIME)
+        } else if (series.expectsKeys && !started.has(series)) {
+          yield* startClocks(pass, series, [""])
+          started.add(series)
+        }
+      }
+      yield* foldBatch(pass, matched)
+      return fold.take()
+    }, Effect.provideContext(services)),
+
+    /** Folds and mints late observations. */
+    late: Effect.fnUntraced(function* (
+      all: Monitors,
+      observations: ReadonlyArray<Observation>,
+      anchors: ReadonlyArray<Anchor>,
+      onFound?: (matches: number) => void,
+    ) {
+      yield* openSeries(all, () => false)
+      const found = yield* canonical(observations, anchors)
+      for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
+        yield* loadStates({ fold, open }, items)
+        for (const observation of items.filter(isObservation)) fold.observe(open.get(observation.monitor)!, observation)
+        if (fold.hasChanges) yield* mintLate({ anchors, matches: [], alerts: fold.take() }, onFound)
+      }
+    }, Effect.provideContext(services)),
+  }
+})

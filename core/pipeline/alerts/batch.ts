@@ -1,0 +1,85 @@
+import { Effect } from "effect"
+import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
+import { untilStored } from "../../delivery/until-stored.ts"
+import { firstBlockAfter } from "../../model/block-time.ts"
+import { compareCursors, type Cursor, endOf, nextOf } from "../../model/cursor.ts"
+import type { SourceBatch } from "../../plugin/source.ts"
+import { Storage } from "../../storage/storage.ts"
+import { MINT } from "../chunks.ts"
+import type { MatchReport } from "../matcher.ts"
+import type { BlockTimes } from "./block-times.ts"
+import type { Changes, Fold, OpenSeries } from "./fold.ts"
+import { isObservation, type Item, justBefore, pieces } from "./pieces.ts"
+
+/** A batch on its way through the gates. */
+export interface Pass {
+  readonly batch: SourceBatch
+  /** The end of the previous batch. */
+  readonly before: Cursor
+  readonly fold: Fold
+  readonly blocks: BlockTimes
+  /** By monitor. */
+  readonly open: ReadonlyMap<string, OpenSeries>
+  /** Stores a part of the batch. */
+  readonly mint: (upTo: Cursor, changes: Changes) => Effect.Effect<void, NetworkFault>
+}
+
+/** Loads the states of the keys that the items observe. */
+export const loadStates = Effect.fnUntraced(function* (
+  { fold, open }: Pick<Pass, "fold" | "open">,
+  items: ReadonlyArray<Item>,
+) {
+  const storage = yield* Storage
+  const { network, status } = yield* OwnedNetwork
+  const keys = items.filter(isObservation).map(({ monitor, key }) => ({ series: open.get(monitor)!.id, key }))
+  fold.load(keys.length === 0 ? [] : yield* storage.keyStates(network, keys).pipe(untilStored(status)))
+})
+
+const deadlineOf = ({ oldestSince, gate }: OpenSeries): number => oldestSince + gate.windowMs
+
+/**
+ * Folds a batch in cursor order and fires the absences that become due in it. It mints all but the last piece, whose
+ * changes stay in the fold.
+ */
+export const foldBatch = Effect.fnUntraced(function* (pass: Pass, { matches, observations }: MatchReport) {
+  const storage = yield* Storage
+  const { network, status } = yield* OwnedNetwork
+  const { batch, fold, blocks, open, mint } = pass
+  const endTime = batch.times?.at(-1)?.time ?? -Infinity
+  const absences = [...open.values()].filter(({ gate }) => gate.gate.type === "absence" && endTime > -Infinity)
+  /** The first primary in which an absence can still fire. */
+  let from = nextOf(pass.before)
+
+  /** Fires what is due up to the primary `to`, whose time is at most `time`. All items up to there are folded. */
+  const fireDue = Effect.fnUntraced(function* (to: number, time: number) {
+    while (from <= to && absences.length > 0) {
+      const series = absences.reduce((a, b) => (deadlineOf(b) < deadlineOf(a) ? b : a))
+      if (deadlineOf(series) >= time) break
+      if (fold.hasChanges) yield* mint(justBefore(endOf(from)), fold.take())
+      const waiting = yield* storage.waitingKeys(network, series.id, MINT).pipe(untilStored(status))
+      series.oldestSince = waiting[0]?.since ?? Infinity
+      const deadline = deadlineOf(series)
+      if (deadline >= time || absences.some((other) => deadlineOf(other) < deadline)) continue
+      const block = yield* firstBlockAfter(blocks.at, deadline, { from, to })
+      if (block === null) break
+      from = block.primary
+      for (const state of waiting)
+        if (state.since! + series.gate.windowMs < block.time) fold.expire(series, state, block)
+    }
+    from = Math.max(from, to + 1)
+  })
+
+  const all = [...matches, ...observations.filter(({ monitor }) => open.has(monitor))]
+  for (const { items, upTo } of pieces(all.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
+    yield* loadStates(pass, items)
+    for (const item of items) {
+      if (item.cursor.primary > from) yield* fireDue(item.cursor.primary - 1, item.time ?? endTime)
+      if (isObservation(item)) fold.observe(open.get(item.monitor)!, item)
+      else fold.pass(item)
+    }
+    if (upTo === null) break
+    yield* fireDue(nextOf(upTo) - 1, items.at(-1)!.time ?? endTime)
+    yield* mint(upTo, fold.take())
+  }
+  yield* fireDue(nextOf(batch.upTo) - 1, endTime)
+})

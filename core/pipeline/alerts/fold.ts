@@ -1,0 +1,179 @@
+import { hash } from "node:crypto"
+import type { BlockTime } from "../../model/block-time.ts"
+import { compareCursors, type Cursor, endOf, formatCursor, isAfter } from "../../model/cursor.ts"
+import type { JsonObject } from "../../model/fields.ts"
+import { type Alert, encodePayload } from "../../model/sink-event.ts"
+import { nameOfKey } from "../../storage/alerts/states.ts"
+import type { Firing, KeyState, NewMatch, Series, StateChanges } from "../../storage/storage.ts"
+import type { CompiledGate, Observation } from "../matcher.ts"
+import type { NetworkMonitors } from "../monitors.ts"
+
+/** A series that has not ended, with its gate. */
+export interface OpenSeries extends Series {
+  readonly gate: CompiledGate
+  /** No waiting key has an earlier `since`. It saves asking the database for every block. */
+  oldestSince: number
+}
+
+/** What one transaction stores. */
+export interface Changes {
+  readonly matches: ReadonlyArray<NewMatch>
+  readonly states?: StateChanges | undefined
+}
+
+type Shown = { readonly id: string; readonly event: JsonObject }
+
+const EMPTY = { since: null, opened: null, firing: null, until: null }
+
+const seconds = (ms: number): number => Math.floor(ms / 1000)
+const idOf = (...parts: ReadonlyArray<string | number>): string => hash("sha256", JSON.stringify(parts), "hex")
+const rowName = (state: KeyState): string => `${formatCursor(state.cursor)} ${nameOfKey(state)}`
+
+/** The rules of `edge` and `absence`. It turns observations into rows and matches, which the caller stores. */
+export class Fold {
+  readonly #network: string
+  readonly #sinks: Pick<NetworkMonitors["Service"], "sinksOf" | "hasSink">
+  #stored: ReadonlyMap<string, KeyState> = new Map()
+  /** The newest rows of the keys that `load` was called for. */
+  #current = new Map<string, KeyState>()
+  readonly #put = new Map<string, KeyState>()
+  readonly #remove: Array<KeyState> = []
+  readonly #matches: Array<NewMatch> = []
+
+  constructor(network: string, sinks: Pick<NetworkMonitors["Service"], "sinksOf" | "hasSink">) {
+    this.#network = network
+    this.#sinks = sinks
+  }
+
+  /** Sets the stored states of the keys that are observed next. */
+  load(states: ReadonlyArray<KeyState>): void {
+    this.#stored = new Map(states.map((state) => [nameOfKey(state), state]))
+    this.#current = new Map(this.#stored)
+  }
+
+  get hasChanges(): boolean {
+    return this.#put.size + this.#matches.length > 0
+  }
+
+  /** Returns the changes since the last call. */
+  take(): Changes {
+    const put = [...this.#put.values()]
+    this.#put.clear()
+    const matches = this.#matches.splice(0)
+    return put.length === 0 ? { matches } : { matches, states: { put, remove: this.#remove.splice(0) } }
+  }
+
+  /** Adds a match of another kind, so that all stay in order. */
+  pass(match: NewMatch): void {
+    this.#matches.push(match)
+  }
+
+  /** Starts the clock of an expected key. */
+  start(series: OpenSeries, key: string, cursor: Cursor, since: number): void {
+    this.#write(series, { ...EMPTY, series: series.id, key, cursor, seen: cursor, since })
+  }
+
+  observe(series: OpenSeries, observation: Observation): void {
+    const { key, cursor } = observation
+    const name = nameOfKey({ series: series.id, key })
+    const stored = this.#stored.get(name)
+    // Compared with the stored row, because several new observations may share a cursor.
+    if (stored === undefined ? series.expectsKeys : !isAfter(cursor, stored.seen)) return
+    const last = this.#current.get(name) ?? { ...EMPTY, series: series.id, key, cursor, seen: cursor }
+    const next = { ...last, ...this.#step(series, last, observation), cursor, seen: cursor }
+    const isChanged = next.since !== last.since || next.firing !== last.firing || next.opened !== last.opened
+    const order = compareCursors(last.cursor, cursor)
+    if (order < 0 && isChanged) this.#write(series, { ...last, until: cursor.primary })
+    // A late observation before a firing absence: a hit replaces its row, and an opening event gets a row before it.
+    if (order > 0 && isChanged) {
+      this.#put.delete(rowName(last))
+      this.#remove.push(last)
+    } else if (order > 0) this.#write(series, { ...next, firing: null, until: last.cursor.primary })
+    const newest = isChanged ? next : { ...last, seen: cursor }
+    this.#current.set(name, newest)
+    this.#write(series, newest)
+  }
+
+  /** Fires the absence of a waiting key at the end of a block. */
+  expire(series: OpenSeries, last: KeyState, block: BlockTime & { readonly time: number }): void {
+    const { key, since, opened } = last
+    const cursor = endOf(block.primary)
+    const id = idOf("absence", this.#network, series.monitor, block.primary, block.hash, key)
+    const event = {
+      kind: "absence",
+      since: seconds(since!),
+      opened,
+      block: { number: block.primary, hash: block.hash, timestamp: seconds(block.time) },
+    }
+    const next = {
+      ...last,
+      cursor,
+      firing: this.#fire(series, { key, cursor, time: block.time }, since!, { id, event }),
+    }
+    this.#write(series, { ...last, until: block.primary })
+    this.#write(series, next)
+    if (this.#current.has(nameOfKey(next))) this.#current.set(nameOfKey(next), next)
+  }
+
+  /** Resolves an alert of an ended series, at the cursor and with the event of its firing match. */
+  close(series: Series, state: KeyState): void {
+    const { alert, event, time, sinks } = state.firing!
+    const resolved: Alert = { ...alert, status: "resolved", reason: series.endReason! }
+    const id = idOf("resolved", alert.id)
+    this.#emit(series, id, state.cursor, { alert: resolved, event, time, sinks: sinks.filter(this.#sinks.hasSink) })
+    this.#put.set(rowName(state), { ...state, ...EMPTY })
+  }
+
+  /** Returns what an observation changes in a state, and adds its match. */
+  #step(series: OpenSeries, last: KeyState, observation: Observation): Partial<KeyState> {
+    const { signal, time } = observation
+    if (signal === "fire") {
+      const shown = last.firing === null ? observation.show() : null
+      return shown === null ? {} : { firing: this.#fire(series, observation, time, shown) }
+    }
+    if (signal === "open") {
+      const shown = last.since === null ? observation.show() : null
+      return shown === null ? {} : { since: time, opened: shown.event }
+    }
+    if (last.firing !== null) {
+      const shown = observation.show()
+      if (shown === null) return {}
+      const { alert, sinks: told } = last.firing
+      // A sink that the monitor no longer lists must not be left with an open alert.
+      const sinks = [...new Set([...this.#sinksOf(series), ...told.filter(this.#sinks.hasSink)])]
+      const [id, cursor] = isAfter(last.cursor, observation.cursor)
+        ? [idOf("resolved", alert.id), last.cursor]
+        : [shown.id, observation.cursor]
+      this.#emit(series, id, cursor, { alert: { ...alert, status: "resolved" }, event: shown.event, time, sinks })
+    }
+    return { ...EMPTY, since: signal === "restart" ? time : null }
+  }
+
+  #fire(
+    series: OpenSeries,
+    at: Pick<Observation, "key" | "cursor" | "time">,
+    since: number,
+    { id, event }: Shown,
+  ): Firing {
+    const alert: Alert = { status: "firing", key: series.gate.formatKey(at.key), since: seconds(since), id }
+    const firing = { alert, event, time: at.time, sinks: this.#sinksOf(series) }
+    this.#emit(series, id, at.cursor, firing)
+    return firing
+  }
+
+  #sinksOf({ monitor }: Series): ReadonlyArray<string> {
+    return this.#sinks.sinksOf(monitor) ?? []
+  }
+
+  #emit({ id: series, monitor, revision }: Series, id: string, cursor: Cursor, { alert, event, time, sinks }: Firing) {
+    const payload = encodePayload({ id, monitor, network: this.#network, event, alert })
+    this.#matches.push({ id, monitor, revision, cursor, time, payload, sinks, series })
+  }
+
+  #write(series: OpenSeries, state: KeyState): void {
+    this.#put.set(rowName(state), state)
+    if (state.since !== null && state.firing === null && state.until === null) {
+      series.oldestSince = Math.min(series.oldestSince, state.since)
+    }
+  }
+}

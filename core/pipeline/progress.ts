@@ -1,0 +1,38 @@
+import { compareCursors, type Cursor } from "../model/cursor.ts"
+import type { Anchor, RecordId, SourceRecord } from "../plugin/source.ts"
+import type { CompiledMonitor } from "./matcher.ts"
+
+export type Effective = ReadonlyArray<{ readonly monitor: CompiledMonitor; readonly from: Cursor }>
+
+/** What a mint stores apart from matches. */
+export interface Progress {
+  readonly upTo: Cursor
+  readonly anchors: ReadonlyArray<Anchor>
+  readonly records: ReadonlyArray<SourceRecord>
+  readonly forget: ReadonlyArray<RecordId>
+  /** Monitors that saw their first batch. */
+  readonly effective: Effective
+}
+
+/**
+ * Splits progress at a cursor. Each anchor and record goes with the part that contains it, so a restart between the
+ * parts finds exactly those of the blocks that were stored.
+ */
+export const splitAt = (
+  { upTo, anchors, records, forget, effective }: Progress,
+  at: Cursor,
+): readonly [Progress, Progress] => {
+  const isLater = ({ cursor }: SourceRecord) => compareCursors(cursor, at) > 0
+  const first = anchors.findIndex(({ primary }) => primary > at.primary)
+  const until = first === -1 ? anchors.length : first
+  return [
+    {
+      upTo: at,
+      anchors: anchors.slice(0, until),
+      records: records.filter((record) => !isLater(record)),
+      forget,
+      effective,
+    },
+    { upTo, anchors: anchors.slice(until), records: records.filter(isLater), forget: [], effective: [] },
+  ]
+}
