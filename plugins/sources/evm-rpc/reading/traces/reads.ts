@@ -84,8 +84,8 @@ export const readTraces = Effect.fnUntraced(function* (
   const traces = yield* storedTraces(chain, headers)
   let lost = yield* complete(chain, headers, routing, traces)
   const { losing } = chain.tracer
-  const isExpected = losing.has(kind) && lost.size === headers.length
-  for (let attempt = 1; attempt < ATTEMPTS && lost.size > 0 && !isExpected; attempt++) {
+  const attempts = losing.has(kind) && lost.size === headers.length ? 1 : ATTEMPTS
+  for (let attempt = 1; attempt < attempts && lost.size > 0; attempt++) {
     yield* Effect.sleep(waitAfter(attempt))
     lost = yield* complete(chain, headers, routing, traces)
   }
