@@ -201,4 +201,33 @@ describe("contracts on a real node", { concurrent: false }, () => {
       )
     }),
   )
+
+  inRealTime(
+    "match each of the five example monitors, and only when it should",
+    Effect.gen(function* () {
+      const fund = (value: bigint) => Effect.promise(() => node.client.setBalance({ address: WALLET, value }))
+      const price = (dollars: number) => call(PAIR, "set", 0, dollars * 1e6, 10n ** 18n)
+      const nextMinute = (...transactions: Parameters<typeof send>) =>
+        Effect.andThen(
+          Effect.promise(() => node.client.increaseTime({ seconds: 120 })),
+          send(...transactions),
+        )
+      yield* fund(10n ** 18n)
+      const start = yield* nextMinute(call(VAULT, "setAssets", 1000), call(FEED, "set", 2000e8, 0, 0), price(2000))
+      const ids = ["share-price-fell", "pool-lost-half", "proxy-upgraded", "wallet-low-on-gas", "oracle-differs"]
+      const { reach, matches } = yield* watchFrom(start, ids.map(documented))
+      yield* reach(yield* nextMinute(call(VAULT, "withdraw", 499), call(VAULT, "setAssets", 1000), price(2039)))
+      yield* fund(10n ** 17n)
+      yield* nextMinute(call(VAULT, "withdraw", 500), call(PROXY, "upgradeTo", UNUSUAL), price(2041))
+      yield* nextMinute(price(1959))
+      yield* reach(yield* nextMinute({ to: WALLET, value: 10n ** 18n }, price(2000)))
+      const [once, alerted] = [["match 2"], ["firing 2", "resolved 4"]]
+      assert.deepStrictEqual(
+        ids.map((id) =>
+          matches(id).map(({ alert, event }) => `${alert?.status ?? "match"} ${event.block.number - start}`),
+        ),
+        [once, once, once, alerted, alerted],
+      )
+    }),
+  )
 })

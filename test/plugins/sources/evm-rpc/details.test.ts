@@ -183,6 +183,23 @@ describe("reads and include", () => {
     }),
   )
 
+  live(
+    "are fetched for every event that an edge gate observes",
+    Effect.gen(function* () {
+      const { chain, node } = yield* setUp
+      chain.mine(4, one)
+      const gate = { type: "edge", by: "token.symbol", resolves: "reads.n == 3" }
+      const { reach, matches } = yield* watch({ url: node.url }, [
+        { ...monitor("edge", { ...withRead, include: ["token"] }, "args.value == 1"), gate },
+      ])
+      yield* reach(4)
+      assert.deepStrictEqual(
+        matches("edge").map(({ alert, event }) => `${alert.key} ${alert.status} ${event.reads.n}`),
+        ["SIM firing 1", "SIM resolved 3"],
+      )
+    }),
+  )
+
   for (const by of ["audit", "recheck"])
     live(
       `are added to a log that the ${by} finds`,
@@ -211,7 +228,7 @@ describe("reads and include", () => {
 })
 
 const problemsOf = (selector: any, predicate: string | null = null, plugin: SourcePlugin = evmRpc) =>
-  monitorProblems(plugin, { selector, predicate, by: null, isGated: false })
+  monitorProblems(plugin, { selector, predicate, gate: null })
     .map(({ path, message }) => `${path}: ${message}`)
     .join("\n")
 
