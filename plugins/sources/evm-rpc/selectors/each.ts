@@ -9,8 +9,14 @@ export const MAX_MEMBERS = 10_000
 
 const Table = Schema.Array(Schema.Record(Schema.String, Schema.Json))
 
+/** One struct instead of a union of two, so that an error inside the factory is reported as such. */
+const Reference = Schema.Struct({
+  list: Schema.optionalKey(ListReference.fields.list),
+  factory: Schema.optionalKey(Factory),
+})
+
 /** The members that a `state` selector samples one by one. */
-export const Each = Schema.Union([Table, ListReference, Schema.Struct({ factory: Factory })])
+export const Each = Schema.Union([Table, Reference])
 
 /** The values of a member's placeholders. */
 export type Row = Fields & { readonly key: string }
@@ -45,7 +51,9 @@ const readTable = (table: typeof Table.Type, problems: Array<Problem>): Readonly
 export const readEach = (each: typeof Each.Type | undefined, problems: Array<Problem>): WatchedMembers => {
   const none = { factory: null, list: null, rows: [] }
   if (each === undefined) return { ...none, rows: [{ key: "" }] }
-  if ("list" in each) return { ...none, list: each.list }
-  if ("factory" in each) return { ...none, factory: readFactory("each.factory", each.factory, problems) }
-  return { ...none, rows: readTable(each, problems) }
+  if ("length" in each) return { ...none, rows: readTable(each, problems) }
+  const { list = null, factory = null } = each
+  if ((list === null) === (factory === null))
+    problems.push({ path: "each", message: "expected a table, or either list or factory" })
+  return { ...none, list, factory: factory && readFactory("each.factory", factory, problems) }
 }

@@ -31,7 +31,7 @@ describe("docs/selectors.md", () => {
   it("has an example of each kind, which is accepted and yields what it says", () => {
     assert.deepStrictEqual(
       examples.map(([selector]) => selector.kind),
-      ["event", "call", "transaction", "native_transfer", "block"],
+      ["event", "call", "transaction", "native_transfer", "block", "state"],
     )
     for (const [written, event] of examples) {
       const selector = Result.getOrThrow(decodeConfig(evmRpc.selector, written))

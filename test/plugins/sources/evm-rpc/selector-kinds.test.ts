@@ -133,7 +133,7 @@ describe("selectors that make no sense", () => {
     [
       "another kind",
       { kind: "log" },
-      /^kind: must be "event", "call", "transaction", "block" or "native_transfer", not "log"$/,
+      /^kind: must be "event", "call", "transaction", "block", "native_transfer" or "state", not "log"$/,
     ],
     ["no kind", { event: TRANSFER }, /^kind: is missing; it must be "event"/],
     ["a key of another kind", { kind: "call", event: TRANSFER }, /^event: is not a known key/],

@@ -55,7 +55,8 @@ layer(services, { excludeTestServices: true })("the state selector", (it) => {
       "each.1",
       "each.3",
     ])
-    assert.deepStrictEqual(problemsOf(stateOf({ each: [] })), ["each"])
+    for (const wrong of [[], {}, { list: "vaults", factory }])
+      assert.deepStrictEqual(problemsOf(stateOf({ each: wrong })), ["each"])
   })
 
   it.effect("samples the same blocks in ranges and near the head, on a chain with pauses and gaps", () =>
@@ -108,7 +109,7 @@ layer(services, { excludeTestServices: true })("the state selector", (it) => {
       const interests = watching(stateOf({ every: "2s", each: { factory } }))
       const { driven } = yield* drive(yield* source(node, { confirmations: "finalized" }), { interests, answers })
       while (chain.head.number < 130) {
-        yield* stored(chain.head.number)
+        for (const i of range(1, chain.head.number / 10)) yield* stored(10 * i)
         chain.mine(30, (number) => (number === 25 ? [created(2)] : []))
       }
       chain.finalized = 40
