@@ -118,7 +118,7 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
     for (const provider of ["bank", "plain"] as const) {
       for (const fate of ["lose answer", "hang after", "answer late"] as const) {
         const { reason, retry, sent } = yield* order([[fate]], ({ call }) =>
-          Effect.catch(withTimeout(call(provider, 0)), () => call("card", 1)),
+          withTimeout(call(provider, 0)).pipe(Effect.catch(() => call("card", 1))),
         )
         assert.include(yield* reason, `call ${provider} may have taken effect`)
         assert.strictEqual(yield* retry, "succeeded")
@@ -180,7 +180,7 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
     actions,
   }) {
     const { first, retry, ended, sent, calls, keys } = yield* order([["refuse"], ["refuse", "refuse"]], ({ call }) =>
-      Effect.catch(call("bank", 0), () => call("card", 1)),
+      call("bank", 0).pipe(Effect.catch(() => call("card", 1))),
     )
     assert.deepStrictEqual([first, yield* retry], ["call_refused", "call_refused"])
     assert.deepInclude((yield* calls)[1], { state: "failed", key: keys()[2]! })
@@ -217,10 +217,7 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
     sql,
   }) {
     const { retry, sent, keys } = yield* order([["refuse"]], ({ call }) =>
-      Effect.andThen(
-        Effect.catch(call("plain", 0), () => call("bank", 1)),
-        Effect.fail("later"),
-      ),
+      Effect.andThen(call("plain", 0).pipe(Effect.catch(() => call("bank", 1))), Effect.fail("later")),
     )
     yield* sql(`delete from blockwatcher_provider_calls where idempotency_key = '${keys()[0]}'`)
     yield* sql(`update blockwatcher_provider_calls set idempotency_key = null where idempotency_key = '${keys()[1]}'`)
