@@ -1,10 +1,16 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Schema } from "effect"
 import { stringToHex } from "viem"
 import { monitorProblems } from "../../../../core/definitions/compile-monitor.ts"
+import { Egress } from "../../../../core/plugin/egress.ts"
 import type { SourcePlugin } from "../../../../core/plugin/source.ts"
 import evmMempool from "../../../../plugins/sources/evm-mempool/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
+import { resolveEndpoints } from "../../../../plugins/sources/evm-rpc/config.ts"
+import { readState } from "../../../../plugins/sources/evm-rpc/reading/state/reader.ts"
+import { makeClients } from "../../../../plugins/sources/evm-rpc/rpc/client.ts"
+import { makeNodes } from "../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
+import { stateRequest } from "../../../../plugins/sources/evm-rpc/selectors/reads/request.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import {
   callGasLimit,
@@ -197,6 +203,28 @@ describe("reads and include", () => {
         matches("edge").map(({ alert, event }) => `${alert.key} ${alert.status} ${event.reads.n}`),
         ["SIM firing 1", "SIM resolved 3"],
       )
+    }),
+  )
+
+  live(
+    "are gone at once in the words of each kind of node, unless the node has not passed the block",
+    Effect.gen(function* () {
+      const { chain, node } = yield* setUp
+      chain.mine(2, one)
+      const endpoints = yield* resolveEndpoints(Schema.decodeUnknownSync(evmRpc.config)({ ...quick, url: node.url }))
+      const nodes = yield* makeNodes(makeClients(yield* Egress, endpoints.nodes, undefined), 1, 100)
+      const request = stateRequest("view", addressOf(1), "0x12345678")
+      const isGone = (block: number) =>
+        Effect.map(readState(nodes, chain.at(block)!, [request]), ({ unread }) => unread.get(request.key)?.isGone)
+      for (const message of [
+        "BlockOutOfRangeError: block height is 2 but requested was 1",
+        "state at block #1 is pruned",
+        "World state unavailable",
+        "No state available for block 1",
+      ]) {
+        node.fault = (method) => (method === "eth_call" ? { error: { code: -32602, message } } : undefined)
+        assert.deepStrictEqual([yield* isGone(1), yield* isGone(2)], [true, false], message)
+      }
     }),
   )
 

@@ -5,9 +5,9 @@ import type { RpcNode } from "../../rpc/nodes.ts"
 import { readQuantity } from "../../wire/values.ts"
 
 const NO_STATE =
-  /missing trie node|prun|archiv|historical|\bstate\b.*(?:not available|unavailable|not found|discarded)|no state|version does not exist|too old/i
+  /missing trie node|prun|archiv|historical|\bstate\b.*(?:not available|unavailable|not found|discarded)|no state|version does not exist|too old|blockoutofrange/i
 
-const NO_BLOCK = /(?:block|header|resource|hash).*not (?:be )?found|not (?:currently )?canonical|blockoutofrange/i
+const NO_BLOCK = /(?:block|header|resource|hash).*not (?:be )?found|not (?:currently )?canonical/i
 
 /** Without the name of the node, which may contain a word such as "archive". */
 const messageOf = ({ reason }: RpcFailure): string => reason.slice(reason.indexOf(": "))
