@@ -23,7 +23,7 @@ import type { Chain, Reading } from "./reading/chain.ts"
 import { prefetchedLogs } from "./reading/head-read.ts"
 import { NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./reading/near-blocks.ts"
 import { RangesAhead, type ReadRange } from "./reading/ranges-ahead.ts"
-import { earlyTraces } from "./reading/traces/reads.ts"
+import { earlyTraces, untilLateTrace } from "./reading/traces/reads.ts"
 import { Factories } from "./routing/factories.ts"
 import { type Routing, routingOf } from "./routing/routing.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
@@ -329,8 +329,8 @@ export class Follower {
   ) {
     const from = this.#next
     const to = this.#sampler.limit(from, Math.min(poll.last, from + NEAR_BATCH - 1))
-    const headers = yield* this.#poller.headers(poll, from, to)
-    const first = headers[0]!
+    const confirmed = yield* this.#poller.headers(poll, from, to)
+    const first = confirmed[0]!
     const isOther = (this.#known.hashOf(first.number) ?? first.hash) !== first.hash
     if (isOther || !this.#linksToEmitted(first.number, first.parentHash)) {
       if (++this.#unlinkedPolls > UNLINKED_POLLS) return yield* this.#checkUnlinked(poll.by)
@@ -341,6 +341,7 @@ export class Follower {
     }
     this.#factories.forgetAfter(this.#cursor)
     const routing = yield* this.#routing
+    const headers = yield* untilLateTrace(this.#chain, confirmed, routing)
     const known = prefetchedLogs(poll.prefetched, headers, routing)
     this.#isDeep = false
     this.#unlinkedPolls = 0

@@ -149,6 +149,16 @@ describe("the network waits for a trace", () => {
       }),
     )
 
+  live(
+    "but emits the blocks before it",
+    Effect.gen(function* () {
+      const chain = payingChain(4)
+      const { driven, waitsFor } = yield* follow(chain, yield* nodeWith(chain, faults.lateTraces(2)))
+      yield* waitsFor(3)
+      assert.strictEqual(driven.upTo, 2)
+    }),
+  )
+
   const ofOtherFork = flatTraces(payingChain(1).head)
     .flat()
     .map((item) => ({ ...item, blockHash: `0x${"1".repeat(64)}` }))
@@ -189,7 +199,7 @@ describe("the network waits for a trace", () => {
     Effect.gen(function* () {
       const chain = payingChain(1)
       const node = yield* nodeWith(chain)
-      let refusals = 4
+      let refusals = 6
       node.fault = onTraces(() => (refusals-- > 0 ? error("Method not found", -32_601) : undefined))
       yield* (yield* follow(chain, node)).findsAll()
     }),

@@ -43,8 +43,8 @@ const storedTraces = Effect.fnUntraced(function* ({ answers }: Chain, headers: R
   return traces
 })
 
-/** Asks the nodes once for what `traces` lacks, and adds and stores what they return. Returns the blocks that are lost. */
-const complete = Effect.fnUntraced(function* (
+/** Asks the nodes once for what `traces` lacks, and adds and stores what they return. `late` is the first failure. */
+const ask = Effect.fnUntraced(function* (
   { tracer, answers }: Chain,
   headers: ReadonlyArray<Header>,
   { needs }: TraceRouting,
@@ -69,7 +69,23 @@ const complete = Effect.fnUntraced(function* (
   })
   yield* Effect.forEach(headers, read, { concurrency: AT_ONCE, discard: true })
   const late = headers.find((header) => failures.has(header))
-  return late === undefined ? lost : yield* failures.get(late)!
+  return { lost, late: late && { number: late.number, failure: failures.get(late)! } }
+})
+
+/**
+ * The blocks before the first whose trace is not there yet; fails if there are none. Without this, a node whose traces
+ * always trail the head would delay every batch.
+ */
+export const untilLateTrace = Effect.fnUntraced(function* (
+  chain: Chain,
+  all: ReadonlyArray<Header>,
+  { traces }: Routing,
+) {
+  if (traces === null || all.length === 1) return all
+  const { late } = yield* ask(chain, all.filter(hasTransactions), traces, yield* storedTraces(chain, all))
+  if (late === undefined) return all
+  const last = all.findLastIndex((header) => isBlock(header) && header.number < late.number)
+  return last === -1 ? yield* late.failure : all.slice(0, last + 1)
 })
 
 /** The traces of consecutive blocks, stored or from a node, and what is skipped for lack of one. Null if all are empty. */
@@ -82,12 +98,15 @@ export const readTraces = Effect.fnUntraced(function* (
   const headers = all.filter(hasTransactions)
   if (headers.length === 0) return null
   const traces = yield* storedTraces(chain, headers)
-  let lost = yield* complete(chain, headers, routing, traces)
+  const complete = Effect.flatMap(ask(chain, headers, routing, traces), ({ lost, late }) =>
+    late === undefined ? Effect.succeed(lost) : Effect.fail(late.failure),
+  )
+  let lost = yield* complete
   const { losing } = chain.tracer
   const attempts = losing.has(kind) && lost.size === headers.length ? 1 : ATTEMPTS
   for (let attempt = 1; attempt < attempts && lost.size > 0; attempt++) {
     yield* Effect.sleep(waitAfter(attempt))
-    lost = yield* complete(chain, headers, routing, traces)
+    lost = yield* complete
   }
   if (lost.has(headers.at(-1)!)) losing.add(kind)
   else losing.delete(kind)
