@@ -2,7 +2,7 @@ import { afterAll, assert, beforeAll, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, encodeFunctionData, getAddress, type Hex, parseAbi } from "viem"
 import { parse } from "yaml"
-import { ACCOUNT, Anvil } from "../../../support/anvil.ts"
+import { ACCOUNT, Anvil, type SentTransaction } from "../../../support/anvil.ts"
 import { codeBlocks } from "../../../support/code-blocks.ts"
 import contracts from "../../../support/contracts/State.json" with { type: "json" }
 import { monitor, watch } from "./details-support.ts"
@@ -47,7 +47,7 @@ const documented = (id: string) => {
 
 describe("contracts on a real node", { concurrent: false }, () => {
   let node: Anvil
-  const send = (...transactions: Parameters<Anvil["send"]>[0]) => Effect.promise(() => node.send(transactions))
+  const send = (...transactions: Array<SentTransaction>) => Effect.promise(() => node.send(transactions))
   const watchFrom = (start: number, monitors: ReadonlyArray<unknown>) =>
     watch({ chain_id: 31337, url: node.url, start }, monitors)
 
@@ -207,7 +207,7 @@ describe("contracts on a real node", { concurrent: false }, () => {
     Effect.gen(function* () {
       const fund = (value: bigint) => Effect.promise(() => node.client.setBalance({ address: WALLET, value }))
       const price = (dollars: number) => call(PAIR, "set", 0, dollars * 1e6, 10n ** 18n)
-      const nextMinute = (...transactions: Parameters<typeof send>) =>
+      const nextMinute = (...transactions: Array<SentTransaction>) =>
         Effect.andThen(
           Effect.promise(() => node.client.increaseTime({ seconds: 120 })),
           send(...transactions),
