@@ -5,12 +5,13 @@ import { createServer, request as forward, type RequestListener } from "node:htt
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
 import { promisify } from "node:util"
-import { Effect } from "effect"
+import { Deferred, Effect } from "effect"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER } from "../../server/devnet/simulated/transfer.ts"
 import { temporaryFolder, writeFiles } from "../support/process.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
+import { DATABASES } from "./databases.ts"
 
 const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 
@@ -22,7 +23,7 @@ const listen = Effect.fnUntraced(function* (listener?: RequestListener) {
 })
 
 /** Starts a server whose log disk is full, between a node and a receiver that both demand the current key. */
-export const startDeployment = Effect.gen(function* () {
+export const startDeployment = Effect.fnUntraced(function* (kind: keyof typeof DATABASES) {
   const folder = yield* temporaryFolder
   const keys = { node: 0, receiver: 0, mounted: 0 }
   const chain = new SimulatedChain()
@@ -62,46 +63,59 @@ export const startDeployment = Effect.gen(function* () {
     "sinks/hook.json": {
       id: "hook",
       module: "webhook",
+      resets: true,
       config: { url: `${receiver.origin}/hook`, headers: { authorization: `file:${folder}/secrets/key` } },
     },
   })
 
   // The server cannot print its port.
   const port = yield* Effect.scoped(listen())
-  const database = `${folder}/rows.db`
+  const database = yield* DATABASES[kind]
+  const heartbeats: Array<number> = []
+  const watchdog = yield* listen((_, response) => {
+    heartbeats.push(Date.now())
+    response.end()
+  })
   const env = {
     BLOCKWATCHER_PORT: `${port}`,
-    BLOCKWATCHER_DATABASE_URL: `sqlite:${database}`,
+    BLOCKWATCHER_DATABASE_URL: database.url,
+    BLOCKWATCHER_HEARTBEAT_URL: `http://127.0.0.1:${watchdog}`,
     BLOCKWATCHER_SEEDS_DIR: `${folder}/seeds`,
     BLOCKWATCHER_API_TOKEN: `file:${folder}/secrets/key`,
     BLOCKWATCHER_JOURNAL_DEPTH: "50",
     BLOCKWATCHER_FEED_RETENTION: "1000",
   }
   const full = openSync("/dev/full", "w")
-  const server = spawn(process.execPath, [BIN, "serve"], { env, stdio: ["ignore", full, full] })
-  const exit = once(server, "exit")
-  const exited = Effect.promise(() => exit)
-  yield* Effect.addFinalizer(() =>
-    Effect.andThen(
-      Effect.sync(() => server.kill("SIGKILL")),
-      exited,
-    ),
-  )
-
-  const backUp = Effect.promise(async (signal) => {
-    await promisify(execFile)(process.execPath, [BIN, "backup", `${folder}/backup`], { env, signal })
-    rmSync(`${folder}/backup`)
+  const crashed = yield* Deferred.make<never, string>()
+  const start = () =>
+    spawn(process.execPath, [BIN, "serve"], { env, stdio: ["ignore", full, full] }).once("exit", (code, signal) =>
+      Deferred.doneUnsafe(crashed, Effect.fail(`the server exited: ${code ?? signal}`)),
+    )
+  let server = start()
+  const kill = Effect.promise(async () => {
+    if (server.removeAllListeners("exit").kill("SIGKILL")) await once(server, "exit")
   })
+  yield* Effect.addFinalizer(() => kill)
+
+  const command = (...args: ReadonlyArray<string>) =>
+    Effect.promise((signal) => promisify(execFile)(process.execPath, [BIN, ...args], { env, signal }))
 
   return {
     url: `http://127.0.0.1:${port}/graphql`,
-    pid: server.pid!,
-    exited,
+    pid: () => server.pid!,
+    crashed: Deferred.await(crashed),
     database,
     chain,
+    node,
     receiver,
+    heartbeats,
     keys,
     mount,
-    backUp,
+    backUp: command("backup", `${folder}/backup`),
+    /** Kills the server, and starts it on the last backup. What it stored since is lost. */
+    restore: kill.pipe(
+      Effect.andThen(command("restore", "--new-generation", `${folder}/backup`)),
+      Effect.map(() => void (server = start())),
+    ),
   }
 })

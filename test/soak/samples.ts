@@ -1,12 +1,12 @@
-import { readdirSync, readFileSync, statSync } from "node:fs"
+import { readdirSync, readFileSync } from "node:fs"
 
-const megabytesOf = (path: string) => Math.round((statSync(path, { throwIfNoEntry: false })?.size ?? 0) / 1e4) / 100
+const megabytesOf = (bytes: number) => Math.round(bytes / 1e4) / 100
 
-export const takeSample = (pid: number, database: string) => ({
+export const takeSample = (pid: number, bytes: { readonly database: number; readonly wal: number }) => ({
   memoryMb: Math.round(Number(/^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1]) / 1024),
   descriptors: readdirSync(`/proc/${pid}/fd`).length,
-  databaseMb: megabytesOf(database),
-  walMb: megabytesOf(`${database}-wal`),
+  databaseMb: megabytesOf(bytes.database),
+  walMb: megabytesOf(bytes.wal),
 })
 
 export type Sample = ReturnType<typeof takeSample>

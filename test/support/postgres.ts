@@ -79,9 +79,9 @@ export class Postgres {
     this.#ids = as
   }
 
-  static async start(): Promise<Postgres> {
+  static async start(parent = tmpdir()): Promise<Postgres> {
     const initdb = postgresTool("initdb")
-    const folder = mkdtempSync(join(tmpdir(), "blockwatcher-postgres-"))
+    const folder = mkdtempSync(join(parent, "blockwatcher-postgres-"))
     const as = ids()
     if (as.uid !== undefined && as.gid !== undefined) chownSync(folder, as.uid, as.gid)
     const server = new Postgres(await freePort(), folder, as)

@@ -8,7 +8,12 @@ import type { Database } from "../../../core/storage/backup/database.ts"
 import { postgresDatabase } from "../../../core/storage/backup/postgres.ts"
 import { useFile } from "../../../core/storage/backup/sqlite-file.ts"
 import { sqliteDatabase } from "../../../core/storage/backup/sqlite.ts"
+import { postgres } from "../../support/postgres.ts"
 import { temporaryFolder } from "../../support/process.ts"
+import { isSoak } from "../../system/seed.ts"
+
+/** For logic that both databases share, only the soak run includes PostgreSQL. */
+export const SOAK_DATABASES: ReadonlyArray<"SQLite" | "PostgreSQL"> = isSoak ? ["SQLite", "PostgreSQL"] : ["SQLite"]
 
 export const newPath = Effect.map(temporaryFolder, (folder) => join(folder, "file"))
 
@@ -18,6 +23,9 @@ export const onPostgres = (url: string) => ({
   ...postgresDatabase(Redacted.make(url)),
   storage: layerPostgres({ url }),
 })
+
+/** An empty database on a PostgreSQL server of its own. */
+export const onNewPostgres = Effect.map(postgres, (server) => onPostgres(server.url("postgres")))
 
 export type TestDatabase = ReturnType<typeof onSqlite>
 

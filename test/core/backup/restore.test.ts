@@ -7,7 +7,7 @@ import { waitFor } from "../../support/process.ts"
 import { respond } from "../../support/receiver.ts"
 import { networkNow, resourcesOf, type Runtime, startRuntime } from "../../support/runtime.ts"
 import { postgresServer } from "../storage/postgres/server.ts"
-import { backUp, newPath, onPostgres, onSqlite } from "./databases.ts"
+import { backUp, newPath, onPostgres, onSqlite, SOAK_DATABASES } from "./databases.ts"
 import { logs, makeWorld } from "./world.ts"
 
 const postgres = postgresServer()
@@ -136,11 +136,11 @@ describe.each(["SQLite", "PostgreSQL"] as const)("a restore on %s", (name) => {
   )
 })
 
-describe("a restore", () => {
+describe.each(SOAK_DATABASES)("a restore on %s", (name) => {
   it.live("takes nothing over from an unrelated database, and sends no match until the reset is accepted", () =>
     Effect.gen(function* () {
       const { chain, run, start, catchUp, receiver, messages } = yield* makeWorld
-      const [lost, unrelated] = [yield* EMPTY.SQLite, yield* EMPTY.SQLite]
+      const [lost, unrelated] = [yield* EMPTY[name], yield* EMPTY[name]]
       const file = yield* run(lost, () => backUp(lost))
       chain.mine(1, logs)
       yield* run(unrelated, () => Effect.void)
@@ -164,7 +164,7 @@ describe("a restore", () => {
   it.live("brings back a network that was deleted after the backup", () =>
     Effect.gen(function* () {
       const { chain, run, catchUp, messages } = yield* makeWorld
-      const database = yield* EMPTY.SQLite
+      const database = yield* EMPTY[name]
       const file = yield* run(database, (runtime) =>
         Effect.gen(function* () {
           const file = yield* backUp(database)
@@ -195,29 +195,31 @@ it.live("resets are rejected for a sink without a reset function", () =>
   }),
 )
 
-it.live("a new network continues from the checkpoint that a deletion logged, unless the hash differs", () =>
-  Effect.gen(function* () {
-    const { chain, start, catchUp, network, monitor } = yield* makeWorld
-    const runtime = yield* start(yield* EMPTY.SQLite)
-    const resources = resourcesOf(runtime)
-    yield* catchUp(runtime)
-    let log = ""
-    yield* resources.deleteMonitor("all")
-    yield* resources
-      .deleteNetwork("net")
-      .pipe(
-        Effect.provide(Logger.layer([Logger.make(({ message }) => (log += message))])),
-        Effect.provideService(References.MinimumLogLevel, "Error"),
-      )
-    const checkpoint = JSON.parse(/last checkpoint was (\{.*?\})/.exec(log)![1]!)
-    assert.deepStrictEqual(checkpoint, { ...endOf(5), hash: chain.head.hash })
-    chain.mine(2, logs)
-    const startAt = (start: unknown) => resources.putNetwork({ ...network, config: { ...network.config, start } })
-    yield* startAt({ ...checkpoint, hash: chain.head.hash })
-    yield* resources.putMonitor(monitor)
-    yield* errorOf(runtime, `but the node has ${checkpoint.hash}`)
-    yield* startAt(checkpoint)
-    yield* catchUp(runtime)
-    assert.lengthOf((yield* pageAfter("0")(runtime)).items, 2)
-  }),
+it.live.each(SOAK_DATABASES)(
+  "a new network continues from the checkpoint that a deletion logged, unless the hash differs (%s)",
+  (name) =>
+    Effect.gen(function* () {
+      const { chain, start, catchUp, network, monitor } = yield* makeWorld
+      const runtime = yield* start(yield* EMPTY[name])
+      const resources = resourcesOf(runtime)
+      yield* catchUp(runtime)
+      let log = ""
+      yield* resources.deleteMonitor("all")
+      yield* resources
+        .deleteNetwork("net")
+        .pipe(
+          Effect.provide(Logger.layer([Logger.make(({ message }) => (log += message))])),
+          Effect.provideService(References.MinimumLogLevel, "Error"),
+        )
+      const checkpoint = JSON.parse(/last checkpoint was (\{.*?\})/.exec(log)![1]!)
+      assert.deepStrictEqual(checkpoint, { ...endOf(5), hash: chain.head.hash })
+      chain.mine(2, logs)
+      const startAt = (start: unknown) => resources.putNetwork({ ...network, config: { ...network.config, start } })
+      yield* startAt({ ...checkpoint, hash: chain.head.hash })
+      yield* resources.putMonitor(monitor)
+      yield* errorOf(runtime, `but the node has ${checkpoint.hash}`)
+      yield* startAt(checkpoint)
+      yield* catchUp(runtime)
+      assert.lengthOf((yield* pageAfter("0")(runtime)).items, 2)
+    }),
 )

@@ -52,6 +52,7 @@ export const makeWorld = Effect.gen(function* () {
 
   return {
     chain,
+    node,
     receiver,
     network,
     monitor,
