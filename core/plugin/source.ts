@@ -7,6 +7,7 @@ import type { Answers } from "./answers.ts"
 import { type Builder, makeOf } from "./builder.ts"
 import type { Egress } from "./egress.ts"
 import { type PluginRefused, type SourceError, SourceRefused } from "./error.ts"
+import type { ListUse, ListViews } from "./lists.ts"
 import type { Secrets } from "./secrets.ts"
 
 /** The hash of one primary (on EVM: a block hash). A source uses it to detect a reorganisation when it resumes. */
@@ -122,6 +123,8 @@ export interface Interest<Selector> {
    * means absent. If it returns false, the source can drop the event. The runtime always sets it.
    */
   readonly mayMatch?: (fields: Fields) => boolean
+  /** Set if the description of the selector names lists. */
+  readonly lists?: ListViews
 }
 
 /** One version of the monitors' selectors. A higher version replaces it completely. */
@@ -247,6 +250,8 @@ export interface SelectorDescription {
    * unknown. It is shown as the monitor's `error`, but becomes no dead letter, and gates ignore it.
    */
   readonly samples?: boolean
+  /** The lists that the selector uses. */
+  readonly lists?: ReadonlyArray<ListUse>
 }
 
 export interface SourcePlugin<Config = any, Selector = any> {
