@@ -44,6 +44,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
     PLUGIN_CONTRACT,
   ),
   "plugins/sources/evm-mempool": [...PLUGIN_CONTRACT, EVM_RPC],
+  "plugins/sources/http-json": [...PLUGIN_CONTRACT, `${EVM_RPC}/wire`],
   plugins: PLUGIN_CONTRACT,
   server: ["core", "plugins"],
 }

@@ -41,6 +41,8 @@ export interface SourceEvent {
   readonly interests: ReadonlyArray<string>
   /** Event time in ms since 1970, or null if the source has none. */
   readonly time: number | null
+  /** Marks a sample, if that depends on the config and so `describe` cannot set `samples`. */
+  readonly sample?: boolean
   /**
    * Returns the decoded fields, in the shape of the interests. It may decode lazily: it is called only a few times, and
    * only if the event may match. If it throws, the event is counted as undecodable and skipped.

@@ -35,3 +35,9 @@ export interface HttpResponse {
   /** The caller owns this buffer. */
   readonly body: Uint8Array
 }
+
+/** Parses an absolute http or https URL; null for anything else. */
+export const parseHttpUrl = (text: string): URL | null => {
+  const url = URL.parse(text)
+  return url !== null && (url.protocol === "http:" || url.protocol === "https:") ? url : null
+}

@@ -1,25 +1,20 @@
 import { Effect, Schema } from "effect"
+import { headersSchema } from "../../../core/plugin/egress/headers.ts"
+import { parseHttpUrl } from "../../../core/plugin/egress/http.ts"
 import { isBrokenReference, SecretReference } from "../../../core/plugin/secrets.ts"
-import { headerProblem } from "./headers.ts"
-
-/** Parses an absolute http or https URL; null for anything else. */
-export const parseHttpUrl = (text: string): URL | null => {
-  const url = URL.parse(text)
-  return url !== null && (url.protocol === "http:" || url.protocol === "https:") ? url : null
-}
 
 const HttpUrl = Schema.String.check(
   Schema.makeFilter((text) => parseHttpUrl(text) !== null || "this is not an absolute http:// or https:// URL"),
 )
 
-const Headers = Schema.Record(Schema.String, Schema.String).check(
-  Schema.makeFilter((headers) =>
-    Object.entries(headers).flatMap(([name, value]) => {
-      const issue = headerProblem(name, value)
-      return issue === null ? [] : [{ path: [name], issue }]
-    }),
-  ),
-)
+/** A config cannot override the headers that identify or sign a delivery. */
+const Headers = headersSchema([
+  "idempotency-key",
+  "webhook-id",
+  "webhook-timestamp",
+  "webhook-signature",
+  "blockwatcher-attempt",
+])
 
 const BodySecret = Schema.String.check(
   Schema.makeFilter((text) => !isBrokenReference(text) || "this is not a valid reference; write env:NAME or file:PATH"),

@@ -1,16 +1,6 @@
 import type { HttpFailure, HttpResponse } from "../../../core/plugin/egress.ts"
+import { retryAfterMs } from "../../../core/plugin/egress/headers.ts"
 import { type DeliveryError, Permanent, RateLimited, TooLarge, Transient } from "../../../core/plugin/error.ts"
-
-const SECONDS = /^\d{1,15}$/
-const HTTP_DATE = /^[A-Z][a-z]{2,8}, ?\d/
-
-/** A `Retry-After` header in ms from `now`, or null if it is absent or unreadable. */
-export const retryAfterMs = (header: string | undefined, now: number): number | null => {
-  const value = header?.trim() ?? ""
-  if (SECONDS.test(value)) return Number(value) * 1_000
-  const date = HTTP_DATE.test(value) ? Date.parse(value) : Number.NaN
-  return Number.isNaN(date) ? null : Math.max(0, date - now)
-}
 
 const TRANSIENT_BELOW_500 = new Set([408, 409, 425])
 

@@ -1,8 +1,9 @@
 import { Effect } from "effect"
+import { isHeaderValue } from "../../../core/plugin/egress/headers.ts"
+import { parseHttpUrl } from "../../../core/plugin/egress/http.ts"
 import { PluginRefused } from "../../../core/plugin/error.ts"
 import { fieldProblems, resolveField, type ResolvedField } from "../../../core/plugin/secrets-field.ts"
-import { parseHttpUrl, type WebhookConfig } from "./config.ts"
-import { isHeaderValue } from "./headers.ts"
+import type { WebhookConfig } from "./config.ts"
 import { signingKey } from "./signature.ts"
 
 /** Parts of a URL and plain header values shorter than this are words (`v1`, `hooks`), not secrets. */

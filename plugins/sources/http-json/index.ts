@@ -1,0 +1,33 @@
+import { Clock, Effect } from "effect"
+import { startOf } from "../../../core/model/cursor.ts"
+import { Egress } from "../../../core/plugin/egress.ts"
+import { SourcePlugin, type SourceRun } from "../../../core/plugin/source.ts"
+import { evmAddress } from "../evm-rpc/wire/address.ts"
+import { Config, resolveConfig } from "./config.ts"
+import { describeSelector, Selector } from "./selector.ts"
+import { timeOf } from "./time.ts"
+
+/** Polls a web service that answers with JSON. Emits each answer as a sample, or the new and changed elements of a list. */
+export default SourcePlugin.make({
+  name: "http-json",
+  config: Config,
+  selector: Selector,
+  sensitive: ["url", "headers.*"],
+  address: evmAddress,
+  resumable: false,
+  blockTimes: true,
+  describe: describeSelector,
+  make: Effect.fn("http-json.make")(function* (config) {
+    const egress = yield* Egress
+    const settings = yield* resolveConfig(config)
+    return {
+      start: Effect.map(Clock.currentTimeMillis, startOf),
+      run: Effect.fnUntraced(function* (run: SourceRun<Selector>) {
+        // Loaded lazily, so that a server without such a network starts faster.
+        const { runPolls } = yield* Effect.promise(() => import("./run.ts"))
+        return yield* Effect.provideService(runPolls(settings, run), Egress, egress)
+      }),
+      blockAt: (primary: number) => Effect.succeed(timeOf(primary)),
+    }
+  }),
+})

@@ -1,0 +1,95 @@
+import { compareCursors, type Cursor } from "../../../core/model/cursor.ts"
+import type { RecordId, SourceRecord } from "../../../core/plugin/source.ts"
+
+const DAY_MS = 86_400_000
+
+/** An unchanged entry is written again only once a day, so an entry is kept for a day more than the promised 30. */
+const KEEP_MS = 31 * DAY_MS
+
+const MAX_ENTRIES = 200_000
+
+/** A record holds up to 1,000 characters, so a text is stored in numbered parts. */
+const PART = 990
+const DIGITS = 6
+
+export interface Entry {
+  /** ASCII, so that it can be split anywhere. */
+  readonly text: string
+  readonly cursor: Cursor
+}
+
+const recordsOf = (key: string, { text, cursor }: Entry): Array<SourceRecord> =>
+  Array.from({ length: Math.floor(text.length / PART) + 1 }, (_, i) => ({
+    key,
+    value: `${i}`.padStart(DIGITS, "0") + text.slice(i * PART, (i + 1) * PART),
+    cursor,
+  }))
+
+/**
+ * What earlier answers held, as a map that is stored in source records. An entry has the cursor of its event, so both
+ * are committed together. The records that it replaces are deleted by a later batch: until then, the newest counts.
+ */
+export class Memory {
+  /** Oldest first. */
+  readonly #entries = new Map<string, Entry>()
+  readonly #unsaved: Array<SourceRecord> = []
+  readonly #obsolete: Array<RecordId> = []
+  readonly #listed = new Set<string>()
+
+  constructor(records: ReadonlyArray<SourceRecord>) {
+    const sorted = records.toSorted((a, b) => compareCursors(a.cursor, b.cursor) || (a.value < b.value ? -1 : 1))
+    for (const { key, value, cursor } of sorted) {
+      const before = this.#entries.get(key)
+      const start = before !== undefined && compareCursors(before.cursor, cursor) === 0 ? before.text : ""
+      this.#entries.delete(key)
+      this.#entries.set(key, { text: start + value.slice(DIGITS), cursor })
+    }
+    for (const record of records) {
+      if (compareCursors(record.cursor, this.#entries.get(record.key)!.cursor) < 0) this.#obsolete.push(record)
+    }
+  }
+
+  get(key: string): Entry | undefined {
+    return this.#entries.get(key)
+  }
+
+  set(key: string, entry: Entry): void {
+    this.#delete(key)
+    this.#entries.set(key, entry)
+    for (const record of recordsOf(key, entry)) this.#unsaved.push(record)
+  }
+
+  /** Like `set` for an element of the current answer, but writes only if needed. */
+  setListed(key: string, entry: Entry): void {
+    this.#listed.add(key)
+    const before = this.#entries.get(key)
+    if (before?.text !== entry.text || entry.cursor.primary - before.cursor.primary >= DAY_MS) this.set(key, entry)
+  }
+
+  /** Call it after each answer. Only a complete one shows what is no longer listed, so pass null for another. */
+  expire(now: number | null): void {
+    for (const [key, { cursor }] of this.#entries) {
+      if ((now === null || now - cursor.primary < KEEP_MS) && this.#entries.size <= MAX_ENTRIES) break
+      if (!this.#listed.has(key)) this.#delete(key)
+    }
+    this.#listed.clear()
+  }
+
+  takeUnsaved(): ReadonlyArray<SourceRecord> {
+    return this.#unsaved.splice(0)
+  }
+
+  takeObsolete(): ReadonlyArray<RecordId> {
+    return this.#obsolete.splice(0).filter(({ key, value }) => {
+      const from = Number(value.slice(0, DIGITS)) * PART
+      const text = this.#entries.get(key)?.text
+      return text === undefined || from > text.length || text.slice(from, from + PART) !== value.slice(DIGITS)
+    })
+  }
+
+  #delete(key: string): void {
+    const entry = this.#entries.get(key)
+    if (entry !== undefined) for (const record of recordsOf(key, entry)) this.#obsolete.push(record)
+    this.#entries.delete(key)
+  }
+}

@@ -1,0 +1,79 @@
+import { Array as Arrays, Clock, Effect } from "effect"
+import { type Cursor, endOf } from "../../../core/model/cursor.ts"
+import type { SourceBatch, SourceRun } from "../../../core/plugin/source.ts"
+import { type Answer, readAnswer } from "./answer.ts"
+import type { Settings } from "./config.ts"
+import { makeEventReader } from "./events.ts"
+import { Memory } from "./memory.ts"
+import type { Selector } from "./selector.ts"
+import { timeOf } from "./time.ts"
+
+/** The comparisons or deleted records per batch, which keeps each to a few ms. */
+const BATCH = 200
+
+/** A failed poll is repeated after this time, if `every` is longer. */
+const AFTER_FAILURE_MS = 60_000
+
+/** Emits an answer as the primary `time`. The secondary counts its comparisons. */
+const emitAnswer = Effect.fnUntraced(function* (
+  run: SourceRun<Selector>,
+  memory: Memory,
+  answer: Answer,
+  time: number,
+) {
+  const { interests, version } = yield* run.interests
+  const readers = interests.map((interest) => makeEventReader(interest, memory))
+  let secondary = 0
+  const nextCursor = (): Cursor => ({ primary: time, secondary: secondary++ })
+  const emit = (upTo: Cursor, content: Partial<SourceBatch>) =>
+    run.emit({ events: [], upTo, resume: [], interests: version, times: [timeOf(time)], ...content })
+
+  yield* run.head(endOf(time))
+  for (const reader of readers) {
+    for (const elements of Arrays.chunksOf(answer.elements, BATCH)) {
+      const events = elements.flatMap(([id, json]) =>
+        id === null ? reader.sample(json, nextCursor()) : (reader.element(id, json, nextCursor()) ?? []),
+      )
+      const records = memory.takeUnsaved()
+      if (events.length + records.length > 0) yield* emit(nextCursor(), { events, records })
+      yield* Effect.yieldNow
+    }
+  }
+  memory.expire(answer.failure === null ? time : null)
+  for (const forget of Arrays.chunksOf(memory.takeObsolete(), BATCH)) yield* emit(nextCursor(), { forget })
+  yield* emit(endOf(time), { decoding: readers.flatMap((reader) => reader.decoding()) })
+})
+
+/** Polls the service until interrupted. */
+export const runPolls = Effect.fnUntraced(function* (settings: Settings, run: SourceRun<Selector>) {
+  const memory = new Memory(run.resume.records)
+  let time = run.resume.cursor.primary
+  let cache: Answer["pages"] = new Map()
+  let reported: string | null = null
+
+  const report = Effect.fnUntraced(function* (reason: string | null) {
+    if (reason !== reported)
+      yield* reason === null ? Effect.logInfo("the service answers again") : Effect.logWarning(`${reason}; retrying`)
+    reported = reason
+    yield* run.trouble(reason)
+  })
+
+  while (true) {
+    const started = yield* Clock.currentTimeMillis
+    const answer = yield* readAnswer(settings, cache, report)
+    const { failure } = answer
+    if (failure === null || answer.elements.size > 0) {
+      cache = answer.pages
+      // The cursor must advance even if the clock was set back.
+      time = Math.max(time + 1, yield* Clock.currentTimeMillis)
+      yield* emitAnswer(run, memory, answer, time)
+    }
+    yield* report(failure?.reason ?? null)
+    const elapsed = Math.max(0, (yield* Clock.currentTimeMillis) - started)
+    yield* Effect.sleep(
+      failure?.waitMs === undefined
+        ? settings.everyMs - elapsed
+        : Math.max(failure.waitMs, Math.min(settings.everyMs, AFTER_FAILURE_MS)),
+    )
+  }
+})
