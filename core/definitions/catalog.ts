@@ -1,4 +1,5 @@
 import type { Result } from "effect"
+import { Lists } from "../lists/lists.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { Problem } from "../model/problem.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
@@ -24,6 +25,7 @@ export interface MonitorEntry {
 export class Catalog {
   readonly networks = new Map<string, Stored<NetworkDefinition>>()
   readonly monitors = new Map<string, MonitorEntry>()
+  readonly lists = new Lists()
   /** Networks that drain before they are removed. */
   readonly deleting = new Set<string>()
   /** Networks that are being rechecked. Pruning skips them, because their rows show what was delivered. */

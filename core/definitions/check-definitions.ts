@@ -1,11 +1,16 @@
 import { Effect, Result } from "effect"
+import { MonitorLists } from "../lists/monitor-lists.ts"
 import type { Problem } from "../model/problem.ts"
 import { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
 import type { Egress } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
+import type { StorageError } from "../storage/error.ts"
+import type { ListChange } from "../storage/operations/lists.ts"
+import type { Storage } from "../storage/storage.ts"
 import type { ResourceKind, Stored, StoredMonitor } from "../storage/stored.ts"
 import { actionsProblems } from "../actions/sink.ts"
+import { checkLists } from "./check-lists.ts"
 import { revisionOf } from "./revision.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import { checkConfig } from "./check-config.ts"
@@ -18,6 +23,7 @@ export interface DefinitionSet {
   readonly networks: ReadonlyArray<unknown>
   readonly monitors: ReadonlyArray<unknown>
   readonly sinks: ReadonlyArray<unknown>
+  readonly lists?: ReadonlyArray<unknown>
 }
 
 /** A set that may be stored and run. */
@@ -25,6 +31,7 @@ export interface CheckedSet {
   readonly networks: ReadonlyArray<Stored<NetworkDefinition>>
   readonly monitors: ReadonlyArray<MonitorEntry>
   readonly sinks: ReadonlyArray<Stored<SinkDefinition>>
+  readonly lists: ReadonlyArray<ListChange>
 }
 
 /** Why one definition was refused. */
@@ -151,7 +158,7 @@ const checkMonitor = (
     problems.push(...monitorProblems(plugin ?? null, partsOf(input, fields)))
     return Result.fail(problems)
   }
-  const active = compileMonitor(plugin, definition)
+  const active = compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
   if (Result.isFailure(active)) problems.push(...active.failure)
   if (problems.length > 0) return Result.fail(problems)
   const before = catalog.monitors.get(definition.id)
@@ -177,7 +184,11 @@ const checkMonitor = (
 export const checkDefinitions = Effect.fnUntraced(function* (
   { catalog, sinks: registry }: CurrentDefinitions,
   set: DefinitionSet,
-): Effect.fn.Return<Result.Result<CheckedSet, ReadonlyArray<DefinitionProblems>>, never, Plugins | Egress | Secrets> {
+): Effect.fn.Return<
+  Result.Result<CheckedSet, ReadonlyArray<DefinitionProblems>>,
+  StorageError,
+  Storage | Plugins | Egress | Secrets
+> {
   const context: CheckContext = { catalog, sinks: registry, plugins: yield* Plugins }
   const refused: Array<DefinitionProblems> = []
   const networks: Array<Stored<NetworkDefinition>> = []
@@ -213,6 +224,9 @@ export const checkDefinitions = Effect.fnUntraced(function* (
     else refused.push({ kind: "monitor", index, problems: checked.failure })
   }
   const ids = set.monitors.map(idOf)
+  const lists = yield* checkLists(catalog, set.lists ?? [], monitors)
+  for (const [index, problems] of lists.ofLists) refused.push({ kind: "list", index, problems })
+  for (const [id, problems] of lists.ofMonitors) refused.push({ kind: "monitor", index: ids.indexOf(id), problems })
   for (const [index, input] of set.networks.entries()) {
     const module = sourceOf(context, input)
     if (module === null) continue
@@ -223,7 +237,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
     const before = known < 0 ? [] : refused.splice(known, 1)[0]!.problems
     refused.push({ kind: "network", index, problems: [...before, ...problems] })
   }
-  return refused.length > 0 ? Result.fail(refused) : Result.succeed({ networks, monitors, sinks })
+  return refused.length > 0 ? Result.fail(refused) : Result.succeed({ networks, monitors, sinks, lists: lists.changes })
 })
 
 const idOf = (input: unknown): unknown =>
@@ -259,7 +273,7 @@ const recompileMonitors = (
     const { definition } = entry.stored
     if (put.includes(definition.id)) continue
     if (!moved && Result.isSuccess(entry.active)) continue
-    const active = compileMonitor(plugin!, definition)
+    const active = compileMonitor(plugin!, definition, new MonitorLists(catalog.lists, network.id))
     if (Result.isSuccess(active)) fitting.push({ ...entry, active })
     else {
       const reasons = active.failure.map(({ path, message }) => `${path}: ${message}`).join("; ")

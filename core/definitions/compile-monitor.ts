@@ -1,4 +1,5 @@
 import { Result } from "effect"
+import type { MonitorLists } from "../lists/monitor-lists.ts"
 import { eventRenderer } from "../model/event-json.ts"
 import type { EventShape } from "../model/fields.ts"
 import { observesMisses, windowOf } from "../model/gate.ts"
@@ -49,21 +50,27 @@ type Compiled<A> = Result.Result<A, ReadonlyArray<Problem>>
 const readSelector = (
   plugin: SourcePlugin,
   written: MonitorDefinition["selector"],
+  lists: MonitorLists | undefined,
 ): Compiled<Pick<CompiledParts, "selector" | "shape">> => {
   const selector = decodeConfig<unknown>(plugin.selector, written)
   if (Result.isFailure(selector)) return Result.fail(under("selector", selector.failure))
   const description = describe(plugin, selector.success)
   if ("problems" in description) return Result.fail(under("selector", description.problems))
-  return Result.succeed({ selector: selector.success, shape: { ...description, address: plugin.address } })
+  for (const use of description.lists ?? []) lists?.use({ ...use, path: `selector.${use.path}` })
+  return Result.succeed({
+    selector: selector.success,
+    shape: { ...description, address: plugin.address, listScope: lists },
+  })
 }
 
 /** Compiles as much as possible. Without a valid selector, expressions get only a syntax check. */
 const compileParts = (
   plugin: SourcePlugin | null,
   { selector, predicate, gate }: MonitorParts,
+  lists?: MonitorLists,
 ): Compiled<CompiledParts> => {
   const noTime = plugin === null || gate === null ? [] : timeProblems(plugin, gate)
-  const read = plugin === null || selector === null ? Result.fail([]) : readSelector(plugin, selector)
+  const read = plugin === null || selector === null ? Result.fail([]) : readSelector(plugin, selector, lists)
   if (Result.isFailure(read)) {
     return Result.fail([
       ...read.failure,
@@ -86,9 +93,13 @@ export const monitorProblems = (plugin: SourcePlugin | null, parts: MonitorParts
   Result.match(compileParts(plugin, parts), { onFailure: (problems) => problems, onSuccess: () => [] })
 
 /** Compiles a monitor against the plugin of its network, or returns all its problems. */
-export const compileMonitor = (plugin: SourcePlugin, definition: MonitorDefinition): Compiled<ActiveMonitor> => {
+export const compileMonitor = (
+  plugin: SourcePlugin,
+  definition: MonitorDefinition,
+  lists: MonitorLists,
+): Compiled<ActiveMonitor> => {
   const { id, network, gate, selector, predicate } = definition
-  const parts = compileParts(plugin, { selector, predicate, gate })
+  const parts = compileParts(plugin, { selector, predicate, gate }, lists)
   return Result.map(parts, ({ selector: decoded, shape, predicate: test, gate: expressions }) => ({
     selector: decoded,
     mayMatch:
@@ -98,6 +109,7 @@ export const compileMonitor = (plugin: SourcePlugin, definition: MonitorDefiniti
       matchRevision: matchRevisionOf(definition),
       predicate: test,
       gate: gate === null ? null : { gate, windowMs: windowOf(gate), ...expressions },
+      lists: lists.uses.length === 0 ? undefined : lists,
       samples: shape.samples,
       render: eventRenderer(shape),
       matchId: matchIdDeriver(shape, { network, monitor: id }),

@@ -1,4 +1,5 @@
 import { Effect, Result } from "effect"
+import { MonitorLists } from "../lists/monitor-lists.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { StoredMonitor, StoredResources, StoredSink } from "../storage/stored.ts"
@@ -15,7 +16,7 @@ export const monitorEntry = (catalog: Catalog, plugins: Plugins["Service"], stor
   const active =
     plugin === undefined
       ? Result.fail([{ path: "network", message: `no source plugin is named "${module}"` }])
-      : compileMonitor(plugin, definition)
+      : compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
   return { stored, active, effectiveFrom, waitsFor: null, error: null }
 }
 

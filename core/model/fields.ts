@@ -1,3 +1,5 @@
+import type { ListScope } from "./lists.ts"
+
 /**
  * The types of the fields that a selector yields. They drive three things: the type check of predicates, the JSON of a
  * match's event, and the walk that derives a match's id.
@@ -80,6 +82,7 @@ export interface EventShape {
   readonly fields: RecordType
   readonly identity: ReadonlyArray<string>
   readonly address: AddressFormat
+  readonly listScope?: ListScope | undefined
   readonly hints?: FieldHints
 }
 

@@ -44,3 +44,11 @@ export const SinkDefinition = Schema.Struct({
   resets: Schema.optionalKey(Schema.Boolean),
 })
 export type SinkDefinition = typeof SinkDefinition.Type
+
+/** The elements are checked later, in small steps, because there may be a million. */
+export const ListValues = Schema.declare((input): input is ReadonlyArray<string> => Array.isArray(input), {
+  message: "expected a list of strings",
+})
+
+export const ListDefinition = Schema.Struct({ id: ResourceId, values: ListValues })
+export type ListDefinition = typeof ListDefinition.Type

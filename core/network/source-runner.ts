@@ -16,6 +16,7 @@ import type { Resume, Source, SourceRecord, SourceRun } from "../plugin/source.t
 import { withinNone } from "../plugin/tracing.ts"
 import { Storage } from "../storage/storage.ts"
 import { ignoredStart, isStartRecord, startChange } from "./changed-start.ts"
+import { withLists } from "./lists/follow.ts"
 import type { Mailbox } from "./mailbox.ts"
 import { isRestoreRecord, needsReset, sendResets } from "./resets.ts"
 import { rewindCommand } from "./rewind-command.ts"
@@ -229,5 +230,5 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
         status.source = reason
       }),
   }
-  return yield* withAnswers((answers) => source.run({ ...run, answers }))
+  return yield* withAnswers((answers) => withLists(running, { ...run, answers }, (whole) => source.run(whole)))
 })

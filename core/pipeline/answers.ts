@@ -6,7 +6,7 @@ import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 
 /** A plugin cannot handle a database error, so an operation wrapped in `orAbort` interrupts `use` and fails the result. */
-const abortable = Effect.fnUntraced(function* <Fault, A, E, R>(
+export const abortable = Effect.fnUntraced(function* <Fault, A, E, R>(
   use: (orAbort: <B>(operation: Effect.Effect<B, Fault>) => Effect.Effect<B>) => Effect.Effect<A, E, R>,
 ) {
   const fault = yield* Deferred.make<never, Fault>()

@@ -11,8 +11,11 @@ export interface ActiveMonitor {
 }
 
 /** `mayMatch` is not enumerable, so that plugins can still compare and clone interests as data. */
-export const interestOf = ({ compiled, selector, mayMatch = () => true }: ActiveMonitor): Interest<unknown> =>
-  Object.defineProperty({ id: compiled.id, selector }, "mayMatch", { value: mayMatch })
+export const interestOf = (
+  { compiled, selector, mayMatch = () => true }: ActiveMonitor,
+  lists = compiled.lists?.views,
+): Interest<unknown> =>
+  Object.defineProperty({ id: compiled.id, selector, ...(lists && { lists }) }, "mayMatch", { value: mayMatch })
 
 /**
  * The versions of a network's interests. A batch is matched by the monitors of the version that it was fetched for, so
@@ -21,7 +24,10 @@ export const interestOf = ({ compiled, selector, mayMatch = () => true }: Active
 export class InterestVersions {
   #current: InterestSet<unknown> = { version: 0, interests: [] }
   readonly #recording = Semaphore.makeUnsafe(1)
+  /** By the first version that has them. */
   readonly #compiled = new Map<number, ReadonlyMap<string, CompiledMonitor>>([[0, new Map()]])
+  /** Whether any current monitor uses a list. */
+  useLists = false
 
   get current(): InterestSet<unknown> {
     return this.#current
@@ -39,22 +45,40 @@ export class InterestVersions {
     const version = this.#current.version + 1
     this.#current = {
       version,
-      interests: monitors.map(interestOf),
+      interests: monitors.map((monitor) => interestOf(monitor)),
     }
+    this.useLists = monitors.some(({ compiled }) => compiled.lists !== undefined)
     this.#compiled.set(version, new Map(monitors.map(({ compiled }) => [compiled.id, compiled])))
+  }
+
+  /** Starts a version with the same monitors, after a change of their lists. */
+  raise(): number {
+    this.#current = { ...this.#current, version: this.#current.version + 1 }
+    return this.#current.version
+  }
+
+  /** The first version with the same monitors; −1 if they are unknown. */
+  #firstLike(version: number): number {
+    if (this.#compiled.has(version)) return version
+    return version > this.#current.version ? -1 : ([...this.#compiled.keys()].findLast((key) => key < version) ?? -1)
   }
 
   /** The monitors of a version. Batches come in the order of their versions, so older ones are forgotten. */
   take(version: number): ReadonlyMap<string, CompiledMonitor> {
-    const monitors = this.#compiled.get(version)
+    const first = this.#firstLike(version)
+    const monitors = this.#compiled.get(first)
     if (monitors === undefined)
       throw new Error(`the source emitted a batch of the unknown interests version ${version}`)
-    for (const older of this.#compiled.keys()) if (older < version) this.#compiled.delete(older)
+    for (const older of this.#compiled.keys()) if (older < first) this.#compiled.delete(older)
     return monitors
   }
 
   /** For late batches: the monitors of a version, or of the oldest version that is still kept. */
   peek(version: number): ReadonlyMap<string, CompiledMonitor> {
-    return this.#compiled.get(version) ?? this.#compiled.get(Math.min(...this.#compiled.keys())) ?? new Map()
+    return (
+      this.#compiled.get(this.#firstLike(version)) ??
+      this.#compiled.get(Math.min(...this.#compiled.keys())) ??
+      new Map()
+    )
   }
 }

@@ -1,3 +1,4 @@
+import type { MonitorLists } from "../lists/monitor-lists.ts"
 import { type Cursor, isAfter } from "../model/cursor.ts"
 import { type Fields, type JsonObject, unreadOf } from "../model/fields.ts"
 import type { Gate } from "../model/policy.ts"
@@ -16,6 +17,8 @@ export interface CompiledMonitor {
   readonly gate: CompiledGate | null
   /** Whether its events are samples. */
   readonly samples?: boolean | undefined
+  /** Undefined if it uses no list. */
+  readonly lists?: MonitorLists | undefined
   readonly render: (fields: Fields) => JsonObject
   readonly matchId: (cursor: Cursor, index: number, fields: Fields) => string
   readonly decoding: DecodingStatus
@@ -160,6 +163,7 @@ export const matchEvents = (
           break
         }
       }
+      if (monitor.lists?.selects(fields, event.cursor.primary) === false) continue
       if (monitor.samples === true) report.sampled.add(monitor.id)
       const verdict = evaluate(monitor, fields, event.time)
       if (verdict === null) continue

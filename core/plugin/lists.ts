@@ -1,27 +1,14 @@
 import { Predicate, Schema } from "effect"
+import type { ListUse } from "../model/lists.ts"
 import { ResourceId } from "../model/resource.ts"
+
+export type { ListUse }
 
 /** Stands for the members of a list in a selector. */
 export const ListReference = Schema.Struct({ list: ResourceId })
 export type ListReference = typeof ListReference.Type
 
 export const isListReference = (value: unknown): value is ListReference => Predicate.hasProperty(value, "list")
-
-/** A place where a monitor uses a list. */
-export interface ListUse {
-  readonly list: string
-  /** Where the list is named, for messages. */
-  readonly path: string
-  /**
-   * The path of the event's field that must be a member, such as `["args", "to"]`. The runtime drops other events, and
-   * scans blocks again that were read without a new member.
-   */
-  readonly field?: ReadonlyArray<string>
-  /** Returns what was expected if a value cannot be used here, and otherwise null. Such values are refused. */
-  readonly check?: (value: string) => string | null
-  /** Converts a value to the text of the field, if the two can differ. */
-  readonly encode?: (value: string) => string
-}
 
 /** A list as one network sees it. It follows changes, and each change raises the version of the interests. */
 export interface ListView {

@@ -235,7 +235,14 @@ export interface Source<Selector> {
     readonly answers?: Answers
     /** Set by a monitor test: a selector that takes samples takes one at `to`, whatever its interval. */
     readonly sampleEnd?: boolean
+    /**
+     * The stored records, if emitted primaries are read again after a change of a list. The events are then delivered
+     * late, so `resume` must hold the hash of each one's primary.
+     */
+    readonly records?: ReadonlyArray<SourceRecord>
   }) => Stream.Stream<SourceBatch, SourceError>
+  /** Recognises the events that `scan` reads again. */
+  readonly fingerprint?: LateBatch["fingerprint"]
   /** For plugins with `blockTimes`: reads one primary. The runtime uses it to search for the first one after a time. */
   readonly blockAt?: (primary: number) => Effect.Effect<BlockTime, SourceError>
   /** Reads emitted primaries again, as thoroughly as it can, while `run` continues. Without it, `recheckNetwork` is refused. */

@@ -8,6 +8,7 @@ import { Budget, MAX_TREE_DEPTH } from "./limits.ts"
 import { comprehension, isComprehension, listLiteral } from "./lists.ts"
 import { literal } from "./literals.ts"
 import { arithmetic, choice, logic, negation, not } from "./operators.ts"
+import { inSharedList, isSharedList, LIST_USAGE } from "./shared-lists.ts"
 import { type Node, positionOf, problemAt } from "./syntax.ts"
 import { type CelType, type Purpose, aTypeNamed } from "./types.ts"
 
@@ -29,6 +30,7 @@ const expressionOf = (compiler: Compiler, node: Node, scope: Scope, expected: Ce
     case "[]":
       return memberAccess(compiler, node, scope)
     case "call":
+      if (isSharedList(node)) return compiler.refuse(node, LIST_USAGE)
       return node.args[0] === "has"
         ? presence(compiler, node, node.args[1], scope)
         : functionCall(compiler, node, scope)
@@ -52,7 +54,7 @@ const expressionOf = (compiler: Compiler, node: Node, scope: Scope, expected: Ce
     case "%":
       return arithmetic(compiler, node, scope)
     case "in":
-      return membership(compiler, node, scope)
+      return (isSharedList(node.args[1]) ? inSharedList : membership)(compiler, node, scope)
     case "==":
     case "!=":
     case "<":

@@ -70,6 +70,10 @@ export class Engine extends Context.Service<
       set: CheckedSet,
       seeds: ReadonlyArray<SeedRecord>,
     ) => Effect.Effect<void, StaleResources | StorageError>
+    /** Stores changes of lists, and applies them. Call it within `exclusively`. */
+    readonly changeLists: (
+      changes: Pick<ResourceChanges, "lists" | "deleteLists">,
+    ) => Effect.Effect<unknown, StaleResources | StorageError>
     /** Restarts a FAILED resource with its current definition. */
     readonly retry: (kind: ResourceKind, id: string) => Effect.Effect<void>
     readonly deleteMonitor: Deletions["deleteMonitor"]
@@ -122,7 +126,9 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const sinks = yield* makeSinkRegistry().pipe(Scope.provide(scope))
   const holder = makeHolder()
 
+  const syncLists = Effect.provideService(catalog.lists.sync, Storage, storage)
   const stored = yield* storage.resources
+  yield* syncLists
   for (const sink of stored.sinks) {
     yield* sinks.put(sink)
     sinks.handle(sink.definition.id).pause(sink.paused)
@@ -137,6 +143,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
 
   const change = (changes: ResourceChanges) =>
     storage.change({ ...changes, basedOn: version }).pipe(
+      Effect.tap(() => (changes.lists?.length || changes.deleteLists?.length ? syncLists : Effect.void)),
       Effect.tap((next) =>
         Effect.sync(() => {
           version = next
@@ -181,6 +188,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
           ? null
           : {
               journalDepth: journalDepthOf(network),
+              keepFrom: catalog.lists.keepFrom(network),
               feedRetention: settings.feedRetention,
               actionRetention: settings.actionRetentionMs,
             },
@@ -203,7 +211,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   })
 
   const put = Effect.fnUntraced(function* (set: CheckedSet, seeds: ReadonlyArray<SeedRecord>) {
-    if (set.networks.length + set.sinks.length + set.monitors.length + seeds.length === 0) return
+    if (set.networks.length + set.sinks.length + set.monitors.length + set.lists.length + seeds.length === 0) return
     const reopened = yield* Effect.forEach(set.sinks, reopenedBy)
     /** The networks of disabled monitors. A batch that is still being minted must not set their new effectiveFrom. */
     const reenabled = set.monitors.flatMap(({ stored: { definition } }) =>
@@ -213,6 +221,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       yield* change({
         putNetworks: set.networks,
         putSinks: set.sinks,
+        lists: set.lists,
         putMonitors: set.monitors.map(({ stored: monitor }) => monitor),
         seeds,
       })
@@ -252,6 +261,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const reload = Effect.gen(function* () {
     const latest = yield* storage.resources
     if (latest.version === version) return
+    yield* syncLists
     const failed = failedSinks()
     const putSink = (sink: Stored<SinkDefinition>) =>
       Effect.flatMap(sinks.build(sink), (swapIn) =>
@@ -348,6 +358,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const follow = Effect.sleep(SYNC_EVERY).pipe(
     Effect.andThen(storage.resourcesVersion),
     Effect.flatMap((latest) => (latest === version ? Effect.void : exclusively(reload))),
+    Effect.flatMap(() => (catalog.lists.all.size > 0 ? syncLists : Effect.void)),
     // The owner records effectiveFrom without changing the version, so standbys must poll it.
     Effect.andThen(
       Effect.suspend(() =>
@@ -366,6 +377,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     journalDepth: journalDepthOf,
     exclusively,
     put,
+    changeLists: change,
     retry,
     ...deletions,
     pauseSink,

@@ -1,4 +1,6 @@
 import { Context, Effect, Layer, Result } from "effect"
+import { compileMonitor } from "../definitions/compile-monitor.ts"
+import { MonitorLists } from "../lists/monitor-lists.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { NetworkDefinition, SinkDefinition } from "../model/resource.ts"
 import type { Egress } from "../plugin/egress.ts"
@@ -13,6 +15,7 @@ import { checkConflicts } from "../definitions/check-conflicts.ts"
 import { Engine } from "./engine.ts"
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
 import { isBuiltInSink, undeletable, unpausable } from "../actions/sink.ts"
+import { type ListCommands, makeListCommands } from "./lists.ts"
 import type { RecheckRange } from "./recheck/range.ts"
 import { makeRecheck } from "./recheck/recheck.ts"
 import type { RecheckReport } from "./recheck/report.ts"
@@ -35,12 +38,12 @@ type Change<A> = Effect.Effect<A, Conflict | NotFound | NotOwner | StorageError>
 type Delete = Effect.Effect<void, Conflict | NotFound | StorageError | NotOwner>
 
 /**
- * Reads and changes networks, monitors and sinks. Inputs are untyped JSON in camelCase, and all their problems are
+ * Reads and changes networks, monitors, sinks and lists. Inputs are untyped JSON in camelCase, and all their problems are
  * reported at once. A call returns once its change is stored and queued; watch `state` to see it take effect.
  */
 export class Resources extends Context.Service<
   Resources,
-  {
+  ListCommands & {
     readonly networks: Effect.Effect<ReadonlyArray<NetworkView>, StorageError>
     readonly monitors: Effect.Effect<ReadonlyArray<MonitorView>, StorageError>
     readonly sinks: Effect.Effect<ReadonlyArray<SinkView>, StorageError>
@@ -170,6 +173,7 @@ const makeResources = Effect.fnUntraced(function* () {
   })
 
   return Resources.of({
+    ...(yield* makeListCommands()),
     networks: Effect.suspend(() => Effect.forEach(catalog.networks.values(), networkOf)),
     monitors: Effect.sync(() => [...catalog.monitors.values()].map(monitorView)),
     sinks: Effect.sync(() => sinks.all().map(sinkOf)),
@@ -265,9 +269,12 @@ const makeResources = Effect.fnUntraced(function* () {
         const { problems } = checked.failure[0]!
         return yield* new Refused({ resource: labelOf("monitor", input), problems })
       }
-      const { stored, active } = checked.success.monitors[0]!
+      const { stored } = checked.success.monitors[0]!
       const network = catalog.networks.get(stored.definition.network)
-      if (network === undefined || Result.isFailure(active)) {
+      const plugin = network && plugins.source(network.definition.module)
+      // A test of an old block uses the members that lists have now.
+      const active = plugin && compileMonitor(plugin, stored.definition, new MonitorLists(catalog.lists, null))
+      if (network === undefined || active === undefined || Result.isFailure(active)) {
         return yield* new NotFound({ resource: `network "${stored.definition.network}"` })
       }
       const start = (yield* storage.pipeline(stored.definition.network))?.start ?? null

@@ -72,12 +72,18 @@ const makeSeeds = Effect.fnUntraced(function* () {
     const applied = new Map((yield* storage.seeds).map(({ kind, id, hash }) => [`${kind} ${id}`, hash]))
     const changed = seeds.filter(({ kind, input, hash }) => applied.get(`${kind} ${String(input["id"])}`) !== hash)
     const ofKind = (kind: ResourceKind) => changed.filter((seed) => seed.kind === kind)
-    const byKind = { network: ofKind("network"), monitor: ofKind("monitor"), sink: ofKind("sink") }
+    const byKind = {
+      network: ofKind("network"),
+      monitor: ofKind("monitor"),
+      sink: ofKind("sink"),
+      list: ofKind("list"),
+    }
     const checked = yield* Effect.provideContext(
       checkDefinitions(engine, {
         networks: byKind.network.map(({ input }) => input),
         monitors: byKind.monitor.map(({ input }) => input),
         sinks: byKind.sink.map(({ input }) => input),
+        lists: byKind.list.map(({ input }) => input),
       }),
       context,
     )
@@ -100,6 +106,11 @@ const makeSeeds = Effect.fnUntraced(function* () {
     }
     for (const kind of ["network", "sink", "monitor"] as const) {
       for (const [i, seed] of byKind[kind].entries()) yield* logDifference(seed, definitions[kind][i]!)
+    }
+    for (const [i, { id, add, remove }] of set.lists.entries()) {
+      yield* Effect.logInfo(
+        `${byKind.list[i]!.path}: adds ${add.length} and removes ${remove.length} values of the list ${id}`,
+      )
     }
     yield* engine.put(
       set,

@@ -50,7 +50,11 @@ export const monitorView = ({ stored, active, effectiveFrom, waitsFor, error }: 
   effectiveFrom,
   error:
     active._tag === "Success"
-      ? [error ?? waitsFor ?? active.success.compiled.decoding.error, active.success.compiled.skipped.error]
+      ? [
+          error ?? waitsFor ?? active.success.compiled.decoding.error,
+          active.success.compiled.skipped.error,
+          ...(active.success.compiled.lists?.errors.values() ?? []),
+        ]
           .filter((text) => text !== null)
           .join("; ") || null
       : active.failure.map(({ path, message }) => `${path}: ${message}`).join("; "),

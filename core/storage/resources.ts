@@ -8,6 +8,7 @@ import { MonitorEntity, NetworkEntity, SeedEntity, SinkEntity } from "./entities
 import { CounterEntity } from "./entities/rows.ts"
 import { StaleResources, StorageError } from "./error.ts"
 import { dropHits, removeHits } from "./gate-rows.ts"
+import { changeLists, changesOnlyValues, hasStaleList, removeListMarks } from "./lists.ts"
 import type { ResourceChanges, ResourceKind, SeedRecord, Stored, StoredResources } from "./stored.ts"
 
 export interface Transactions<Manager extends EntityManager> {
@@ -85,6 +86,7 @@ const apply = async <Manager extends EntityManager>(
   for (const id of changes.deleteSinks ?? []) await em.nativeDelete(SinkEntity, { id })
   for (const id of changes.deleteNetworks ?? []) {
     await removeNetwork(em, id)
+    await removeListMarks(em, id)
     await em.nativeDelete(NetworkEntity, { id })
   }
   for (const { definition, revision } of changes.putNetworks ?? []) {
@@ -115,6 +117,7 @@ const apply = async <Manager extends EntityManager>(
       effectiveSecondary: effectiveFrom?.secondary ?? recorded?.effectiveSecondary ?? null,
     })
   }
+  await changeLists(em, changes)
   for (const seed of changes.seeds ?? []) await em.upsert(SeedEntity, { ...seed })
 }
 
@@ -164,9 +167,11 @@ export const makeResources = <Manager extends EntityManager>(
       unit("change", async (em) => {
         const current = await rows.lockVersion(em)
         if (changes.basedOn !== undefined && changes.basedOn !== current) return Result.fail(new StaleResources())
-        await em.nativeUpdate(CounterEntity, { name: RESOURCES }, { value: current + 1 })
+        if (await hasStaleList(em, changes)) return Result.fail(new StaleResources())
+        const next = changesOnlyValues(changes) ? current : current + 1
+        await em.nativeUpdate(CounterEntity, { name: RESOURCES }, { value: next })
         await apply(em, rows, changes, now)
-        return Result.succeed(current + 1)
+        return Result.succeed(next)
       }).pipe(Effect.flatMap((changed) => Effect.fromResult<number, StaleResources>(changed))),
   }
 }

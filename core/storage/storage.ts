@@ -6,6 +6,7 @@ import type { AlertOperations } from "./operations/alerts.ts"
 import type { DeadLetterOperations } from "./operations/dead-letters.ts"
 import type { DeliveryOperations } from "./operations/deliveries.ts"
 import type { FeedOperations } from "./operations/feed.ts"
+import type { ListOperations } from "./operations/lists.ts"
 import type { MintOperations } from "./operations/minting.ts"
 import type { NetworkOperations } from "./operations/networks.ts"
 import type { OutboxOperations } from "./operations/outbox.ts"
@@ -31,6 +32,7 @@ export interface StorageOperations
     DeadLetterOperations,
     OutboxOperations,
     FeedOperations,
+    ListOperations,
     ResourceOperations {
   readonly database: "sqlite" | "postgres"
   /** 0, or the generation that the last restore started. No restore can happen while the storage is open. */

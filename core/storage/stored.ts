@@ -1,5 +1,6 @@
 import type { Cursor } from "../model/cursor.ts"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
+import type { ListChange } from "./operations/lists.ts"
 
 export interface Stored<D> {
   readonly definition: D
@@ -27,7 +28,7 @@ export interface StoredResources {
   readonly version: number
 }
 
-export type ResourceKind = "network" | "monitor" | "sink"
+export type ResourceKind = "network" | "monitor" | "sink" | "list"
 
 /** The hash of the seed file that was last applied to a resource. */
 export interface SeedRecord {
@@ -53,6 +54,8 @@ export interface ResourceChanges {
   readonly deleteSinks?: ReadonlyArray<string>
   /** Removes the networks and all their rows. Feed positions continue if a network is created again. */
   readonly deleteNetworks?: ReadonlyArray<string>
+  readonly lists?: ReadonlyArray<ListChange>
+  readonly deleteLists?: ReadonlyArray<string>
   readonly seeds?: ReadonlyArray<SeedRecord>
   /** Drops the backlog and dead letters of sinks or monitors. Pending rows are cancelled, and the others discarded. */
   readonly discard?: ReadonlyArray<{ readonly sink: string } | { readonly monitor: string }>

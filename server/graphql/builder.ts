@@ -11,6 +11,6 @@ export const builder = new SchemaBuilder<{
     ID: { Input: string; Output: string }
     BigInt: { Input: bigint; Output: bigint | number | string }
     JSON: { Input: Json; Output: unknown }
-    DateTime: { Input: never; Output: number }
+    DateTime: { Input: Date; Output: number }
   }
 }>({ defaultFieldNullability: false, defaultInputFieldRequiredness: true })

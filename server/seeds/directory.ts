@@ -1,5 +1,5 @@
 import { Effect, FileSystem, Path } from "effect"
-import { isJsonSeed, type SeedFile } from "../../core/definitions/seeds/read.ts"
+import { isJsonSeed, isLinesSeed, type SeedFile } from "../../core/definitions/seeds/read.ts"
 import type { Problem } from "../../core/model/problem.ts"
 import { stampOf } from "../../core/plugin/loader/stamp.ts"
 import type { ResourceKind } from "../../core/storage/stored.ts"
@@ -9,6 +9,7 @@ const FOLDERS = new Map<string, ResourceKind>([
   ["networks", "network"],
   ["monitors", "monitor"],
   ["sinks", "sink"],
+  ["lists", "list"],
 ])
 
 /** Hidden names are skipped silently, except `.json` files that are not from macOS (`._`), Kubernetes (`..`) or Emacs (`.#`). */
@@ -30,10 +31,12 @@ const list = Effect.fnUntraced(function* (directory: string) {
         return Effect.succeed([])
       }),
     )
+    const types = `${kind === "list" ? ".txt, .csv, " : ""}.json, .jsonc, .yaml or .yml`
     for (const name of names.filter((name) => !isHidden(name)).toSorted()) {
       const path = `${folder}/${name}`
-      if (/\.(jsonc?|ya?ml)$/i.test(name)) found.push({ kind, path, location: join(directory, path) })
-      else ignored.push(`${path} is ignored: seeds are .json, .jsonc, .yaml or .yml files directly in ${folder}/`)
+      if (/\.(jsonc?|ya?ml)$/i.test(name) || isLinesSeed({ kind, path }))
+        found.push({ kind, path, location: join(directory, path) })
+      else ignored.push(`${path} is ignored: seeds are ${types} files directly in ${folder}/`)
     }
   }
   return { found, problems, ignored }

@@ -273,6 +273,10 @@ export class FakeEngine {
         pauseNetwork: (id) => this.#operate("pauseNetwork", id, undefined, { state: "PAUSED" }),
         resumeNetwork: (id) => this.#operate("resumeNetwork", id, undefined, { state: "RUNNING" }),
         rewindNetwork: (id, to) => this.#operate("rewindNetwork", id, to, { state: "INVALIDATING" }),
+        lists: Effect.succeed([]),
+        putList: () => Effect.die("lists need a real engine"),
+        changeList: () => Effect.die("lists need a real engine"),
+        deleteList: () => Effect.die("lists need a real engine"),
         recheckNetwork: () => Effect.die("a recheck needs a real engine"),
         testMonitor: (input, primary) =>
           Effect.sync(() => {

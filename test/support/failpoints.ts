@@ -15,6 +15,10 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   resourcesVersion: [],
   change: ["change"],
   seeds: [],
+  listEntries: [],
+  listMarks: [],
+  closeListMarks: ["closeListMarks"],
+  lowerListMarks: ["lowerListMarks"],
   outbox: [],
   claim: ["claim"],
   renew: ["renew"],
@@ -63,7 +67,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   countOwed: [],
 }
 
-/** Steps that only an operator, a program with actions or a monitor of state causes. */
+/** Steps that only an operator, a program with actions or a monitor of state or lists causes. */
 export const onRequest: ReadonlySet<string> = new Set([
   "replayed",
   "discard",
@@ -71,6 +75,8 @@ export const onRequest: ReadonlySet<string> = new Set([
   "emitOwed",
   "changeStart",
   "putAnswers",
+  "closeListMarks",
+  "lowerListMarks",
 ])
 
 /** Every durable step, and the attempt of a sink between two of them. */

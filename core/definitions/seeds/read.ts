@@ -5,11 +5,12 @@ import { type Problem, under } from "../../model/problem.ts"
 import type { ResourceKind } from "../../storage/stored.ts"
 import { type SeedDocument, withPosition } from "./document.ts"
 import { toDefinition } from "./keys.ts"
+import { parseLines } from "./lines.ts"
 
 /** A file that defines resources of one kind, as it was read. */
 export interface SeedFile {
   readonly kind: ResourceKind
-  /** Relative to the seeds directory. A path that ends in `.yaml` or `.yml` is parsed as YAML, any other as JSON. */
+  /** Relative to the seeds directory. A path that ends in `.yaml` or `.yml` is parsed as YAML, a list's `.txt` or `.csv` as lines, any other as JSON. */
   readonly path: string
   readonly text: string
 }
@@ -35,10 +36,14 @@ export interface ReadSeeds {
 /** Every `.json` file must be a seed. Files of the other types may belong to tools, like `kustomization.yaml`. */
 export const isJsonSeed = ({ path }: Pick<SeedFile, "path">): boolean => path.endsWith(".json")
 
+export const isLinesSeed = ({ kind, path }: Omit<SeedFile, "text">): boolean =>
+  kind === "list" && /\.(txt|csv)$/i.test(path)
+
 /** Parses seed files into definitions. The definitions of a file with problems are included where possible. */
 export const readSeedFiles = Effect.fnUntraced(function* (files: ReadonlyArray<SeedFile>): Effect.fn.Return<ReadSeeds> {
   const jsonPaths = new Set(files.filter(isJsonSeed).map(({ path }) => path))
   const read = yield* Effect.forEach(files, (file) => {
+    if (isLinesSeed(file)) return Effect.succeed(readLines(file))
     // Some deployments generate their JSON from YAML in the same folder.
     const generated = file.path.replace(/\.\w+$/, ".json")
     return !isJsonSeed(file) && jsonPaths.has(generated)
@@ -59,6 +64,29 @@ const ignored = ({ path }: SeedFile, reason: string): ReadSeeds => ({
   warnings: [`${path} is ignored: ${reason}`],
 })
 
+/** A list that has only values is named after its file. */
+const idOfFile = (path: string): string => path.replaceAll(/^.*\/|\.\w+$/g, "")
+
+const readLines = ({ kind, path, text }: SeedFile): ReadSeeds => {
+  const { values, lines, errors, warnings } = parseLines(text)
+  const locate: Seed["locate"] = (found) =>
+    found.map(({ path: field, message }) => {
+      if (field === "id") return { path, message: `the file's name is the id of its list: ${message}` }
+      const line = lines[Number(field.split(".")[1])]
+      return { path, message: line === undefined ? message : `${message} (line ${line})` }
+    })
+  return {
+    seeds: [{ kind, path, hash: hash("sha256", text, "hex"), input: { id: idOfFile(path), values }, locate }],
+    problems: errors.map((message) => ({ path, message })),
+    warnings: warnings.map((warning) => `${path}: ${warning}`),
+  }
+}
+
+const withListId = ({ kind, path }: SeedFile, document: SeedDocument): SeedDocument =>
+  kind === "list" && Array.isArray(document.value) && !document.value.some(Predicate.isObject)
+    ? { value: { id: idOfFile(path), values: document.value }, offsetOf: (keys) => document.offsetOf(keys.slice(1)) }
+    : document
+
 const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<ReadSeeds> {
   const { parse } = yield* Effect.promise(() =>
     /\.ya?ml$/i.test(file.path) ? import("./yaml.ts") : import("./json.ts"),
@@ -66,7 +94,7 @@ const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<
   const text = file.text.replace(/^\uFEFF/, "")
   const { documents, errors, warnings } = parse(text)
   const problems: Array<Problem> = errors.map((error) => ({ path: file.path, message: withPosition(text, error) }))
-  const items = documents.flatMap(itemsOf)
+  const items = documents.flatMap((document) => itemsOf(withListId(file, document)))
   const hasResources = isJsonSeed(file) ? items.length > 0 : items.some(({ value }) => resemblesResource(value))
   if (problems.length === 0 && !hasResources) return ignored(file, `it defines no ${file.kind}`)
 

@@ -4,6 +4,7 @@ export const NETWORK_TABLES = [
   "anchors",
   "source_records",
   "source_answers",
+  "list_marks",
   "invalidations",
   "feed_trims",
   "gate_hits",
@@ -31,6 +32,7 @@ export const TABLES = [
   ...RESOURCE_TABLES,
   ...ACTION_RECORD_TABLES,
   "blockwatcher_action_deliveries",
+  "list_entries",
   "seeds",
   "counters",
 ]

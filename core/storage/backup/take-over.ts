@@ -56,9 +56,14 @@ const takeProgress = (native: Native): void => {
   native.exec("UPDATE main.sinks AS b SET paused = r.paused FROM replaced.sinks r WHERE r.id = b.id")
 }
 
+/** Addresses that were handed out after the backup must stay watched. A deleted list returns, as its monitors do. */
+const TAKE_LISTS = `DELETE FROM main.list_entries WHERE list IN (SELECT list FROM replaced.list_entries WHERE kind = 'create');
+  INSERT OR REPLACE INTO main.list_entries SELECT * FROM replaced.list_entries WHERE kind <> 'delete'`
+
 export const takeOver = (native: Native): TakenOver => {
   native.exec(`CREATE TEMP TABLE deleted AS ${DELETED}`)
   takeProgress(native)
+  native.exec(TAKE_LISTS)
   const added = RESOURCE_TABLES.flatMap((table) =>
     column(native, `INSERT OR IGNORE INTO main.${table} SELECT * FROM replaced.${table} RETURNING id`).map(
       (id) => `${table}/${id}`,

@@ -1,6 +1,7 @@
 import { AppliedMatchEntity, KnownActionEntity } from "./actions.ts"
 import { SourceAnswerEntity } from "./answers.ts"
 import { ActionDeliveryEntity, EventEntity, HandledDeliveryEntity, ProviderCallEntity, RunEntity } from "./events.ts"
+import { ListEntryEntity, ListMarkEntity } from "./lists.ts"
 import { MonitorEntity, NetworkEntity, SeedEntity, SinkEntity } from "./resources.ts"
 import {
   AnchorEntity,
@@ -21,6 +22,8 @@ export const entities = [
   MonitorEntity,
   SinkEntity,
   SeedEntity,
+  ListEntryEntity,
+  ListMarkEntity,
   PipelineEntity,
   MatchEntity,
   DeliveryEntity,

@@ -53,6 +53,8 @@ export interface StartChange {
 export interface PruneInput {
   /** In primaries. */
   readonly journalDepth: number
+  /** Extends the journal back to this primary. */
+  readonly keepFrom?: number
   /** How long the events of matches are kept after their deliveries to actions finish, in ms. */
   readonly actionRetention: number
   /** In feed items. */

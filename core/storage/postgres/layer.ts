@@ -2,6 +2,7 @@ import { type EntityManager, LockMode } from "@mikro-orm/postgresql"
 import { Clock, Effect, Layer, PubSub, Redacted, type Scope, Stream } from "effect"
 import { alertOperations } from "../alerts/operations.ts"
 import { GENERATION, inGeneration } from "../generation.ts"
+import { makeListOperations } from "../lists.ts"
 import { withMetrics } from "../metrics.ts"
 import { Storage } from "../storage.ts"
 import type { ResourceChanges } from "../stored.ts"
@@ -68,6 +69,7 @@ const release = async (em: EntityManager, changes: ResourceChanges, now: number)
   const named = [
     ...definitions.map(({ network }) => network),
     ...deleteNetworks,
+    ...(changes.lists ?? []).flatMap(({ networks }) => networks),
     ...(monitors.length > 0 ? await networksOf(em, monitors) : []),
   ]
   const locked = await lockNetworks(em, discard.length > 0 ? "all" : new Set(named))
@@ -110,6 +112,7 @@ const make = Effect.fnUntraced(function* (
       Effect.map(session.all<readonly [number]>(sql.counter, [RESOURCES]), ([row]) => row![0]),
     ),
     seeds: resources.seeds,
+    ...makeListOperations(connection.unit, "FOR SHARE"),
     change: (changes) => at((now) => resources.change(changes, now)),
 
     claim: (network, lease) => write("claim", network, (group) => claim(group, lease, generation)),

@@ -2,6 +2,7 @@ import { statSync } from "node:fs"
 import { Clock, Effect, Layer, PubSub, type Scope, Stream } from "effect"
 import { alertOperations } from "../alerts/operations.ts"
 import { GENERATION, inGeneration } from "../generation.ts"
+import { makeListOperations } from "../lists.ts"
 import { withMetrics } from "../metrics.ts"
 import { Storage } from "../storage.ts"
 import { connection as makeConnection } from "./connection.ts"
@@ -72,6 +73,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     resources: resources.read,
     resourcesVersion: run("resourcesVersion", () => counter.get(RESOURCES)![0]),
     seeds: resources.seeds,
+    ...makeListOperations(connection.unit, ""),
     change: (changes) => at((now) => resources.change(changes, now)),
 
     claim: (network, lease) =>

@@ -12,8 +12,8 @@ export interface Routing {
 export const compileRouting = ({ version, interests }: InterestSet<Selector>): Routing => {
   const calls: Array<InterestInCalls> = []
   const transactions: Array<{ readonly id: string; readonly watched: WatchedTransactions }> = []
-  for (const { id, selector } of interests) {
-    const watched = readSelector(selector)
+  for (const { id, selector, lists } of interests) {
+    const watched = { ...readSelector(selector), views: lists }
     if ("problems" in watched) continue
     if (watched.kind === "call") calls.push({ id, watched, children: null })
     else transactions.push({ id, watched })

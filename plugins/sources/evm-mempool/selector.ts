@@ -5,6 +5,7 @@ import type { SelectorDescription } from "../../../core/plugin/source.ts"
 import { CallSelector, readCalls, signedCall, type WatchedCalls } from "../evm-rpc/selectors/call.ts"
 import { includeKey, readsKey } from "../evm-rpc/selectors/details.ts"
 import { isFactory } from "../evm-rpc/selectors/factory.ts"
+import { describeLists } from "../evm-rpc/selectors/lists.ts"
 import {
   readTransactionSelector,
   signedTransaction,
@@ -76,5 +77,5 @@ export const describeSelector = (
 ): SelectorDescription | { readonly problems: ReadonlyArray<Problem> } => {
   const watched = readSelector(selector)
   if ("problems" in watched) return watched
-  return watched.kind === "call" ? describeCalls(watched) : transactionDescription
+  return { ...(watched.kind === "call" ? describeCalls(watched) : transactionDescription), ...describeLists(watched) }
 }

@@ -17,6 +17,7 @@ import { scanChain } from "./scan.ts"
 import { describeSelector, Selector } from "./selectors/selector.ts"
 import { configuredStart, resolveStart } from "./start.ts"
 import { evmAddress } from "./wire/address.ts"
+import { fingerprint } from "./wire/log-identity.ts"
 
 /** Watches events, calls, transactions and blocks of an EVM chain over the JSON-RPC of its nodes. */
 export default SourcePlugin.make({
@@ -56,6 +57,7 @@ export default SourcePlugin.make({
       }),
       blockAt: (number) => readBlockTime(chain, number),
       scan: (range) => scanChain(chainWith(range.answers), nodes, config, range),
+      fingerprint,
       recheck: (request) => recheckChain(chainWith(request.answers), nodes, request),
     }
   }),

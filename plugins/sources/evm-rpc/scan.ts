@@ -1,7 +1,7 @@
 import { Effect, Schedule, type Scope, Stream } from "effect"
 import { type Cursor, startOf } from "../../../core/model/cursor.ts"
 import { type SourceError, SourceUnavailable } from "../../../core/plugin/error.ts"
-import type { Anchor, InterestSet, SourceBatch } from "../../../core/plugin/source.ts"
+import type { Anchor, InterestSet, SourceBatch, SourceRecord } from "../../../core/plugin/source.ts"
 import { type Config, readStart } from "./config.ts"
 import { FactoryPast } from "./past/factory-past.ts"
 import { deepBatch, nearBatch } from "./reading/batches.ts"
@@ -27,6 +27,8 @@ interface Range {
   readonly interests: InterestSet<Selector>
   /** Where the network began. */
   readonly start?: Cursor
+  /** Set if the range was emitted before. Its late events need the hashes of their blocks. */
+  readonly records?: ReadonlyArray<SourceRecord>
   readonly sampleEnd?: boolean
 }
 
@@ -49,7 +51,7 @@ const scanOnce = (
   range: Range,
   scope: Scope.Scope,
 ): Stream.Stream<SourceBatch, SourceError> => {
-  const factories = new Factories()
+  const factories = new Factories(range.records)
   const routing = routingOf(Effect.succeed(range.interests), factories)
   const ahead = new RangesAhead(chain, nodes, scope, config.requests_per_second)
   const sampler = new Sampler(chain, range.sampleEnd === true ? range.to : null)
@@ -79,7 +81,7 @@ const scanOnce = (
       return ahead.next({ from: next, to: sampler.limit(next, to) }, routing).pipe(
         Effect.tap((read) => checkLink(last, read.contents.parentHash)),
         Effect.flatMap((read) =>
-          Effect.flatMap(deepBatch(chain, read, next, startOf(next)), (deep) =>
+          Effect.flatMap(deepBatch(chain, read, next, startOf(next), range.records && from), (deep) =>
             sampler.addTo(deep, startOf(next), [read.contents.end]),
           ),
         ),

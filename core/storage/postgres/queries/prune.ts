@@ -104,7 +104,7 @@ export const makePrune = () => {
   ): Effect.fn.Return<boolean, QueryFailed> {
     const { network } = group
     if (network.checkpoint === null) return false
-    const bound = network.checkpoint.primary - input.journalDepth
+    const bound = Math.min(network.checkpoint.primary - input.journalDepth, input.keepFrom ?? Infinity)
     const swept = yield* sweepDeliveries(group, bound, input.limit, now)
     const upTo = network.feedPosition - input.feedRetention
     let left = input.limit - swept.scanned

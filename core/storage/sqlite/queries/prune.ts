@@ -96,7 +96,7 @@ export const makePrune = (native: Native) => {
 
   return (network: NetworkRow, input: PruneInput, now: number): boolean => {
     if (network.checkpoint === null) return false
-    const bound = network.checkpoint.primary - input.journalDepth
+    const bound = Math.min(network.checkpoint.primary - input.journalDepth, input.keepFrom ?? Infinity)
     const swept = sweepDeliveries(network.id, bound, input.limit, now)
     if (swept.over.length > 0) network.sweep(bound)
     let left = input.limit - swept.scanned

@@ -205,7 +205,9 @@ export class Audit {
     })
     yield* this.#run.late(late)
     this.#made = []
-    if (piece.by !== null && missed.length > 0) yield* this.#reportOmission(piece.by, missed)
+    // The node was not asked for the logs of values that joined a list later.
+    const wasAsked = !routing.logs.hasLists || (yield* this.#routing).version === routing.version
+    if (piece.by !== null && missed.length > 0 && wasAsked) yield* this.#reportOmission(piece.by, missed)
   })
 
   #routingOf({ routing }: EmittedRange): Effect.Effect<Routing> {

@@ -3,6 +3,7 @@ import type { WatchedFactory } from "../selectors/factory.ts"
 import type { Log } from "../wire/logs.ts"
 import { Creations } from "./creations.ts"
 import type { Child, Children, Factories } from "./factories.ts"
+import { LogLists } from "./lists.ts"
 import type { ListedEvent, LogShape, Route } from "./log-bucket.ts"
 import { LogExpectations } from "./log-expectations.ts"
 import { covers, filtersOf, type LogFilter, MAX_FILTER_ENTRIES } from "./log-filter.ts"
@@ -14,6 +15,7 @@ interface Compiled {
   readonly children: ReadonlyArray<Children>
   readonly matcher: LogMatcher
   readonly creations: Creations | null
+  readonly lists: LogLists | null
 }
 
 /** Compiles log interests. `followed` are the factories whose children are known. */
@@ -32,7 +34,7 @@ export const compileLogs = (
   const used = new Map(followed.map((factory) => [factory.key, factory]))
   const creations = used.size === 0 ? null : new Creations([...used.values()], factories)
   const children = [...used.values()].map((factory) => factories.of(factory))
-  const compiled = { listed, children, matcher: new LogMatcher(listed), creations }
+  const compiled = { listed, children, matcher: new LogMatcher(listed), creations, lists: LogLists.of(wanted, listed) }
   return new LogRouting(compiled, askedOf(compiled, all))
 }
 
@@ -43,7 +45,7 @@ const all = ({ list }: Children): ReadonlyArray<Child> => list
  * children.
  */
 const askedOf = (
-  { listed, creations }: Compiled,
+  { listed, creations, lists }: Compiled,
   some: (children: Children) => ReadonlyArray<Child>,
 ): ReadonlyArray<ListedEvent> => {
   const addresses = new Map<Children, ReadonlyArray<string> | null>()
@@ -56,11 +58,12 @@ const askedOf = (
     }
     return found
   }
-  const asked = listed.flatMap((one) => {
+  const wanted = listed.flatMap((one) => {
     if (one.children === null) return [one]
     const found = made(one.children)
     return found?.length === 0 ? [] : [{ ...one, addresses: found }]
   })
+  const asked = lists === null ? wanted : wanted.flatMap((one) => lists.narrow(one))
   return creations === null ? asked : [...asked, ...creations.listed]
 }
 
@@ -89,7 +92,12 @@ export class LogRouting {
 
   /** @param topic0 the log's first topic in lower case */
   routes(topic0: string | undefined, log: Log): ReadonlyArray<Route<LogShape>> {
-    return this.#compiled.matcher.routes(topic0, log)
+    const { matcher, lists } = this.#compiled
+    return lists === null ? matcher.routes(topic0, log) : lists.select(matcher.routes(topic0, log), log)
+  }
+
+  get hasLists(): boolean {
+    return this.#compiled.lists !== null
   }
 
   /** Whether the bloom announces a wanted log that is not among `logs`. */
@@ -114,13 +122,15 @@ export class LogRouting {
     return other.#compiled === this.#compiled || other.#compiled.children.every((children) => this.#had.has(children))
   }
 
-  /** A routing with filters for the current children; this one if they have not changed. */
-  refreshed(): LogRouting {
+  /** A routing with filters for the current children and lists; this one if they have not changed. */
+  refreshed(haveListsChanged = false): LogRouting {
     const isOther = [...this.#had].some(
       ([{ list, changes }, had]) =>
         changes !== had.changes && (list.length <= MAX_FILTER_ENTRIES || had.addresses !== null),
     )
-    return isOther ? new LogRouting(this.#compiled, askedOf(this.#compiled, all)) : this
+    return isOther || (haveListsChanged && this.hasLists)
+      ? new LogRouting(this.#compiled, askedOf(this.#compiled, all))
+      : this
   }
 
   /** A routing for the new children that these filters do not cover; null if there are none. */

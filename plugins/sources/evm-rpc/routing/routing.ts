@@ -77,7 +77,7 @@ export class Routing {
   /** Compiles the interests of a version. */
   static of({ version, interests }: InterestSet<Selector>, factories?: Factories): Routing {
     const read = interests.flatMap(({ id, selector, mayMatch, lists }) => {
-      const watched = readSelector(selector)
+      const watched = { ...readSelector(selector), views: lists }
       return "problems" in watched ? [] : [{ id, watched, ...(mayMatch && { mayMatch }), ...(lists && { lists }) }]
     })
     return new Routing(version, read, factories, compileDetails(interests))
@@ -88,11 +88,11 @@ export class Routing {
     return this.blocks.length > 0 ? "headers" : "nothing"
   }
 
-  /** A routing with filters for the current children of factories. */
-  refreshed(): Routing {
-    const logs = this.logs.refreshed()
-    if (logs === this.logs) return this
-    return Object.assign(Object.create(Routing.prototype) as Routing, this, { logs })
+  /** A routing with filters for the current children of factories. A new `version` means that lists changed. */
+  refreshed(version = this.version): Routing {
+    const logs = this.logs.refreshed(version !== this.version)
+    if (logs === this.logs && version === this.version) return this
+    return Object.assign(Object.create(Routing.prototype) as Routing, this, { logs, version })
   }
 }
 
@@ -106,9 +106,15 @@ export const routingOf = (
 ): Effect.Effect<Routing> => {
   let compiled: Routing | undefined
   let unknown = 0
+  let last: InterestSet<Selector>["interests"] = []
   return Effect.map(interests, (set) => {
+    const isSame =
+      compiled?.version === set.version ||
+      (set.interests.length === last.length && set.interests.every((interest, i) => interest === last[i]))
+    last = set.interests
     // A factory whose past became known makes interests of the same version ready.
-    if (compiled?.version === set.version && factories.unknown.length === unknown) compiled = compiled.refreshed()
+    if (compiled !== undefined && isSame && factories.unknown.length === unknown)
+      compiled = compiled.refreshed(set.version)
     else compiled = Routing.of(set, factories)
     unknown = factories.unknown.length
     return compiled

@@ -1,3 +1,4 @@
+import type { ListView } from "../../../../core/plugin/lists.ts"
 import type { Decoding } from "../../../../core/plugin/source.ts"
 import type { WatchedCalls } from "../selectors/call.ts"
 import type { WatchedEvents } from "../selectors/event.ts"
@@ -6,10 +7,11 @@ import { compileFit } from "../wire/fit.ts"
 import type { Log } from "../wire/logs.ts"
 import type { Factories } from "./factories.ts"
 import { decodes, fittingSignatures } from "./fitting-signatures.ts"
+import { listOfField } from "./lists.ts"
 import { Bucket, type ListedEvent, type LogShape, type Route } from "./log-bucket.ts"
 import { makeShapes } from "./log-matcher.ts"
 
-type Wanted = Omit<ListedEvent, "shape">
+type Wanted = Omit<ListedEvent, "shape"> & { readonly list?: ListView | null }
 
 /** A bucket that begins after the last topic selects by address alone. */
 const AFTER_ALL_TOPICS = 4
@@ -17,8 +19,9 @@ const AFTER_ALL_TOPICS = 4
 const TOKEN_EVENTS = new Set(["Transfer(address,address,uint256)", "Approval(address,address,uint256)"])
 
 /** ERC-20 and ERC-721 share first topics, so a correct monitor of all contracts of one standard also sees the other. */
-const isTokenStandard = ({ addresses, event: { signature, parameters } }: Wanted): boolean =>
+const isTokenStandard = ({ addresses, list, event: { signature, parameters } }: Wanted): boolean =>
   addresses === null &&
+  list == null &&
   TOKEN_EVENTS.has(signature) &&
   parameters.every(({ indexed, name }, i) => (i < 2 ? indexed : !indexed || /id$/i.test(name)))
 
@@ -35,6 +38,8 @@ class TopicCheck {
   readonly unproven: Set<string>
   /** Addresses of the present batch that have no unproven interest: their other logs cost one lookup. */
   readonly settled = new Set<string>()
+  /** The lists of addresses, by interest. */
+  readonly #lists: ReadonlyMap<string, Wanted["list"]>
   readonly #bucket: Bucket
   readonly #events: ReadonlyMap<LogShape, WatchedEvent>
   readonly #proven = new WeakSet<Route<LogShape>>()
@@ -44,6 +49,7 @@ class TopicCheck {
     const shapeOf = makeShapes()
     const listed = wanted.map((one) => ({ ...one, shape: shapeOf(one.event) }))
     this.unproven = new Set(wanted.map(({ id }) => id))
+    this.#lists = new Map(wanted.map(({ id, list }) => [id, list]))
     this.#bucket = new Bucket(listed, AFTER_ALL_TOPICS)
     this.#events = new Map(listed.map(({ shape, event }) => [shape, event]))
   }
@@ -58,7 +64,8 @@ class TopicCheck {
       if (this.#proven.has(route)) continue
       const unproven = route.interests.filter((id) => this.unproven.has(id))
       if (unproven.length === 0) this.#proven.add(route)
-      else this.#judge(route.shape, unproven, log, news)
+      const watching = unproven.filter((id) => this.#lists.get(id)?.has(log.address, log.block) ?? true)
+      if (watching.length > 0) this.#judge(route.shape, watching, log, news)
     }
   }
 
@@ -98,7 +105,9 @@ export class SignatureCheck {
     const wanted = interests.flatMap(({ id, watched }): ReadonlyArray<Wanted> => {
       const { addresses, factory } = watched
       const children = factory === null ? null : factories.of(factory)
-      const own = watched.kind === "event" ? watched.events.map((event) => ({ id, addresses, children, event })) : []
+      const list = listOfField(watched, "address")
+      const own =
+        watched.kind === "event" ? watched.events.map((event) => ({ id, addresses, children, event, list })) : []
       return factory === null
         ? own
         : [...own, { id, addresses: factory.addresses, children: null, event: factory.event }]

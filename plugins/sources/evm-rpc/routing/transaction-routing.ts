@@ -4,6 +4,7 @@ import { formName } from "../wire/abi.ts"
 import { compileArguments, type DecodeArguments } from "../wire/decode.ts"
 import { SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
 import { type Children, existsAt, type Origins } from "./factories.ts"
+import { type HoldsTransaction, transactionLists } from "./lists.ts"
 import type { Route } from "./log-bucket.ts"
 import { addTo } from "./multimap.ts"
 
@@ -109,6 +110,7 @@ export class TransactionRouting {
   readonly hasFactories: boolean
   readonly hasTransfers: boolean
   readonly #isTransfer: IsTransfer | undefined
+  readonly #holds: HoldsTransaction | null
   readonly #calls = new Map<string, CallBucket>()
   readonly #from = new Map<string, ByReceiver>()
   readonly #fromAnyone = new ByReceiver()
@@ -121,6 +123,7 @@ export class TransactionRouting {
     this.#isTransfer = isTransfer
     this.hasTransfers = isTransfer !== undefined
     this.isEmpty = calls.length + transactions.length === 0 && !this.hasTransfers
+    this.#holds = transactionLists([...calls, ...transactions])
     const shapes = new Map<string, CallShape>()
     for (const interest of calls)
       for (const { name, signature, parameters, selector4 } of interest.watched.functions) {
@@ -149,17 +152,17 @@ export class TransactionRouting {
 
   /** The interests that want a transaction; null if none does. Omit `block` for a pending transaction. */
   routes(transaction: Transaction, block = Number.POSITIVE_INFINITY): TransactionRoutes | null {
-    const interests = this.#interests(transaction)
+    const interests = this.#interests(transaction, block)
     const calls = this.#callRoutes(transaction, block)
     const isWanted = interests.length + calls.length > 0 || this.#isTransfer?.(transaction, block) === true
     return isWanted ? { interests, calls } : null
   }
 
-  #interests(transaction: Transaction): ReadonlyArray<string> {
+  #interests(transaction: Transaction, block: number): ReadonlyArray<string> {
     const interests: Array<string> = []
     this.#fromAnyone.collect(transaction, interests)
     if (transaction.from !== null) this.#from.get(transaction.from)?.collect(transaction, interests)
-    return interests
+    return this.#holds === null ? interests : interests.filter((id) => this.#holds!(id, transaction, block))
   }
 
   /** Whether the call is wanted if its target turns out to be a factory's child. */
@@ -171,10 +174,12 @@ export class TransactionRouting {
     return input.length < SELECTOR_LENGTH ? undefined : this.#calls.get(input.slice(0, SELECTOR_LENGTH).toLowerCase())
   }
 
-  #callRoutes({ to, input, index }: Transaction, block: number): ReadonlyArray<Route<CallShape>> {
+  #callRoutes(transaction: Transaction, block: number): ReadonlyArray<Route<CallShape>> {
+    const { to, input, index } = transaction
     const bucket = to === null ? undefined : this.#bucketOf(input)
     if (bucket === undefined) return NO_CALLS
-    const listed = bucket.listed(to!, block, index)
+    const all = bucket.listed(to!, block, index)
+    const listed = this.#holds === null ? all : all.filter(({ id }) => this.#holds!(id, transaction, block))
     if (listed.length === 0) return NO_CALLS
     return [...Map.groupBy(listed, ({ shape }) => shape)].map(([shape, members]) => ({
       shape,

@@ -1,18 +1,19 @@
 import { Schema } from "effect"
 import type { Problem } from "../../../../core/model/problem.ts"
+import { isListReference, ListReference } from "../../../../core/plugin/lists.ts"
 import { evmAddress } from "../wire/address.ts"
 
-/** One address or several. */
-export const Addresses = Schema.Union([Schema.String, Schema.Array(Schema.String)])
+/** One address or several, or the members of a list. */
+export const Addresses = Schema.Union([Schema.String, Schema.Array(Schema.String), ListReference])
 export type Addresses = typeof Addresses.Type
 
-/** Returns the distinct canonical addresses, or null for any address. Adds errors to `problems`. */
+/** Returns the distinct canonical addresses, or null for any address and for a list. Adds errors to `problems`. */
 export const readAddresses = (
   path: string,
   written: Addresses | undefined,
   problems: Array<Problem>,
 ): ReadonlyArray<string> | null => {
-  if (written === undefined) return null
+  if (written === undefined || isListReference(written)) return null
   const listed = typeof written === "string" ? [written] : written
   if (listed.length === 0)
     problems.push({ path, message: "the list is empty; name an address, or leave the key out to match any" })

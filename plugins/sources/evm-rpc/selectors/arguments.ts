@@ -1,12 +1,13 @@
 import { Schema } from "effect"
 import { keccak256, stringToHex } from "viem"
+import { ListReference } from "../../../../core/plugin/lists.ts"
 import { isWord, type NamedParameter } from "../wire/abi.ts"
 import { evmAddress } from "../wire/address.ts"
 
 const Value = Schema.Union([Schema.String, Schema.Finite, Schema.Boolean])
 
-/** Values that indexed arguments must have: one, or any of a list. */
-export const ArgumentFilter = Schema.Record(Schema.String, Schema.Union([Value, Schema.Array(Value)]))
+/** Values that indexed arguments must have: one, any of several, or any member of a list. */
+export const ArgumentFilter = Schema.Record(Schema.String, Schema.Union([Value, Schema.Array(Value), ListReference]))
 export type ArgumentFilter = typeof ArgumentFilter.Type
 
 type Value = typeof Value.Type

@@ -8,6 +8,7 @@ import { Depth, originFields } from "./depth.ts"
 import { Contracts, readContracts, type WatchedContracts } from "./factory.ts"
 import { blockFields, transactionFields } from "./fields.ts"
 import { Abi, readItems, Signatures } from "./items.ts"
+import { addressList, type WithLists } from "./lists.ts"
 
 /**
  * Selects transactions that call a function in `function` or `abi`. `address` limits them to given contracts or to a
@@ -34,7 +35,7 @@ export interface WatchedFunction {
 }
 
 /** A parsed selector. */
-export interface WatchedCalls extends WatchedContracts {
+export interface WatchedCalls extends WatchedContracts, WithLists {
   readonly kind: "call"
   readonly functions: ReadonlyArray<WatchedFunction>
   readonly depth: Depth
@@ -75,7 +76,14 @@ export const readCalls = (selector: CallSelector): WatchedCalls | { readonly pro
     })
   return problems.length > 0
     ? { problems }
-    : { kind: "call", ...contracts, functions: [...functions.values()], depth, delegate }
+    : {
+        kind: "call",
+        ...contracts,
+        lists: addressList("address", selector.address, "to"),
+        functions: [...functions.values()],
+        depth,
+        delegate,
+      }
 }
 
 /** What is known of a call before it is mined. */

@@ -6,6 +6,7 @@ import { ArgumentFilter } from "./arguments.ts"
 import { Contracts, isFactory, readContracts, type WatchedContracts } from "./factory.ts"
 import { blockFields, transactionFields } from "./fields.ts"
 import { Abi, type Item, readItems, Signatures } from "./items.ts"
+import { addressList, type WithLists } from "./lists.ts"
 import { readEvent, type WatchedEvent } from "./log-event.ts"
 
 /**
@@ -22,7 +23,7 @@ export const EventSelector = Schema.Struct({
 export type EventSelector = typeof EventSelector.Type
 
 /** A parsed selector. */
-export interface WatchedEvents extends WatchedContracts {
+export interface WatchedEvents extends WatchedContracts, WithLists {
   readonly kind: "event"
   readonly events: ReadonlyArray<WatchedEvent>
 }
@@ -68,7 +69,8 @@ export const readEvents = (selector: EventSelector): WatchedEvents | { readonly 
       path: "address",
       message: `${anonymous.name} is anonymous: once a factory has made many contracts, nothing distinguishes its logs from all others; list addresses`,
     })
-  return problems.length > 0 ? { problems } : { kind: "event", ...contracts, events }
+  const lists = [...addressList("address", selector.address), ...events.flatMap((event) => event.lists)]
+  return problems.length > 0 ? { problems } : { kind: "event", ...contracts, events, lists }
 }
 
 /** The fields of a log that matches the selector, and those that identify it. */

@@ -4,6 +4,7 @@ import { type Problem, under } from "../../../../core/model/problem.ts"
 import { Addresses, readAddresses } from "./addresses.ts"
 import { ArgumentFilter } from "./arguments.ts"
 import { readItems, Signature } from "./items.ts"
+import { addressList } from "./lists.ts"
 import { readEvent, type WatchedEvent } from "./log-event.ts"
 
 const expectedStart = { message: "expected the number of a block" }
@@ -23,8 +24,8 @@ export const Factory = Schema.Struct({
 })
 export type Factory = typeof Factory.Type
 
-/** One address, a list of addresses, or the children of a factory. */
-export const Contracts = Schema.Union([Schema.String, Schema.Array(Schema.String), Schema.Struct({ factory: Factory })])
+/** Addresses, or the children of a factory. */
+export const Contracts = Schema.Union([...Addresses.members, Schema.Struct({ factory: Factory })])
 export type Contracts = typeof Contracts.Type
 
 /** A parsed factory. */
@@ -70,6 +71,12 @@ export const readFactory = (path: string, factory: Factory, problems: Array<Prob
     else if (type !== "address")
       wrong.push({ path: "param", message: `'${param}' is of type ${type}, not address; ${those}` })
   }
+  for (const { path } of [...addressList("address", factory.address), ...(event?.lists ?? [])])
+    wrong.push({
+      path,
+      message:
+        "a factory cannot use a list, because each change would need a new search of its past; write the values here",
+    })
   problems.push(...under(path, wrong))
   if (event === null || wrong.length > 0) return null
   const read = { addresses, event, param, start }

@@ -1,8 +1,10 @@
 import { toEventSelector, toEventSignature } from "viem"
 import type { Problem } from "../../../../core/model/problem.ts"
+import { isListReference } from "../../../../core/plugin/lists.ts"
 import type { NamedParameter } from "../wire/abi.ts"
 import { type ArgumentFilter, topicOf } from "./arguments.ts"
 import type { Item } from "./items.ts"
+import { type TopicList, topicLists } from "./lists.ts"
 
 /** One of the events that a selector looks for. */
 export interface WatchedEvent {
@@ -16,6 +18,7 @@ export interface WatchedEvent {
   readonly topics: number
   /** The values that each topic may have; null for any. */
   readonly filter: ReadonlyArray<ReadonlyArray<string> | null>
+  readonly lists: ReadonlyArray<TopicList>
 }
 
 /** The first topic is the signature's hash, unless the event is anonymous. */
@@ -36,7 +39,7 @@ const readFilter = (
   }
   return indexed.map((parameter) => {
     const wanted = Object.hasOwn(args, parameter.name) ? args[parameter.name] : undefined
-    if (wanted === undefined) return null
+    if (wanted === undefined || isListReference(wanted)) return null
     const values = Array.isArray(wanted) ? wanted : [wanted]
     if (values.length === 0)
       problems.push({
@@ -77,5 +80,10 @@ export const readEvent = (item: Item<"event">, args: ArgumentFilter, problems: A
     topic0,
     topics: anonymous ? indexed : 1 + indexed,
     filter: topic0 === null ? filter : [[topic0], ...filter],
+    lists: topicLists(
+      parameters.filter((parameter) => parameter.indexed),
+      anonymous ? 0 : 1,
+      args,
+    ),
   }
 }

@@ -5,6 +5,7 @@ import { blockDescription, BlockSelector, type WatchedBlocks } from "./block.ts"
 import { CallSelector, describeCalls, readCalls, type WatchedCalls } from "./call.ts"
 import { describeDetails, includeKey, readsKey } from "./details.ts"
 import { describeEvents, EventSelector, readEvents, type WatchedEvents } from "./event.ts"
+import { describeLists } from "./lists.ts"
 import { NativeTransferSelector, readTransfers, transferDescription, type WatchedTransfers } from "./native-transfer.ts"
 import { describeState, readStateSelector, StateSelector, type WatchedState } from "./state.ts"
 import {
@@ -74,5 +75,8 @@ export const describeSelector = (
   selector: Selector,
 ): SelectorDescription | { readonly problems: ReadonlyArray<Problem> } => {
   const watched = readSelector(selector)
-  return describeDetails(selector, "problems" in watched ? watched : describe(watched))
+  return describeDetails(
+    selector,
+    "problems" in watched ? watched : { ...describe(watched), ...describeLists(watched) },
+  )
 }

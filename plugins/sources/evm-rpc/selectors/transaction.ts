@@ -4,6 +4,7 @@ import type { Problem } from "../../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"
 import { Addresses, readAddresses } from "./addresses.ts"
 import { blockFields, transactionFields } from "./fields.ts"
+import { addressList, type WithLists } from "./lists.ts"
 
 const MinValue = Schema.Union([
   Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })),
@@ -24,7 +25,7 @@ export const TransactionSelector = Schema.Struct({
 export type TransactionSelector = typeof TransactionSelector.Type
 
 /** A parsed selector. */
-export interface WatchedTransactions {
+export interface WatchedTransactions extends WithLists {
   readonly kind: "transaction"
   /** Canonical addresses, or null for any. */
   readonly from: ReadonlyArray<string> | null
@@ -41,14 +42,22 @@ export const readTransactionSelector = (
   const problems: Array<Problem> = []
   const from = readAddresses("from", selector.from, problems)
   const to = readAddresses("to", selector.to, problems)
-  if (to !== null && selector.creation === true)
+  if (selector.to !== undefined && selector.creation === true)
     problems.push({
       path: "creation",
       message: "a transaction that creates a contract has no 'to'; leave one of them out",
     })
+  const lists = [...addressList("from", selector.from), ...addressList("to", selector.to)]
   return problems.length > 0
     ? { problems }
-    : { kind: "transaction", from, to, creation: selector.creation ?? null, minValue: BigInt(selector.min_value ?? 0) }
+    : {
+        kind: "transaction",
+        from,
+        to,
+        lists,
+        creation: selector.creation ?? null,
+        minValue: BigInt(selector.min_value ?? 0),
+      }
 }
 
 /** What is known of a transaction before it is mined. */

@@ -1,0 +1,107 @@
+import { Array, Effect, Predicate, Result } from "effect"
+import { checkValues, difference, inTurns, type MonitorUse } from "../lists/changes.ts"
+import { List } from "../lists/list.ts"
+import type { ListUse } from "../model/lists.ts"
+import type { Problem } from "../model/problem.ts"
+import { ListDefinition } from "../model/resource.ts"
+import type { ListChange } from "../storage/operations/lists.ts"
+import type { Catalog, MonitorEntry } from "./catalog.ts"
+import { decodeDefinition } from "./decode-definition.ts"
+
+const MAX_MISFITS = 5
+
+const usesOf = ({ stored, active }: MonitorEntry): ReadonlyArray<MonitorUse> =>
+  Result.isSuccess(active)
+    ? (active.success.compiled.lists?.uses.map((use) => ({ ...use, monitor: stored.definition.id })) ?? [])
+    : []
+
+/** The monitors that use a list. One that does not compile here may in another process, so it counts if it has the id. */
+export const usersOf = (monitors: Iterable<MonitorEntry>, id: string) => {
+  const mentions = ({ stored: { definition } }: MonitorEntry) =>
+    JSON.stringify([definition.selector, definition.predicate, definition.gate]).includes(id)
+  const users = [...monitors].filter((entry) =>
+    Result.isSuccess(entry.active) ? usesOf(entry).some(({ list }) => list === id) : mentions(entry),
+  )
+  return {
+    monitors: users.map(({ stored }) => stored.definition.id),
+    networks: [...new Set(users.map(({ stored }) => stored.definition.network))],
+    uses: users.flatMap(usesOf).filter(({ list }) => list === id),
+  }
+}
+
+/** Checks a list against the stored monitors and those that are put with it, and returns the change to store. */
+export const checkList = Effect.fnUntraced(function* (
+  catalog: Catalog,
+  put: ReadonlyArray<MonitorEntry>,
+  input: unknown,
+  isSeed: boolean,
+): Effect.fn.Return<Result.Result<ListChange, ReadonlyArray<Problem>>> {
+  const { fields, problems: wrong } = decodeDefinition(ListDefinition, input)
+  const { id = "", values = [] } = fields
+  const monitors = new Map([...catalog.monitors, ...put.map((entry) => [entry.stored.definition.id, entry] as const)])
+  const { networks, uses } = usersOf(monitors.values(), id)
+  const problems = [...wrong, ...(yield* checkValues("values", values, uses))]
+  if (problems.length > 0) return Result.fail(problems)
+  const list = catalog.lists.all.get(id)
+  const changed = yield* difference(list ?? new List(), values, isSeed)
+  return Result.succeed({ id, ...changed, networks: list === undefined ? [] : networks, isNew: !list, isSeed })
+})
+
+const misfitsOf = Effect.fnUntraced(function* (list: List, use: ListUse, removed: ReadonlySet<string>) {
+  const problems: Array<Problem> = []
+  yield* inTurns(list.values.size, (index) => {
+    if (problems.length === MAX_MISFITS || !list.isMember(index)) return
+    const value = list.values.at(index)
+    const expected = removed.has(value) ? null : use.check!(value)
+    if (expected === null) return
+    problems.push({
+      path: use.path,
+      message: `list "${use.list}" holds '${value}'; expected ${expected}. Remove it first`,
+    })
+  })
+  return problems
+})
+
+/** Checks that the stored members of a monitor's lists fit it, apart from those that `changes` remove. */
+const checkMembers = Effect.fnUntraced(function* (
+  catalog: Catalog,
+  monitor: MonitorEntry,
+  changes: ReadonlyArray<ListChange>,
+) {
+  const problems: Array<Problem> = []
+  for (const use of usesOf(monitor)) {
+    const list = catalog.lists.all.get(use.list)
+    if (list === undefined || use.check === undefined) continue
+    const isChecked = usersOf(catalog.monitors.values(), use.list).uses.some(({ check }) => check === use.check)
+    if (isChecked) continue
+    problems.push(...(yield* misfitsOf(list, use, new Set(changes.find(({ id }) => id === use.list)?.remove))))
+  }
+  return problems
+})
+
+/** Checks the lists of a set of definitions, and the lists that its monitors use. */
+export const checkLists = Effect.fnUntraced(function* (
+  catalog: Catalog,
+  inputs: ReadonlyArray<unknown>,
+  monitors: ReadonlyArray<MonitorEntry>,
+) {
+  const users = monitors.filter((monitor) => usesOf(monitor).length > 0)
+  if (inputs.length + users.length > 0) yield* catalog.lists.sync
+  const changes: Array<ListChange> = []
+  const ofLists = new Map<number, ReadonlyArray<Problem>>()
+  const ids = new Set(inputs.map((input) => (Predicate.hasProperty(input, "id") ? input.id : undefined)))
+  for (const [index, input] of inputs.entries()) {
+    const checked = yield* checkList(catalog, monitors, input, true)
+    if (Result.isSuccess(checked)) changes.push(checked.success)
+    else ofLists.set(index, checked.failure)
+  }
+  const ofMonitors = new Map<string, ReadonlyArray<Problem>>()
+  for (const monitor of users) {
+    const missing = usesOf(monitor)
+      .filter(({ list }) => !catalog.lists.all.has(list) && !ids.has(list))
+      .map(({ list, path }) => ({ path, message: `there is no list "${list}"; create it with putList or in lists/` }))
+    const problems = Array.dedupe([...missing, ...(yield* checkMembers(catalog, monitor, changes))])
+    if (problems.length > 0) ofMonitors.set(monitor.stored.definition.id, problems)
+  }
+  return { changes, ofLists, ofMonitors }
+})

@@ -1,0 +1,62 @@
+import type { Problem } from "../../model/problem.ts"
+
+export interface ParsedLines {
+  readonly values: ReadonlyArray<string>
+  /** The line of each value, counted from 1. */
+  readonly lines: ReadonlyArray<number>
+  readonly errors: ReadonlyArray<string>
+  readonly warnings: ReadonlyArray<string>
+}
+
+const MAX_ERRORS = 20
+
+/** Zero-width and direction marks come with text from web pages and chats, and Ctrl-Z ends files from DOS. */
+// oxlint-disable-next-line no-control-regex
+const INVISIBLE = /[\u200B\u200E\u200F\u202A-\u202E\u2060\uFEFF\u001A]/g
+
+/** One value in quotes or without them, between empty cells and before a comment. */
+const QUOTED = /^[\s,;]*=?["“'‘](.*?)["”'’][\s,;]*(?:#.*)?$/
+const EMPTY_CELLS = /^[\s,;]+|[\s,;]+$/g
+
+const HEX = /^0x[0-9a-f]+$/i
+
+const readLine = (line: string): string | Pick<Problem, "message"> => {
+  if (HEX.test(line)) return line
+  if (line.includes("\uFFFD") || line.includes("\0")) return { message: "is not UTF-8; save the file as UTF-8" }
+  const quoted = QUOTED.exec(line)?.[1]
+  if (quoted !== undefined && !/["”'’]\s*[,;\t]/.test(quoted)) return quoted.replaceAll('""', '"').trim()
+  const value = line.replace(/(^|\s)(#|\/\/).*/, "").replaceAll(EMPTY_CELLS, "")
+  if (value === "sep=") return ""
+  if (/^\d[.,]\d+E\+\d+$/i.test(value)) {
+    return { message: `a spreadsheet has rounded ${value}; format the column as text and enter the values again` }
+  }
+  return /[,;\t]/.test(value)
+    ? { message: "has several columns; keep one value per line, in double quotes if it has a comma or semicolon" }
+    : value
+}
+
+/** Words that are not a mistyped value either. */
+const isHeading = (value: string): boolean => /^\p{L}/u.test(value) && !/[0-9a-f]{8}|\.\w/i.test(value)
+
+/** Parses a text file with one value per line, as people type it and as spreadsheets save one column. */
+export const parseLines = (text: string): ParsedLines => {
+  const values: Array<string> = []
+  const lines: Array<number> = []
+  const errors: Array<string> = []
+  for (const [i, line] of text
+    .replaceAll(INVISIBLE, "")
+    .split(/\r*\n|\r/)
+    .entries()) {
+    const read = readLine(line)
+    if (read === "") continue
+    if (typeof read === "string") {
+      values.push(read)
+      lines.push(i + 1)
+    } else if (errors.length < MAX_ERRORS) errors.push(`${read.message} (line ${i + 1})`)
+  }
+  const first = values.findIndex((value) => !isHeading(value))
+  const headings = first > 0 && values.every((value, i) => i < first || HEX.test(value)) ? first : 0
+  const warnings = lines.splice(0, headings).map((line) => `line ${line} is skipped as a heading; start it with #`)
+  values.splice(0, headings)
+  return { values, lines, errors, warnings }
+}

@@ -1,0 +1,72 @@
+import { Effect } from "effect"
+import { type ListUse, normalValue } from "../model/lists.ts"
+import type { Problem } from "../model/problem.ts"
+import type { List } from "./list.ts"
+import { ValueTable } from "./value-table.ts"
+
+const MAX_LENGTH = 256
+
+/** A wrong file can have a million wrong values. */
+const MAX_PROBLEMS = 20
+
+/** Counts up to `length`, and lets other fibers run in between. */
+export const inTurns = Effect.fnUntraced(function* (length: number, visit: (index: number) => void) {
+  for (let index = 0; index < length; index++) {
+    if (index % 1000 === 999) yield* Effect.yieldNow
+    visit(index)
+  }
+})
+
+/** Values are often pasted with spaces around them. */
+export const readValue = (written: string): string => normalValue(written.trim())
+
+export interface MonitorUse extends ListUse {
+  readonly monitor: string
+}
+
+const problemOf = (written: unknown, uses: ReadonlyArray<MonitorUse>): string | null => {
+  if (typeof written !== "string") return "expected a string; put the value in quotes"
+  const value = written.trim()
+  if (value === "" || value.length > MAX_LENGTH) return `expected 1 to ${MAX_LENGTH} characters`
+  if (/[\p{Cc}\p{Cs}]/u.test(value)) return `${JSON.stringify(value)} has a line break or another control character`
+  for (const { check, monitor, path } of uses) {
+    const expected = check?.(value) ?? null
+    if (expected !== null) return `'${value}' does not fit ${path} of monitor "${monitor}": expected ${expected}`
+  }
+  return null
+}
+
+/** Checks values in themselves, and against the monitors that use their list. */
+export const checkValues = Effect.fnUntraced(function* (
+  path: string,
+  values: ReadonlyArray<unknown>,
+  uses: ReadonlyArray<MonitorUse>,
+) {
+  const distinct = [...new Map(uses.map((use) => [use.check, use])).values()]
+  const problems: Array<Problem> = []
+  let count = 0
+  yield* inTurns(values.length, (i) => {
+    const message = problemOf(values[i], distinct)
+    if (message !== null && ++count <= MAX_PROBLEMS) problems.push({ path: `${path}.${i}`, message })
+  })
+  return count > MAX_PROBLEMS
+    ? [...problems, { path, message: `${count - MAX_PROBLEMS} more values are wrong` }]
+    : problems
+})
+
+/** What turns the members of a list into `values`. A seed is compared with its last version instead. */
+export const difference = Effect.fnUntraced(function* (list: List, values: ReadonlyArray<string>, isSeed: boolean) {
+  const has = (index: number) => (isSeed ? list.isSeeded(index) : list.isMember(index))
+  const wanted = new ValueTable()
+  const add: Array<string> = []
+  const remove: Array<string> = []
+  yield* inTurns(values.length, (i) => {
+    const value = readValue(values[i]!)
+    const next = wanted.size
+    if (wanted.add(value) === next && !has(list.values.indexOf(value))) add.push(value)
+  })
+  yield* inTurns(list.values.size, (index) => {
+    if (has(index) && wanted.indexOf(list.values.at(index)) === -1) remove.push(list.values.at(index))
+  })
+  return { add, remove }
+})

@@ -1,0 +1,68 @@
+import type { Fields, FieldValue } from "../model/fields.ts"
+import type { ListScope, ListUse } from "../model/lists.ts"
+import type { ListViews } from "../plugin/lists.ts"
+import { PRESENT, type Timeline } from "./list.ts"
+import type { Lists } from "./lists.ts"
+import { someValue, viewOf } from "./view.ts"
+
+/** Connects one compiled monitor to the lists that it uses. */
+export class MonitorLists implements ListScope {
+  readonly uses: Array<ListUse> = []
+  /** Why blocks cannot be read again for new members, by the kind of read. */
+  readonly errors = new Map<string, string>()
+  readonly #lists: Lists
+  readonly #timeline: Timeline
+  readonly #fields: Array<(fields: Fields) => boolean> = []
+  /** Where the event that is being matched lies. */
+  #primary = 0
+  #current: Timeline
+
+  /** @param network null to see the current members in every primary */
+  constructor(lists: Lists, network: string | null) {
+    this.#lists = lists
+    this.#timeline = this.#current = network === null ? PRESENT : lists.marksOf(network)
+  }
+
+  readonly use = (use: ListUse) => {
+    const has = (text: string) => {
+      const list = this.#lists.get(use.list)
+      return someValue(list, text, use.encode, (index) => list.isMemberAt(index, this.#primary, this.#current))
+    }
+    const { field } = use
+    if (field !== undefined) {
+      this.#fields.push((fields) => {
+        const value = field.reduce<FieldValue>((inner, name) => (inner as Fields | null)?.[name] ?? null, fields)
+        return typeof value !== "object" && has(String(value))
+      })
+    }
+    this.uses.push(use)
+    return has
+  }
+
+  readonly views: ListViews = ({ list, encode }) => viewOf(() => this.#lists.get(list), this.#timeline, encode)
+
+  /**
+   * Whether the lists of the selector hold an event; it may have been read before a removal. Call it before the
+   * monitor's expressions, which then see the members of the same primary.
+   */
+  selects(fields: Fields, primary: number, timeline = this.#timeline): boolean {
+    this.#primary = primary
+    this.#current = timeline
+    return this.#fields.every((isMember) => isMember(fields))
+  }
+
+  /**
+   * The values whose membership in a primary may differ from that at an earlier call, which returned `version`. Start
+   * with 0, also after a rollback.
+   */
+  changedSince(id: string, version: number, primary: number): { values: ReadonlyArray<string>; version: number } {
+    const list = this.#lists.get(id)
+    const { addsFrom, removesFrom } = this.#timeline
+    const changed = list.changedAfter(version)
+    let reached = list.revision
+    for (const seq of changed.flatMap((index) => list.history(index))) {
+      if ((seq > 0 ? addsFrom(seq) : removesFrom(-seq)) > primary) reached = Math.min(reached, Math.abs(seq) - 1)
+    }
+    return { values: changed.map((index) => list.values.at(index)), version: reached }
+  }
+}

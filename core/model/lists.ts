@@ -1,0 +1,24 @@
+/** A place where a monitor uses a list. */
+export interface ListUse {
+  readonly list: string
+  /** Where the list is named, for messages. */
+  readonly path: string
+  /**
+   * The path of the event's field that must be a member, such as `["args", "to"]`. The runtime drops other events, and
+   * scans blocks again that were read without a new member.
+   */
+  readonly field?: ReadonlyArray<string>
+  /** Returns what was expected if a value cannot be used here, and otherwise null. Such values are refused. */
+  readonly check?: (value: string) => string | null
+  /** Converts a value to the text of the field, if the two can differ. */
+  readonly encode?: (value: string) => string
+}
+
+/** The lists of one monitor, as its expressions see them. */
+export interface ListScope {
+  /** Declares a use. Returns whether a text is a member at the event that is being matched. */
+  readonly use: (use: ListUse) => (text: string) => boolean
+}
+
+/** The form in which a value is stored and compared. Only hex is case-insensitive. */
+export const normalValue = (text: string): string => (/^0x[0-9a-f]*$/i.test(text) ? text.toLowerCase() : text)

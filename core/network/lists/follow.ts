@@ -1,0 +1,133 @@
+import { Effect, type Latch, Result } from "effect"
+import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
+import { untilStored } from "../../delivery/until-stored.ts"
+import type { NetworkMarks } from "../../lists/network-marks.ts"
+import { nextOf } from "../../model/cursor.ts"
+import { abortable } from "../../pipeline/answers.ts"
+import type { SourceError } from "../../plugin/error.ts"
+import { Plugins } from "../../plugin/registry.ts"
+import type { SourceRun } from "../../plugin/source.ts"
+import { Storage } from "../../storage/storage.ts"
+import type { RunningSource } from "../running-source.ts"
+import { SupervisedNetwork } from "../supervised-network.ts"
+import { readPast } from "./past.ts"
+import { affectedBy, type Entries, readAgain } from "./read-again.ts"
+import { Revisions } from "./revisions.ts"
+
+/** Reads fail while the chain reorganises, so only this many failures in a row are reported. */
+const SILENT_FAILURES = 3
+const MAX_BACKOFF_MS = 10_000
+
+/** Changes with `since` that arrive within this time share their reads. */
+const PAST_PAUSE = "1 second"
+
+/** After a rollback, a payment to an added address may land in a block before the one from which the address counted. */
+const rollBackMarks = Effect.fnUntraced(function* (marks: NetworkMarks, next: number) {
+  const { owner, status } = yield* OwnedNetwork
+  const lowered = marks.after(next).map((seq) => ({ seq, addsFrom: next, isComplete: false }))
+  if (lowered.length > 0) yield* (yield* Storage).lowerListMarks(owner, lowered).pipe(untilStored(status))
+  for (const { seq } of lowered) marks.lower(seq, next)
+  for (const mark of marks.past.values()) mark.readFrom = Math.min(mark.readFrom, next)
+})
+
+/** Reads again what was emitted without the open marks, and closes those that the source has caught up with. */
+const readOvertaken = Effect.fnUntraced(function* (running: RunningSource, marks: NetworkMarks, revisions: Revisions) {
+  const { network, owner, status } = yield* OwnedNetwork
+  const { module } = (yield* SupervisedNetwork).catalog.networks.get(network)!.definition
+  const open = [...marks.open.values()].map((mark) => ({ mark, to: revisions.lastWithout(mark.seq) }))
+  const closed = [...marks.open.keys()].filter((seq) => seq <= revisions.emitted)
+  const due = open.filter(({ mark, to }) => mark.next <= to)
+  if (due.length > 0 && (yield* Plugins).source(module)?.resumable === true) {
+    const from = due.reduce((first, { mark }) => Math.min(first, mark.next), Infinity)
+    const entries = due.map(({ mark }) => mark)
+    yield* readAgain(running, entries, { from, to: due.at(-1)!.to })
+  }
+  for (const { mark, to } of due) mark.next = to + 1
+  if (closed.length === 0) return
+  yield* (yield* Storage).closeListMarks(owner, closed[0]!, closed.at(-1)!).pipe(untilStored(status))
+  for (const seq of closed) marks.open.delete(seq)
+  revisions.forgetBefore(closed.at(-1)!)
+})
+
+/** Runs `work` whenever it is due. Failures of the source are retried without end, and shown at the monitors. */
+const whenDue = Effect.fnUntraced(function* <R>(
+  what: string,
+  due: Latch.Latch,
+  pending: ReadonlyMap<number, Entries[number]>,
+  work: Effect.Effect<void, SourceError | NetworkFault, R>,
+) {
+  const { network, catalog } = yield* SupervisedNetwork
+  if (pending.size > 0) due.openUnsafe()
+  for (let failures = 0; ;) {
+    if (failures === 0) yield* due.await
+    due.closeUnsafe()
+    const failure = yield* work.pipe(
+      Effect.as(null),
+      Effect.catchTag(["SourceUnavailable", "SourceRefused"], (error) => Effect.succeed(error)),
+    )
+    if (failure === null) {
+      failures = 0
+      for (const { active } of catalog.monitorsOf(network)) {
+        if (Result.isSuccess(active)) active.success.compiled.lists?.errors.delete(what)
+      }
+      continue
+    }
+    const message = `${what} cannot be read again, so matches may be missing: ${failure.reason}; retrying`
+    if (++failures === SILENT_FAILURES) yield* Effect.logWarning(message)
+    if (failures >= SILENT_FAILURES) {
+      for (const { lists } of yield* affectedBy([...pending.values()])) lists.errors.set(what, message)
+    }
+    yield* Effect.sleep(Math.min(MAX_BACKOFF_MS, 100 * 2 ** failures))
+  }
+})
+
+/**
+ * Runs a source while it follows the changes of lists. A change never discards or delays a batch, so frequent changes
+ * cannot starve the network. What was read without a change is scanned again next to the run.
+ */
+export const withLists = Effect.fnUntraced(function* <A, E, R>(
+  running: RunningSource,
+  run: SourceRun<unknown>,
+  use: (run: SourceRun<unknown>) => Effect.Effect<A, E, R>,
+) {
+  const { owner, status } = yield* OwnedNetwork
+  const { catalog, interests } = yield* SupervisedNetwork
+  const sync = catalog.lists.sync.pipe(untilStored(status), Effect.provideService(Storage, yield* Storage))
+  if (catalog.lists.all.size > 0) yield* sync
+  const marks = yield* catalog.lists.loadMarks(owner).pipe(untilStored(status))
+  yield* rollBackMarks(marks, nextOf(run.resume.cursor))
+  const revisions = new Revisions(run.resume.cursor)
+
+  const current = Effect.sync(() => {
+    if (revisions.published !== marks.revision) revisions.publish(interests.raise(), marks.revision)
+    return interests.current
+  })
+  const following = abortable<NetworkFault, A, E, R>((orAbort) =>
+    use({
+      ...run,
+      interests: current,
+      emit: Effect.fnUntraced(function* (batch) {
+        // Another process may have removed a value before these events happened.
+        if (interests.useLists && batch.events.length > 0) yield* orAbort(sync)
+        yield* run.emit(batch)
+        revisions.onEmitted(batch)
+        if (marks.open.size > 0) marks.due.open.openUnsafe()
+      }),
+    }),
+  )
+  const pastRound = Effect.flatMap(readPast(running, marks), () =>
+    marks.past.values().some(({ isLocated }) => isLocated)
+      ? Effect.asVoid(marks.due.past.open)
+      : Effect.sleep(PAST_PAUSE),
+  )
+  return yield* Effect.raceAllFirst([
+    following,
+    whenDue(
+      "the blocks around a change of a list",
+      marks.due.open,
+      marks.open,
+      readOvertaken(running, marks, revisions),
+    ),
+    whenDue("the blocks back to a list's 'since'", marks.due.past, marks.past, pastRound),
+  ])
+})

@@ -1,0 +1,103 @@
+import { Effect } from "effect"
+import { OwnedNetwork } from "../../delivery/owned-network.ts"
+import { untilStored } from "../../delivery/until-stored.ts"
+import type { NetworkMarks, PastMark } from "../../lists/network-marks.ts"
+import { type BlockTime, firstBlockAfter } from "../../model/block-time.ts"
+import type { SourceError } from "../../plugin/error.ts"
+import type { SourceEvent } from "../../plugin/source.ts"
+import { Storage } from "../../storage/storage.ts"
+import type { RunningSource } from "../running-source.ts"
+import { type Affected, affectedBy, readAgain } from "./read-again.ts"
+
+/** Primaries that are read before the progress is stored. */
+const STEP = 1000
+
+/** Finds the first primary at or after the `since` of new marks. From then on, their values count there. */
+const locate = Effect.fnUntraced(function* ({ source: { blockAt } }: RunningSource, marks: NetworkMarks) {
+  const fresh = [...marks.past.values()].filter(({ isLocated }) => !isLocated).toSorted((a, b) => b.since - a.since)
+  const first = Math.min(...(yield* affectedBy(fresh)).map(({ from }) => from))
+  const to = fresh.reduce((last, { readFrom }) => Math.max(last, readFrom - 1), -1)
+  const blocks = new Map<number, BlockTime>()
+  const cached = Effect.fnUntraced(function* (primary: number) {
+    if (!blocks.has(primary)) blocks.set(primary, yield* blockAt!(primary))
+    return blocks.get(primary)!
+  })
+  for (const mark of fresh) {
+    if (blockAt !== undefined && first <= to) {
+      // Block times are whole seconds, so a block of the same second may be later than `since`.
+      const time = Math.floor(mark.since / 1000) * 1000 - 1
+      // Search from the newest block, since nodes may have dropped old ones.
+      let back = 1
+      while (to - back > first && ((yield* cached(to - back)).time ?? Infinity) > time) back *= 2
+      const found = yield* firstBlockAfter(cached, time, { from: Math.max(first, to - back), to })
+      if (found !== null) marks.lower(mark.seq, found.primary)
+    }
+    mark.isLocated = true
+  }
+})
+
+/** Whether an event was a hit without the unread past. The row of its match may be pruned, so storage cannot tell. */
+const wasHit = (marks: NetworkMarks, event: SourceEvent, { active, lists }: Affected): boolean => {
+  try {
+    const fields = event.fields()
+    return (
+      lists.selects(fields, event.cursor.primary, marks.read) && (active.compiled.predicate?.evaluate(fields) ?? true)
+    )
+  } catch {
+    // The pipeline reports an event that cannot be decoded or evaluated.
+    return false
+  }
+}
+
+/** Reads the primaries before those that these marks have, but none before `floor`. */
+const readStep = Effect.fnUntraced(function* (
+  running: RunningSource,
+  marks: NetworkMarks,
+  group: ReadonlyArray<PastMark>,
+  floor: number,
+) {
+  const { owner, status } = yield* OwnedNetwork
+  const lowered = group.map((mark) => {
+    const target = marks.addsFrom(mark.seq)
+    return { mark, seq: mark.seq, addsFrom: Math.max(floor, target), isComplete: target >= floor }
+  })
+  const unread = lowered.filter(({ mark, addsFrom }) => addsFrom < mark.readFrom)
+  if (unread.length > 0) {
+    const from = unread.reduce((first, { addsFrom }) => Math.min(first, addsFrom), Infinity)
+    yield* readAgain(running, group, { from, to: unread[0]!.mark.readFrom - 1 }, (event, monitor) => {
+      if (wasHit(marks, event, monitor)) return false
+      for (const mark of group) mark.mayHaveMatches = true
+      return true
+    })
+  }
+  yield* (yield* Storage).lowerListMarks(owner, lowered).pipe(untilStored(status))
+  for (const { mark, addsFrom, isComplete } of lowered) {
+    mark.readFrom = addsFrom
+    mark.mayHaveMatches = false
+    if (isComplete) marks.past.delete(mark.seq)
+  }
+})
+
+/**
+ * Reads one step of the past of every mark with `since`. Marks that are near each other share a read. A long past, or
+ * one that cannot be read, does not hold up the others.
+ */
+export const readPast = Effect.fnUntraced(function* (running: RunningSource, marks: NetworkMarks) {
+  const failures: Array<SourceError> = []
+  const note = (error: SourceError) => Effect.sync(() => void failures.push(error))
+  const onFailure = { SourceUnavailable: note, SourceRefused: note }
+  yield* running.pipeline.settled
+  yield* Effect.catchTags(locate(running, marks), onFailure)
+  let left = [...marks.past.values()].filter(({ isLocated }) => isLocated).toSorted((a, b) => b.readFrom - a.readFrom)
+  while (left.length > 0) {
+    const floor = left[0]!.readFrom - STEP
+    const { hasFailed } = left[0]!
+    const isInGroup = (mark: PastMark) => mark.readFrom > floor && (hasFailed ? mark === left[0] : !mark.hasFailed)
+    const group = left.filter(isInGroup)
+    left = left.filter((mark) => !isInGroup(mark))
+    const before = failures.length
+    yield* Effect.catchTags(readStep(running, marks, group, floor), onFailure)
+    for (const mark of group) mark.hasFailed = failures.length > before
+  }
+  if (failures.length > 0) return yield* failures[0]!
+})

@@ -1,0 +1,111 @@
+import { Effect, Result, Stream } from "effect"
+import { OwnedNetwork } from "../../delivery/owned-network.ts"
+import { untilStored } from "../../delivery/until-stored.ts"
+import type { Lists } from "../../lists/lists.ts"
+import type { MonitorLists } from "../../lists/monitor-lists.ts"
+import { viewOf } from "../../lists/view.ts"
+import { nextOf } from "../../model/cursor.ts"
+import { withAnswers } from "../../pipeline/answers.ts"
+import { type ActiveMonitor, interestOf } from "../../pipeline/interest-versions.ts"
+import { noteSkipped } from "../../pipeline/skipped.ts"
+import { SourceUnavailable } from "../../plugin/error.ts"
+import type { Interest, SourceBatch, SourceEvent } from "../../plugin/source.ts"
+import type { RunningSource } from "../running-source.ts"
+import { SupervisedNetwork } from "../supervised-network.ts"
+
+/** Entries of the log of lists. */
+export type Entries = ReadonlyArray<{ readonly seq: number; readonly list: string }>
+
+/** A monitor whose hits depend on a changed list. */
+export interface Affected {
+  readonly active: ActiveMonitor
+  readonly lists: MonitorLists
+  /** The first primary that it watches. */
+  readonly from: number
+}
+
+/** With more new values than this, the source is given the whole list. */
+const MAX_NEW_VALUES = 10_000
+
+/** Samples are left out, because the next one has the new members. */
+export const affectedBy = Effect.fnUntraced(function* (entries: Entries) {
+  const { network, catalog } = yield* SupervisedNetwork
+  const changed = new Set(entries.map(({ list }) => list))
+  return catalog.enabledMonitorsOf(network).flatMap(({ active, effectiveFrom }): ReadonlyArray<Affected> => {
+    if (Result.isFailure(active) || effectiveFrom === null) return []
+    const { lists, samples = false } = active.success.compiled
+    const isAffected = !samples && lists?.uses.some(({ list }) => changed.has(list)) === true
+    return isAffected ? [{ active: active.success, lists, from: nextOf(effectiveFrom) }] : []
+  })
+})
+
+/** Where a change concerns one field of the selector, only its new values can add hits, so only they are asked for. */
+const interestsFor = (stored: Lists, network: string, entries: Entries, monitors: ReadonlyArray<Affected>) => {
+  const seqs = new Set(entries.map(({ seq }) => seq))
+  const ids = [...new Set(entries.map(({ list }) => list))]
+  const added = new Map(ids.map((id) => [id, stored.get(id).addedBy(seqs, MAX_NEW_VALUES)]))
+  return monitors.flatMap(({ active, lists }): ReadonlyArray<Interest<unknown>> => {
+    const [use, ...others] = lists.uses.filter(({ list }) => added.has(list))
+    if (others.length > 0 || use?.field === undefined) return [interestOf(active)]
+    if (added.get(use.list)?.size === 0) return []
+    const marks = stored.marksOf(network)
+    return [interestOf(active, ({ list, encode }) => viewOf(() => stored.get(list), marks, encode, added.get(list)))]
+  })
+}
+
+/**
+ * Scans minted primaries for the monitors that these entries affect, and returns when their matches are stored. Storage
+ * leaves out the matches that it has.
+ *
+ * @param isNew whether an event may be new to a monitor
+ */
+export const readAgain = Effect.fnUntraced(function* (
+  { source, pipeline, ...running }: RunningSource,
+  entries: Entries,
+  range: { readonly from: number; readonly to: number },
+  isNew: (event: SourceEvent, monitor: Affected) => boolean = () => true,
+) {
+  const { network, catalog, metrics } = yield* SupervisedNetwork
+  yield* pipeline.settled
+  const affected = (yield* affectedBy(entries)).filter(({ from }) => from <= range.to)
+  const interests = {
+    version: running.interests().version,
+    interests: interestsFor(catalog.lists, network, entries, affected),
+  }
+  if (interests.interests.length === 0) return
+  const monitors = new Map(affected.map((monitor) => [monitor.active.compiled.id, monitor]))
+  const compiled = new Map(affected.map(({ active }) => [active.compiled.id, active.compiled]))
+  const { anchors, records } = yield* running.recorded.pipe(untilStored((yield* OwnedNetwork).status))
+  const hashes = new Map(anchors.map(({ primary, hash }) => [primary, hash]))
+
+  const newPartOf = (event: SourceEvent): ReadonlyArray<SourceEvent> => {
+    const ids = event.interests.filter((id) => monitors.has(id) && isNew(event, monitors.get(id)!))
+    if (ids.length === 0) return []
+    return [
+      { cursor: event.cursor, index: event.index, time: event.time, interests: ids, fields: () => event.fields() },
+    ]
+  }
+
+  const take = Effect.fnUntraced(function* (batch: SourceBatch) {
+    const other = batch.resume.find(({ primary, hash }) => (hashes.get(primary) ?? hash) !== hash)
+    if (other !== undefined) {
+      return yield* new SourceUnavailable({ reason: `block ${other.primary} is not the one that the network read` })
+    }
+    yield* noteSkipped(compiled, batch.skipped ?? [], metrics)
+    const events = batch.events.flatMap(newPartOf)
+    if (events.length === 0) return
+    const primaries = new Set(events.map(({ cursor }) => cursor.primary))
+    yield* pipeline.late({
+      events,
+      resume: batch.resume.filter(({ primary }) => primaries.has(primary)),
+      interests: interests.version,
+      ...(source.fingerprint === undefined ? {} : { fingerprint: source.fingerprint }),
+    })
+  })
+
+  const from = Math.max(range.from, Math.min(...affected.map((monitor) => monitor.from)))
+  yield* withAnswers((answers) =>
+    Stream.runForEach(source.scan({ from, to: range.to, interests, records, answers }), take),
+  )
+  yield* pipeline.settled
+})

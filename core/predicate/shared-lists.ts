@@ -1,0 +1,62 @@
+import type { AddressFormat } from "../model/fields.ts"
+import { type ListUse, normalValue } from "../model/lists.ts"
+import type { Compiler, Expression, Scope } from "./expression.ts"
+import { NOT_KNOWN } from "./failure.ts"
+import { excerpt, type Node, type NodeOf } from "./syntax.ts"
+import { aTypeNamed, BOOL } from "./types.ts"
+
+type Format = Pick<ListUse, "check" | "encode">
+
+const INTEGER = /^(-?\d+|0x[0-9a-f]+)$/i
+
+const FORMATS: Readonly<Record<string, Format>> = {
+  string: {},
+  bytes: { check: (value) => (/^0x([0-9a-f]{2})*$/i.test(value) ? null : "0x and an even number of hex digits") },
+  int: {
+    check: (value) => (INTEGER.test(value) ? null : "an integer"),
+    encode: (value) => (INTEGER.test(value) ? String(BigInt(value)) : value),
+  },
+}
+
+/** Shared by all monitors of a plugin, so that a list is checked once. */
+const addressFormats = new WeakMap<AddressFormat, Format>()
+
+const formatOfAddress = (address: AddressFormat): Format => {
+  const check = (value: string) => {
+    const canonical = address.parse(value)
+    if (canonical === null) return "an address"
+    return normalValue(canonical) === normalValue(value) ? null : `the address written as ${canonical}`
+  }
+  if (!addressFormats.has(address)) addressFormats.set(address, { check })
+  return addressFormats.get(address)!
+}
+
+export const LIST_USAGE = 'list() takes the id of a list in quotes, and follows in: args.to in list("deposits")'
+
+export const isSharedList = (node: Node): boolean => node.op === "call" && node.args[0] === "list"
+
+/** `value in list("id")`. */
+export const inSharedList = (compiler: Compiler, node: NodeOf<"in">, scope: Scope): Expression => {
+  const [left, call] = node.args
+  const { type, code } = compiler.compile(left, scope)
+  const [id, ...more] = (call as NodeOf<"call">).args[1]
+  if (id?.op !== "value" || typeof id.args !== "string" || more.length > 0) return compiler.refuse(call, LIST_USAGE)
+  const format = type.kind === "address" ? formatOfAddress(compiler.shape.address) : FORMATS[type.kind]
+  if (format === undefined && type.kind !== "unknown") {
+    return compiler.refuse(
+      left,
+      `a list holds addresses, strings, bytes or ints; ${excerpt(left)} is ${aTypeNamed(type)}`,
+    )
+  }
+  // A list may change between the read of an event and its match.
+  const has = compiler.isPartial
+    ? undefined
+    : compiler.shape.listScope?.use({ list: id.args, path: "predicate", ...format })
+  return {
+    type: BOOL,
+    code: (fields) => {
+      if (has === undefined) throw NOT_KNOWN
+      return has(normalValue(String(code(fields))))
+    },
+  }
+}

@@ -1,0 +1,27 @@
+import { defineEntity, p } from "@mikro-orm/core"
+
+/** A piece of a change of a list. */
+export const ListEntryEntity = defineEntity({
+  name: "ListEntry",
+  tableName: "list_entries",
+  properties: {
+    seq: p.bigint("number").primary(),
+    list: p.text(),
+    kind: p.text(),
+    lines: p.text(),
+  },
+})
+
+/** Where such a piece counts on one network. */
+export const ListMarkEntity = defineEntity({
+  name: "ListMark",
+  tableName: "list_marks",
+  properties: {
+    network: p.text().primary(),
+    seq: p.bigint("number").primary(),
+    addsFrom: p.bigint("number").fieldName("adds_from"),
+    removesFrom: p.bigint("number").fieldName("removes_from"),
+    since: p.bigint("number").nullable(),
+    isOpen: p.integer().fieldName("is_open"),
+  },
+})

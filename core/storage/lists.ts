@@ -1,0 +1,135 @@
+import { setImmediate } from "node:timers/promises"
+import type { EntityManager } from "@mikro-orm/core"
+import { Array, Effect } from "effect"
+import { MAX_SECONDARY } from "../model/cursor.ts"
+import { NotOwner, type StorageError } from "./error.ts"
+import type { ListEntry, ListOperations } from "./operations/lists.ts"
+import type { Owner } from "./operations/networks.ts"
+import type { ResourceChanges } from "./stored.ts"
+
+/** Values per entry. */
+const VALUES = 1000
+
+/** Marks per transaction. */
+const MARKS = 200
+
+const all = (em: EntityManager, statement: string, ...values: ReadonlyArray<unknown>) =>
+  em.getConnection().execute(statement, [...values], "all", em.getTransactionContext()) as Promise<
+    ReadonlyArray<Readonly<Record<string, any>>>
+  >
+
+const run = (em: EntityManager, statement: string, ...values: ReadonlyArray<unknown>) =>
+  em.getConnection().execute(statement, [...values], "run", em.getTransactionContext())
+
+export const valuesOf = (lines: string): ReadonlyArray<string> => (lines === "" ? [] : lines.split("\n"))
+
+export const isAddition = (kind: ListEntry["kind"]): boolean => kind === "add" || kind === "seed"
+
+/** Such changes are frequent, so they do not make other processes reload all resources. */
+export const changesOnlyValues = ({ lists = [], ...others }: ResourceChanges): boolean =>
+  lists.length > 0 &&
+  !lists.some(({ isNew }) => isNew) &&
+  Object.values(others).every((other) => typeof other === "number" || other.length === 0)
+
+export const hasStaleList = async (em: EntityManager, { lists = [] }: ResourceChanges): Promise<boolean> => {
+  const newer = "SELECT 1 FROM list_entries WHERE list = ? AND seq > ? LIMIT 1"
+  for (const { id, revision } of lists) {
+    if (revision !== undefined && (await all(em, newer, id, revision)).length > 0) return true
+  }
+  return false
+}
+
+/** In a primary that is partly minted, both the added and the removed values count. */
+const MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, since, is_open)
+  SELECT n.id, e.seq, COALESCE(p.minted_primary + CASE p.minted_secondary WHEN ${MAX_SECONDARY} THEN 1 ELSE 0 END, 0),
+    COALESCE(p.minted_primary + 1, 0), CASE e.kind WHEN 'add' THEN CAST(? AS bigint) END, 1
+  FROM networks n LEFT JOIN pipelines p ON p.network = n.id CROSS JOIN list_entries e WHERE n.id = ? AND e.seq > ?`
+
+/** Appends to the log. The caller holds the lock of the resources, so entries commit in the order of their numbers. */
+export const changeLists = async (em: EntityManager, { lists = [], deleteLists = [] }: ResourceChanges) => {
+  if (lists.length + deleteLists.length === 0) return
+  let seq = Number((await all(em, "SELECT max(seq) AS seq FROM list_entries"))[0]!["seq"] ?? 0)
+  const append = (list: string, kind: ListEntry["kind"], lines = "") =>
+    run(em, "INSERT INTO list_entries (seq, list, kind, lines) VALUES (?, ?, ?, ?)", ++seq, list, kind, lines)
+  const appendValues = async (list: string, kind: ListEntry["kind"], values: ReadonlyArray<string>) => {
+    for (let i = 0; i < values.length; i += VALUES) {
+      if (i > 0) await setImmediate()
+      await append(list, kind, values.slice(i, i + VALUES).join("\n"))
+    }
+  }
+  for (const id of deleteLists) {
+    await run(
+      em,
+      `DELETE FROM list_marks
+        WHERE network IN (SELECT id FROM networks) AND seq IN (SELECT seq FROM list_entries WHERE list = ?)`,
+      id,
+    )
+    await run(em, "DELETE FROM list_entries WHERE list = ?", id)
+    await append(id, "delete")
+  }
+  for (const { id, add, remove, networks, since = null, isNew, isSeed } of lists) {
+    if (isNew) await append(id, "create")
+    const before = seq
+    await appendValues(id, isSeed ? "seed" : "add", add)
+    await appendValues(id, isSeed ? "unseed" : "remove", remove)
+    for (const network of networks) await run(em, MARK, since, network, before)
+  }
+}
+
+export const removeListMarks = (em: EntityManager, network: string) =>
+  run(em, "DELETE FROM list_marks WHERE network = ?", network)
+
+/** @param lock the clause that keeps a network's epoch until the commit */
+export const makeListOperations = (
+  unit: <A>(operation: string, work: (em: EntityManager) => Promise<A>) => Effect.Effect<A, StorageError>,
+  lock: "" | "FOR SHARE",
+): ListOperations => {
+  const writeAs = (operation: string, { network, epoch }: Owner, work: (em: EntityManager) => Promise<unknown>) =>
+    unit(operation, async (em) => {
+      const owned = await all(em, `SELECT 1 FROM pipelines WHERE network = ? AND epoch = ? ${lock}`, network, epoch)
+      if (owned.length > 0) await work(em)
+      return owned.length > 0
+    }).pipe(Effect.flatMap((isOwner) => (isOwner ? Effect.void : Effect.fail(new NotOwner({ network })))))
+
+  return {
+    listEntries: (after, limit) =>
+      unit("listEntries", async (em) => {
+        const rows = await all(em, "SELECT * FROM list_entries WHERE seq > ? ORDER BY seq LIMIT ?", after, limit)
+        return rows.map(({ seq, list, kind, lines }) => ({ seq: Number(seq), list, kind, lines }))
+      }),
+    listMarks: (network, after, upTo) =>
+      unit("listMarks", async (em) => {
+        const statement = `SELECT m.*, e.list FROM list_marks m JOIN list_entries e ON e.seq = m.seq
+          WHERE m.network = ? AND m.seq > ? AND m.seq <= ? ORDER BY m.seq`
+        return (await all(em, statement, network, after, upTo)).map((row) => ({
+          seq: Number(row["seq"]),
+          list: row["list"],
+          addsFrom: Number(row["adds_from"]),
+          removesFrom: Number(row["removes_from"]),
+          since: row["since"] === null ? null : Number(row["since"]),
+          isOpen: Number(row["is_open"]) === 1,
+        }))
+      }),
+    closeListMarks: (owner, from, to) =>
+      writeAs("closeListMarks", owner, (em) =>
+        run(em, "UPDATE list_marks SET is_open = 0 WHERE network = ? AND seq BETWEEN ? AND ?", owner.network, from, to),
+      ),
+    lowerListMarks: Effect.fnUntraced(function* (owner, marks) {
+      for (const some of Array.chunksOf(marks, MARKS)) {
+        yield* writeAs("lowerListMarks", owner, async (em) => {
+          for (const { seq, addsFrom, isComplete } of some) {
+            const columns = isComplete ? "adds_from = ?, since = NULL" : "adds_from = ?"
+            await run(
+              em,
+              `UPDATE list_marks SET ${columns} WHERE network = ? AND seq = ?`,
+              addsFrom,
+              owner.network,
+              seq,
+            )
+          }
+        })
+        yield* Effect.yieldNow
+      }
+    }),
+  }
+}

@@ -1,0 +1,53 @@
+import type { Read, Write } from "./effects.ts"
+import type { Owner } from "./networks.ts"
+
+/** A change of a list, which is created if it is missing. Values are in their normal form. */
+export interface ListChange {
+  readonly id: string
+  readonly add: ReadonlyArray<string>
+  readonly remove: ReadonlyArray<string>
+  /** The networks whose monitors use the list. */
+  readonly networks: ReadonlyArray<string>
+  /** The time in ms from which the added values count, if that is before the change. */
+  readonly since?: number
+  /** The change fails with `StaleResources` unless this is the newest entry of the list. */
+  readonly revision?: number
+  readonly isNew: boolean
+  readonly isSeed: boolean
+}
+
+/** A piece of a change. Lists are stored as one log of these, so a change costs the same in a list of any size. */
+export interface ListEntry {
+  readonly seq: number
+  readonly list: string
+  /** `seed` and `unseed` add and remove on behalf of a seed file. */
+  readonly kind: "create" | "add" | "remove" | "seed" | "unseed" | "delete"
+  /** One value per line. */
+  readonly lines: string
+}
+
+/** Where an entry counts on one network. An entry without a mark counts from the beginning. */
+export interface ListMark {
+  readonly seq: number
+  readonly list: string
+  /** The first primary in which added values count. A rollback lowers it, and so does reading back to `since`. */
+  readonly addsFrom: number
+  /** The first primary in which removed values no longer count. */
+  readonly removesFrom: number
+  /** The time back to which primaries must still be read. */
+  readonly since: number | null
+  /** Whether primaries after the change may have been read without it. */
+  readonly isOpen: boolean
+}
+
+export interface ListOperations {
+  readonly listEntries: (after: number, limit: number) => Read<ReadonlyArray<ListEntry>>
+  readonly listMarks: (network: string, after: number, upTo: number) => Read<ReadonlyArray<ListMark>>
+  /** Closes the marks `from` to `to`, inclusive. */
+  readonly closeListMarks: (owner: Owner, from: number, to: number) => Write<void>
+  /** Moves `addsFrom` of the marks back. With `isComplete`, their `since` is cleared. */
+  readonly lowerListMarks: (
+    owner: Owner,
+    marks: ReadonlyArray<{ readonly seq: number; readonly addsFrom: number; readonly isComplete: boolean }>,
+  ) => Write<void>
+}

@@ -1,0 +1,87 @@
+import { isListReference, type ListUse, type ListViews } from "../../../../core/plugin/lists.ts"
+import type { NamedParameter } from "../wire/abi.ts"
+import { evmAddress } from "../wire/address.ts"
+import { topicOf } from "./arguments.ts"
+import { areDigits } from "../wire/values.ts"
+
+/** The lists of a parsed selector. A field that names one is parsed as "any", and its list is tested afterwards. */
+export interface WithLists {
+  readonly lists?: ReadonlyArray<ListUse>
+  /** Set for the selector of an interest. */
+  readonly views?: ListViews | undefined
+}
+
+export const describeLists = ({ lists = [] }: WithLists & { readonly kind: string }) =>
+  lists.length === 0 ? {} : { lists }
+
+export const checkAddress = (value: string): string | null =>
+  evmAddress.parse(value) === null ? "an address: 0x and 40 hex digits, in one case or with the right checksum" : null
+
+/** The list that a selector names at `path`, if any. `field` is the address in its events. */
+export const addressList = (path: string, written: unknown, field = path): ReadonlyArray<ListUse> =>
+  isListReference(written) ? [{ list: written.list, path, field: [field], check: checkAddress }] : []
+
+/** Converts between the values of a list, the topics of one type, and the text of their decoded fields. */
+interface TopicFormat extends Pick<ListUse, "check" | "encode"> {
+  /** Null if the value does not fit the type. */
+  readonly topicOf: (value: string) => string | null
+  /** @param topic in lower case */
+  readonly textOf: (topic: string) => string
+}
+
+/** A list in place of the values of an indexed argument. */
+export interface TopicList extends ListUse, TopicFormat {
+  /** Among the topics of a log. */
+  readonly position: number
+}
+
+/** The digits of a topic are not validated before its log is decoded. */
+const numeric = (read: (word: bigint) => bigint | boolean) => (topic: string) =>
+  areDigits(topic, 2) ? String(read(BigInt(topic))) : topic
+
+const textReader = (type: string): TopicFormat["textOf"] => {
+  if (type === "address") return (topic) => `0x${topic.slice(-40)}`
+  if (type === "bool") return numeric((word) => word !== 0n)
+  if (/^uint\d*$/.test(type)) return numeric((word) => word)
+  if (/^int\d*$/.test(type)) return numeric((word) => BigInt.asIntN(256, word))
+  const bytes = Number(/^bytes(\d+)$/.exec(type)?.[1] ?? 32)
+  return (topic) => topic.slice(0, 2 + 2 * bytes)
+}
+
+const makeFormat = (parameter: NamedParameter): TopicFormat => {
+  const { type } = parameter
+  const read = (value: string) =>
+    topicOf(parameter, type === "bool" && /^(true|false)$/.test(value) ? value === "true" : value)
+  const topic = (value: string) => {
+    const result = read(value)
+    return "topic" in result ? result.topic : null
+  }
+  const textOf = textReader(type)
+  if (type === "address") return { check: checkAddress, topicOf: topic, textOf }
+  const check = (value: string) => {
+    const result = read(value)
+    return "expected" in result ? result.expected : null
+  }
+  const encode = (value: string) => {
+    const encoded = topic(value)
+    return encoded === null ? value : textOf(encoded)
+  }
+  return { check, topicOf: topic, textOf, ...(/^(u?int\d*|string|bytes)$/.test(type) ? { encode } : {}) }
+}
+
+/** By type. The runtime checks and encodes a list once per function. */
+const formats = new Map<string, TopicFormat>()
+
+/** The lists that `args` names for these indexed parameters, the first of which is topic `first`. */
+export const topicLists = (
+  indexed: ReadonlyArray<NamedParameter>,
+  first: number,
+  args: Readonly<Record<string, unknown>>,
+): ReadonlyArray<TopicList> =>
+  indexed.flatMap((parameter, i) => {
+    const { name, type } = parameter
+    const written = args[name]
+    if (!isListReference(written)) return []
+    if (!formats.has(type)) formats.set(type, makeFormat(parameter))
+    return [{ ...formats.get(type)!, ...written, path: `args.${name}`, field: ["args", name], position: first + i }]
+  })

@@ -1,0 +1,103 @@
+import { Effect } from "effect"
+import { Refused } from "../../../core/definitions/error.ts"
+import type { ListSummary } from "../../../core/services/lists.ts"
+import { Resources } from "../../../core/services/resources.ts"
+import { builder } from "../builder.ts"
+import { toGraphQLError } from "../errors.ts"
+import { run } from "../run.ts"
+
+const PAGE = 1000
+const MAX_PAGE = 10_000
+
+const refuse = (path: string, message: string) =>
+  toGraphQLError(new Refused({ resource: "the page", problems: [{ path, message }] }))
+
+const ListType = builder.objectRef<ListSummary>("List").implement({
+  description: "A set of values that monitors share. Hex is case-insensitive.",
+  fields: (t) => ({
+    id: t.exposeID("id", { description: "Its user-defined name." }),
+    count: t.exposeInt("count", { description: "How many members it has." }),
+    revision: t.exposeString("revision", { description: "Changes whenever the list does; see `ifRevision`." }),
+    contains: t.boolean({
+      description: "Whether a value is a member.",
+      args: { value: t.arg.string({ description: "The value to look for." }) },
+      resolve: (list, { value }) => list.contains(value),
+    }),
+    values: t.stringList({
+      description: "A page of the members, in the order in which they were first added. Hex is in lower case.",
+      args: {
+        first: t.arg.int({ required: false, defaultValue: PAGE, description: "The page size, at most 10,000." }),
+        after: t.arg.string({ required: false, description: "The last value of the previous page." }),
+      },
+      resolve: (list, args) => {
+        const first = args.first ?? PAGE
+        if (first < 1 || first > MAX_PAGE) throw refuse("first", `expected 1 to ${MAX_PAGE}`)
+        const page = list.values({ first, ...(args.after == null ? {} : { after: args.after }) })
+        if (page === null) throw refuse("after", "expected the last value of the previous page")
+        return page
+      },
+    }),
+  }),
+})
+
+const lists = Resources.use((resources) => resources.lists)
+
+builder.queryFields((t) => ({
+  lists: t.field({ type: [ListType], description: "All lists.", resolve: (_, __, context) => run(context, lists) }),
+  list: t.field({
+    type: ListType,
+    nullable: true,
+    description: "One list, or null if it does not exist.",
+    args: { id: t.arg.id({ description: "The list's id." }) },
+    resolve: async (_, { id }, context) => (await run(context, lists)).find((list) => list.id === id),
+  }),
+}))
+
+const ListInput = builder.inputType("ListInput", {
+  description: "A list with all its members.",
+  fields: (t) => ({
+    id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
+    values: t.stringList({ description: "Its members." }),
+    ifRevision: t.string({ required: false, description: "CONFLICT unless the stored list has this revision." }),
+  }),
+})
+
+builder.mutationFields((t) => ({
+  putList: t.field({
+    type: ListType,
+    description: "Creates a list or replaces its members. INVALID if a value does not fit a monitor that uses it.",
+    args: { input: t.arg({ type: ListInput, description: "The list with all its members." }) },
+    resolve: (_, { input: { id, values, ifRevision } }, context) =>
+      run(
+        context,
+        Resources.use((resources) => resources.putList({ id, values }, ifRevision == null ? {} : { ifRevision })),
+      ),
+  }),
+  changeList: t.field({
+    type: ListType,
+    description: "Adds and removes values, for all blocks that are not stored yet. It is safe to repeat.",
+    args: {
+      id: t.arg.id({ description: "The list's id." }),
+      add: t.arg.stringList({ required: false, description: "The values to add." }),
+      remove: t.arg.stringList({ required: false, description: "The values to remove." }),
+      since: t.arg({
+        type: "DateTime",
+        required: false,
+        description: "The added values also count for blocks from this time on, whose matches are delivered late.",
+      }),
+    },
+    resolve: (_, { id, add, remove, since }, context) =>
+      run(
+        context,
+        Resources.use((resources) =>
+          resources.changeList(id, { add: add ?? [], remove: remove ?? [], since: since ?? undefined }),
+        ),
+      ),
+  }),
+  deleteList: t.boolean({
+    description: "Deletes a list. CONFLICT while a monitor uses it.",
+    args: { id: t.arg.id({ description: "The list's id." }) },
+    resolve: (_, { id }, context) =>
+      run(context, Resources.use((resources) => resources.deleteList(id)).pipe(Effect.as(true))),
+  }),
+}))

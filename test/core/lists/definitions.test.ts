@@ -1,0 +1,103 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { graphql } from "graphql"
+import { parseLines } from "../../../core/definitions/seeds/lines.ts"
+import { schema } from "../../../server/graphql/schema.ts"
+import { CREATED } from "../../support/factory.ts"
+import { addresses, DEPOSITS, makeWorld, monitor, TRANSFERS } from "./world.ts"
+
+const [A, B, C, D] = addresses(0xa, 0xb, 0xc, 0xd) as [string, string, string, string]
+const MISTYPED = "0x5FbDB2315678afecb367f032d93F642f64180aa4"
+
+const stopped = Effect.flatMap(makeWorld({ lists: { deposits: [] } }), ({ start }) => start(Effect.never))
+
+const refuses = (change: Effect.Effect<unknown, Error>, message: RegExp) =>
+  Effect.map(Effect.flip(change), (error) => assert.match(error.message, message))
+
+describe("lists", () => {
+  it.live("refuse values and monitors that do not fit each other, and stay unchanged", () =>
+    Effect.gen(function* () {
+      const { putList, changeList, deleteList, putMonitor, lists } = yield* stopped
+      yield* refuses(changeList("deposits", { add: [A, MISTYPED, ""] }), /add\.1: .*monitor "paid".*checksum; add\.2/)
+      yield* refuses(changeList("deposits", { add: [A], remove: [A] }), /both added and removed/)
+      yield* refuses(changeList("deposit", { add: [A] }), /does not exist; there are "deposits"/)
+      yield* refuses(putList({ id: "deposits", values: [7, "a\nb"] }), /values\.0: .*quotes; values\.1: .*line break/)
+      yield* refuses(putList({ id: "deposits", values: A }), /values: expected a list of strings/)
+      yield* refuses(deleteList("deposits"), /used by the monitors paid/)
+      assert.strictEqual((yield* lists)[0]!.count, 0)
+
+      yield* putList({ id: "names", values: ["alice"] })
+      const put = (selector: object, predicate?: string) =>
+        putMonitor(monitor("new", { ...TRANSFERS, ...selector }, predicate))
+      yield* refuses(put({ address: { list: "names" } }), /selector\.address: list "names" holds 'alice'/)
+      yield* refuses(put({}, 'args.to in list("none")'), /predicate: there is no list "none"/)
+      yield* refuses(put({}, 'size(list("names")) > 0'), /follows in/)
+      yield* refuses(put({}, 'args in list("names")'), /args is a record/)
+      const factory = { address: DEPOSITS, event: CREATED, param: "pool" }
+      yield* refuses(put({ address: { factory } }), /a factory cannot use a list/)
+    }),
+  )
+
+  it.live("take from a changed seed only what changed in the file", () =>
+    Effect.gen(function* () {
+      const { seeds, changeList, lists } = yield* stopped
+      const apply = (type: string, text: string) =>
+        seeds.apply([{ kind: "list", path: `lists/deposits.${type}`, text }])
+      const members = Effect.map(lists, ([list]) => list!.values())
+      yield* apply("txt", `${A}\n${B}\n`)
+      yield* changeList("deposits", { add: [C], remove: [A] })
+      yield* apply("json", JSON.stringify({ id: "deposits", values: [A, D] }))
+      assert.deepStrictEqual(yield* members, [C, D])
+      yield* refuses(apply("txt", `${B}\n\n${MISTYPED}`), /lists\/deposits\.txt: .*checksum \(line 3\)/)
+      yield* apply("json", JSON.stringify([B]))
+      assert.deepStrictEqual(yield* members, [B, C])
+    }),
+  )
+
+  it.live("are put, changed, exported and deleted through GraphQL", () =>
+    Effect.gen(function* () {
+      const contextValue = { services: (yield* stopped).runtime }
+      const ask = (source: string) =>
+        Effect.promise(async () => {
+          const { data, errors } = await graphql({ schema, source, contextValue })
+          return errors?.[0]!.message ?? structuredClone(Object.values<any>(data!)[0])
+        })
+      const put = (more = "") =>
+        ask(`mutation { putList(input: { id: "x", values: ["a", " 0xAB", "0xab"] ${more} }) { count revision } }`)
+      const change = (since: string) =>
+        ask(`mutation { changeList(id: "x", add: ["c", "d"], remove: ["a"], since: "${since}") { count } }`)
+      const first = yield* put()
+      assert.deepStrictEqual(yield* put(), { count: 2, revision: first.revision })
+      for (const since of ["2026-01-31T12:00:00", "2026-02-30T12:00:00Z"])
+        assert.include(yield* change(since), "expected a time")
+      assert.deepStrictEqual(yield* change("2026-01-31T12:00:00+01:00"), { count: 3 })
+      assert.include(yield* put(`ifRevision: "${first.revision}"`), "is at revision")
+      const page = yield* ask('{ list(id: "x") { contains(value: "0xAb") values(first: 2, after: "a") } }')
+      assert.deepStrictEqual(page, { contains: true, values: ["0xab", "c"] })
+      yield* ask('mutation { deleteList(id: "x") }')
+      assert.deepStrictEqual(yield* ask("{ lists { id } }"), [{ id: "deposits" }])
+    }),
+  )
+})
+
+describe("a text file of values", () => {
+  it.each([
+    ["Windows line ends and a byte order mark", `\uFEFF${A}\r\n${B}\r\n\u001A`],
+    ["old Mac line ends and pasted spaces", `\u00A0${A}\u200B \r\r\t${B}`],
+    ["comments", `# hot, cold\n${A} # Alice's\n// next\n"${B}" # Bob`],
+    ["a heading, quotes and empty cells", `sep=;\nDeposit address;;\n;"${A}";\n;;\n="${B}",`],
+  ])("is read with %s", (_, text) => assert.deepInclude(parseLines(text), { values: [A, B], errors: [] }))
+
+  it.each([
+    [`${A},Alice`, "several columns"],
+    [`"${A}";"${B}"`, "several columns"],
+    ["1.23457E+18", "rounded"],
+    ["Z\uFFFDrich", "not UTF-8"],
+  ])("is refused for the line %s", (line, why) => {
+    assert.match(parseLines(`${A}\n${line}`).errors.join(), new RegExp(`${why}.*\\(line 2\\)`))
+  })
+
+  it("does not take a mistyped first address for a heading", () => {
+    assert.lengthOf(parseLines(`O${A.slice(1)}\n${B}`).values, 2)
+  })
+})
