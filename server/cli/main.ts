@@ -7,7 +7,7 @@ import { deadLetters } from "./dead-letters.ts"
 import { devnet } from "./devnet.ts"
 import { loadDotEnv } from "./dot-env.ts"
 import { loggingLayer } from "./logging.ts"
-import { backup, restore, vacuum } from "./maintenance.ts"
+import { backup, downgrade, restore, vacuum } from "./maintenance.ts"
 import { version } from "../package.ts"
 import { plugin } from "./plugin.ts"
 import { recheck } from "./recheck.ts"
@@ -32,6 +32,7 @@ Command.make("blockwatcher").pipe(
     rewind,
     backup,
     restore,
+    downgrade,
     vacuum,
   ]),
   Command.run({ version }),

@@ -54,6 +54,23 @@ export const restore = Command.make(
   }),
 ).pipe(Command.withDescription("Restores a backup into the database. Stop the server first."))
 
+export const downgrade = Command.make(
+  "downgrade",
+  { file },
+  Effect.fnUntraced(function* ({ file }) {
+    const database = yield* loadDatabase
+    yield* database.downgrade(file)
+    yield* Console.log(
+      `Downgraded ${database.name}. Start the previous release now: this version would upgrade it again.\n` +
+        `What only this version stores, such as lists and open alerts, is now only in the backup ${file}.`,
+    )
+  }),
+).pipe(
+  Command.withDescription(
+    "Writes a backup, then returns the database to the previous release's tables. Stop the server first.",
+  ),
+)
+
 const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`
 
 export const vacuum = Command.make(

@@ -3,7 +3,7 @@ import { readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { FROM_NEWER_VERSION, onSqlite, sql } from "../core/backup/databases.ts"
+import { sql } from "../core/backup/databases.ts"
 import { logs, makeWorld } from "../core/backup/world.ts"
 import { downgrade } from "../core/storage/downgrade.ts"
 import { postgresServer } from "../core/storage/postgres/server.ts"
@@ -17,7 +17,7 @@ const ROOT = join(import.meta.dirname, "../..")
 const readSteps = () =>
   new Map(
     readFileSync(join(ROOT, "docs/operating.md"), "utf8")
-      .split(/^## /m)
+      .split(/^###? /m)
       .map((section) => {
         const blocks = [...section.matchAll(/^```sh\n(.*?)\n```/gms)]
         return [section.split("\n", 1)[0]!, blocks.flatMap(([, block]) => block!.split("\n"))] as const
@@ -65,9 +65,7 @@ it.live(
           env["BLOCKWATCHER_DATABASE_URL"] = yield* postgres.database
         else if (/^npm install .*NEW/.test(line)) sql(path, ...downgrade("sqlite"))
         else if (/^npm install .*OLD/.test(line)) {
-          sql(path, FROM_NEWER_VERSION)
-          const refusal = yield* Effect.flip(Effect.provide(Effect.void, onSqlite(path).storage))
-          assert.include(refusal.message, "blockwatcher backup --before-upgrade FILE")
+          assert.lengthOf(sql(path, "SELECT * FROM mikro_orm_migrations"), 6)
         } else if (command === "printf" || command === "mv")
           execSync(line, { cwd, env: { ...process.env, NEW_SECRET: "new" } })
         else assert.fail(`the test cannot run: ${line}`)
@@ -108,7 +106,9 @@ it.live(
 
       yield* follow("Upgrade")
       yield* mine(2)
-      assert.include(yield* follow("Roll back"), "from block 112 on")
+      assert.include(yield* follow("Return to the data from before the upgrade"), "from block 112 on")
+      yield* mine(1)
+      yield* follow("Roll back")
       yield* mine(1)
       yield* follow("Rotate a secret")
       yield* server!.waitUntil("both sinks have the new secret", () =>

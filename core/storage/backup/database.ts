@@ -13,6 +13,8 @@ export interface Database {
     file: string,
     options: { readonly beforeUpgrade: boolean },
   ) => Effect.Effect<ReadonlyArray<string>, MaintenanceError>
+  /** Writes a backup, and then undoes the newest migration in one transaction. Fails if a server is running. */
+  readonly downgrade: (file: string) => Effect.Effect<void, MaintenanceError>
   /** Rewrites the tables without free space. Returns their sizes in bytes. */
   readonly vacuum: Effect.Effect<{ readonly before: number; readonly after: number }, MaintenanceError>
   /** The path next to which a restore of this backup writes its files. */

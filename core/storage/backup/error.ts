@@ -1,7 +1,7 @@
 import { Effect, Schema } from "effect"
 import { codeOf } from "../error.ts"
 
-/** A backup, restore or vacuum failed. */
+/** A backup, restore, downgrade or vacuum failed. */
 export class MaintenanceFailed extends Schema.TaggedError<MaintenanceFailed>()("MaintenanceFailed", {
   reason: Schema.String,
   cause: Schema.optionalKey(Schema.Defect()),

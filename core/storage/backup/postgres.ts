@@ -6,6 +6,7 @@ import { openEndpoint } from "../postgres/endpoint.ts"
 import { connect, MIGRATING } from "../postgres/open.ts"
 import { unusable } from "../postgres/unusable.ts"
 import type { Database, MaintenanceError, Target } from "./database.ts"
+import { checkDowngrade } from "./downgrade.ts"
 import { attempt, inUse, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
 import { writeBackup } from "./file.ts"
 import { column, migrationsOf, query, tablesOf } from "./postgres-client.ts"
@@ -108,6 +109,12 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     backUp: Effect.fnUntraced(function* (file, { beforeUpgrade }) {
       const { client } = yield* session
       return yield* writeBackup(file, (work) => copyTo(client, beforeUpgrade ? BEFORE_UPGRADE : "", work))
+    }, Effect.scoped),
+    downgrade: Effect.fnUntraced(function* (file) {
+      const { orm, client } = yield* lock
+      yield* checkDowngrade(name, yield* attempt(`read ${name}`, () => migrationsOf(client)))
+      yield* writeBackup(file, (work) => copyTo(client, "", work))
+      yield* attempt(`downgrade ${name}`, () => orm.migrator.down())
     }, Effect.scoped),
     vacuum,
     workPlace: Effect.succeed,

@@ -7,6 +7,7 @@ import type { Opened } from "../sqlite/connect.ts"
 import { isLock } from "../sqlite/error.ts"
 import type { Native } from "../sqlite/native.ts"
 import type { Database, Target } from "./database.ts"
+import { checkDowngrade } from "./downgrade.ts"
 import { attempt, inUse, isDamage, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
 import { publish, writeBackup } from "./file.ts"
 import {
@@ -30,11 +31,15 @@ const lock = Effect.fnUntraced(function* (path: string) {
   return opened
 })
 
-const backUp = Effect.fnUntraced(function* (path: string, file: string) {
+const checkPaths = Effect.fnUntraced(function* (path: string, file: string) {
   if (!existsSync(path)) return yield* missing(path)
   if (["-wal", "-shm", "-journal"].some((suffix) => resolve(path + suffix) === resolve(file))) {
     return yield* new MaintenanceFailed({ reason: `${file} is part of the database. Name another file` })
   }
+})
+
+const backUp = Effect.fnUntraced(function* (path: string, file: string) {
+  yield* checkPaths(path, file)
   yield* writeBackup(
     file,
     Effect.fnUntraced(function* (work) {
@@ -49,6 +54,18 @@ const backUp = Effect.fnUntraced(function* (path: string, file: string) {
   )
   return []
 })
+
+const downgrade = Effect.fnUntraced(function* (path: string, file: string) {
+  yield* checkPaths(path, file)
+  const { native, orm } = yield* lock(path)
+  yield* checkDowngrade(path, yield* attempt(`read ${path}`, () => migrationsOf(native)))
+  yield* writeBackup(file, (work) => snapshot(native, path, work))
+  yield* attempt(`downgrade ${path}`, async () => {
+    native.exec("BEGIN")
+    await orm.migrator.down()
+    native.exec("COMMIT")
+  })
+}, Effect.scoped)
 
 const vacuum = Effect.fnUntraced(function* (path: string) {
   if (!existsSync(path)) return yield* missing(path)
@@ -140,6 +157,7 @@ export const sqliteDatabase = (path: string): Database => ({
     const kept = beforeUpgradeFile(path)
     return existsSync(kept) ? backUp(kept, file) : Effect.fail(neverUpgraded(path))
   },
+  downgrade: (file) => downgrade(path, file),
   vacuum: vacuum(path),
   workPlace: () =>
     attempt(`create the folder of ${path}`, async () => {

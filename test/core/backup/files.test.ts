@@ -5,7 +5,6 @@ import { Effect, Layer } from "effect"
 import { restore } from "../../../core/storage/backup/restore.ts"
 import { isForeign, TABLES } from "../../../core/storage/backup/tables.ts"
 import { Storage } from "../../../core/storage/storage.ts"
-import { downgrade } from "../storage/downgrade.ts"
 import { nameIn } from "../storage/postgres/databases.ts"
 import { postgresServer } from "../storage/postgres/server.ts"
 import {
@@ -154,15 +153,16 @@ describe.each(["SQLite", "PostgreSQL"] as const)("on %s", (name) => {
     }),
   )
 
-  it.live("an upgrade keeps a backup with the old tables", () =>
+  it.live("a downgrade keeps a backup with the new tables, and an upgrade one with the old", () =>
     Effect.gen(function* () {
       const database = yield* DATABASES[name]
       const source = yield* released
       yield* restore(database, source, "move")
       assert.include(yield* failure(backUp(database, true)), "no backup from before an upgrade")
-      yield* Effect.forEach(downgrade(name === "SQLite" ? "sqlite" : "postgres"), (statement) =>
-        Effect.asVoid<unknown, never, never>(database.run(statement)),
-      )
+      const kept = yield* newPath
+      yield* database.downgrade(kept)
+      assert.include(yield* failure(database.downgrade(kept)), "already has the tables of an older version")
+      assert.deepStrictEqual(contents(kept), contents(yield* migrated))
       yield* Effect.scoped(Layer.build(database.storage))
       yield* database.run("DELETE FROM matches")
       const file = yield* backUp(database, true)
