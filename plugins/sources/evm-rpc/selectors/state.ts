@@ -109,6 +109,6 @@ export const describeState = ({ reads, keyKind, list }: WatchedState): SelectorD
     },
     identity: ["block.number", "block.hash", ...(keyKind === null ? [] : ["key"])],
     samples: true,
-    ...(list === null ? {} : { lists: [{ list, path: "each", check }] }),
+    ...(list === null ? {} : { lists: [{ list, path: "each", field: ["key"], check }] }),
   }
 }

@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { getAddress } from "viem"
 import { endOf } from "../../../../../core/model/cursor.ts"
 import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
 import { noArchive } from "../../../../../server/devnet/simulated/faults/state.ts"
@@ -108,6 +109,32 @@ describe("state monitors in a runtime", () => {
 
       const [{ event }]: any = yield* resources.testMonitor(monitorOf("new", stateOf({ every: "60s" })), 7)
       assert.deepStrictEqual([event.reads, event.previous.reads], [{ x: "7" }, { x: "4" }])
+    }),
+  )
+
+  it.live("samples the members that a list has at each block, and refuses a value that its reads cannot use", () =>
+    Effect.gen(function* () {
+      const chain = countingChain().mine(1)
+      const node = yield* simulatedNode(chain)
+      const receiver = new Receiver()
+      const { reached, resources } = yield* watch(receiver, { url: node.url, start: 1 }, [])
+      const [a, b, c] = [0xaa, 0xbb, 0xcc].map((n) => getAddress(addressOf(n))) as [string, string, string]
+      yield* resources.putList({ id: "vaults", values: [a, b] })
+      yield* resources.putMonitor(monitorOf("m", stateOf({ each: { list: "vaults" } })))
+      yield* reached(1)
+      assert.include((yield* Effect.flip(resources.changeList("vaults", { add: ["bob"] }))).message, "reads.x.address")
+      yield* resources.changeList("vaults", { add: [c], remove: [a] })
+      chain.mine(1)
+      yield* reached(2)
+      assert.deepStrictEqual(
+        receiver.of("m").map(({ key, reads, previous }) => [key, reads.x, previous?.reads.x]),
+        [
+          [a, "170001", undefined],
+          [b, "187001", undefined],
+          [b, "187002", "187001"],
+          [c, "204002", undefined],
+        ],
+      )
     }),
   )
 })
