@@ -9,11 +9,16 @@ const MAX_LENGTH = 256
 /** A wrong file can have a million wrong values. */
 const MAX_PROBLEMS = 20
 
+const TURN_MS = 5
+
 /** Counts up to `length`, and lets other fibers run in between. */
 export const inTurns = Effect.fnUntraced(function* (length: number, visit: (index: number) => void) {
+  let until = performance.now() + TURN_MS
   for (let index = 0; index < length; index++) {
-    if (index % 1000 === 999) yield* Effect.yieldNow
     visit(index)
+    if (index % 64 !== 63 || performance.now() < until) continue
+    yield* Effect.yieldNow
+    until = performance.now() + TURN_MS
   }
 })
 

@@ -12,6 +12,8 @@ export interface Timeline {
 /** Every change counts everywhere, so the members are the current ones. */
 export const PRESENT: Timeline = { addsFrom: () => -Infinity, removesFrom: () => -Infinity }
 
+const PAGE = 1024
+
 /** Every value that a list ever had, with the entries that added and removed it. Methods take indexes of `values`. */
 export class List {
   readonly values = new ValueTable()
@@ -23,6 +25,8 @@ export class List {
   readonly #newest = new Column(Int32Array)
   /** The entries before that, newest first. Most values have none. */
   readonly #earlier = new Map<number, ReadonlyArray<number>>()
+  /** The newest entry of each page of values, so that recent changes are found without visiting every value. */
+  readonly #pages: Array<number> = []
   readonly #seeded = new Column(Uint8Array)
 
   apply({ seq, kind, lines }: ListEntry): void {
@@ -33,6 +37,7 @@ export class List {
       this.count += Number(adds) - Number(newest > 0)
       if (newest !== 0) this.#earlier.set(index, this.history(index))
       this.#newest.set(index, adds ? seq : -seq)
+      this.#pages[Math.floor(index / PAGE)] = seq
       if (kind === "seed" || kind === "unseed") this.#seeded.set(index, Number(adds))
     }
     this.revision = seq
@@ -61,8 +66,11 @@ export class List {
   changedAfter(seq: number): ReadonlyArray<number> {
     const changed: Array<number> = []
     if (seq >= this.revision) return changed
-    for (let index = 0; index < this.values.size; index++) {
-      if (Math.abs(this.#newest.get(index)) > seq) changed.push(index)
+    for (const [page, newest] of this.#pages.entries()) {
+      if (newest <= seq) continue
+      for (let index = page * PAGE; index < (page + 1) * PAGE; index++) {
+        if (Math.abs(this.#newest.get(index)) > seq) changed.push(index)
+      }
     }
     return changed
   }

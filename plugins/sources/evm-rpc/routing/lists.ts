@@ -20,6 +20,9 @@ export const listOfField = ({ lists = [], views }: WithLists, name: string): Lis
 /** Whether the lists of an interest hold the sender and the receiver of a transaction, call or transfer. */
 export type HoldsTransaction = (id: string, transaction: Transaction, block: number) => boolean
 
+const holds = (list: ListView | null, address: string | null, block: number) =>
+  list === null || (address !== null && list.has(address, block))
+
 /** Null if no interest has a list. */
 export const transactionLists = (interests: ReadonlyArray<InterestWithLists>): HoldsTransaction | null => {
   const byId = new Map(
@@ -28,8 +31,6 @@ export const transactionLists = (interests: ReadonlyArray<InterestWithLists>): H
       .filter(([, { from, to }]) => from !== null || to !== null),
   )
   if (byId.size === 0) return null
-  const holds = (list: ListView | null, address: string | null, block: number) =>
-    list === null || (address !== null && list.has(address, block))
   return (id, { from, to }, block) => {
     const lists = byId.get(id)
     return lists === undefined || (holds(lists.from, from, block) && holds(lists.to, to, block))
@@ -45,6 +46,9 @@ interface EventLists {
 const holdsLog = ({ address, topics }: EventLists, log: Log): boolean =>
   (address === null || address.has(log.address, log.block)) &&
   topics.every(({ view, textOf, position }) => view.has(textOf(log.topics[position]!.toLowerCase()), log.block))
+
+const entriesOf = (view: ListView, encode: (value: string) => string | null) =>
+  view.candidates(MAX_FILTER_ENTRIES)?.flatMap((value) => encode(value) ?? []) ?? null
 
 /** The lists of the interests in logs. */
 export class LogLists {
@@ -83,8 +87,6 @@ export class LogLists {
   narrow(one: ListedEvent): ReadonlyArray<ListedEvent> {
     const lists = this.#lists.get(one.shape)?.get(one.id)
     if (lists === undefined) return [one]
-    const entriesOf = (view: ListView, encode: (value: string) => string | null) =>
-      view.candidates(MAX_FILTER_ENTRIES)?.flatMap((value) => encode(value) ?? []) ?? null
     const addresses = lists.address === null ? one.addresses : entriesOf(lists.address, evmAddress.parse)
     const filter = [...one.event.filter]
     for (const { position, view, topicOf } of lists.topics) filter[position] = entriesOf(view, topicOf)
