@@ -133,8 +133,12 @@ export class Sampler {
     })
     yield* answers.put(series.flatMap(({ changed }) => changed.map(encodeSample)))
     const samples = series.flatMap(({ events }) => events).filter(({ cursor }) => isAfter(cursor, after))
+    // A late sample is accepted only with the hash of its block, and a range does not know all hashes.
+    const hashes = new Map(batch.resume.map(({ primary, hash }) => [primary, hash]))
+    for (const { block } of plan.wanted) if (block.number >= from) hashes.set(block.number, block.hash)
     return {
       ...batch,
+      resume: Array.from(hashes, ([primary, hash]) => ({ primary, hash })).toSorted((a, b) => a.primary - b.primary),
       events: [...batch.events, ...samples].toSorted((a, b) => compareCursors(a.cursor, b.cursor)),
       skipped: [...(batch.skipped ?? []), ...skipped],
     } satisfies SourceBatch

@@ -73,6 +73,10 @@ layer(services, { excludeTestServices: true })("the state selector", (it) => {
         [10, blocks.filter(({ number }) => number % 10 === 0)],
       ] as const) {
         const batches = yield* scan(reader, 0, 200, watching(stateOf({ every })))
+        assert.includeDeepMembers(
+          batches.flatMap(({ resume }) => resume),
+          expected.map(({ number, hash }) => ({ primary: number, hash })),
+        )
         assert.deepStrictEqual(
           samplesOf(batches).map(({ reads, previous }) => [Number(reads.x), previous?.block.hash]),
           expected.map(({ number }, i) => [number, expected[i - 1]?.hash]),
