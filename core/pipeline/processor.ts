@@ -4,7 +4,7 @@ import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { compareCursors, type Cursor, formatCursor, isAfter } from "../model/cursor.ts"
-import type { LateBatch, Source, SourceBatch, SourceEvent } from "../plugin/source.ts"
+import type { LateBatch, SourceBatch, SourceEvent } from "../plugin/source.ts"
 import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
 import { type DeliveryRow, type LateMintInput, type NewMatch, type StateChanges, Storage } from "../storage/storage.ts"
 import { makeAlerts } from "./alerts/alerts.ts"
@@ -28,7 +28,7 @@ export interface Processor {
   /** `onFound` is called with the number of matches that were not stored before. */
   readonly late: (batch: LateBatch, onFound?: OnFound) => Effect.Effect<void>
   /** Sets the source that is asked for the times of blocks. */
-  readonly useSource: (source: Source<unknown>) => void
+  readonly useSource: (source: BlockTimes["source"]) => void
   /** Resolves the alerts of monitors that were edited, disabled or deleted, without waiting for the next batch. */
   readonly resolveEndedAlerts: () => void
   readonly run: Effect.Effect<void, NetworkFault, Storage>

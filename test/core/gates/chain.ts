@@ -1,0 +1,94 @@
+import { Effect, Latch, Schema, Stream } from "effect"
+import { type Cursor, endOf, isAfter, nextOf } from "../../../core/model/cursor.ts"
+import { type InterestSet, type SourceBatch, type SourceEvent, SourcePlugin } from "../../../core/plugin/index.ts"
+
+export interface Reading {
+  readonly key: string
+  readonly value: number
+  /** The secondary of its cursor. By default all readings of a block share one, like samples. */
+  readonly at?: number
+}
+
+/** Blocks with times, and a source that emits every reading to every monitor. Block 0 has the time 0. */
+export class TimedChain {
+  readonly blocks = [{ primary: 0, hash: "0", time: 0, readings: [] as ReadonlyArray<Reading> }]
+  /** Blocks per batch. */
+  range = 1000
+  #made = 0
+  readonly #grown = Latch.makeUnsafe(false)
+
+  get head(): number {
+    return this.blocks.length - 1
+  }
+
+  add(seconds: number, readings: ReadonlyArray<Reading> = []): void {
+    this.blocks.push({ primary: this.blocks.length, hash: `${++this.#made}`, time: seconds * 1000, readings })
+    this.#grown.openUnsafe()
+  }
+
+  readonly blockAt = (primary: number) => Effect.sync(() => this.blocks[primary]!)
+
+  /** @param isSeen whether a monitor gets a reading */
+  batch(
+    after: Cursor,
+    to: number,
+    { version, interests }: InterestSet<unknown>,
+    isSeen: (reading: Reading, monitor: string) => boolean = () => true,
+  ): SourceBatch {
+    const blocks = this.blocks.slice(nextOf(after), to + 1)
+    const ids = interests.map(({ id }) => id)
+    const events = blocks.flatMap(({ primary, hash, time, readings }) =>
+      readings.map((reading, place): SourceEvent => ({
+        cursor: { primary, secondary: reading.at ?? 1 },
+        index: 0,
+        interests: ids.filter((id) => isSeen(reading, id)),
+        time,
+        fields: () => ({ key: reading.key, value: BigInt(reading.value), hash, place }),
+      })),
+    )
+    return {
+      events: events.filter(({ cursor }) => isAfter(cursor, after)),
+      upTo: endOf(to),
+      times: [this.blocks[to]!],
+      resume: blocks.map(({ primary, hash }) => ({ primary, hash })),
+      interests: version,
+    }
+  }
+
+  readonly plugin = SourcePlugin.make({
+    name: "timed",
+    config: Schema.Struct({}),
+    selector: Schema.Struct({ samples: Schema.optionalKey(Schema.Boolean) }),
+    blockTimes: true,
+    describe: (selector) => ({
+      ...selector,
+      fields: {
+        kind: "record",
+        fields: {
+          key: { kind: "string" },
+          value: { kind: "int" },
+          hash: { kind: "string" },
+          place: { kind: "number" },
+        },
+      },
+      identity: ["hash", "place"],
+    }),
+    make: () =>
+      Effect.succeed({
+        start: Effect.succeed(endOf(0)),
+        blockAt: this.blockAt,
+        scan: ({ from, to, interests }) => Stream.succeed(this.batch(endOf(from - 1), to, interests)),
+        run: (run) =>
+          Effect.gen({ self: this }, function* () {
+            for (let after = run.resume.cursor; ;) {
+              this.#grown.closeUnsafe()
+              if (nextOf(after) > this.head) yield* this.#grown.await
+              yield* run.head(endOf(this.head))
+              const batch = this.batch(after, Math.min(this.head, nextOf(after) + this.range - 1), yield* run.interests)
+              after = batch.upTo
+              yield* run.emit(batch)
+            }
+          }),
+      }),
+  })
+}

@@ -1,0 +1,138 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer, References } from "effect"
+import type { MatchView } from "../../../core/definitions/views.ts"
+import { endOf, nextOf } from "../../../core/model/cursor.ts"
+import { layer as layerPostgres } from "../../../core/storage/postgres/layer.ts"
+import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
+import { Storage } from "../../../core/storage/storage.ts"
+import { isSoak } from "../../system/seed.ts"
+import { postgresServer } from "../storage/postgres/server.ts"
+import { GATES, playHistory } from "./histories.ts"
+import { makeStepper } from "./stepper.ts"
+
+const postgres = postgresServer()
+const sqlite = layerSqlite({ path: ":memory:" })
+
+/** `runs` counts each gate of a history. */
+const DATABASES = [
+  { name: "SQLite", runs: isSoak ? 10_000 : 300, storage: sqlite },
+  {
+    name: "PostgreSQL",
+    runs: isSoak ? 1_200 : 36,
+    storage: Layer.unwrap(Effect.map(postgres.database, layerPostgres)),
+  },
+]
+
+const brief = ({ cursor, alert, sum }: MatchView) => `${cursor.primary} ${alert?.reason ?? alert?.status ?? sum}`
+const edge = { predicate: "value < 10", gate: { type: "edge", by: "key" } }
+
+describe.each(DATABASES)("gates on $name", ({ runs, storage: layer }) => {
+  it.live(
+    "equal a naive fold in random histories of batches, kills, late events, reorganisations and pruning",
+    () =>
+      Effect.gen(function* () {
+        for (let history = 0; history * GATES.length < runs; history++) yield* playHistory(history)
+      }).pipe(Effect.provide(layer), Effect.provideService(References.MinimumLogLevel, "None")),
+    600_000,
+  )
+
+  it.live("resolve the alerts of a deleted monitor, also one that a reorganisation reopens, then prune its rows", () =>
+    Effect.gen(function* () {
+      const storage = yield* Storage
+      const { chain, read, reorganise, prune, matches } = yield* makeStepper("net", [edge])
+      chain.add(1, [{ key: "a", value: 1 }])
+      chain.add(2, [
+        { key: "b", value: 1 },
+        { key: "c", value: 50 },
+      ])
+      chain.add(3, [{ key: "a", value: 50 }])
+      yield* read()
+      yield* storage.change({ deleteMonitors: ["net-0"] })
+      chain.add(4, [{ key: "c", value: 1 }])
+      yield* read()
+      assert.deepStrictEqual((yield* matches).map(brief), ["1 firing", "2 firing", "3 resolved", "2 monitor_deleted"])
+      yield* prune(2)
+      yield* reorganise(2)
+      for (let time = 3; time < 10; time++) chain.add(time)
+      yield* read()
+      assert.deepStrictEqual((yield* matches).map(brief), [
+        "1 firing",
+        "2 firing",
+        "2 monitor_deleted",
+        "1 monitor_deleted",
+      ])
+      yield* prune(2)
+      assert.deepStrictEqual(yield* storage.seriesKeys("net", 1, null), [])
+    }).pipe(Effect.provide(layer)),
+  )
+})
+
+describe("a gate", () => {
+  it.live("gives two matches for a value that is low for 10,000 samples, whatever the restarts", () =>
+    Effect.gen(function* () {
+      const { chain, read, restart, matches } = yield* makeStepper("net", [edge])
+      for (let n = 1; n <= 10_010; n++) {
+        chain.add(n, [{ key: "a", value: n > 5 && n <= 10_005 ? 1 : 50 }])
+        if (isSoak || n < 10 || n > 10_000 || n % 500 === 0) yield* Effect.andThen(read(), restart)
+      }
+      assert.deepStrictEqual((yield* matches).map(brief), ["6 firing", "10006 resolved"])
+    }).pipe(Effect.provide(sqlite)),
+  )
+
+  it.live("fires an absence with the same cursor and id for single blocks, ranges of 1,000 and a whole day", () =>
+    Effect.gen(function* () {
+      const { chain, read, reorganise, matches } = yield* makeStepper("net", [
+        { gate: { type: "absence", window: "1h" } },
+      ])
+      for (let n = 1; n <= 1440; n++) chain.add(n * 60, n === 30 || n === 980 ? [{ key: "", value: 1 }] : [])
+      const blocks = chain.blocks.slice(1)
+      const results: Array<ReadonlyArray<MatchView>> = []
+      for (const range of [1, 1000, 1440]) {
+        for (let to = range; to < 1440 + range; to += range) yield* read(Math.min(to, 1440))
+        results.push(yield* matches)
+        yield* reorganise(0)
+        chain.blocks.push(...blocks)
+      }
+      assert.deepStrictEqual(
+        results[0]!.map(({ cursor }) => cursor),
+        [endOf(91), { primary: 980, secondary: 1 }, endOf(1041)],
+      )
+      assert.deepStrictEqual(results, [results[0], results[0], results[0]])
+    }).pipe(Effect.provide(sqlite)),
+  )
+
+  it.live("stores the keys of one cursor in several transactions, and repeats none after a kill", () =>
+    Effect.gen(function* () {
+      const { chain, read, minted, matches } = yield* makeStepper("net", [
+        edge,
+        { gate: { type: "absence", window: "5s", by: "key" } },
+      ])
+      chain.add(
+        1,
+        Array.from({ length: 250 }, (_, i) => ({ key: `k${i}`, value: 1 })),
+      )
+      chain.add(7)
+      const counts = new Set<number>()
+      for (let mints = 1; nextOf(minted()) <= 2; mints = minted().secondary === 0 ? mints + 1 : 1) {
+        yield* read(2, { mints })
+        counts.add((yield* matches).length)
+      }
+      assert.deepStrictEqual([...counts], [50, 100, 150, 200, 250, 350, 450, 500])
+    }).pipe(Effect.provide(sqlite)),
+  )
+
+  it.live("adds a late hit to a sum, and ignores a late observation that is older than the newest", () =>
+    Effect.gen(function* () {
+      const { chain, read, late, matches } = yield* makeStepper("net", [
+        edge,
+        { gate: { type: "sum", of: "value", above: 52, window: "1m" } },
+      ])
+      const missed = { key: "a", value: 3 }
+      chain.add(1, [missed])
+      chain.add(2, [{ key: "a", value: 50 }])
+      yield* read(2, { isSeen: (reading) => reading !== missed })
+      yield* late(missed)
+      assert.deepStrictEqual((yield* matches).map(brief), ["2 53"])
+    }).pipe(Effect.provide(sqlite)),
+  )
+})

@@ -1,0 +1,148 @@
+import { assert } from "@effect/vitest"
+import { Effect } from "effect"
+import type { MatchView } from "../../../core/definitions/views.ts"
+import { nextOf } from "../../../core/model/cursor.ts"
+import { isAlertGate } from "../../../core/model/gate.ts"
+import type { MonitorDefinition } from "../../../core/model/resource.ts"
+import { choices, seed } from "../../system/seed.ts"
+import type { Reading } from "./chain.ts"
+import { naiveFold } from "./naive-fold.ts"
+import { makeStepper } from "./stepper.ts"
+
+/** True from 4 to 8, false below, and an error for 9. */
+const predicate = "5 / (9 - value) >= 1"
+
+export const GATES = [
+  { type: "edge", by: "key" },
+  { type: "edge", by: "key", resolves: "value < 2" },
+  { type: "absence", window: "3s" },
+  { type: "absence", window: "5s", by: "key" },
+  { type: "absence", window: "4s", by: "key", opens: "value % 3 == 0" },
+  { type: "sum", of: "value", above: "11", window: "6s", by: "key" },
+]
+
+const JOURNAL = 5
+
+/** Checks that the matches of a key alternate, and that each resolving one names the one before. */
+const assertPairs = (matches: ReadonlyArray<MatchView>, label: string) =>
+  matches.forEach(({ alert }, i) => {
+    assert.strictEqual(alert!.status, i % 2 === 0 ? "firing" : "resolved", label)
+    assert.strictEqual(alert!.id, matches[i - (i % 2)]!.id, label)
+  })
+
+/** Plays one random history for all `GATES` at once, and compares each with the naive fold. */
+export const playHistory = Effect.fnUntraced(function* (history: number) {
+  const { between, chance } = choices(history * 7919)
+  const stepper = yield* makeStepper(
+    `h${history}`,
+    GATES.map((gate) => ({ predicate, gate })),
+  )
+  const { chain, definitions } = stepper
+  /** Readings that the source missed for the alert gates with keys, and the keys for which it found one late. */
+  const missed = new Set<Reading>()
+  const lateKeys = new Set<string>()
+  const missing = new Set(definitions.filter(({ gate }) => isAlertGate(gate!) && gate!.by !== null).map(({ id }) => id))
+  const isSeen = (reading: Reading, monitor: string) => !(missed.has(reading) && missing.has(monitor))
+  /** No rollback goes before `pruned`. After a rollback, late readings up to `rolledBack` may be ignored. */
+  let [pruned, rolledBack] = [0, 0]
+
+  const grow = () => {
+    const isLarge = chance(0.01)
+    const readings = Array.from({ length: isLarge ? 60 : between(0, 3) }, () => ({
+      key: `k${between(1, isLarge ? 40 : 3)}`,
+      value: between(0, 9),
+      at: isLarge ? 1 : between(0, 3),
+    })).toSorted((a, b) => a.at - b.at)
+    for (const reading of readings) if (history % 2 === 0 && chance(0.4)) missed.add(reading)
+    chain.add(chain.blocks.at(-1)!.time / 1000 + between(0, 4), readings)
+  }
+
+  /** A reading that was seen before, or a missed one that is the newest of its key. */
+  const findLate = (): Reading | undefined => {
+    const read = chain.blocks
+      .slice(Math.max(pruned, rolledBack) + 1, stepper.minted().primary + 1)
+      .flatMap(({ primary, readings }) =>
+        readings.map((reading) => ({ reading, primary, place: primary * 10 + reading.at! })),
+      )
+    const known = read.filter(({ reading }) => !missed.has(reading))
+    const newest = read.filter(
+      ({ reading, place }) => !known.some((other) => other.reading.key === reading.key && other.place >= place),
+    )
+    const candidates = (chance(0.8) ? newest : known).filter(({ primary }) => primary < nextOf(stepper.minted()))
+    return candidates[between(0, candidates.length - 1)]?.reading
+  }
+
+  const compare = ({ id, gate }: MonitorDefinition, all: ReadonlyArray<MatchView>) => {
+    const blocks = chain.blocks.map(({ primary, time, readings }) => ({
+      number: primary,
+      time,
+      events: readings.flatMap((reading, place) => {
+        const { value } = reading
+        if (value === 9 || !isSeen(reading, id)) return []
+        const [resolves, opens] = [!("resolves" in gate!) || value < 2, "opens" in gate! && value % 3 === 0]
+        return [
+          {
+            place,
+            key: gate!.by === null ? "" : reading.key,
+            holds: value >= 4,
+            resolves,
+            opens,
+            amount: BigInt(value),
+          },
+        ]
+      }),
+    }))
+    const expected = Map.groupBy(
+      naiveFold(gate!, blocks, new Map(gate!.by === null ? [["", 0]] : [])),
+      ({ key }) => key,
+    )
+    const actual = Map.groupBy(
+      all.filter(({ monitor }) => monitor === id),
+      ({ alert, event }) => alert?.key ?? (event["key"] as string),
+    )
+    for (const key of new Set([...expected.keys(), ...actual.keys()])) {
+      const [found, wanted] = [actual.get(key) ?? [], expected.get(key) ?? []]
+      const label = `seed ${seed}, history ${history}, key ${key} of ${JSON.stringify(gate)}`
+      if (isAlertGate(gate!)) assertPairs(found, label)
+      if (missing.has(id) && lateKeys.has(key)) {
+        assert.strictEqual(found.length % 2, wanted.length % 2, label)
+        if (found.length % 2 === 1) assert.strictEqual(found.at(-1)!.alert!.since * 1000, wanted.at(-1)!.since, label)
+        continue
+      }
+      assert.deepStrictEqual(
+        found.map(({ cursor, event, alert, sum, count }) =>
+          [cursor.primary, event["place"], alert && alert.since * 1000, sum, count].join(),
+        ),
+        wanted.map(({ block, event, since, sum, count }) => [block, event?.place, since, sum, count].join()),
+        label,
+      )
+    }
+  }
+
+  for (let step = 12; step >= 0; step--) {
+    const action = step === 0 ? 0 : between(0, 9)
+    if (action < 5) {
+      for (let n = between(1, 5); n > 0; n--) grow()
+      const isKilled = step > 0 && chance(0.3)
+      if (isKilled) {
+        yield* stepper.read(chain.head, { isSeen, mints: between(0, 3) })
+        continue
+      }
+      while (nextOf(stepper.minted()) <= chain.head)
+        yield* stepper.read(between(nextOf(stepper.minted()), chain.head), { isSeen })
+      const all = yield* stepper.matches
+      for (const definition of definitions) compare(definition, all)
+    } else if (action < 7) {
+      const found = findLate()
+      if (found === undefined) continue
+      if (missed.delete(found)) lateKeys.add(found.key)
+      yield* stepper.late(found)
+    } else if (action < 9) {
+      rolledBack = Math.max(pruned, nextOf(stepper.minted()) - 1 - between(0, 4))
+      yield* stepper.reorganise(rolledBack)
+    } else {
+      pruned = Math.max(pruned, stepper.minted().primary - JOURNAL)
+      yield* stepper.prune(JOURNAL)
+    }
+  }
+}, Effect.scoped)

@@ -1,0 +1,129 @@
+import { Effect, Fiber, Result, Schema } from "effect"
+import { compileMonitor } from "../../../core/definitions/compile-monitor.ts"
+import { ProgressTracker } from "../../../core/delivery/checkpoint-tracker.ts"
+import { NetworkMetrics } from "../../../core/delivery/metrics.ts"
+import { type NetworkFault, OwnedNetwork } from "../../../core/delivery/owned-network.ts"
+import { NetworkStatus } from "../../../core/delivery/status.ts"
+import { matchView } from "../../../core/feed/view.ts"
+import { endOf } from "../../../core/model/cursor.ts"
+import { MonitorDefinition } from "../../../core/model/resource.ts"
+import { InterestVersions } from "../../../core/pipeline/interest-versions.ts"
+import { NetworkMonitors } from "../../../core/pipeline/monitors.ts"
+import { makeProcessor, type Processor } from "../../../core/pipeline/processor.ts"
+import { NotOwner } from "../../../core/storage/error.ts"
+import { Storage } from "../../../core/storage/storage.ts"
+import { lease } from "../storage/builders.ts"
+import { type Reading, TimedChain } from "./chain.ts"
+
+/**
+ * A network's processor on the real storage, driven step by step, so that a test decides where batches end and after
+ * which transaction the process dies.
+ */
+export const makeStepper = Effect.fnUntraced(function* (network: string, monitors: ReadonlyArray<object>) {
+  const storage = yield* Storage
+  const chain = new TimedChain()
+  const definitions = monitors.map((monitor, i) =>
+    Schema.decodeUnknownSync(MonitorDefinition)({
+      id: `${network}-${i}`,
+      network,
+      selector: { samples: true },
+      sinks: [],
+      ...monitor,
+    }),
+  )
+  const active = definitions.map((definition) => Result.getOrThrow(compileMonitor(chain.plugin, definition)))
+  const interests = new InterestVersions()
+  interests.replace(active)
+  let minted = endOf(0)
+  yield* storage.change({
+    putMonitors: definitions.map((definition, i) => ({
+      definition,
+      revision: "1",
+      matchRevision: active[i]!.compiled.matchRevision,
+      effectiveFrom: minted,
+    })),
+  })
+  const owner = yield* storage.claim(network, lease())
+  yield* storage.begin(owner, minted)
+
+  let mintsLeft = Infinity
+  const open = Effect.gen(function* () {
+    const processor = yield* makeProcessor({
+      tracker: new ProgressTracker(),
+      checkpoints: { wake: () => {}, stored: () => Effect.void, flush: Effect.void, run: Effect.void },
+      room: () => null,
+      dispatch: () => Effect.void,
+      minted: () => minted,
+      onMinted: (cursor) => void (minted = cursor),
+    })
+    processor.useSource(chain)
+    return { processor, fiber: yield* Effect.forkScoped(processor.run) }
+  }).pipe(
+    Effect.provideService(Storage, {
+      ...storage,
+      mint: (...input) => (mintsLeft-- > 0 ? storage.mint(...input) : Effect.fail(new NotOwner({ network }))),
+    }),
+    // Without sinks, the processor uses nothing else of it.
+    Effect.provideService(OwnedNetwork, {
+      network,
+      owner,
+      status: new NetworkStatus(),
+      metrics: new NetworkMetrics(network, yield* Effect.context<never>()),
+      onShown: (_: number) => Effect.void,
+    } as OwnedNetwork["Service"]),
+    Effect.provideService(NetworkMonitors, {
+      interests,
+      sinksOf: () => [],
+      hasSink: () => true,
+      isEffective: () => true,
+      effectiveFrom: () => endOf(0),
+      onEffective: () => {},
+      onWaiting: () => {},
+      onPredicateFailure: () => {},
+    }),
+  )
+  let running: { processor: Processor; fiber: Fiber.Fiber<void, NetworkFault> } = yield* open
+  const restart = Effect.gen(function* () {
+    yield* Fiber.interrupt(running.fiber)
+    minted = (yield* storage.pipeline(network))!.minted!
+    running = yield* open
+  })
+  const settled = Effect.suspend(() => Effect.raceFirst(running.processor.settled, Fiber.join(running.fiber)))
+
+  return {
+    chain,
+    definitions,
+    restart,
+    minted: () => minted,
+    /** Reads up to a block. With `mints`, it dies and restarts if that takes more transactions. */
+    read: Effect.fnUntraced(function* (
+      to: number = chain.head,
+      options: { readonly mints?: number; readonly isSeen?: (reading: Reading, monitor: string) => boolean } = {},
+    ) {
+      mintsLeft = options.mints ?? Infinity
+      yield* running.processor.emit(chain.batch(minted, to, interests.current, options.isSeen))
+      yield* Effect.catchTag(settled, "NotOwner", () => restart)
+    }),
+    late: Effect.fnUntraced(function* (found: Reading) {
+      yield* running.processor.late(chain.batch(endOf(0), minted.primary, interests.current, (one) => one === found))
+      yield* settled
+    }),
+    /** Removes the blocks after a block, and rolls back in small steps. */
+    reorganise: Effect.fnUntraced(function* (after: number) {
+      chain.blocks.length = after + 1
+      yield* storage.invalidate(owner, { from: endOf(after), cause: "test" })
+      while (!(yield* storage.retract(owner, 10)).done);
+      yield* storage.rewind(owner, 1000)
+      yield* restart
+    }),
+    prune: Effect.fnUntraced(function* (journalDepth: number) {
+      yield* storage.checkpoint(owner, minted)
+      while (yield* storage.prune(owner, { journalDepth, feedRetention: 1e9, actionRetention: 0, limit: 20 }));
+    }),
+    /** The matches that are not retracted, in the order of the feed. */
+    matches: Effect.map(
+      storage.feedPage({ network, kinds: ["match"], after: 0, limit: 100_000, standing: true }),
+      (items) => items.flatMap((item) => (item.kind === "match" ? [matchView(item)] : [])),
+    ),
+  }
+})
