@@ -14,7 +14,7 @@ export interface MatchOf<A = any> {
 }
 
 /** A match, or its retraction, as an action gets it. */
-export interface MatchEvent<A> {
+export interface MatchEvent<A> extends Pick<MatchBody, "alert" | "sum" | "count"> {
   readonly type: "match" | "retracted"
   /**
    * The delivery id that other sinks also use: `<match id>` or `<match id>-<life>`, with `-r` appended for a

@@ -1,9 +1,10 @@
-import { Result } from "effect"
+import { Predicate, Result } from "effect"
 import type { EventShape } from "../model/fields.ts"
+import type { ListUse } from "../model/lists.ts"
 import { type Problem, under } from "../model/problem.ts"
 import type { GateExpressions } from "../pipeline/matcher.ts"
 import type { SourcePlugin } from "../plugin/source.ts"
-import { compileKey, keySyntax } from "../predicate/key.ts"
+import { type CompiledKey, compileKey, keyOfText, keySyntax } from "../predicate/key.ts"
 import { compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
 import { compileSummand, summandSyntax } from "../predicate/summand.ts"
 
@@ -28,6 +29,20 @@ export const gateSyntax = (gate: WrittenGate): ReadonlyArray<Problem> =>
     return typeof source === "string" ? under(`gate.${field}`, check(source)) : []
   })
 
+/** A member that no event can have as its key would fire and never resolve, so it is refused. */
+const membersFor = ({ kind }: CompiledKey, { address }: EventShape): Pick<ListUse, "check" | "encode"> => {
+  switch (kind) {
+    case "address":
+      return { check: (value) => (address.parse(value) === value ? null : "an address") }
+    case "int":
+      return { check: (value) => (/^(0|-?[1-9]\d*)$/.test(value) ? null : "a decimal integer") }
+    case "bool":
+      return { check: (value) => (/^(true|false)$/.test(value) ? null : "true or false") }
+    default:
+      return { encode: keyOfText }
+  }
+}
+
 export const compileGate = (
   gate: WrittenGate,
   shape: EventShape,
@@ -46,6 +61,9 @@ export const compileGate = (
     return compiled
   }
   const by = expression("by", compileKey)
+  const list = Predicate.hasProperty(gate["keys"], "list") ? gate["keys"].list : undefined
+  if (by !== undefined && typeof list === "string")
+    shape.listScope?.use({ list, path: "gate.keys", ...membersFor(by, shape) })
   const expressions: GateExpressions = {
     keyOf: by?.keyOf ?? (() => ""),
     formatKey: by?.kind === "address" ? shape.address.format : (key) => key,

@@ -51,18 +51,9 @@ export class MonitorLists implements ListScope {
     return this.#fields.every((isMember) => isMember(fields))
   }
 
-  /**
-   * The values whose membership in a primary may differ from that at an earlier call, which returned `version`. Start
-   * with 0, also after a rollback.
-   */
-  changedSince(id: string, version: number, primary: number): { values: ReadonlyArray<string>; version: number } {
+  /** The values that were added or removed after a revision of a list, and its current revision. */
+  changedSince(id: string, version: number): { values: ReadonlyArray<string>; version: number } {
     const list = this.#lists.get(id)
-    const { addsFrom, removesFrom } = this.#timeline
-    const changed = list.changedAfter(version)
-    let reached = list.revision
-    for (const seq of changed.flatMap((index) => list.history(index))) {
-      if ((seq > 0 ? addsFrom(seq) : removesFrom(-seq)) > primary) reached = Math.min(reached, Math.abs(seq) - 1)
-    }
-    return { values: changed.map((index) => list.values.at(index)), version: reached }
+    return { values: list.changedAfter(version).map((index) => list.values.at(index)), version: list.revision }
   }
 }

@@ -16,4 +16,4 @@ export const observesMisses = (gate: Gate): boolean =>
 
 /** Whether its keys are known in advance, and have a clock before their first hit. */
 export const expectsKeys = (gate: Gate): boolean =>
-  gate.type === "absence" && gate.opens === undefined && gate.by === null
+  gate.type === "absence" && gate.opens === undefined && (gate.by === null || gate.keys !== undefined)

@@ -83,7 +83,19 @@ export const Gate = Schema.Union([
   }),
   Schema.Struct({ type: Schema.Literal("sum"), of: Schema.String, above: limit, window, by }),
   Schema.Struct({ type: Schema.Literal("edge"), by, resolves: expression }),
-  Schema.Struct({ type: Schema.Literal("absence"), window, by, opens: expression }),
+  Schema.Struct({
+    type: Schema.Literal("absence"),
+    window,
+    by,
+    opens: expression,
+    keys: Schema.optionalKey(Schema.Struct({ list: Schema.NonEmptyString })),
+  }).check(
+    Schema.makeFilter((gate) =>
+      gate.keys === undefined || gate.by !== null
+        ? undefined
+        : { path: ["by"], issue: "is missing; with keys, it must name the field that holds the key, as in address" },
+    ),
+  ),
 ])
 export type Gate = typeof Gate.Type
 

@@ -1,4 +1,5 @@
 import { hash } from "node:crypto"
+import { Struct } from "effect"
 import type { Cursor } from "./cursor.ts"
 import type { JsonObject } from "./fields.ts"
 
@@ -43,6 +44,10 @@ export interface ResetEvent {
 /** The stored form of a match: its JSON, byte for byte what every attempt sends. */
 export const encodePayload = ({ id, monitor, network, event, alert, sum, count }: Match): string =>
   JSON.stringify({ id, monitor, network, event, alert, sum, count })
+
+/** What a gate added to a stored match. Most payloads have none of it, and are not parsed. */
+export const gateFieldsOf = (payload: string): Pick<Match, "alert" | "sum" | "count"> =>
+  /\},"(alert|sum)":/.test(payload) ? Struct.pick(JSON.parse(payload) as Match, ["alert", "sum", "count"]) : {}
 
 /** The wire body of a match, from its stored payload. */
 export const matchBody = (payload: string): string => `{"type":"match",${payload.slice(1)}`

@@ -164,12 +164,13 @@ export const matchEvents = (
         }
       }
       if (monitor.lists?.selects(fields, event.cursor.primary) === false) continue
-      if (monitor.samples === true) report.sampled.add(monitor.id)
+      const isSample = monitor.samples === true || event.sample === true
+      if (isSample) report.sampled.add(monitor.id)
       const verdict = evaluate(monitor, fields, event.time)
       if (verdict === null) continue
       if ("path" in verdict) {
         report.failures.push({ monitor: monitor.id, ...verdict })
-        if (monitor.samples === true) continue
+        if (isSample) continue
       }
       const sinks = sinksOf(monitor.id)
       if (sinks === null) continue

@@ -29,7 +29,7 @@ export interface Processor {
   readonly late: (batch: LateBatch, onFound?: OnFound) => Effect.Effect<void>
   /** Sets the source that is asked for the times of blocks. */
   readonly useSource: (source: BlockTimes["source"]) => void
-  /** Resolves the alerts of monitors that were edited, disabled or deleted, without waiting for the next batch. */
+  /** Resolves the alerts of changed monitors and removed keys, without waiting for the next batch. */
   readonly resolveEndedAlerts: () => void
   readonly run: Effect.Effect<void, NetworkFault, Storage>
   /** Signals that no more batches follow. `run` ends when all are minted and enqueued. */

@@ -81,6 +81,6 @@ export type {
 } from "../model/fields.ts"
 export { FORM, UNREAD } from "../model/fields.ts"
 export { Problem } from "../model/problem.ts"
-export type { Match, ResetEvent, SinkEvent } from "../model/sink-event.ts"
+export type { Alert, Match, ResetEvent, SinkEvent } from "../model/sink-event.ts"
 export type { BlockTime } from "../model/block-time.ts"
 export { isListReference, ListReference, type ListUse, type ListView, type ListViews } from "./lists.ts"

@@ -17,10 +17,10 @@ export interface CompiledKey {
 }
 
 /** Keys are indexed and compared bytewise, so they must be short and valid in every database. */
-const LONGEST_KEY = 127
+export const LONGEST_KEY = 127
 
 /** The text itself, or its SHA-512. The hash is longer than any plain key, so the two cannot collide. */
-const keyOfText = (text: string): string =>
+export const keyOfText = (text: string): string =>
   text.length <= LONGEST_KEY && text.isWellFormed() && !text.includes("\0")
     ? text
     : hash("sha512", Buffer.from(text, "utf16le"), "hex")

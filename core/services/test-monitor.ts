@@ -3,6 +3,7 @@ import type { Cursor } from "../model/cursor.ts"
 import type { JsonObject } from "../model/fields.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
 import { withReadOnlyAnswers } from "../pipeline/answers.ts"
+import { isHit } from "../pipeline/alerts/pieces.ts"
 import { DecodingStatus } from "../pipeline/decoding-status.ts"
 import { type ActiveMonitor, interestOf } from "../pipeline/interest-versions.ts"
 import { matchEvents } from "../pipeline/matcher.ts"
@@ -49,8 +50,8 @@ export const testMonitor = Effect.fnUntraced(function* (
   }
   const events = batches.flatMap((batch) => batch.events)
   const report = matchEvents(network.id, new Map([[monitor.id, active.compiled]]), () => [], events, null)
-  const hits = report.observations.flatMap(({ signal, show, cursor, time }): ReadonlyArray<MatchView> => {
-    const shown = signal === "resolve" || signal === "open" ? null : show()
+  const hits = report.observations.filter(isHit).flatMap(({ show, cursor, time }): ReadonlyArray<MatchView> => {
+    const shown = show()
     return shown === null ? [] : [{ ...shown, monitor: monitor.id, network: network.id, cursor, time }]
   })
   const [failure] = report.failures

@@ -29,6 +29,13 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   history: [],
   mint: ["mint"],
   mintLate: ["mintLate"],
+  alertSeries: [],
+  startSeries: ["startSeries"],
+  removeKeys: ["removeKeys"],
+  setListVersion: ["setListVersion"],
+  keyStates: [],
+  waitingKeys: [],
+  firingKeys: [],
   settle: ["offer", "settle"],
   checkpoint: ["checkpoint"],
   pause: ["pause"],
@@ -67,7 +74,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   countOwed: [],
 }
 
-/** Steps that only an operator, a program with actions or a monitor of state or lists causes. */
+/** Steps that only an operator, a program with actions or a monitor of state, lists or alerts causes. */
 export const onRequest: ReadonlySet<string> = new Set([
   "replayed",
   "discard",
@@ -75,6 +82,9 @@ export const onRequest: ReadonlySet<string> = new Set([
   "emitOwed",
   "changeStart",
   "putAnswers",
+  "startSeries",
+  "removeKeys",
+  "setListVersion",
   "closeListMarks",
   "lowerListMarks",
 ])

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto"
 import { Clock, type Context, Effect, type Exit, Schema, type Scope } from "effect"
-import { deliveryId } from "../../model/sink-event.ts"
+import { deliveryId, gateFieldsOf } from "../../model/sink-event.ts"
 import type { Action, ActionContext, EventOf, Subscription } from "../action.ts"
 import type { EventType } from "../event-type.ts"
 import type { MatchStates } from "../match-states.ts"
@@ -54,6 +54,7 @@ export const eventOf = (subscription: Subscription, claimed: Claimed, payload: u
     life: life ?? 1,
     emission,
     payload,
+    ...gateFieldsOf(claimed.payload ?? ""),
   }
 }
 

@@ -34,6 +34,7 @@ const rollBackMarks = Effect.fnUntraced(function* (marks: NetworkMarks, next: nu
 const readOvertaken = Effect.fnUntraced(function* (running: RunningSource, marks: NetworkMarks, revisions: Revisions) {
   const { network, owner, status } = yield* OwnedNetwork
   const { module } = (yield* SupervisedNetwork).catalog.networks.get(network)!.definition
+  running.pipeline.resolveEndedAlerts()
   const open = [...marks.open.values()].map((mark) => ({ mark, to: revisions.lastWithout(mark.seq) }))
   const closed = [...marks.open.keys()].filter((seq) => seq <= revisions.emitted)
   const due = open.filter(({ mark, to }) => mark.next <= to)

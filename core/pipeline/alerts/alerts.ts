@@ -11,8 +11,9 @@ import { NetworkMonitors } from "../monitors.ts"
 import { foldBatch, loadStates, type Pass } from "./batch.ts"
 import type { BlockTimes } from "./block-times.ts"
 import { type Changes, Fold, type OpenSeries } from "./fold.ts"
-import { startClocks } from "./keys.ts"
-import { isObservation, pieces } from "./pieces.ts"
+import { keyListOf } from "./key-list.ts"
+import { followList, startClocks } from "./keys.ts"
+import { isHit, isObservation, pieces } from "./pieces.ts"
 
 type Monitors = ReadonlyMap<string, CompiledMonitor>
 
@@ -27,7 +28,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
   mintLate: (input: LateMintInput, onFound?: (matches: number) => void) => Effect.Effect<void, NetworkFault>,
 ) {
   const storage = yield* Storage
-  const { network, owner, status } = yield* OwnedNetwork
+  const { network, owner, status, metrics } = yield* OwnedNetwork
   const monitors = yield* NetworkMonitors
   const services = Context.pick(Storage, OwnedNetwork)(yield* Effect.context<Storage | OwnedNetwork>())
   const fold = new Fold(network, monitors)
@@ -82,7 +83,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
         const start = storage.startSeries(owner, { monitor, revision, expectsKeys: expectsKeys(gate.gate) })
         series = yield* start.pipe(untilStored(status))
       }
-      if (series?.revision === revision) next.set(monitor, { ...series, gate, oldestSince: -Infinity })
+      if (series?.revision === revision)
+        next.set(monitor, { ...series, gate, keyList: keyListOf(compiled), oldestSince: -Infinity })
     }
     open = next
   })
@@ -104,7 +106,14 @@ export const makeAlerts = Effect.fnUntraced(function* (
   return {
     /** Whether there is work for `resolveEnded`, or for `batch` with these monitors. */
     isUsed: (all?: Monitors): boolean => isUsed || (all !== undefined && gatedOf(all).length > 0),
-    resolveEnded: Effect.asVoid(resolveEnded),
+
+    /** Resolves the alerts of changed monitors and removed keys between batches. */
+    resolveEnded: Effect.gen(function* () {
+      const stored = yield* resolveEnded
+      for (const series of open.values()) {
+        if (stored.get(series.monitor)?.id === series.id && (yield* followList(series, null))) yield* resolveEnded
+      }
+    }).pipe(Effect.provideContext(services)),
 
     /** Mints a batch in pieces, and returns the changes of the last one, which the caller mints. */
     batch: Effect.fnUntraced(function* (
@@ -121,10 +130,14 @@ export const makeAlerts = Effect.fnUntraced(function* (
       for (const series of open.values()) {
         if (series.gate.gate.type === "absence" && !hasTime) {
           if (batch.upTo.primary > before.primary) monitors.onPredicateFailure(series.monitor, NO_TIME)
-        } else if (series.expectsKeys && !started.has(series)) {
-          yield* startClocks(pass, series, [""])
-          started.add(series)
+          continue
         }
+        if (yield* followList(series, pass)) yield* resolveEnded
+        if (series.expectsKeys && !started.has(series)) yield* startClocks(pass, series)
+        started.add(series)
+      }
+      for (const [monitor, hits] of Map.groupBy(matched.observations.filter(isHit), (hit) => hit.monitor)) {
+        metrics.count("gateHits", hits.length, { monitor })
       }
       yield* foldBatch(pass, matched)
       return fold.take()

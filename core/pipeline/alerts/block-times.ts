@@ -32,7 +32,9 @@ export class BlockTimes {
   /** Falls back to the next block, because the nodes may lack the one before the network's start. */
   atOrNext(primary: number): Effect.Effect<BlockTime> {
     const read = Effect.retry(this.#read(Math.max(primary, 0)), { schedule: backoff, times: 5 })
-    return this.#untilRead(read.pipe(Effect.catch(() => this.#read(primary + 1))))
+    return this.#untilRead(read.pipe(Effect.catch(() => this.#read(primary + 1)))).pipe(
+      Effect.tap((block) => Effect.sync(() => this.#known.set(primary, { ...block, primary }))),
+    )
   }
 
   #read(primary: number): Effect.Effect<BlockTime, SourceError> {

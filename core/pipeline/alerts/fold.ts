@@ -7,10 +7,13 @@ import { nameOfKey } from "../../storage/alerts/states.ts"
 import type { Firing, KeyState, NewMatch, Series, StateChanges } from "../../storage/storage.ts"
 import type { CompiledGate, Observation } from "../matcher.ts"
 import type { NetworkMonitors } from "../monitors.ts"
+import type { KeyList } from "./key-list.ts"
 
 /** A series that has not ended, with its gate. */
 export interface OpenSeries extends Series {
   readonly gate: CompiledGate
+  readonly keyList: KeyList | null
+  listVersion: number
   /** No waiting key has an earlier `since`. It saves asking the database for every block. */
   oldestSince: number
 }
@@ -75,6 +78,7 @@ export class Fold {
 
   observe(series: OpenSeries, observation: Observation): void {
     const { key, cursor } = observation
+    if (series.keyList?.has(key) === false) return
     const name = nameOfKey({ series: series.id, key })
     const stored = this.#stored.get(name)
     // Compared with the stored row, because several new observations may share a cursor.

@@ -2,25 +2,79 @@ import { Effect } from "effect"
 import { OwnedNetwork } from "../../delivery/owned-network.ts"
 import { untilStored } from "../../delivery/until-stored.ts"
 import { UNSTARTED } from "../../storage/operations/alerts.ts"
-import { Storage } from "../../storage/storage.ts"
+import { type KeyState, Storage } from "../../storage/storage.ts"
+import { MINT } from "../chunks.ts"
 import type { Pass } from "./batch.ts"
 import type { OpenSeries } from "./fold.ts"
 
-/** Starts the clocks of expected keys at the time before a batch, unless they are running. */
-export const startClocks = Effect.fnUntraced(function* (
-  { batch, before, fold, blocks, mint }: Pass,
-  series: OpenSeries,
-  keys: ReadonlyArray<string>,
-) {
+/** Those of the keys that have a row. */
+const storedAmong = Effect.fnUntraced(function* (series: OpenSeries, keys: ReadonlyArray<string>) {
+  if (keys.length === 0) return new Set<string>()
   const storage = yield* Storage
   const { network, status } = yield* OwnedNetwork
   const wanted = keys.map((key) => ({ series: series.id, key }))
   const states = yield* storage.keyStates(network, wanted).pipe(untilStored(status))
-  const running = new Set(states.flatMap(({ key, since }) => (since === UNSTARTED ? [] : [key])))
-  const cursors = new Map(states.map(({ key, cursor }) => [key, cursor]))
-  const missing = keys.filter((key) => !running.has(key))
-  if (missing.length === 0) return
+  return new Set(states.map(({ key }) => key))
+})
+
+/** Starts clocks at the time before a batch. */
+const start = Effect.fnUntraced(function* (
+  { batch, before, fold, blocks, mint }: Pass,
+  series: OpenSeries,
+  rows: ReadonlyArray<Pick<KeyState, "key" | "cursor">>,
+) {
+  if (rows.length === 0) return
   const since = (yield* blocks.atOrNext(before.primary)).time ?? batch.times!.at(-1)!.time!
-  for (const key of missing) fold.start(series, key, cursors.get(key) ?? before, since)
+  for (const { key, cursor } of rows) fold.start(series, key, cursor, since)
   yield* mint(before, fold.take())
+})
+
+const join = Effect.fnUntraced(function* (pass: Pass, series: OpenSeries, keys: ReadonlyArray<string>) {
+  const stored = yield* storedAmong(series, keys)
+  const rows = keys.flatMap((key) => (stored.has(key) ? [] : [{ key, cursor: pass.before }]))
+  yield* start(pass, series, rows)
+})
+
+/** Starts the clocks that a rollback has stopped, and the only clock of a gate without keys. */
+export const startClocks = Effect.fnUntraced(function* (pass: Pass, series: OpenSeries) {
+  const storage = yield* Storage
+  const { network, status } = yield* OwnedNetwork
+  if (series.keyList === null) yield* join(pass, series, [""])
+  while (true) {
+    const waiting = yield* storage.waitingKeys(network, series.id, MINT).pipe(untilStored(status))
+    const stopped = waiting.filter(({ since }) => since === UNSTARTED)
+    if (stopped.length === 0) return
+    yield* start(pass, series, stopped)
+  }
+})
+
+/**
+ * Applies the changes of a series' list. Returns whether keys were removed.
+ *
+ * @param pass null between batches; keys that joined then wait for the next batch, which tells the time
+ */
+export const followList = Effect.fnUntraced(function* (series: OpenSeries, pass: Pass | null) {
+  const { keyList } = series
+  if (keyList === null) return false
+  const storage = yield* Storage
+  const { owner, status } = yield* OwnedNetwork
+  const { keys, version } = keyList.changedSince(series.listVersion)
+  let hasRemoved = false
+  for (let i = 0; i < keys.length; i += MINT) {
+    const { joined = [], left = [] } = Object.groupBy(keys.slice(i, i + MINT), (key) =>
+      keyList.has(key) ? "joined" : "left",
+    )
+    const removed = yield* storedAmong(series, left)
+    if (removed.size > 0) {
+      yield* storage.removeKeys(owner, series, [...removed]).pipe(untilStored(status))
+      hasRemoved = true
+    }
+    if (pass !== null && series.expectsKeys) yield* join(pass, series, joined)
+    yield* Effect.yieldNow
+  }
+  if (pass !== null && version !== series.listVersion) {
+    yield* storage.setListVersion(owner, series.id, version).pipe(untilStored(status))
+    series.listVersion = version
+  }
+  return hasRemoved
 })

@@ -2,8 +2,8 @@ import type { AlertOperations } from "../operations/alerts.ts"
 import type { Read, Write } from "../operations/effects.ts"
 import type { Owner } from "../operations/networks.ts"
 import { removeKeys, startSeries, unfinishedSeries } from "./series.ts"
-import type { Queries } from "./sql.ts"
-import { newestStates, pageOfKeys, statesByStatus } from "./states.ts"
+import { type Queries, query } from "./sql.ts"
+import { newestStates, statesByStatus } from "./states.ts"
 
 /** Builds the operations from a database's ways to read and write. They take a function, because they may retry. */
 export const alertOperations = (
@@ -13,8 +13,9 @@ export const alertOperations = (
   alertSeries: (network) => read("alertSeries", () => unfinishedSeries(network)),
   startSeries: (owner, series) => write("startSeries", owner, () => startSeries(owner.network, series)),
   removeKeys: (owner, series, keys) => write("removeKeys", owner, () => removeKeys(owner.network, series, keys)),
+  setListVersion: (owner, series, version) =>
+    write("setListVersion", owner, () => query("setListVersion", owner.network, series, version)),
   keyStates: (network, keys) => read("keyStates", () => newestStates(network, keys)),
-  seriesKeys: (network, series, after) => read("seriesKeys", () => pageOfKeys(network, series, after)),
   waitingKeys: (network, series, limit) => read("waitingKeys", () => statesByStatus("waiting", network, series, limit)),
   firingKeys: (network, series, limit) => read("firingKeys", () => statesByStatus("firing", network, series, limit)),
 })

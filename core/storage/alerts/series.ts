@@ -9,15 +9,16 @@ interface StoredSeries extends Series {
   readonly isFiring: boolean
 }
 
-type SeriesTuple = readonly [number, string, string, 0 | 1, Series["endReason"], number | null, 1 | null]
+type SeriesTuple = readonly [number, string, string, 0 | 1, number, Series["endReason"], number | null, 1 | null]
 
 export function* readSeries(network: string): Queries<ReadonlyArray<StoredSeries>> {
   const found = yield* query<SeriesTuple>("series", network)
-  return found.map(([id, monitor, revision, expectsKeys, endReason, endPrimary, firing]) => ({
+  return found.map(([id, monitor, revision, expectsKeys, listVersion, endReason, endPrimary, firing]) => ({
     id,
     monitor,
     revision,
     expectsKeys: expectsKeys === 1,
+    listVersion,
     endReason,
     endPrimary,
     isFiring: firing !== null,
@@ -32,7 +33,7 @@ function* addSeries(network: string, series: NewSeries, endReason: Series["endRe
   const { monitor, revision, expectsKeys } = series
   const id = ((yield* readSeries(network)).at(-1)?.id ?? 0) + 1
   yield* query("addSeries", network, id, monitor, revision, expectsKeys ? 1 : 0, endReason)
-  return { id, monitor, revision, expectsKeys, endReason }
+  return { id, monitor, revision, expectsKeys, listVersion: 0, endReason }
 }
 
 export function* startSeries(network: string, series: NewSeries): Queries<Series | null> {

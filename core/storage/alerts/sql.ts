@@ -6,9 +6,6 @@ const STATE = [...ROW, "seen_primary", "seen_secondary", "since", "opened", "fir
 const ALL = [...STATE, "status", "last_primary", "last_secondary", "expires"]
 const TEXTS = new Set(["gate_key", "opened", "firing", "status"])
 
-const keys = (comparison: string) => `SELECT gate_key FROM alert_states
-    WHERE network = $1 AND series = $2 AND gate_key ${comparison} $3 ORDER BY gate_key LIMIT 1000`
-
 /**
  * The statements for alerts. `$1` is always the network, and lists of rows are passed as JSON. Each `ORDER BY` follows an
  * index, so that PostgreSQL picks that index even when it plans for an empty table.
@@ -30,12 +27,13 @@ export const alertSql = (database: Dialect["database"]) => {
   const states = `SELECT ${STATE.join()} FROM alert_states`
 
   return {
-    series: `SELECT series, monitor, revision, expects_keys, end_reason, end_primary,
+    series: `SELECT series, monitor, revision, expects_keys, list_version, end_reason, end_primary,
       (SELECT 1 FROM alert_states s WHERE s.network = $1 AND s.series = a.series AND s.status = 'firing'
         ORDER BY s.primary_pos LIMIT 1)
       FROM alert_series a WHERE network = $1 ORDER BY series`,
     addSeries: `INSERT INTO alert_series (network, series, monitor, revision, expects_keys, end_reason)
       VALUES ($1, $2, $3, $4, $5, $6)`,
+    setListVersion: `UPDATE alert_series SET list_version = $3 WHERE network = $1 AND series = $2`,
     setEnd: `UPDATE alert_series SET end_primary = $3 WHERE network = $1 AND series = $2`,
     deleteSeries: `DELETE FROM alert_series WHERE network = $1 AND series = $2`,
     monitor: `SELECT definition FROM monitors WHERE network = $1 AND id = $2 AND match_revision = $3`,
@@ -49,8 +47,6 @@ export const alertSql = (database: Dialect["database"]) => {
     after: `${states} WHERE network = $1 AND (last_primary, last_secondary) > ($2, $3)
       ORDER BY last_primary DESC, last_secondary DESC LIMIT $4`,
     expired: `SELECT status, ${ROW.join()} FROM alert_states WHERE network = $1 AND expires < $2 ORDER BY expires LIMIT $3`,
-    keysFrom: keys(">="),
-    keysAfter: keys(">"),
 
     put: `INSERT INTO alert_states (network, ${ALL.join()}) SELECT $1, u.* FROM ${input(ALL)} WHERE true
       ON CONFLICT (network, ${ROW.join()})

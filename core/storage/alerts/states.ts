@@ -62,11 +62,6 @@ export function* statesByStatus(
   return (yield* query<StateTuple>(status, network, series, limit)).map(decode)
 }
 
-export function* pageOfKeys(network: string, series: number, after: string | null): Queries<ReadonlyArray<string>> {
-  const found = yield* query<readonly [string]>(after === null ? "keysFrom" : "keysAfter", network, series, after ?? "")
-  return [...new Set(found.flat())]
-}
-
 /** Stores the rows of a mint. Returns its matches, without those of a series that has ended in the meantime. */
 export function* storeStates<M extends NewMatch>(
   network: string,

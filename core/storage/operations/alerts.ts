@@ -18,6 +18,8 @@ export interface NewSeries {
  */
 export interface Series extends NewSeries {
   readonly id: number
+  /** The version of its list of keys whose changes are all applied. */
+  readonly listVersion: number
   readonly endReason: NonNullable<Alert["reason"]> | null
 }
 
@@ -66,10 +68,9 @@ export interface AlertOperations {
   readonly startSeries: (owner: Owner, series: NewSeries) => Write<Series | null>
   /** Moves keys to a series that has ended. */
   readonly removeKeys: (owner: Owner, series: Series, keys: ReadonlyArray<string>) => Write<void>
+  readonly setListVersion: (owner: Owner, series: number, version: number) => Write<void>
   /** The newest row of each key that has one. */
   readonly keyStates: (network: string, keys: ReadonlyArray<SeriesKey>) => Read<ReadonlyArray<KeyState>>
-  /** A page of the keys that have rows, in order. It is empty after the last. */
-  readonly seriesKeys: (network: string, series: number, after: string | null) => Read<ReadonlyArray<string>>
   /** Keys with a running clock and no alert, the oldest clock first. An ended series has none. */
   readonly waitingKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
   /** Keys with a firing alert, in cursor order. */

@@ -37,6 +37,8 @@ const TEXTS = {
   opens: "For ABSENCE: a predicate for the events that start the clock. They are not hits.",
 }
 
+const KEYS = 'For ABSENCE: `{ list: "feeds" }` expects a hit for each member of that list, and ignores other keys.'
+
 const textOf = (gate: { readonly [field: string]: unknown }, field: string) => gate[field]?.toString() ?? null
 
 export const GateType = builder.objectRef<Gate>("Gate").implement({
@@ -55,6 +57,12 @@ export const GateType = builder.objectRef<Gate>("Gate").implement({
     ...Record.map(TEXTS, (description, field) =>
       t.string({ nullable: true, description, resolve: (gate) => textOf(gate, field) }),
     ),
+    keys: t.field({
+      type: "JSON",
+      nullable: true,
+      description: KEYS,
+      resolve: (gate) => ("keys" in gate ? gate.keys : null),
+    }),
     by: t.exposeString("by", {
       nullable: true,
       description: "A CEL expression; each of its values has its own window. Null: all hits share one window.",
@@ -73,6 +81,7 @@ export const GateInput = builder.inputType("GateInput", {
         "For THRESHOLD and MAX_ONCE: the length of the window, in milliseconds of event time; at most 24 days.",
     }),
     ...Record.map(TEXTS, (description) => t.string({ required: false, description })),
+    keys: t.field({ type: "JSON", required: false, description: KEYS }),
     by: t.string({
       required: false,
       description:

@@ -62,7 +62,13 @@ describe.each(DATABASES)("gates on $name", ({ runs, storage: layer }) => {
         "1 monitor_deleted",
       ])
       yield* prune(2)
-      assert.deepStrictEqual(yield* storage.seriesKeys("net", 1, null), [])
+      assert.deepStrictEqual(
+        yield* storage.keyStates(
+          "net",
+          ["a", "b", "c"].map((key) => ({ series: 1, key })),
+        ),
+        [],
+      )
     }).pipe(Effect.provide(layer)),
   )
 })
@@ -113,6 +119,7 @@ describe("a gate", () => {
       )
       chain.add(7)
       const counts = new Set<number>()
+      // Pieces of observations are written again after a kill, so each attempt needs one more transaction.
       for (let mints = 1; nextOf(minted()) <= 2; mints = minted().secondary === 0 ? mints + 1 : 1) {
         yield* read(2, { mints })
         counts.add((yield* matches).length)

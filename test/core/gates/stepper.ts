@@ -5,6 +5,8 @@ import { NetworkMetrics } from "../../../core/delivery/metrics.ts"
 import { type NetworkFault, OwnedNetwork } from "../../../core/delivery/owned-network.ts"
 import { NetworkStatus } from "../../../core/delivery/status.ts"
 import { matchView } from "../../../core/feed/view.ts"
+import { Lists } from "../../../core/lists/lists.ts"
+import { MonitorLists } from "../../../core/lists/monitor-lists.ts"
 import { endOf } from "../../../core/model/cursor.ts"
 import { MonitorDefinition } from "../../../core/model/resource.ts"
 import { InterestVersions } from "../../../core/pipeline/interest-versions.ts"
@@ -31,7 +33,9 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
       ...monitor,
     }),
   )
-  const active = definitions.map((definition) => Result.getOrThrow(compileMonitor(chain.plugin, definition)))
+  const active = definitions.map((definition) =>
+    Result.getOrThrow(compileMonitor(chain.plugin, definition, new MonitorLists(new Lists(), network))),
+  )
   const interests = new InterestVersions()
   interests.replace(active)
   let minted = endOf(0)
@@ -69,7 +73,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
       owner,
       status: new NetworkStatus(),
       metrics: new NetworkMetrics(network, yield* Effect.context<never>()),
-      onShown: (_: number) => Effect.void,
+      onShown: (_position: number) => Effect.void,
     } as OwnedNetwork["Service"]),
     Effect.provideService(NetworkMonitors, {
       interests,

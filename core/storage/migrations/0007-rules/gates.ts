@@ -8,6 +8,7 @@ export const gates: Statements = ({ text }) => [
     monitor ${text} not null,
     revision ${text} not null,
     expects_keys integer not null,
+    list_version bigint not null default 0,
     end_reason ${text},
     end_primary bigint,
     primary key (network, series)

@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Redacted } from "effect"
 import { beforeAll } from "vitest"
+import { alertSql } from "../../../../core/storage/alerts/sql.ts"
 import { connection } from "../../../../core/storage/postgres/connection.ts"
 import { open } from "../../../../core/storage/postgres/open.ts"
 import { letterKinds } from "../../../../core/storage/tuples/dead-letter.ts"
@@ -19,6 +20,7 @@ const postgres = postgresServer()
 
 const either = [false, true]
 const statements: Record<string, string> = { ...sql }
+for (const [name, text] of Object.entries(alertSql("postgres"))) statements[`alerts ${name}`] = text
 for (const sink of either) {
   for (const monitor of either) {
     const filter = `sink=${sink} monitor=${monitor}`
@@ -63,6 +65,10 @@ const filled = `
   insert into anchors (network, primary_pos, hash) select 'net1', n, 'h' from generate_series(1, 5000) n;
   insert into source_records (network, record_key, value, primary_pos, secondary_pos)
     select 'net1', 'key', 'v' || n, n, 0 from generate_series(1, 5000) n;
+  insert into alert_states (network, series, gate_key, primary_pos, secondary_pos, seen_primary, seen_secondary, since, status,
+      last_primary, last_secondary, expires)
+    select 'net1', 1, 'k' || n, n, 0, n, 0, n, (array['waiting', 'firing', 'empty'])[n % 3 + 1], n, 0, case n % 3 when 2 then n end
+    from generate_series(1, 5000) n;
   analyze`
 
 /** The planner's steps for each statement, as it plans them for a pipeline. */
@@ -107,6 +113,15 @@ describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables th
   }
 
   const indexes: ReadonlyArray<readonly [string, string, string]> = [
+    ...["newest", "deleteRows", "deleteOldest", "moveKey"].map(
+      (name) => [`alerts ${name}`, "alert_states_pkey", "AND (gate_key = "] as const,
+    ),
+    ["alerts deleteOfSeries", "alert_states_pkey", "network = $1) AND (series = $2)"],
+    ["alerts series", "alert_states_firing", "network = $1) AND (series = a.series)"],
+    ["alerts waiting", "alert_states_waiting", "network = $1) AND (series = $2)"],
+    ["alerts firing", "alert_states_firing", "network = $1) AND (series = $2)"],
+    ["alerts after", "alert_states_last", "network = $1) AND (ROW(last_primary, last_secondary) > ROW($2, $3))"],
+    ["alerts expired", "alert_states_expires", "network = $1) AND (expires < $2)"],
     ["owed", "deliveries_owed", "network = $1) AND (sink = $2) AND (seq > $3)"],
     ["openSlots", "deliveries_owed", "network = $1)"],
     ["nextOwedSink", "deliveries_owed", "network = $1) AND (sink > $2)"],

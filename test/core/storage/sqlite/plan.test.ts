@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import { assert, beforeAll, describe, it } from "vitest"
+import { alertSql } from "../../../../core/storage/alerts/sql.ts"
 import { open } from "../../../../core/storage/sqlite/open.ts"
 import { letterKinds } from "../../../../core/storage/tuples/dead-letter.ts"
 import {
@@ -13,6 +14,8 @@ import {
 
 const either = [false, true]
 const statements: Record<string, string> = { ...sql }
+for (const [name, text] of Object.entries(alertSql("sqlite")))
+  statements[`alerts ${name}`] = text.replaceAll(/\$\d/g, "?")
 for (const sink of either) {
   for (const monitor of either) {
     for (const kinds of [letterKinds, letterKinds.slice(1), letterKinds.slice(2)]) {
@@ -56,7 +59,9 @@ describe("hot statements", () => {
   for (const name of Object.keys(statements)) {
     it(`${name} reads no whole table of rows`, () => {
       const scans = planOf(name).filter((step) =>
-        /^SCAN (matches|deliveries|m|d|e|anchors|gate_hits|source_records|blockwatcher_\w+)\b/.test(step),
+        /^SCAN (matches|deliveries|m|d|e|s|alert_states|anchors|gate_hits|source_records|blockwatcher_\w+)\b/.test(
+          step,
+        ),
       )
       assert.deepStrictEqual(scans, [])
     })

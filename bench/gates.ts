@@ -1,0 +1,75 @@
+/* Measures gates with many keys: `npx node --expose-gc bench/gates.ts [keys] [PostgreSQL URL of an empty database]`. */
+import { join } from "node:path"
+import { monitorEventLoopDelay } from "node:perf_hooks"
+import { Console, Effect } from "effect"
+import { layer as layerPostgres } from "../core/storage/postgres/layer.ts"
+import { layerSqlite } from "../core/storage/sqlite/layer.ts"
+import { makeStepper } from "../test/core/gates/stepper.ts"
+import { temporaryFolder } from "../test/support/process.ts"
+
+const [, , size = "1000000", url] = process.argv
+const BLOCK = 10_000
+
+const readings = (count: number, keyOf: (i: number) => number) =>
+  Array.from({ length: count }, (_, i) => ({ key: `0x${keyOf(i).toString(16).padStart(40, "0")}`, value: 1 }))
+
+const measure = Effect.fnUntraced(function* <E, R>(what: string, work: Effect.Effect<unknown, E, R>) {
+  globalThis.gc?.()
+  const heap = process.memoryUsage().heapUsed / 2 ** 20
+  const delay = monitorEventLoopDelay({ resolution: 1 })
+  delay.enable()
+  yield* Effect.sleep(5)
+  const [began, cpu] = [performance.now(), process.cpuUsage()]
+  yield* work
+  const [ms, { user, system }] = [performance.now() - began, process.cpuUsage(cpu)]
+  yield* Effect.sleep(5)
+  delay.disable()
+  const [wall, busy, stall, megabytes] = [ms, (user + system) / 1000, delay.max / 1e6, heap].map(Math.round)
+  yield* Console.log(`${what}: ${wall} ms, ${busy} ms of CPU, longest stall ${stall} ms, heap ${megabytes} MB`)
+})
+
+/** Returns a function that mines and reads a block, and then forgets its readings, so that they use no memory. */
+const miner = Effect.fnUntraced(function* (network: string, gate: object) {
+  const { chain, read } = yield* makeStepper(network, [{ gate }])
+  return Effect.fnUntraced(function* (seconds: number, block: ReturnType<typeof readings>) {
+    chain.add(seconds, block)
+    yield* read()
+    block.length = 0
+  })
+})
+
+const bench = Effect.gen(function* () {
+  const absence = yield* miner("absence", { type: "absence", window: "1d", by: "key" })
+  yield* absence(
+    1,
+    readings(BLOCK, (i) => i),
+  )
+  for (let keys = 2 * BLOCK, time = 2; keys <= Number(size); keys += BLOCK) {
+    yield* absence(
+      time++,
+      readings(BLOCK, (i) => keys - BLOCK + i),
+    )
+    if (![2 * BLOCK, 10 * BLOCK, Number(size)].includes(keys)) continue
+    const spread = readings(100, (i) => BLOCK + (i * (keys - BLOCK)) / 100)
+    yield* measure(`a batch of 100 among ${keys} keys`, absence(time++, spread))
+  }
+  yield* measure(`${BLOCK} keys expire in one block`, absence(86_402, []))
+
+  const sum = yield* miner("sum", { type: "sum", of: "value", above: "1000000000", window: "1d" })
+  yield* sum(
+    1,
+    readings(BLOCK, () => 0),
+  )
+  yield* measure(
+    `100 hits of a sum that holds ${BLOCK}`,
+    sum(
+      2,
+      readings(100, () => 0),
+    ),
+  )
+}).pipe(Effect.scoped)
+
+await Effect.gen(function* () {
+  const path = join(yield* temporaryFolder, "gates.sqlite")
+  yield* Effect.provide(bench, url === undefined ? layerSqlite({ path }) : layerPostgres(url))
+}).pipe(Effect.scoped, Effect.runPromise)
