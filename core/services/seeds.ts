@@ -35,6 +35,8 @@ export class Seeds extends Context.Service<
   )
 }
 
+const EMPTIED = "is empty; to remove all of its values from the list, leave a # comment in it"
+
 const refuse = (problems: ReadonlyArray<Problem>) => new Refused({ resource: "the set of seed files", problems })
 
 const makeSeeds = Effect.fnUntraced(function* () {
@@ -97,6 +99,11 @@ const makeSeeds = Effect.fnUntraced(function* () {
     if (!readable) return yield* refuse(problems)
     if (changed.length === 0) return 0
     const set = checked.success
+    // A failed export leaves an empty file, which must not end the watch of every address.
+    const emptied = byKind.list.filter(
+      ({ path }, i) => set.lists[i]!.remove.length > 0 && files.find((file) => file.path === path)?.text.trim() === "",
+    )
+    if (emptied.length > 0) return yield* refuse(emptied.map(({ path }) => ({ path, message: EMPTIED })))
     yield* Effect.provideContext(checkConflicts(engine, set), context)
     if (!store) return changed.length
     const definitions = {

@@ -26,7 +26,7 @@ const readLine = (line: string): string | Pick<Problem, "message"> => {
   const quoted = QUOTED.exec(line)?.[1]
   if (quoted !== undefined && !/["”'’]\s*[,;\t]/.test(quoted)) return quoted.replaceAll('""', '"').trim()
   const value = line.replace(/(^|\s)(#|\/\/).*/, "").replaceAll(EMPTY_CELLS, "")
-  if (value === "sep=") return ""
+  if (value === "sep=" || value.startsWith("```")) return ""
   if (/^\d[.,]\d+E\+\d+$/i.test(value)) {
     return { message: `a spreadsheet has rounded ${value}; format the column as text and enter the values again` }
   }

@@ -49,6 +49,7 @@ describe("lists", () => {
       yield* apply("json", JSON.stringify({ id: "deposits", values: [A, D] }))
       assert.deepStrictEqual(yield* members, [C, D])
       yield* refuses(apply("txt", `${B}\n\n${MISTYPED}`), /lists\/deposits\.txt: .*checksum \(line 3\)/)
+      yield* refuses(apply("txt", "\n"), /is empty/)
       yield* apply("json", JSON.stringify([B]))
       assert.deepStrictEqual(yield* members, [B, C])
     }),
@@ -84,6 +85,7 @@ describe("a text file of values", () => {
   it.each([
     ["Windows line ends and a byte order mark", `\uFEFF${A}\r\n${B}\r\n\u001A`],
     ["old Mac line ends and pasted spaces", `\u00A0${A}\u200B \r\r\t${B}`],
+    ["a Markdown fence", ["```csv", A, B, "```"].join("\n")],
     ["comments", `# hot, cold\n${A} # Alice's\n// next\n"${B}" # Bob`],
     ["a heading, quotes and empty cells", `sep=;\nDeposit address;;\n;"${A}";\n;;\n="${B}",`],
   ])("is read with %s", (_, text) => assert.deepInclude(parseLines(text), { values: [A, B], errors: [] }))
