@@ -94,6 +94,7 @@ describe("a source", () => {
   it.live("that is interrupted at any step of an emit leaves nothing behind that the next run waits for", () =>
     Effect.gen(function* () {
       const minting = Layer.mock(Storage, {
+        alertSeries: () => Effect.succeed([]),
         database: "sqlite",
         generation: 0,
         mint: () => Effect.succeed({ rows: [], feedPosition: 0, shown: 0 }),
