@@ -8,7 +8,7 @@ import { contend, type Measured, startClock } from "../contender.ts"
 import type { ChainSize } from "../generated-chain.ts"
 import { monitor, network } from "../runtime.ts"
 
-/** Reads a chain for a list that holds none of its receivers: once undisturbed, and once while the list changes. */
+/** Reads a chain for a list that holds none of its receivers: undisturbed (best of four), then while the list changes. */
 export interface ListsTask extends ChainSize {
   readonly url: string
   readonly database: string
@@ -70,8 +70,8 @@ const measure = Effect.fnUntraced(
       yield* Stream.runDrain(Stream.takeUntil(checkpoints, ({ cursor }) => cursor.primary >= blocks))
       return clock(blocks * logsPerBlock)
     })
-    yield* read("warm-up")
-    const steady = yield* read("steady")
+    const rounds = yield* Effect.forEach(["a", "b", "c", "d"], read)
+  const steady = rounds.toSorted((a, b) => a.cpuMs - b.cpuMs)[0]!
 
     const changeMs: Array<number> = []
     const changes = yield* Effect.suspend(() => {

@@ -2,7 +2,6 @@ import { Effect } from "effect"
 import { type ListUse, normalValue } from "../model/lists.ts"
 import type { Problem } from "../model/problem.ts"
 import type { List } from "./list.ts"
-import { ValueTable } from "./value-table.ts"
 
 const MAX_LENGTH = 256
 
@@ -62,16 +61,17 @@ export const checkValues = Effect.fnUntraced(function* (
 /** What turns the members of a list into `values`. A seed is compared with its last version instead. */
 export const difference = Effect.fnUntraced(function* (list: List, values: ReadonlyArray<string>, isSeed: boolean) {
   const has = (index: number) => (isSeed ? list.isSeeded(index) : list.isMember(index))
-  const wanted = new ValueTable()
+  const stays = new Uint8Array(list.values.size)
   const add: Array<string> = []
   const remove: Array<string> = []
   yield* inTurns(values.length, (i) => {
     const value = readValue(values[i]!)
-    const next = wanted.size
-    if (wanted.add(value) === next && !has(list.values.indexOf(value))) add.push(value)
+    const index = list.values.indexOf(value)
+    if (has(index)) stays[index] = 1
+    else add.push(value)
   })
-  yield* inTurns(list.values.size, (index) => {
-    if (has(index) && wanted.indexOf(list.values.at(index)) === -1) remove.push(list.values.at(index))
+  yield* inTurns(stays.length, (index) => {
+    if (has(index) && stays[index] === 0) remove.push(list.values.at(index))
   })
   return { add, remove }
 })

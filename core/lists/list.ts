@@ -35,7 +35,7 @@ export class List {
       const index = this.values.add(value)
       const newest = this.#newest.get(index)
       this.count += Number(adds) - Number(newest > 0)
-      if (newest !== 0) this.#earlier.set(index, this.history(index))
+      if (newest !== 0 && newest !== seq) this.#earlier.set(index, this.history(index))
       this.#newest.set(index, adds ? seq : -seq)
       this.#pages[Math.floor(index / PAGE)] = seq
       if (kind === "seed" || kind === "unseed") this.#seeded.set(index, Number(adds))

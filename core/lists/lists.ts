@@ -4,7 +4,7 @@ import { List } from "./list.ts"
 import { NetworkMarks } from "./network-marks.ts"
 
 /** Rows per read. */
-const ENTRIES = 100
+const ENTRIES = 50
 const MARKS = 2000
 
 /** Other fibers run after an entry with more characters than this. */

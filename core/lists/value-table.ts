@@ -1,6 +1,8 @@
 import { randomInt } from "node:crypto"
 import { Column } from "./column.ts"
 
+const CHUNK = 32 * 1024
+
 /** Random, so that nobody can prepare values that collide. */
 const SEED = randomInt(2 ** 31)
 
@@ -17,15 +19,20 @@ const hashOf = (text: string): number => {
  */
 export class ValueTable {
   size = 0
-  #bytes = Buffer.alloc(1024)
-  /** Where each value starts in `#bytes`, and so where the one before it ends. */
+  readonly #chunks: Array<Buffer> = []
+  /** The end of the last value, counted over all chunks. */
+  #end = 0
   readonly #starts = new Column(Int32Array)
+  /** In bytes. Negative for hex, which is stored as the bytes that it stands for. */
+  readonly #lengths = new Column(Int32Array)
   readonly #hashes = new Column(Int32Array)
   /** Each holds an index plus 1, or 0 if it is free. At most half are used. */
   #slots = new Int32Array(16)
 
   at(index: number): string {
-    return this.#bytes.toString("utf8", this.#starts.get(index), this.#starts.get(index + 1))
+    const [start, length] = [this.#starts.get(index), this.#lengths.get(index)]
+    const [chunk, from] = [this.#chunks[Math.floor(start / CHUNK)]!, start % CHUNK]
+    return length < 0 ? `0x${chunk.toString("hex", from, from - length)}` : chunk.toString("utf8", from, from + length)
   }
 
   /** −1 if the value is missing. */
@@ -43,15 +50,7 @@ export class ValueTable {
     const known = this.indexOf(value, hash)
     if (known !== -1) return known
     const index = this.size++
-    const start = this.#starts.get(index)
-    const end = start + Buffer.byteLength(value)
-    if (end > this.#bytes.length) {
-      const larger = Buffer.alloc(Math.ceil(1.5 * end))
-      this.#bytes.copy(larger)
-      this.#bytes = larger
-    }
-    this.#bytes.write(value, start)
-    this.#starts.set(index + 1, end)
+    this.#store(index, value)
     this.#hashes.set(index, hash)
     if (2 * this.size > this.#slots.length) {
       this.#slots = new Int32Array(2 * this.#slots.length)
@@ -59,6 +58,19 @@ export class ValueTable {
     }
     this.#place(index)
     return index
+  }
+
+  #store(index: number, value: string): void {
+    const isHex = value.length % 2 === 0 && /^0x[0-9a-f]+$/.test(value)
+    const length = isHex ? value.length / 2 - 1 : Buffer.byteLength(value)
+    if (this.#end + length > this.#chunks.length * CHUNK) {
+      this.#end = this.#chunks.length * CHUNK
+      this.#chunks.push(Buffer.alloc(CHUNK))
+    }
+    this.#chunks.at(-1)!.write(isHex ? value.slice(2) : value, this.#end % CHUNK, isHex ? "hex" : "utf8")
+    this.#starts.set(index, this.#end)
+    this.#lengths.set(index, isHex ? -length : length)
+    this.#end += length
   }
 
   #place(index: number): void {

@@ -21,4 +21,5 @@ export interface ListScope {
 }
 
 /** The form in which a value is stored and compared. Only hex is case-insensitive. */
-export const normalValue = (text: string): string => (/^0x[0-9a-f]*$/i.test(text) ? text.toLowerCase() : text)
+export const normalValue = (text: string): string =>
+  /[A-FX]/.test(text) && /^0x[0-9a-f]*$/i.test(text) ? text.toLowerCase() : text

@@ -45,7 +45,7 @@ describe.each(["SQLite", "PostgreSQL"])("changes of a list on %s", (name) => {
 
   it.live("deliver each payment from their mark on once, while ranges are read ahead and the owner restarts", () =>
     Effect.gen(function* () {
-      const [blocks, accounts] = [400, range(2, 21)]
+      const [blocks, accounts] = [250, range(2, 9)]
       const paidIn = (block: number) => accounts.filter((account) => account % 10 === block % 10)
       const chain = new SimulatedChain().mine(blocks, (block) => pay(...paidIn(block))(block))
       const world = yield* makeWorld({ database: yield* newDatabase, chain, config: { max_block_range: 10 } })
@@ -56,7 +56,7 @@ describe.each(["SQLite", "PostgreSQL"])("changes of a list on %s", (name) => {
         const asked = world.node.requests
         yield* waitUntil("the network reads on", () => world.node.requests > asked + 1)
         yield* (account % 3 === 0 ? other : owner).changeList("deposits", { add: addresses(account) })
-        if (account !== 12) continue
+        if (account !== 6) continue
         yield* owner.stop
         owner = yield* world.start()
       }

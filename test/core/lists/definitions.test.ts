@@ -38,6 +38,17 @@ describe("lists", () => {
     }),
   )
 
+  it.live("keep thousands of values of every form, and are replaced by a put", () =>
+    Effect.gen(function* () {
+      const { putList } = yield* stopped
+      const values = Array.from({ length: 3000 }, (_, i) => [...addresses(i), `0x${i.toString(16)}`, `é${i}`]).flat()
+      assert.deepStrictEqual((yield* putList({ id: "x", values })).values(), values)
+      const half = values.filter((_, i) => i % 2 === 0)
+      const { count, contains } = yield* putList({ id: "x", values: [...half, "new", "new"] })
+      assert.deepStrictEqual([count, values.filter(contains)], [half.length + 1, half])
+    }),
+  )
+
   it.live("take from a changed seed only what changed in the file", () =>
     Effect.gen(function* () {
       const { seeds, changeList, lists } = yield* stopped
