@@ -63,8 +63,8 @@ const measure = Effect.fnUntraced(
       // Too many senders for a filter and none with logs: every log is fetched, however short the list is.
       const wide = { ...selector, args: { from: addresses(0, 501) } }
       yield* resources.putNetwork(network(id, url, RANGE))
-      yield* resources.putMonitor({ ...rest, id: `${id}-wide`, selector: wide })
       yield* resources.putMonitor({ ...rest, selector: { ...selector, args: { to: { list: "deposits" } } } })
+      yield* resources.putMonitor({ ...rest, id: `${id}-wide`, selector: wide })
       const clock = startClock()
       const checkpoints = Context.get(runtime, Feed).checkpoints(id)
       yield* Stream.runDrain(Stream.takeUntil(checkpoints, ({ cursor }) => cursor.primary >= blocks))
