@@ -1,5 +1,9 @@
 /** All that a program which embeds the runtime imports. */
 export { Action, type ActionContext, type Calls, type EventOf, type Subscription } from "./actions/action.ts"
+export type { AsyncActionContext, StandingContext } from "./actions/context.ts"
+export type { Started } from "./actions/started.ts"
+// For the payloads of programs that do not import Effect.
+export { Schema } from "effect"
 export { Actions } from "./actions/actions.ts"
 export { DefinitionInvalid } from "./actions/definition-invalid.ts"
 export type { EmitOptions } from "./actions/emit.ts"

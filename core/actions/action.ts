@@ -1,57 +1,22 @@
-import type { EntityManager } from "@mikro-orm/core"
 import { type Effect, Result, type Scope } from "effect"
-import { Retry } from "../model/policy.ts"
-import type { Problem } from "../model/problem.ts"
-import { under } from "../model/problem.ts"
-import { decodeConfig } from "../plugin/decode-config.ts"
+import type { Retry } from "../model/policy.ts"
+import { type Problem, under } from "../model/problem.ts"
+import type {
+  ActionContext,
+  AsyncActionContext,
+  EventOf,
+  Operations,
+  StandingContext,
+  Subscription,
+} from "./context.ts"
 import { nameProblems, refuseInvalid } from "./definition-invalid.ts"
-import type { EmittedEvent, EventType } from "./event-type.ts"
-import type { InvalidPayload } from "./invalid-payload.ts"
-import type { MatchEvent, MatchOf } from "./match.ts"
-import type { MatchStates } from "./match-states.ts"
-import type { Operation } from "./provider.ts"
+import { fromAsync, runHandler } from "./runner/handlers.ts"
+import type { MatchOf } from "./match.ts"
+import { decodeRetry } from "./runner/retry.ts"
 
-/** What an action can subscribe to. */
-export type Subscription = EventType<any, any> | MatchOf<any>
+export type * from "./context.ts"
 
-/** The type of event that a subscription delivers. */
-export type EventOf<S> =
-  S extends EventType<infer Name, infer A> ? EmittedEvent<Name, A> : S extends MatchOf<infer A> ? MatchEvent<A> : never
-
-/** Operations, keyed by the name that the action uses. */
-export type Operations = Readonly<Record<string, Operation>>
-
-/** Declared operations as an action calls them. */
-export type Calls<Ops extends Operations> = {
-  readonly [Name in keyof Ops]: Ops[Name] extends Operation<infer In, infer Out, infer E, infer R>
-    ? (input: In) => Effect.Effect<Out, E, R>
-    : never
-}
-
-/** The argument of an action's `run`. */
-export interface ActionContext<On = Subscription, Ops extends Operations = Operations> {
-  readonly event: EventOf<On>
-  /** The event's tenant. If null, the action sees the entities of all tenants. */
-  readonly tenant: string | null
-  /**
-   * The program's entities. Changes are staged and committed with the emitted events after `run` succeeds. Flushes and
-   * direct writes are refused, and no transaction is open during the run. A changed entity needs a version property,
-   * which detects concurrent changes. After such a conflict, `run` runs again.
-   */
-  readonly em: EntityManager
-  /** Emits an event that commits with the writes. It belongs to the tenant of this event. */
-  readonly emit: <Name extends string, A>(
-    type: EventType<Name, A>,
-    payload: A,
-    options?: {
-      /** The new event's tenant. Only used if the current event has none. */
-      readonly tenant?: string
-    },
-  ) => Effect.Effect<void, InvalidPayload>
-  readonly matches: MatchStates
-  /** The declared operations. Calls run one at a time and are recorded. A rerun gets the recorded results. */
-  readonly calls: Calls<Ops>
-}
+type Key = string | number | bigint | null
 
 /** A handler of the embedding program that runs once per event, with its writes in one transaction. */
 export interface Action<E = any, R = any> {
@@ -61,7 +26,9 @@ export interface Action<E = any, R = any> {
   readonly retry: Retry
   /** The longest that one run may take, in ms. */
   readonly timeoutMs: number
-  readonly oneAtATime?: ((event: any) => string | number | bigint | null) | undefined
+  readonly oneAtATime?: ((event: any) => Key) | undefined
+  /** Whether the runner tracks which matches are applied, and calls `run` only to change that. */
+  readonly standing?: boolean
   readonly run: (context: ActionContext<any, any>) => Effect.Effect<unknown, E, R>
 }
 
@@ -72,42 +39,93 @@ const TIMEOUT_MS = 30_000
 /** One hour. Longer work belongs in a separate process. */
 const MAX_TIMEOUT_MS = 3_600_000
 
+type OneOrMore<A> = A | ReadonlyArray<A>
+type Each<On> = On extends ReadonlyArray<infer One> ? One : On
+type ServicesOf<A> = A extends Effect.Effect<any, any, infer R> ? R : never
+
+interface Definition<On> {
+  /** Stored with each delivery, so renaming creates a different action. */
+  readonly name: string
+  readonly on: On
+  /** The retry policy for failed runs. Default: attempts for a day, with delays of up to 30 s. */
+  readonly retry?: Partial<Retry>
+  /** Default: 30 s. At most one hour. */
+  readonly timeoutMs?: number
+  /** Deliveries with the same key never run at the same time, in any action or process. Null means no key. */
+  readonly oneAtATime?: (event: EventOf<Each<On>>) => Key
+}
+
+const define = (
+  definition: Omit<Definition<any>, "oneAtATime"> & Pick<Action, "oneAtATime"> & { readonly calls?: Operations },
+  run: Action["run"],
+  ownProblems: ReadonlyArray<Problem>,
+): Action<any, never> => {
+  const { name, oneAtATime, calls = {}, timeoutMs = TIMEOUT_MS } = definition
+  const on: ReadonlyArray<Subscription> = [definition.on].flat()
+  const retry = decodeRetry(definition.retry ?? {})
+  const problems = [...nameProblems(name), ...onProblems(on), ...callProblems(calls), ...ownProblems]
+  if (oneAtATime !== undefined) problems.push(...functionProblems({ oneAtATime }))
+  if (Result.isFailure(retry)) problems.push(...under("retry", retry.failure))
+  if (!Number.isSafeInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > MAX_TIMEOUT_MS) {
+    problems.push({ path: "timeoutMs", message: `must be an integer between 1 and ${MAX_TIMEOUT_MS} (an hour in ms)` })
+  }
+  refuseInvalid(`action "${name}"`, problems)
+  // Each constructor declares the requirements of its `run`.
+  return { name, on, calls, retry: Result.getOrThrow(retry), timeoutMs, oneAtATime, run } as Action<any, never>
+}
+
+/** Each constructor throws `DefinitionInvalid` with all problems. */
 export const Action = {
-  /** Defines an action. Throws `DefinitionInvalid` with all problems. */
-  make: <
-    const On extends Subscription | ReadonlyArray<Subscription>,
-    E,
-    R,
-    const Ops extends Operations = {},
-  >(definition: {
-    /** Stored with each delivery, so renaming creates a different action. */
-    readonly name: string
-    readonly on: On
-    readonly calls?: Ops
-    /** The retry policy for failed runs. Default: 8 attempts, with delays of up to 30 s. */
-    readonly retry?: Partial<Retry>
-    /** Default: 30 s. At most one hour. */
-    readonly timeoutMs?: number
-    readonly run: (
-      context: ActionContext<On extends ReadonlyArray<infer One> ? One : On, Ops>,
-    ) => Effect.Effect<unknown, E, R>
-  }): Action<E, R> => {
-    const { name, run, timeoutMs = TIMEOUT_MS } = definition
-    const on: ReadonlyArray<Subscription> = Array.isArray(definition.on) ? definition.on : [definition.on]
-    const calls: Operations = definition.calls ?? {}
-    const retry = decodeConfig(Retry, definition.retry ?? {})
-    const problems: Array<Problem> = [...nameProblems(name), ...onProblems(on), ...callProblems(calls)]
-    if (Result.isFailure(retry)) problems.push(...under("retry", retry.failure))
-    if (!Number.isSafeInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > MAX_TIMEOUT_MS) {
+  /** Defines an action whose `run` returns an Effect. */
+  make: <const On extends OneOrMore<Subscription>, E, R, const Ops extends Operations = {}>(
+    definition: Definition<On> & {
+      readonly calls?: Ops
+      readonly run: (context: ActionContext<Each<On>, Ops>) => Effect.Effect<unknown, E, R>
+    },
+  ): Action<E, R> => define(definition, definition.run, functionProblems({ run: definition.run })),
+
+  /** Defines an action whose `run` is an async function. */
+  async: <const On extends OneOrMore<Subscription>, const Ops extends Operations = {}>(
+    definition: Definition<On> & {
+      readonly calls?: Ops
+      readonly run: (context: AsyncActionContext<Each<On>, Ops>) => PromiseLike<unknown>
+    },
+  ): Action<unknown, ServicesOf<ReturnType<Ops[keyof Ops]["call"]>>> =>
+    define(definition, fromAsync(definition.run), functionProblems({ run: definition.run })),
+
+  /**
+   * Defines an action that applies each canonical match once and reverts it when it is retracted, in whatever order the
+   * deliveries run. `revert` gets the payload that `apply` got. Both may return an Effect, a promise or nothing.
+   */
+  whileStanding: <const On extends OneOrMore<MatchOf>, Applied, Reverted>(
+    definition: Omit<Definition<On>, "name"> & {
+      /** Default: the id of the monitor, if there is only one. */
+      readonly name?: string
+      readonly apply: (context: StandingContext<Each<On>>) => Applied
+      readonly revert: (context: StandingContext<Each<On>>) => Reverted
+    },
+  ): Action<unknown, ServicesOf<Applied> | ServicesOf<Reverted>> => {
+    const on = [definition.on].flat() as ReadonlyArray<MatchOf>
+    const { apply, revert, name = (on.length === 1 && on[0]!.monitor) || "" } = definition
+    const problems = [...functionProblems({ apply, revert })]
+    if (on.some(({ kind }) => kind !== "match")) {
+      problems.push({ path: "on", message: "must be a Match.of or several, because only matches are retracted" })
+    }
+    if ("calls" in definition) {
       problems.push({
-        path: "timeoutMs",
-        message: `must be an integer between 1 and ${MAX_TIMEOUT_MS} (an hour in ms)`,
+        path: "calls",
+        message: "are not supported here; emit an event, and call the provider in an action on that event",
       })
     }
-    refuseInvalid(`action "${name}"`, problems)
-    return { name, on, calls, retry: Result.getOrThrow(retry), timeoutMs, run }
+    const run: Action["run"] = (context) => runHandler(context.event.type === "match" ? apply : revert, context)
+    return { ...define({ ...definition, name }, run, problems), standing: true }
   },
 }
+
+const functionProblems = (fields: Readonly<Record<string, unknown>>): ReadonlyArray<Problem> =>
+  Object.keys(fields)
+    .filter((path) => typeof fields[path] !== "function")
+    .map((path) => ({ path, message: "must be a function" }))
 
 const onProblems = (on: ReadonlyArray<Subscription>): ReadonlyArray<Problem> => {
   if (on.length === 0) return [{ path: "on", message: "must be an event type, a Match.of, or several; it is empty" }]

@@ -1,10 +1,13 @@
 import type { MikroORM } from "@mikro-orm/core"
-import { Context, Effect, Layer, Schema } from "effect"
+import { Context, Effect, Layer, Redacted, Schema } from "effect"
+import { isForeign } from "../storage/backup/tables.ts"
 import type { StorageError } from "../storage/error.ts"
+import type { DatabaseUnusable } from "../storage/open-error.ts"
 import type { OrmOptions } from "../storage/orm-options.ts"
 import { Storage } from "../storage/storage.ts"
 import { DefinitionInvalid, nameProblems } from "./definition-invalid.ts"
 import { createEventTables, type EventTablesError } from "./store/create-tables.ts"
+import { hideTables, RUNTIME_TABLES, STORE_TABLES } from "./store/hide-tables.ts"
 import { RUNTIME } from "./store/store.ts"
 
 export interface EventStoreOptions {
@@ -12,6 +15,14 @@ export interface EventStoreOptions {
   readonly name?: string
   /** The entity property that holds the tenant. Entities without it are shared. Default: `tenant`. */
   readonly tenantProperty?: string
+}
+
+const checkName = (name: string): Effect.Effect<void, DefinitionInvalid> => {
+  const problems = [...nameProblems(name)]
+  if (name === RUNTIME) problems.push({ path: "name", message: `"${RUNTIME}" is the runtime's own database` })
+  return problems.length === 0
+    ? Effect.void
+    : Effect.fail(new DefinitionInvalid({ what: `event store "${name}"`, problems }))
 }
 
 /** The database that a program's actions write to. */
@@ -24,22 +35,46 @@ export class EventStore extends Context.Service<
     readonly tenantProperty: string
   }
 >()("blockwatcher/EventStore") {
+  /** Matches the tables of a store, for MikroORM's `schemaGenerator.skipTables`. */
+  static readonly tables: RegExp = STORE_TABLES
+
   /**
    * Uses the program's own SQLite or PostgreSQL database, and creates or migrates the `blockwatcher_…` tables in it.
    * Open SQLite with `driverOptions: { timeout: 0 }`, so that waiting for a lock does not block the event loop.
+   * From this call on, the schema tools of `orm` ignore those tables.
    */
   static readonly layer = (
     orm: MikroORM<any, any, any>,
     { name = "program", tenantProperty = "tenant" }: EventStoreOptions = {},
-  ): Layer.Layer<EventStore, EventTablesError | DefinitionInvalid> =>
+  ): Layer.Layer<EventStore, EventTablesError | DefinitionInvalid> => {
+    hideTables(orm, [STORE_TABLES])
+    return Layer.effect(
+      EventStore,
+      Effect.gen(function* () {
+        yield* checkName(name)
+        const database = yield* createEventTables(name, orm)
+        return EventStore.of({ name, orm: orm as MikroORM, database, tenantProperty })
+      }),
+    )
+  }
+
+  /**
+   * Opens the program's own PostgreSQL database, and closes it with the runtime. Adds the tables, columns, indexes and
+   * constraints that the entities need, and never drops, renames or alters one.
+   */
+  static readonly postgres = (
+    url: string | Redacted.Redacted,
+    entities: NonNullable<OrmOptions["entities"]>,
+    { name = "program", tenantProperty = "tenant" }: EventStoreOptions = {},
+  ): Layer.Layer<EventStore, EventTablesError | DatabaseUnusable | DefinitionInvalid> =>
     Layer.effect(
       EventStore,
       Effect.gen(function* () {
-        const problems = [...nameProblems(name)]
-        if (name === RUNTIME) problems.push({ path: "name", message: `"${RUNTIME}" is the runtime's own database` })
-        if (problems.length > 0) return yield* new DefinitionInvalid({ what: `event store "${name}"`, problems })
-        const database = yield* createEventTables(name, orm)
-        return EventStore.of({ name, orm: orm as MikroORM, database, tenantProperty })
+        yield* checkName(name)
+        // The driver is slow to load.
+        const { openPostgres } = yield* Effect.promise(() => import("./store/postgres.ts"))
+        const orm = yield* openPostgres(name, Redacted.isRedacted(url) ? url : Redacted.make(url), entities)
+        return EventStore.of({ name, orm, database: "postgres", tenantProperty })
       }),
     )
 
@@ -62,6 +97,13 @@ export class EventStore extends Context.Service<
         const storage = yield* Storage
         const migrations = { tableName: "program_migrations", ...options.migrations }
         const orm = yield* storage.orm({ ...options, migrations })
+        hideTables(orm, RUNTIME_TABLES)
+        for (const { className, tableName, schema = "public" } of orm.getMetadata().getAll().values()) {
+          if (!tableName || schema !== "public" || isForeign(tableName)) continue
+          yield* Effect.logWarning(
+            `entity ${className} uses the runtime's table "${tableName}", which schema tools ignore; give it another tableName`,
+          )
+        }
         yield* Effect.tryPromise({
           try: () => prepare(orm),
           catch: (cause) =>

@@ -1,9 +1,10 @@
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
-import { Cause, Context, Effect, Layer, Result } from "effect"
+import { Cause, Context, Effect, Layer, Result, type Scope } from "effect"
 import type { Action, Requirements } from "../actions/action.ts"
 import { Actions } from "../actions/actions.ts"
 import type { DefinitionInvalid } from "../actions/definition-invalid.ts"
 import { EventStore } from "../actions/event-store.ts"
+import { type Started, startLayer } from "../actions/started.ts"
 import { withOutbox } from "../actions/with-outbox.ts"
 import { under } from "../model/problem.ts"
 import { Egress, type EgressPolicy, type EgressPolicyInvalid } from "../plugin/egress.ts"
@@ -131,6 +132,11 @@ export class Blockwatcher extends Context.Service<
       Requirements<A> | SinkServices<S> | Exclude<R2, Storage>
     >
   }
+
+  /** Starts a runtime in a program without Effect. Rejects if it cannot start. */
+  static readonly start = (
+    options: RuntimeOptions<unknown, Action<unknown, Scope.Scope>, unknown, Storage>,
+  ): Promise<Started> => startLayer(Blockwatcher.layer(options))
 }
 
 /** Without entities there is nothing to prepare, so `PrepareFailed` cannot happen. */

@@ -1,6 +1,10 @@
 import { Clock, Effect, Schedule } from "effect"
+import type { Action } from "../action.ts"
+import { changedRows } from "../staging/changes.ts"
+import { recordApplied } from "../store/applied.ts"
 import { checkHeld, giveBack, holdDeliveries, Lost, succeed, succeedAll } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
+import { lockRows } from "../store/lock-rows.ts"
 import { writeEvents } from "../store/outbox.ts"
 import { AlreadyHandled, endNumbers, holdNumbers, Overtaken, readHandled, recordHandled } from "../store/records.ts"
 import type { Session } from "../store/session.ts"
@@ -29,6 +33,9 @@ interface Ending extends Pick<Executed, "staging" | "emitted"> {
   /** Whether the delivery is in the store that actions write to. */
   readonly own: boolean
   readonly now: number
+  readonly standing: boolean
+  /** The rows to lock before the first write. */
+  readonly rows: ReadonlyArray<string>
   /** Whether the run wrote or emitted anything. */
   wrote: boolean
 }
@@ -60,13 +67,18 @@ const endings: Kind<Ending> = {
       else if (ending.own && !held.has(delivery.pk)) refused.set(ending, new Lost())
       else if (handled.has(run.key)) refused.set(ending, new AlreadyHandled())
     }
+    await lockRows(
+      session,
+      all.flatMap(({ rows }) => rows),
+    )
     return refused
   },
   each: async (session, ending) => {
-    const { staging, emitted, now } = ending
+    const { job, staging, emitted, standing, now } = ending
     const changed = await staging.flush(session)
     await writeEvents(session, emitted, now)
-    ending.wrote = changed || emitted.length > 0
+    if (standing) await recordApplied(session, job.claimed)
+    ending.wrote = changed || standing || emitted.length > 0
   },
   finish: async (session, all) => {
     const { now, job } = all[0]!
@@ -83,6 +95,7 @@ const endings: Kind<Ending> = {
 /** Commits a run, in a group with other finished runs. */
 export const commitRun = Effect.fnUntraced(function* (
   job: Job,
+  { standing = false }: Action,
   written: Store,
   { staging, emitted }: Pick<Executed, "staging" | "emitted">,
 ): Effect.fn.Return<void, StoreFailed> {
@@ -90,7 +103,8 @@ export const commitRun = Effect.fnUntraced(function* (
   const now = yield* Clock.currentTimeMillis
   const own = store === written
   if (!own) yield* store.read("check a lease", (session) => checkHeld(session, held, now))
-  yield* written.writeOf(endings, { job, own, staging, emitted, now, wrote: false })
+  const rows = written.database === "postgres" ? changedRows(staging.em) : []
+  yield* written.writeOf(endings, { job, own, staging, emitted, standing, rows, now, wrote: false })
   if (!own) yield* settleDelivery(job, "end a delivery", (session) => succeed(session, held, now))
 })
 

@@ -97,8 +97,12 @@ export const execute = Effect.fnUntraced(function* (
   }
   const parent = spanOf(claimed.traceparent)
   const began = yield* Clock.currentTimeMillis
-  // `services` provides the action's other requirements.
-  const exit = yield* Effect.suspend(() => action.run(context) as Effect.Effect<unknown, unknown, Scope.Scope>).pipe(
+  const exit = yield* Effect.suspend(() => {
+    // If this throws, the delivery was claimed without its key and must not run.
+    action.oneAtATime?.(event)
+    // `services` provides the action's other requirements.
+    return action.run(context) as Effect.Effect<unknown, unknown, Scope.Scope>
+  }).pipe(
     Effect.scoped,
     Effect.timeoutOrElse({
       duration: action.timeoutMs,

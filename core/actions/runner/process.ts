@@ -14,6 +14,7 @@ import { type Environment, execute } from "./execute.ts"
 import { type Job, shownId } from "./job.ts"
 import type { ActionMetrics, RunOutcome } from "./metrics.ts"
 import { mayRepeatCalls, parkAsRestored } from "./restored.ts"
+import { standingStep, type Step } from "./standing.ts"
 
 /** An event this deep in a chain of events is not run. */
 const CHAIN_LIMIT = 16
@@ -84,8 +85,18 @@ const decide = Effect.fnUntraced(function* (
     const reason = `the event is ${claimed.depth} deep in a chain of events that lead to each other; ${CHAIN_LIMIT} is the limit`
     return yield* endFailed(job, running, "event_chain_limit", reason, 0)
   }
-  const { version, encoding, payload: text } = claimed
-  const payload = subscribed.read({ version, encoding, text })
+  let step: Step = { action, source: claimed }
+  if (action.standing === true) {
+    const found = yield* Effect.exit(standingStep(claimed, action, running))
+    if (Exit.isFailure(found)) return (yield* failedRun(job, action, running, found.cause)).over
+    if (found.value === null) return yield* endSucceeded(job, running, "succeeded")
+    step = found.value
+  }
+  const payload = subscribed.read({
+    version: claimed.version,
+    encoding: step.source.encoding,
+    text: step.source.payload,
+  })
   if (Result.isFailure(payload)) {
     return yield* endParked(job, running, { code: "payload_unreadable", ...payload.failure })
   }
@@ -93,7 +104,7 @@ const decide = Effect.fnUntraced(function* (
     yield* running.changed(job, "parked", "restored")
     return "parked"
   }
-  return yield* runUntilOver(job, action, subscribed, payload.success, running, restore)
+  return yield* runUntilOver(job, step.action, subscribed, payload.success, running, restore)
 })
 
 const runUntilOver = Effect.fnUntraced(function* (
@@ -160,7 +171,9 @@ const runOnce = Effect.fnUntraced(function* (
     if (Cause.hasInterruptsOnly(exit.cause)) return { over: yield* giveBack(job, running) }
     return yield* failedRun(job, action, running, exit.cause)
   }
-  const committed = yield* Effect.exit(running.withoutSlot(action.name, commitRun(job, running.written, done.value)))
+  const committed = yield* Effect.exit(
+    running.withoutSlot(action.name, commitRun(job, action, running.written, done.value)),
+  )
   if (Exit.isSuccess(committed)) {
     yield* running.changed(job, "succeeded", null)
     return { over: "succeeded" }
@@ -199,13 +212,16 @@ const isLost = (cause: Cause.Cause<StoreFailed>): boolean => {
   return failed._tag === "Some" && failed.value.cause instanceof Lost
 }
 
+/** A day of retries has thousands of attempts, so only attempts 1, 8, 64 and so on are logged. */
+const isLogged = (attempt: number): boolean => Math.log2(attempt) % 3 === 0
+
 const failedRun = Effect.fnUntraced(function* (
   job: Job,
   action: Action,
   running: Running,
   cause: Cause.Cause<unknown>,
 ) {
-  if (Cause.hasDies(cause))
+  if (Cause.hasDies(cause) && isLogged(job.claimed.attempts + 1))
     yield* Effect.logError(`action ${action.name} failed unexpectedly; it counts as a failed attempt`, cause)
   return { over: yield* endRetried(job, action, running, reasonOf(cause)) }
 })
@@ -215,6 +231,11 @@ const endRetried = Effect.fnUntraced(function* (job: Job, action: Action, runnin
   const attempts = job.claimed.attempts + 1
   if (attempts >= action.retry.maxAttempts) {
     return yield* endFailed(job, running, "attempts_exhausted", reason, attempts)
+  }
+  if (attempts > 1 && isLogged(attempts)) {
+    yield* Effect.logWarning(
+      `a delivery to action ${action.name} has failed ${attempts} times and is retried: ${reason}`,
+    )
   }
   const due = (yield* Clock.currentTimeMillis) + backoffMs(action.retry, attempts, yield* Random.next, null)
   yield* settled(

@@ -29,7 +29,7 @@ const migrations: ReadonlyArray<{
 ]
 
 /** An arbitrary advisory lock key that other programs are unlikely to use. */
-const MIGRATING = 7_042_651_932
+export const MIGRATING = 7_042_651_932
 
 class TooNew extends Error {}
 

@@ -19,6 +19,7 @@ export const AppliedMatchEntity = defineEntity({
     action: p.text().primary(),
     matchId: p.text().fieldName("match_id").primary(),
     deliveryPk: p.bigint("number").fieldName("delivery_pk"),
+    life: p.bigint("number"),
     encoding: p.bigint("number").nullable(),
     payload: p.text().nullable(),
   },

@@ -8,11 +8,13 @@ import { payloads } from "./contract/payloads.ts"
 import { releases } from "./contract/releases.ts"
 import { runners } from "./contract/runners.ts"
 import { running } from "./contract/running.ts"
+import { sharing } from "./contract/sharing.ts"
+import { standing } from "./contract/standing.ts"
 import { testOn } from "./contract/support.ts"
 import { tenants } from "./contract/tenants.ts"
 import type { World } from "./program.ts"
 
-const parts = { running, calls, payloads, tenants, matches, operators, many, runners, releases }
+const parts = { running, calls, payloads, tenants, matches, operators, many, runners, releases, sharing, standing }
 
 /**
  * What actions do whatever database they write. `make` makes empty databases, each time it is run.

@@ -1,12 +1,15 @@
-import { describe } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { MikroORM } from "@mikro-orm/postgresql"
-import { Effect } from "effect"
+import { Effect, Latch } from "effect"
+import { Action } from "../../../core/actions/action.ts"
 import { EventStore } from "../../../core/actions/event-store.ts"
 import { layerPostgres } from "../../../core/storage/postgres.ts"
+import { waitUntil } from "../../support/scripted-source.ts"
 import { runtimeDatabases } from "../storage/postgres/databases.ts"
 import { postgresServer } from "../storage/postgres/server.ts"
 import { actionsContract } from "./contract.ts"
-import { entities, prepare, type World } from "./program.ts"
+import { Noted } from "./contract/support.ts"
+import { Account, entities, prepare, start, type World } from "./program.ts"
 
 const postgres = postgresServer()
 
@@ -34,4 +37,46 @@ const another = Effect.gen(function* () {
 describe("actions that write the runtime's own PostgreSQL database", { concurrent: true }, () => actionsContract(own))
 describe("actions that write another PostgreSQL database", { concurrent: true }, () =>
   actionsContract(another, ["calls"]),
+)
+
+it.live("two processes that write the same accounts in opposite orders do not deadlock", () =>
+  Effect.gen(function* () {
+    const world = yield* own
+    const allHaveRead = yield* Latch.make()
+    let runs = 0
+    const credit = (name: string) =>
+      Action.async({
+        name,
+        on: Noted,
+        run: async ({
+          event: {
+            payload: { text: id },
+          },
+          em,
+        }) => {
+          const account = (await em.findOne(Account, id)) ?? em.create(Account, { id, balance: "0" })
+          account.balance = `${Number(account.balance) + 1}`
+          if (++runs === 4) allHaveRead.openUnsafe()
+          await Effect.runPromise(allHaveRead.await)
+        },
+      })
+    yield* Effect.scoped(
+      Effect.gen(function* () {
+        const [one, two] = [yield* start(world, [credit("one")]), yield* start(world, [credit("two")])]
+        // One account is updated and one created. Slow writes make the two transactions overlap.
+        yield* one.sql(`insert into accounts (id, balance) values ('a', '0');
+          create function slow() returns trigger language plpgsql as $$ begin perform pg_sleep(0.01); return new; end $$;
+          create trigger slow after insert or update on accounts for each row execute function slow()`)
+        for (const [i, text] of ["a", "b", "b", "a"].entries()) {
+          yield* (i < 2 ? one : two).actions.emit(Noted, { text })
+          yield* waitUntil("it has read its account", () => runs > i)
+        }
+        for (const name of ["one", "two"]) yield* one.until("succeeded", name, 2)
+      }),
+    )
+    // Sessions report their statistics when they end.
+    const { sql } = yield* start(world, [])
+    assert.deepStrictEqual(yield* sql("select balance from accounts"), [{ balance: "2" }, { balance: "2" }])
+    assert.isEmpty(yield* sql("select 1 from pg_stat_database where datname = current_database() and deadlocks > 0"))
+  }),
 )

@@ -16,6 +16,7 @@ export const actionDeliveries: Statements = ({ text, keyed, entryKey }) => [
     action ${text} not null,
     match_id ${text} not null,
     delivery_pk bigint not null,
+    life bigint not null,
     encoding bigint,
     payload ${text},
     primary key (action, match_id)

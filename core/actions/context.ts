@@ -1,0 +1,71 @@
+import type { EntityManager } from "@mikro-orm/core"
+import type { Effect } from "effect"
+import type { MatchState } from "../storage/events.ts"
+import type { EmittedEvent, EventType } from "./event-type.ts"
+import type { InvalidPayload } from "./invalid-payload.ts"
+import type { MatchEvent, MatchOf } from "./match.ts"
+import type { MatchStates } from "./match-states.ts"
+import type { Operation } from "./provider.ts"
+
+/** What an action can subscribe to. */
+export type Subscription = EventType<any, any> | MatchOf<any>
+
+/** The type of event that a subscription delivers. */
+export type EventOf<S> =
+  S extends EventType<infer Name, infer A> ? EmittedEvent<Name, A> : S extends MatchOf<infer A> ? MatchEvent<A> : never
+
+/** Operations, keyed by the name that the action uses. */
+export type Operations = Readonly<Record<string, Operation>>
+
+/** Declared operations as an action calls them. */
+export type Calls<Ops extends Operations> = {
+  readonly [Name in keyof Ops]: Ops[Name] extends Operation<infer In, infer Out, infer E, infer R>
+    ? (input: In) => Effect.Effect<Out, E, R>
+    : never
+}
+
+/** The argument of an action's `run`. */
+export interface ActionContext<On = Subscription, Ops extends Operations = Operations> {
+  readonly event: EventOf<On>
+  /** The event's tenant. If null, the action sees the entities of all tenants. */
+  readonly tenant: string | null
+  /**
+   * The program's entities. Changes are staged and committed with the emitted events after `run` succeeds. Flushes and
+   * direct writes are refused, and no transaction is open during the run. A changed entity needs a version property,
+   * which detects concurrent changes. After such a conflict, `run` runs again.
+   */
+  readonly em: EntityManager
+  /** Emits an event that commits with the writes. It belongs to the tenant of this event. */
+  readonly emit: <Name extends string, A>(
+    type: EventType<Name, A>,
+    payload: A,
+    options?: {
+      /** The new event's tenant. Only used if the current event has none. */
+      readonly tenant?: string
+    },
+  ) => Effect.Effect<void, InvalidPayload>
+  readonly matches: MatchStates
+  /** The declared operations. Calls run one at a time and are recorded. A rerun gets the recorded results. */
+  readonly calls: Calls<Ops>
+}
+
+/** The argument of an async `run`: an `ActionContext` with promises. */
+export interface AsyncActionContext<On = Subscription, Ops extends Operations = Operations> extends Pick<
+  ActionContext<On>,
+  "event" | "tenant" | "em"
+> {
+  readonly emit: <Name extends string, A>(
+    type: EventType<Name, A>,
+    payload: A,
+    options?: { readonly tenant?: string },
+  ) => Promise<void>
+  readonly matches: { readonly state: (matchId: string) => Promise<MatchState | null> }
+  readonly calls: {
+    readonly [Name in keyof Ops]: Ops[Name] extends Operation<infer In, infer Out> ? (input: In) => Promise<Out> : never
+  }
+  /** Aborted when the run times out or is interrupted by a shutdown. */
+  readonly signal: AbortSignal
+}
+
+/** The argument of `apply` and `revert`. */
+export type StandingContext<On = MatchOf> = Pick<ActionContext<On>, "event" | "em" | "emit">

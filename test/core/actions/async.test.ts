@@ -1,0 +1,78 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { backoffMs } from "../../../core/delivery/backoff.ts"
+import { Action, Blockwatcher, EventStore, layerSqlite, Provider } from "../../../core/index.ts"
+import { AT_ONCE, Deposited, Noted, Transfers } from "./contract/support.ts"
+import { Credit, entities, prepare, start } from "./program.ts"
+
+const world = {
+  name: "runtime",
+  storage: layerSqlite({ path: ":memory:" }),
+  store: EventStore.layerRuntime({ entities, prepare }),
+}
+
+describe("an async action", () => {
+  it.live("outlasts an outage of more than eight attempts, and calls and writes once", () =>
+    Effect.gen(function* () {
+      let [runs, sent] = [0, 0]
+      const call = () => Effect.sync(() => `receipt ${++sent}`)
+      const pay = Provider.operation({ name: "pay", repeat: "keyed", input: Schema.Null, output: Schema.String, call })
+      const pays = Action.async({
+        name: "pays",
+        on: Noted,
+        calls: { pay },
+        retry: { initialBackoffMs: 1, maxBackoffMs: 1 },
+        run: async ({ em, calls }) => {
+          em.create(Credit, { id: await calls.pay(null), amount: `${++runs}` })
+          if (runs < 10) throw new Error("unavailable")
+        },
+      })
+      const { actions, until, sql } = yield* start(world, [pays])
+      yield* actions.emit(Noted, { text: "a" })
+      yield* until("succeeded", "pays")
+      assert.deepStrictEqual(yield* sql("select id, amount from credits"), [{ id: "receipt 1", amount: "10" }])
+    }),
+  )
+
+  it.live("fails with what it throws, with an invalid event that it did not await, and is aborted by its timeout", () =>
+    Effect.gen(function* () {
+      const signals: Array<AbortSignal> = []
+      const common = { on: Noted, retry: AT_ONCE }
+      const { actions, until } = yield* start(world, [
+        Action.async({ ...common, name: "throws", run: () => Promise.reject(new Error("no such customer")) }),
+        Action.async({ ...common, name: "emits", run: async ({ emit }) => void emit(Deposited, { id: "a" } as never) }),
+        Action.async({
+          ...common,
+          name: "hangs",
+          timeoutMs: 5,
+          run: ({ signal }) => new Promise(() => signals.push(signal)),
+        }),
+      ])
+      yield* actions.emit(Noted, { text: "a" })
+      assert.strictEqual((yield* until("failed", "throws")).reason, "no such customer")
+      assert.include((yield* until("failed", "emits")).reason, "amount: is missing")
+      yield* until("failed", "hangs")
+      assert.deepStrictEqual(new Set(signals.map(({ aborted }) => aborted)), new Set([true]))
+    }),
+  )
+
+  it("is refused by Blockwatcher.start if its name is taken", async () => {
+    const action = Action.async({ name: "twice", on: Noted, run: async () => {} })
+    const failure = await Blockwatcher.start({ storage: world.storage, actions: [action, action] }).catch(String)
+    assert.include(failure, "twice: is the name of two actions")
+  })
+})
+
+describe("the definition of an action", () => {
+  it.each([{}, { maxBackoffMs: 600_000 }])("retries for a day with the delays %o", (delays) => {
+    const { retry } = Action.make({ name: "a", on: Noted, retry: delays, run: () => Effect.void })
+    let total = 0
+    for (let failed = 1; failed < retry.maxAttempts; failed++) total += backoffMs(retry, failed, 0.5, null)
+    assert.closeTo(total / 3_600_000, 24.1, 0.1)
+  })
+
+  it("lists all problems of whileStanding", () => {
+    const definition = { on: [Noted, Transfers], apply: () => {}, calls: {}, oneAtATime: "id" }
+    assert.throws(() => Action.whileStanding(definition as never), /name: .*revert: .*on: .*calls: .*oneAtATime: /s)
+  })
+})

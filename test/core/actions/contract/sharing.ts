@@ -1,0 +1,88 @@
+import { assert } from "@effect/vitest"
+import { Effect, Latch } from "effect"
+import { Action } from "../../../../core/actions/action.ts"
+import { waitUntil } from "../../../support/scripted-source.ts"
+import { Account, start } from "../program.ts"
+import { AT_ONCE, Deposited, Noted, type Test, Transfers, writeMatch } from "./support.ts"
+
+const HOUR = 3_600_000
+const together = { concurrency: "unbounded", discard: true } as const
+
+/** The part of the contract about how runs share slots and keys. */
+export const sharing = (test: Test): void => {
+  test("an action that hangs leaves a slot for another action", (world) =>
+    Effect.gen(function* () {
+      let hanging = 0
+      const run = () =>
+        Effect.andThen(
+          Effect.sync(() => hanging++),
+          Effect.never,
+        )
+      const hangs = Action.make({ name: "hangs", on: Noted, timeoutMs: HOUR, run })
+      const other = Action.make({ name: "other", on: Deposited, run: () => Effect.void })
+      const { actions, until } = yield* start(world, [hangs, other], { settings: { drainTimeoutMs: 0 } })
+      yield* Effect.replicateEffect(actions.emit(Noted, { text: "a" }), 64, together)
+      yield* waitUntil("it has all slots but one", () => hanging >= 15)
+      yield* actions.emit(Deposited, { id: "a", amount: 1n })
+      yield* until("succeeded", "other")
+      assert.strictEqual(hanging, 15)
+    }))
+
+  test("deliveries with one key run one at a time in all actions and processes, and do not hold up other keys", (world) =>
+    Effect.gen(function* () {
+      const goOn = yield* Latch.make()
+      const runs: Array<string> = []
+      const add = (name: string) =>
+        Action.async({
+          name,
+          on: [Noted, Transfers],
+          timeoutMs: HOUR,
+          oneAtATime: (event) => (event.type === "noted" ? event.payload.text : event.payload.value),
+          run: async ({ event, em }) => {
+            const id = event.type === "noted" ? event.payload.text : event.payload.value
+            runs.push(id)
+            const account = (await em.findOne(Account, id)) ?? em.create(Account, { id, balance: "0" })
+            if (id === "busy") await Effect.runPromise(goOn.await)
+            account.balance = `${Number(account.balance) + 1}`
+          },
+        })
+      const options = { settings: { concurrency: 3 } }
+      const started = yield* start(world, [add("one"), add("two")], options)
+      const { actions, until, sql } = yield* start(world, [add("one"), add("two")], options)
+      yield* writeMatch(started, ["one", "two"], { id: "m", value: "busy" })
+      for (const process of [actions, started.actions]) {
+        yield* Effect.replicateEffect(process.emit(Noted, { text: "busy" }), 3, together)
+      }
+      yield* actions.emit(Noted, { text: "free" })
+      for (const name of ["one", "two"]) yield* until("succeeded", name)
+      assert.sameMembers(runs, ["busy", "free", "free"])
+      yield* goOn.open
+      for (const name of ["one", "two"]) yield* until("succeeded", name, 8)
+      assert.deepStrictEqual(yield* sql("select balance from accounts order by id"), [
+        { balance: "14" },
+        { balance: "2" },
+      ])
+      assert.lengthOf(runs, 16, "no run conflicted")
+    }))
+
+  test("a key function that throws fails the run, and a release without keys runs the deliveries that awaited one", (world) =>
+    Effect.gen(function* () {
+      const definition = { name: "keyed", on: Noted, retry: AT_ONCE, timeoutMs: HOUR }
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          const keyed = Action.make({
+            ...definition,
+            oneAtATime: ({ payload }) => BigInt(payload.text),
+            run: () => Effect.never,
+          })
+          const { actions, until } = yield* start(world, [keyed], { settings: { drainTimeoutMs: 0 } })
+          for (const text of ["1", "1", "x"]) yield* actions.emit(Noted, { text })
+          assert.include((yield* until("failed", "keyed")).reason, "Cannot convert x to a BigInt")
+        }),
+      )
+      const { until, sql } = yield* start(world, [Action.make({ ...definition, run: () => Effect.void })])
+      // A stop that runs out of time leaves its delivery running.
+      yield* sql("update blockwatcher_action_deliveries set lease_until = 1 where state = 'running'")
+      yield* until("succeeded", "keyed", 2)
+    }))
+}
