@@ -48,6 +48,7 @@ export { Feed, type FeedItem, type FeedRequest, type MatchPage } from "./service
 export type { HostSink } from "./definitions/host-sink.ts"
 export type { RecheckRange } from "./services/recheck/range.ts"
 export type { RecheckReport, UncheckedRange } from "./services/recheck/report.ts"
+export type { ListEdit, ListSummary } from "./services/lists.ts"
 export type { RewindOptions } from "./services/rewind.ts"
 export { type PutOptions, Resources } from "./services/resources.ts"
 export { type SeedFile, Seeds } from "./services/seeds.ts"

@@ -152,11 +152,11 @@ const start = Effect.fnUntraced(function* <S>(
 ) {
   const engine = yield* Engine
   const storage = yield* Storage
-  const { networks = [], monitors = [], sinks = [] } = options.resources ?? {}
+  const { networks = [], monitors = [], sinks = [], lists = [] } = options.resources ?? {}
   const subscribed = subscriptions(options.actions ?? [])
   const builtIn = subscribed === undefined ? [] : [actionsDefinition]
   const described = sinks.map((sink) => (isHostSink(sink) ? hostDefinition(sink) : sink))
-  const set = { networks, monitors, sinks: [...described, ...builtIn] }
+  const set = { networks, lists, monitors, sinks: [...described, ...builtIn] }
   yield* engine.exclusively(
     Effect.gen(function* () {
       const conflicts = builtIn.flatMap(({ id }) => idConflicts(engine.sinks.get(id)?.definition))

@@ -8,9 +8,10 @@ import { backUp, newPath, onSqlite } from "../backup/databases.ts"
 it.live("a restore that takes over keeps later members of a list, and brings back a deleted list", () =>
   Effect.gen(function* () {
     const path = yield* newPath
+    const options = { path, resources: { lists: [{ id: "changed", values: ["a"] }] } }
     const run = <A, E>(use: (resources: Resources["Service"]) => Effect.Effect<A, E>) =>
-      Effect.scoped(Effect.flatMap(startRuntime({ path }), (runtime) => use(resourcesOf(runtime))))
-    yield* run(({ putList }) => Effect.forEach(["changed", "deleted"], (id) => putList({ id, values: ["a"] })))
+      Effect.scoped(Effect.flatMap(startRuntime(options), (runtime) => use(resourcesOf(runtime))))
+    yield* run(({ putList }) => putList({ id: "deleted", values: ["a"] }))
     const file = yield* backUp(onSqlite(path))
     yield* run(({ changeList, deleteList }) =>
       Effect.andThen(changeList("changed", { add: ["b"] }), deleteList("deleted")),
