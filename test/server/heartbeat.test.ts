@@ -12,8 +12,8 @@ import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 
 /** Advances the clock in steps, between which the database commits. */
 const pass = Effect.fnUntraced(function* (seconds: number) {
-  for (let step = 0; step < seconds * 2; step++) {
-    yield* TestClock.adjust(500)
+  for (let step = 0; step < seconds; step++) {
+    yield* TestClock.adjust("1 second")
     yield* Effect.callback<void>((resume) => void setImmediate(() => resume(Effect.void)))
   }
 })
