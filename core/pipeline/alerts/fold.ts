@@ -102,7 +102,8 @@ export class Fold {
   expire(series: OpenSeries, last: KeyState, block: BlockTime & { readonly time: number }): void {
     const { key, since, opened } = last
     const cursor = endOf(block.primary)
-    const id = idOf("absence", this.#network, series.monitor, block.primary, block.hash, key)
+    // With `since`, because a late hit may resolve it while the block is partly stored, and it is then due again.
+    const id = idOf("absence", this.#network, series.monitor, block.primary, block.hash, key, since!)
     const event = {
       kind: "absence",
       since: seconds(since!),

@@ -128,6 +128,20 @@ describe("a gate", () => {
     }).pipe(Effect.provide(sqlite)),
   )
 
+  it.live("fires again in a partly stored block if a late hit resolves an absence that is still due", () =>
+    Effect.gen(function* () {
+      const gate = { type: "absence", window: "5s" }
+      const { chain, read, late, matches } = yield* makeStepper("net", [{ gate }])
+      const missed = { key: "", value: 1 }
+      chain.add(1, [missed])
+      chain.add(10)
+      yield* read(2, { isSeen: () => false, mints: 2 })
+      yield* late(missed)
+      yield* read()
+      assert.deepStrictEqual((yield* matches).map(brief), ["2 firing", "2 resolved", "2 firing"])
+    }).pipe(Effect.provide(sqlite)),
+  )
+
   it.live("adds a late hit to a sum, and ignores a late observation that is older than the newest", () =>
     Effect.gen(function* () {
       const { chain, read, late, matches } = yield* makeStepper("net", [
