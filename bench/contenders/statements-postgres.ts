@@ -202,7 +202,7 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
     oldestMatches: [sql.oldestMatches, () => ["net", 500, 100]],
     trimMatches: [sql.trimMatches, (i) => [old(i)]],
     newestAnchor: [sql.newestAnchor, () => ["net", newest]],
-    newestHit: [sql.newestHit, () => ["net"]],
+    newestHit: [sql.newestHit, () => ["net", 1000]],
   }
 }
 

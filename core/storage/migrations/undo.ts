@@ -1,5 +1,6 @@
 const UNDO: ReadonlyArray<readonly [RegExp, string]> = [
   [/^create (?:unique )?(table|index|sequence) (\w+).*/s, "drop $1 $2"],
+  [/^drop index gate_hits_time/, "create index gate_hits_time on gate_hits (network, event_time)"],
   [/^alter table (\w+)\s+add column (\w+).*/s, "alter table $1 drop column $2"],
 ]
 

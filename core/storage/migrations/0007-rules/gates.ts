@@ -2,6 +2,7 @@ import type { Statements } from "../dialect.ts"
 
 export const gates: Statements = ({ text }) => [
   `alter table gate_hits add column amount ${text}`,
+  `drop index gate_hits_time`,
   `create table alert_series (
     network ${text} not null,
     series bigint not null,

@@ -69,10 +69,10 @@ export const makePrune = () => {
     return swept
   })
 
-  /** Removes hits whose window has passed, measured by the time of the newest hit. */
+  /** Removes hits whose window has passed, measured by the newest hit that no reorganisation can remove. */
   const sweepHits = Effect.fnUntraced(function* (group: Group, bound: number, limit: number, now: number) {
     const { session, network } = group
-    const [newest] = yield* session.all<readonly [number]>(sql.newestHit, [network.id])
+    const [newest] = yield* session.all<readonly [number]>(sql.newestHit, [network.id, bound])
     if (newest === undefined) return { over: [], atEnd: true }
     const swept = yield* hits(group, bound, limit, now, newest[0])
     if (swept.over.length > 0) yield* session.run(sql.deleteHits, [swept.over.map(([, , pk]) => pk)])

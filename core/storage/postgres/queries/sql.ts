@@ -298,7 +298,8 @@ export const sql = {
   sweep: `SELECT primary_pos, match_pk, seq, (state IN ('delivered', 'cancelled', 'discarded'))::integer FROM deliveries
     WHERE network = $1 AND primary_pos < $2 AND (primary_pos, match_pk, seq) > ($3, $4, $5)
     ORDER BY primary_pos, match_pk, seq LIMIT $6`,
-  newestHit: `SELECT event_time FROM gate_hits WHERE network = $1 ORDER BY event_time DESC LIMIT 1`,
+  newestHit: `SELECT event_time FROM gate_hits WHERE network = $1 AND primary_pos <= $2
+    ORDER BY primary_pos DESC LIMIT 1`,
   sweepHits: `SELECT kept_primary, kept_secondary, pk, (event_time + window_ms < $7)::integer FROM gate_hits
     WHERE network = $1 AND kept_primary < $2 AND (kept_primary, kept_secondary, pk) > ($3, $4, $5)
     ORDER BY kept_primary, kept_secondary, pk LIMIT $6`,

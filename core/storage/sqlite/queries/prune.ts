@@ -72,9 +72,9 @@ export const makePrune = (native: Native) => {
     return keep === undefined ? 0 : deleteAnchors.run(network, network, keep[0], limit).changes
   }
 
-  /** Removes hits whose window has passed, measured by the time of the newest hit. */
+  /** Removes hits whose window has passed, measured by the newest hit that no reorganisation can remove. */
   const sweepHits = (network: string, bound: number, limit: number, now: number) => {
-    const newest = newestHit.get(network)
+    const newest = newestHit.get(network, bound)
     if (newest === undefined) return { over: [], atEnd: true }
     const found = hitRows.all(newest[0], network, bound, ...hits.place(network), limit)
     const swept = hits.take(network, found, limit, now)

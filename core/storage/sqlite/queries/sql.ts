@@ -161,7 +161,8 @@ export const sql = {
   survivors: `SELECT pk, EXISTS (SELECT 1 FROM monitors r WHERE r.id = monitor AND r.match_revision = gate_hits.revision)
     FROM gate_hits WHERE network = ? AND (kept_primary, kept_secondary) > (?, ?) LIMIT ?`,
   holdHit: `UPDATE gate_hits SET consumed = 0, kept_primary = primary_pos, kept_secondary = secondary_pos WHERE pk = ?`,
-  newestHit: `SELECT event_time FROM gate_hits WHERE network = ? ORDER BY event_time DESC LIMIT 1`,
+  newestHit: `SELECT event_time FROM gate_hits WHERE network = ? AND primary_pos <= ?
+    ORDER BY primary_pos DESC LIMIT 1`,
   sweepHits: `SELECT kept_primary, kept_secondary, pk, event_time + window_ms < ? FROM gate_hits INDEXED BY gate_hits_kept
     WHERE network = ? AND kept_primary < ? AND (kept_primary, kept_secondary, pk) > (?, ?, ?)
     ORDER BY kept_primary, kept_secondary, pk LIMIT ?`,

@@ -362,6 +362,7 @@ export const gates = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* watched()
       yield* storage.mint(owner, batch([hitAt(threshold(2), 1), hitAt(threshold(2, 1000), 2, { monitor: "wide" })]))
+      yield* storage.mint(owner, batch([hitAt(threshold(100), 35, { monitor: "other" })]))
       const cut = yield* storage.mint(owner, batch([3, 40].map((n) => hitAt(threshold(2, 100), n, { monitor: "cut" }))))
       yield* settleAll(owner, cut.rows)
       yield* storage.mint(owner, batch([], { upTo: at(45), checkpoint: at(45) }))
@@ -380,12 +381,31 @@ export const gates = (test: Test): void => {
       assert.deepStrictEqual(ids(retracted).toSorted(), ["m-3-0", "m-40-0"])
     }))
 
+  test("a hit that a reorganisation can still remove expires no earlier hit", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* watched()
+      yield* storage.mint(
+        owner,
+        batch(
+          [1, 15].map((n) => hitAt(threshold(2, 10), n)),
+          { checkpoint: at(15) },
+        ),
+      )
+      while (yield* storage.prune(owner, { journalDepth: 10, feedRetention: 1, actionRetention: 0, limit: 100 }));
+      yield* rollBack(owner, at(7))
+      const next = yield* storage.mint(owner, batch([hitAt(threshold(2, 10), 8)]))
+      assert.deepStrictEqual(digests(next.rows), [["m-1-0", "m-8-0"]])
+    }))
+
   test("pruning looks at no more hits a call than it may, and finds one behind many that stay", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* watched()
       const wide = Array.from({ length: 35 }, (_, i) => hitAt(threshold(100, 10_000), i + 1, { monitor: "wide" }))
       yield* storage.mint(owner, batch([...wide, hitAt(threshold(2), 36)]))
-      yield* storage.mint(owner, batch([hitAt(threshold(100), 80, { monitor: "other" })], { checkpoint: at(80) }))
+      yield* storage.mint(
+        owner,
+        batch([hitAt(threshold(100), 70, { monitor: "other" })], { upTo: at(80), checkpoint: at(80) }),
+      )
       let calls = 0
       while (yield* storage.prune(owner, { journalDepth: 10, feedRetention: 1, actionRetention: 0, limit: 10 })) calls++
       assert.isAtLeast(calls, 3)

@@ -161,7 +161,7 @@ describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables th
       "gate_hits_kept",
       "network = $1) AND (kept_primary < $2) AND (ROW(kept_primary, kept_secondary, pk) > ROW($3, $4, $5))",
     ],
-    ["newestHit", "gate_hits_time", "network = $1)"],
+    ["newestHit", "gate_hits_identity", "network = $1) AND (primary_pos <= $2)"],
     ["deleteHits", "gate_hits_pkey", "pk = ANY ($1))"],
     ["consumeHits", "gate_hits_pkey", "pk = u.pk)"],
     ["holdHits", "gate_hits_pkey", "pk = ANY ($1))"],

@@ -146,7 +146,7 @@ describe("hot statements", () => {
       "sessionHits",
       "gate_hits_session (monitor=? AND revision=? AND gate_key=? AND consumed=? AND event_time>? AND event_time<?)",
     ],
-    ["newestHit", "gate_hits_time (network=?)"],
+    ["newestHit", "gate_hits_identity (network=? AND primary_pos<?)"],
     ["sweepHits", "gate_hits_kept (network=? AND (kept_primary,kept_secondary)>(?,?) AND kept_primary<?)"],
     ["deleteHitsAfter", "gate_hits_identity (network=? AND (primary_pos,secondary_pos)>(?,?))"],
     ["matchState", "blockwatcher_events_match (match_id=?)"],
