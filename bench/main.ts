@@ -2,6 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import type { Measured, Reported } from "./contender.ts"
+import type { ProcessesTask, ProcessSpeeds } from "./contenders/action-processes.ts"
 import type { ActionSpeeds, ActionsTask } from "./contenders/actions.ts"
 import type { Following, FollowingTask } from "./contenders/following.ts"
 import type { InsertsTask } from "./contenders/inserts.ts"
@@ -15,7 +16,7 @@ import type { StatementsTask, StatementTimes } from "./contenders/statements.ts"
 import type { PostgresStatementsTask } from "./contenders/statements-postgres.ts"
 import { runContender, type ServedChain, serveChain } from "./processes.ts"
 import { reportFollowing, reportLive } from "./report-live.ts"
-import { type Round, report, reportActions, reportLetters, reportStatements } from "./report.ts"
+import { type Round, report, reportActionProcesses, reportActions, reportLetters, reportStatements } from "./report.ts"
 
 /**
  * `npm run bench` compares the pipeline with its baselines. Each contender runs once per round in its own process,
@@ -108,6 +109,18 @@ const letters = () =>
 
 const DELIVERIES = 5_000
 
+const actionProcesses = async () => {
+  const results: Array<ProcessesTask & ProcessSpeeds> = []
+  for (const task of [
+    { deliveries: DELIVERIES, accounts: 1_000, oneAtATime: false },
+    { deliveries: DELIVERIES, accounts: 20, oneAtATime: true },
+    { deliveries: DELIVERIES / 2, accounts: 20, oneAtATime: false },
+  ]) {
+    results.push({ ...task, ...(await runContender<ProcessSpeeds>("action-processes", task)) })
+  }
+  return results
+}
+
 const actions = () => runContender<ActionSpeeds>("actions", { folder, deliveries: DELIVERIES } satisfies ActionsTask)
 
 /** Blocks for 40 s, slow enough to be read one by one. */
@@ -166,6 +179,7 @@ try {
   console.log(reportLetters((await letters()).times, LETTERS))
   console.error("deliveries to actions")
   console.log(reportActions(await actions()))
+  console.log(reportActionProcesses(await actionProcesses()))
   console.error("a chain that grows")
   console.log(reportLive(await live(true), await live(false), POLL_MS))
   console.error("reorganisations, and chains at a steady pace")

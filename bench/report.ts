@@ -1,5 +1,6 @@
 import type { ChainStats } from "./chain.ts"
 import type { Measured, Reported } from "./contender.ts"
+import type { ProcessesTask, ProcessSpeeds } from "./contenders/action-processes.ts"
 import type { ActionRun, ActionSpeeds } from "./contenders/actions.ts"
 import type { LetterTimes } from "./contenders/dead-letters.ts"
 import type { StatementTimes } from "./contenders/statements.ts"
@@ -198,19 +199,31 @@ export const reportLetters = (times: ReadonlyArray<LetterTimes>, sizes: Readonly
 const speedOf = ({ logs, ms }: Measured): number => (logs * 1000) / ms
 
 /** The target for an action's throughput, relative to raw SQL. */
-const ACTIONS = 0.3
+const ACTIONS = { sqlite: 0.7, postgres: 0.3 }
+
+/** Renders the throughput of two processes next to that of one. */
+export const reportActionProcesses = (results: ReadonlyArray<ProcessesTask & ProcessSpeeds>): string =>
+  [
+    row("    credits/s on PostgreSQL, by processes", "two", "one", "ratio"),
+    ...results.map(({ accounts, oneAtATime, one, two }) => {
+      const name = `    ${count(accounts)} accounts${oneAtATime ? ", oneAtATime" : ""}`
+      const ratio = speedOf(two) / speedOf(one)
+      const columns = [count(speedOf(two)), count(speedOf(one)), ratio.toFixed(2)]
+      return `${row(name, ...columns)}   above 1: ${ratio > 1 ? "met" : "missed"}`
+    }),
+  ].join("\n")
 
 /** Renders an action's throughput next to that of raw SQL. */
 export const reportActions = ({ sqlite, postgres }: ActionSpeeds): string => {
-  const runRow = (name: string, { action, byHand }: ActionRun) => {
+  const runRow = (name: string, { action, byHand }: ActionRun, target: number) => {
     const ratio = speedOf(action) / speedOf(byHand)
     const columns = [count(speedOf(action)), count(speedOf(byHand)), ratio.toFixed(2)]
-    return `${row(`    ${name}`, ...columns)}   at least ${ACTIONS}: ${ratio >= ACTIONS ? "met" : "missed"}`
+    return `${row(`    ${name}`, ...columns)}   at least ${target}: ${ratio >= target ? "met" : "missed"}`
   }
   return [
     "",
     row("13  deliveries/s to an action that writes one row", "action", "by hand", "ratio"),
-    runRow("on SQLite", sqlite),
-    runRow("on PostgreSQL", postgres),
+    runRow("on SQLite", sqlite, ACTIONS.sqlite),
+    runRow("on PostgreSQL", postgres, ACTIONS.postgres),
   ].join("\n")
 }

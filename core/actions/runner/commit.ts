@@ -1,6 +1,7 @@
 import { Clock, Effect, Schedule } from "effect"
 import type { Action } from "../action.ts"
 import { changedRows } from "../staging/changes.ts"
+import { insertRows, type NewRow } from "../staging/inserts.ts"
 import { recordApplied } from "../store/applied.ts"
 import { checkHeld, giveBack, holdDeliveries, Lost, succeed, succeedAll } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
@@ -30,6 +31,9 @@ export const settleDelivery = (
 /** A successful run to commit. */
 interface Ending extends Pick<Executed, "staging" | "emitted"> {
   readonly job: Job
+  readonly written: Store
+  /** Its changes, if they are only inserts. */
+  readonly inserts: ReadonlyArray<NewRow> | null
   /** Whether the delivery is in the store that actions write to. */
   readonly own: boolean
   readonly now: number
@@ -80,6 +84,24 @@ const endings: Kind<Ending> = {
     if (standing) await recordApplied(session, job.claimed)
     ending.wrote = changed || standing || emitted.length > 0
   },
+  canCombine: ({ inserts }) => inserts !== null,
+  combined: async (session, all) => {
+    const { written, now } = all[0]!
+    await insertRows(
+      written.orm.em,
+      session,
+      all.flatMap(({ inserts }) => inserts!),
+    )
+    await writeEvents(
+      session,
+      all.flatMap(({ emitted }) => emitted),
+      now,
+    )
+    for (const ending of all) {
+      if (ending.standing) await recordApplied(session, ending.job.claimed)
+      ending.wrote = ending.standing || ending.inserts!.length + ending.emitted.length > 0
+    }
+  },
   finish: async (session, all) => {
     const { now, job } = all[0]!
     // A finished delivery without a match has no later runs.
@@ -103,8 +125,9 @@ export const commitRun = Effect.fnUntraced(function* (
   const now = yield* Clock.currentTimeMillis
   const own = store === written
   if (!own) yield* store.read("check a lease", (session) => checkHeld(session, held, now))
+  const inserts = staging.newRows()
   const rows = written.database === "postgres" ? changedRows(staging.em) : []
-  yield* written.writeOf(endings, { job, own, staging, emitted, standing, rows, now, wrote: false })
+  yield* written.writeOf(endings, { job, written, inserts, own, staging, emitted, standing, rows, now, wrote: false })
   if (!own) yield* settleDelivery(job, "end a delivery", (session) => succeed(session, held, now))
 })
 

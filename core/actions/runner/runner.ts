@@ -100,6 +100,7 @@ export const startRunner = Effect.fnUntraced(function* (
   })
 
   let idle = IDLE_MS.least
+  let turn = 0
   let wasContended = false
   const work = Effect.gen(function* () {
     // Let the runs that committed together free their slots first.
@@ -108,11 +109,9 @@ export const startRunner = Effect.fnUntraced(function* (
     if (slots.free > 0) batch = Math.min(slots.free, concurrency / 2)
     wanted.closeUnsafe()
     let [any, more, contended] = [false, false, false]
-    for (const claim of [...claims]) {
-      if (slots.free <= 0) break
+    for (let asked = 0; asked < claims.length && slots.free > 0; asked++) {
       // The stores take turns, so that a backlog in one does not hold up the other.
-      claims.push(claims.shift()!)
-      const found = yield* claim
+      const found = yield* claims[turn++ % claims.length]!
       any ||= found.claimed.length > 0
       more ||= found.more
       contended ||= found.contended

@@ -2,6 +2,7 @@ import { type EntityManager, FlushMode } from "@mikro-orm/core"
 import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import { checkFlush } from "./check-flush.ts"
+import { type NewRow, newRows } from "./inserts.ts"
 import { StagingRefused } from "./refused.ts"
 import { checkLoaded, limitReads, type TenantLimit } from "./tenant.ts"
 
@@ -14,6 +15,8 @@ export interface Staging {
    * changed concurrently or belongs to another tenant. The staging cannot be reused.
    */
   readonly flush: (session: Session) => Promise<boolean>
+  /** The staged changes as rows, if inserting them has the same effect as `flush`. */
+  readonly newRows: () => ReadonlyArray<NewRow> | null
 }
 
 const AT_THE_END = "an action's changes are written automatically when it succeeds"
@@ -49,18 +52,30 @@ type Phase = { name: "running" | "writing" }
 
 type Methods = Readonly<Record<string, (...args: ReadonlyArray<any>) => any>>
 
+const PHASE = Symbol("phase")
+
+const guardedPrototypes = new WeakMap<Methods, object>()
+
+/** Shared by all runs, because wrapping twenty methods for each costs as much as its write. */
+const guardedPrototype = (original: Methods): object => {
+  const known = guardedPrototypes.get(original)
+  if (known !== undefined) return known
+  const guarded = Object.create(original) as Record<string, unknown>
+  for (const [name, reason] of Object.entries(refused)) {
+    if (!(name in original)) continue
+    guarded[name] = function (this: { readonly [PHASE]: Phase }, ...args: Array<unknown>) {
+      if (this[PHASE].name === "running") throw new StagingRefused({ reason })
+      return original[name]!.apply(this, args)
+    }
+  }
+  guardedPrototypes.set(original, guarded)
+  return guarded
+}
+
 /** Makes the forbidden methods throw until the write phase. This also affects MikroORM's internal calls. */
 const guard = (em: EntityManager, phase: Phase, limit: TenantLimit | null): void => {
   const original = em as unknown as Methods
   const overrides: { [name: string]: (...args: ReadonlyArray<any>) => unknown } = {}
-  for (const [name, reason] of Object.entries(refused)) {
-    const call = original[name]?.bind(em)
-    if (call === undefined) continue
-    overrides[name] = (...args) => {
-      if (phase.name === "running") throw new StagingRefused({ reason })
-      return call(...args)
-    }
-  }
   const fork = em.fork.bind(em)
   overrides["fork"] = (options?: Parameters<typeof fork>[0]) => {
     const forked = fork(options)
@@ -79,7 +94,8 @@ const guard = (em: EntityManager, phase: Phase, limit: TenantLimit | null): void
     }
   }
   if (limit !== null) limitReads(em, limit)
-  Object.assign(em, overrides)
+  Object.setPrototypeOf(em, guardedPrototype(Object.getPrototypeOf(em) as Methods))
+  Object.assign(em, overrides, { [PHASE]: phase })
 }
 
 /** Creates a run's EntityManager. It sees only the tenant's entities, or all if there is no tenant. */
@@ -106,6 +122,8 @@ export const stage = (store: Store, tenant: string | null): Staging => {
   guard(em, phase, limit)
   return {
     em,
+    // The tenant checks and the program's subscribers need a flush.
+    newRows: () => (limit === null && em.getEventManager().getSubscribers().size === 1 ? newRows(em) : null),
     flush: async ({ on }) => {
       phase.name = "writing"
       em.setTransactionContext(on)

@@ -118,4 +118,4 @@ export const sessionIn = (em: EntityManager, database: Database): Session =>
 
 /** Placeholders for rows of values: `(?, ?), (?, ?)`. */
 export const places = (rows: number, columns: number): string =>
-  Array.from({ length: rows }, () => `(${Array.from({ length: columns }, () => "?").join(", ")})`).join(", ")
+  `, (${", ?".repeat(columns).slice(2)})`.repeat(rows).slice(2)

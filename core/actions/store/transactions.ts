@@ -15,6 +15,9 @@ export interface Kind<Item> {
   /** Runs first. Returns the items to refuse, with their errors. It must lock the rows that it checks. */
   readonly check: (session: Session, items: ReadonlyArray<Item>) => Promise<ReadonlyMap<Item, unknown>>
   readonly each: (session: Session, item: Item) => Promise<void>
+  readonly canCombine: (item: Item) => boolean
+  /** Writes several items at once, instead of `each`. If it throws, it is rolled back and `each` runs for all of them. */
+  readonly combined: (session: Session, items: ReadonlyArray<Item>) => Promise<void>
   /** Runs last, with the successful items. If it throws, the whole transaction rolls back. */
   readonly finish: (session: Session, items: ReadonlyArray<Item>) => Promise<void>
 }
@@ -65,9 +68,6 @@ export const makeTransactions = Effect.fnUntraced(function* (
     } catch (cause) {
       await session.run(`rollback to savepoint ${name}`)
       return failed(write, cause)
-    } finally {
-      // On PostgreSQL all are released at once, which saves a round trip each.
-      if (database === "sqlite") await session.run(`release savepoint ${name}`)
     }
   }
 
@@ -85,9 +85,19 @@ export const makeTransactions = Effect.fnUntraced(function* (
     const exits: Array<Exit.Exit<unknown, StoreFailed>> = []
     const done = new Set<Write>()
     let savepoints = 0
+    for (const [kind, own] of kinds) {
+      const together = own.filter(({ item }) => !refused.has(item) && kind.canCombine(item))
+      if (together.length < 2) continue
+      const items = together.map(({ item }) => item)
+      const combined = { ...together[0]!, work: () => kind.combined(session, items) }
+      const exit = await inSavepoint(session, combined, `work_${savepoints++}`)
+      if (Exit.isSuccess(exit)) for (const write of together) done.add(write)
+    }
+    // The results must cover everything that is written already, however long that takes.
+    const least = writes.findLastIndex(({ write }) => done.has(write)) + 1
     for (const { write, abandoned } of writes) {
       onTry()
-      if (abandoned) exits.push(Exit.void)
+      if (abandoned || done.has(write)) exits.push(Exit.void)
       else if (refused.has(write.item)) exits.push(failed(write, refused.get(write.item)))
       else {
         // A single write needs no savepoint.
@@ -98,11 +108,11 @@ export const makeTransactions = Effect.fnUntraced(function* (
         if (Exit.isSuccess(exit)) done.add(write)
         exits.push(exit)
       }
-      if (performance.now() >= until) break
+      if (exits.length >= least && performance.now() >= until) break
     }
     // Releasing the first savepoint also releases the nested ones. Otherwise `finish` would update rows in a
     // subtransaction that the outer transaction has locked.
-    if (database === "postgres" && savepoints > 0) await session.run("release savepoint work_0")
+    if (savepoints > 0) await session.run("release savepoint work_0")
     for (const [kind, own] of kinds) {
       const items = own.filter((write) => done.has(write)).map(({ item }) => item)
       if (items.length > 0) await kind.finish(session, items)

@@ -65,6 +65,31 @@ export const sharing = (test: Test): void => {
       assert.lengthOf(runs, 16, "no run conflicted")
     }))
 
+  test("runs that commit together keep their own values and defaults, and a duplicate fails alone", (world) =>
+    Effect.gen(function* () {
+      const threeHaveRun = yield* Latch.make()
+      let runs = 0
+      const opens = Action.async({
+        name: "opens",
+        on: Noted,
+        retry: { maxAttempts: 1 },
+        run: async ({ event: { payload }, em }) => {
+          if ((await em.count(Account, payload.text)) > 0) throw new Error("it exists")
+          em.create(Account, { id: payload.text, balance: "0", ...(payload.text === "b" && { tenant: "t" }) })
+          await Effect.runPromise(++runs % 3 === 0 ? Effect.asVoid(threeHaveRun.release) : threeHaveRun.await)
+        },
+      })
+      const { actions, until, sql } = yield* start(world, [opens])
+      for (const text of ["a", "b", "c"]) yield* actions.emit(Noted, { text })
+      yield* until("succeeded", "opens", 3)
+      for (const text of ["d", "d", "e"]) yield* actions.emit(Noted, { text })
+      yield* until("succeeded", "opens", 5)
+      assert.strictEqual((yield* until("failed", "opens")).reason, "it exists")
+      const accounts = yield* sql("select id || coalesce(tenant, '') as id, version from accounts order by id")
+      assert.strictEqual(accounts.map(({ id, version }) => id + version).join(), "a1,bt1,c1,d1,e1")
+      assert.lengthOf(yield* sql("select * from blockwatcher_handled_deliveries"), 5)
+    }))
+
   test("a key function that throws fails the run, and a release without keys runs the deliveries that awaited one", (world) =>
     Effect.gen(function* () {
       const definition = { name: "keyed", on: Noted, retry: AT_ONCE, timeoutMs: HOUR }
