@@ -102,8 +102,9 @@ export class Fold {
   expire(series: OpenSeries, last: KeyState, block: BlockTime & { readonly time: number }): void {
     const { key, since, opened } = last
     const cursor = endOf(block.primary)
-    // With `since`, because a late hit may resolve it while the block is partly stored, and it is then due again.
-    const id = idOf("absence", this.#network, series.monitor, block.primary, block.hash, key, since!)
+    // A late hit may resolve it while the block is partly stored, and it is then due again, even with the same `since`.
+    // The cursor at which the clock started tells the two apart.
+    const id = idOf("absence", this.#network, series.monitor, block.primary, block.hash, key, formatCursor(last.cursor))
     const event = {
       kind: "absence",
       since: seconds(since!),

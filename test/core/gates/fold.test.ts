@@ -142,6 +142,28 @@ describe("a gate", () => {
     }).pipe(Effect.provide(sqlite)),
   )
 
+  it.live.each([
+    { name: "a late hit restarts", gate: {}, values: [1] },
+    { name: "late events close and reopen", gate: { opens: "value == 0" }, values: [1, 0] },
+  ])("fires again in a partly stored block if $name an absence at the same time", ({ gate, values }) =>
+    Effect.gen(function* () {
+      const { chain, read, late, matches } = yield* makeStepper("net", [
+        { gate: { type: "absence", window: "5s", by: "key", ...gate } },
+      ])
+      const first = { key: "a", value: 0 }
+      const missed = values.map((value) => ({ key: "a", value }))
+      for (const reading of [first, ...missed]) chain.add(1, [reading])
+      chain.add(10)
+      yield* read(chain.head, { isSeen: (reading) => reading === first, mints: 2 })
+      for (const reading of missed) yield* late(reading)
+      yield* read()
+      assert.deepStrictEqual(
+        (yield* matches).map(brief),
+        ["firing", "resolved", "firing"].map((status) => `${chain.head} ${status}`),
+      )
+    }).pipe(Effect.provide(sqlite)),
+  )
+
   it.live("adds a late hit to a sum, and ignores a late observation that is older than the newest", () =>
     Effect.gen(function* () {
       const { chain, read, late, matches } = yield* makeStepper("net", [
