@@ -16,8 +16,7 @@ export const keyListOf = ({ gate, lists }: CompiledMonitor): KeyList | null => {
   const by = gate?.gate.by?.trim()
   if (lists === undefined || by === undefined) return null
   const use =
-    lists.uses.find(({ path }) => path === "gate.keys") ??
-    lists.uses.find(({ path, field }) => by === (path === "selector.each" ? "key" : field?.join(".")))
+    lists.uses.find(({ path }) => path === "gate.keys") ?? lists.uses.find(({ field }) => by === field?.join("."))
   if (use === undefined) return null
   const view = lists.views(use)
   return {
