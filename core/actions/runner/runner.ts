@@ -109,9 +109,11 @@ export const startRunner = Effect.fnUntraced(function* (
     if (slots.free > 0) batch = Math.min(slots.free, concurrency / 2)
     wanted.closeUnsafe()
     let [any, more, contended] = [false, false, false]
+    const first = turn
     for (let asked = 0; asked < claims.length && slots.free > 0; asked++) {
-      // The stores take turns, so that a backlog in one does not hold up the other.
-      const found = yield* claims[turn++ % claims.length]!
+      const found = yield* claims[(first + asked) % claims.length]!
+      // The store that got the first slots goes last next time, so that its backlog does not hold up the other.
+      if (!any && found.claimed.length > 0) turn = first + asked + 1
       any ||= found.claimed.length > 0
       more ||= found.more
       contended ||= found.contended
