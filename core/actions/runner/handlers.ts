@@ -44,6 +44,9 @@ export const runHandler = Effect.fnUntraced(function* (
   }
   const result = yield* Effect.try({ try: () => handler({ event, em, emit: collect }), catch: (error) => error })
   if (Effect.isEffect(result)) return yield* result as Effect.Effect<void, unknown>
-  yield* Effect.tryPromise({ try: async () => result, catch: (error) => error })
+  const value = yield* Effect.tryPromise({ try: async () => result, catch: (error) => error })
+  if (Effect.isEffect(value) && !emits.some((emitted) => emitted === value)) {
+    return yield* Effect.die(new Error("apply or revert returned a promise of an Effect; return the Effect itself"))
+  }
   yield* Effect.all(emits, { discard: true })
 })

@@ -85,4 +85,14 @@ export const standing = (test: Test): void => {
       yield* run("match_id is not null")
       assert.deepStrictEqual(yield* read, written)
     }))
+
+  test("an async apply that returns an Effect fails instead of counting as applied", (world) =>
+    Effect.gen(function* () {
+      const apply = async () => Effect.void
+      const action = Action.whileStanding({ on: Transfers, retry: { maxAttempts: 1 }, apply, revert: apply })
+      const started = yield* start(world, [action], { states: new Map([["m", { canonical: true, life: 1 }]]) })
+      yield* writeMatch(started, ["transfers"], { id: "m" })
+      assert.include((yield* started.until("failed", "transfers")).reason, "a promise of an Effect")
+      assert.isEmpty(yield* started.sql("select * from blockwatcher_applied_matches"))
+    }))
 }
