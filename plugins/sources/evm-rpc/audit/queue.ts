@@ -42,9 +42,13 @@ export const unseen = ({ seen }: EmittedRange, logs: ReadonlyArray<Log>): Readon
   [...Map.groupBy(logs, ({ block }) => block)].flatMap(([block, own]) => newLogs(seen?.get(block) ?? [], own))
 
 /** Describes an emitted batch that began at `from`. */
-export const emittedRange = ({ batch, logs, by, routing }: ReadBatch, from: number, after: Cursor): EmittedRange => {
+export const emittedRange = (
+  { batch, selected, logs, by, routing }: ReadBatch,
+  from: number,
+  after: Cursor,
+): EmittedRange => {
   const positions = new Set<number>()
-  for (const { cursor } of batch.events)
+  for (const { cursor } of selected)
     if (cursor.secondary >= FIRST_LOG) positions.add(positionOf(cursor.primary, cursor.secondary - FIRST_LOG))
   // A run that resumes inside a block does not emit the first logs of that block again.
   const emitted = logs.filter(

@@ -22,6 +22,8 @@ import { withTransfersAndInnerCalls } from "./traces/events.ts"
 /** A batch with its logs. `by` is the node that returned them, or null if no single node did. */
 export interface ReadBatch {
   readonly batch: SourceBatch
+  /** Also has the events that `withDetails` dropped because they cannot match. */
+  readonly selected: SourceBatch["events"]
   readonly logs: ReadonlyArray<Log>
   readonly by: RpcNode | null
   readonly routing: Routing
@@ -55,7 +57,14 @@ export const deepBatch = Effect.fnUntraced(function* (
     pending: routing.pending,
     decoding: routing.signatures.check(logs),
   })
-  const read: ReadBatch = { batch: yield* withDetails(chain, routing.details, batch), logs, by, routing, span }
+  const read: ReadBatch = {
+    batch: yield* withDetails(chain, routing.details, batch),
+    selected: batch.events,
+    logs,
+    by,
+    routing,
+    span,
+  }
   return read
 })
 
@@ -126,5 +135,5 @@ const readNear = Effect.fnUntraced(function* (
     pending: routing.pending,
     decoding: routing.signatures.check(logs),
   })
-  return { batch: yield* withDetails(chain, routing.details, batch), logs, by, routing }
+  return { batch: yield* withDetails(chain, routing.details, batch), selected: batch.events, logs, by, routing }
 })
