@@ -100,14 +100,17 @@ export const compileMonitor = (
 ): Compiled<ActiveMonitor> => {
   const { id, network, gate, selector, predicate } = definition
   const parts = compileParts(plugin, { selector, predicate, gate }, lists)
+  const mayMatch = (shape: CompiledParts["shape"]) =>
+    predicate !== null && (gate === null || !observesMisses(gate)) ? compileMayMatch(predicate, shape) : undefined
   return Result.map(parts, ({ selector: decoded, shape, predicate: test, gate: expressions }) => ({
     selector: decoded,
-    mayMatch:
-      predicate !== null && (gate === null || !observesMisses(gate)) ? compileMayMatch(predicate, shape) : undefined,
+    // Lists are unknown to the source, because they may change between the read of an event and its match.
+    mayMatch: mayMatch({ ...shape, listScope: undefined }),
     compiled: {
       id,
       matchRevision: matchRevisionOf(definition),
       predicate: test,
+      mayMatch: lists.uses.length === 0 ? undefined : mayMatch(shape),
       gate: gate === null ? null : { gate, windowMs: windowOf(gate), ...expressions },
       lists: lists.uses.length === 0 ? undefined : lists,
       samples: shape.samples,

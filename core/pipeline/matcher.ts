@@ -19,6 +19,8 @@ export interface CompiledMonitor {
   readonly samples?: boolean | undefined
   /** Undefined if it uses no list. */
   readonly lists?: MonitorLists | undefined
+  /** Tests an event with unread fields against the lists of the predicate, which its source cannot do. */
+  readonly mayMatch?: ((fields: Fields) => boolean) | undefined
   readonly render: (fields: Fields) => JsonObject
   readonly matchId: (cursor: Cursor, index: number, fields: Fields) => string
   readonly decoding: DecodingStatus
@@ -109,9 +111,13 @@ const show = (monitor: CompiledMonitor, { cursor, index }: SourceEvent, fields: 
   }
 }
 
-const evaluate = ({ predicate, gate }: CompiledMonitor, fields: Fields, time: number | null): Verdict | null => {
+const evaluate = (
+  { predicate, mayMatch, gate }: CompiledMonitor,
+  fields: Fields,
+  time: number | null,
+): Verdict | null => {
   const unread = unreadOf(fields)
-  if (unread !== undefined) return { path: "selector", reason: unread }
+  if (unread !== undefined) return mayMatch?.(fields) === false ? null : { path: "selector", reason: unread }
   let path: MatchFailure["path"] = "predicate"
   try {
     const isHit = predicate === null || predicate.evaluate(fields)

@@ -48,10 +48,7 @@ export const inSharedList = (compiler: Compiler, node: NodeOf<"in">, scope: Scop
       `a list holds addresses, strings, bytes or ints; ${excerpt(left)} is ${aTypeNamed(type)}`,
     )
   }
-  // A list may change between the read of an event and its match.
-  const has = compiler.isPartial
-    ? undefined
-    : compiler.shape.listScope?.use({ list: id.args, path: "predicate", ...format })
+  const has = compiler.shape.listScope?.use({ list: id.args, path: "predicate", ...format })
   return {
     type: BOOL,
     code: (fields) => {
