@@ -38,6 +38,12 @@ const nextKey = (database: Database, after: string): string => `(
   select w.awaited_key from ${WAITING[database]}
   where w.state = 'waiting' and w.action = q.action and w.awaited_key > ${after} order by w.awaited_key limit 1)`
 
+/** A join in a fixed order. If its statistics show an empty table, PostgreSQL would repeat the search for every event. */
+const lookUp = (database: Database, table: string, alias: string, on: string): string =>
+  database === "postgres"
+    ? `cross join lateral (select * from ${table} ${alias} where ${on} offset 0) ${alias}`
+    : `cross join ${table} ${alias} on ${on}`
+
 const dueSql = (database: Database, { subscribers, withKeys, withMatches }: DueQuery): string => {
   const free = `${oldest(database, "is null")} limit cast(? as integer)`
   const ofActions =
@@ -57,9 +63,9 @@ const dueSql = (database: Database, { subscribers, withKeys, withMatches }: DueQ
       ${withMatches ? "coalesce(e.payload, m.payload)" : "e.payload"} as payload,
       ${withMatches ? "coalesce(m.event_time, e.created_at)" : "e.created_at"} as occurred_at
     from (${ofActions} ${withKeys ? ofKeys : ""}) found
-      cross join blockwatcher_action_deliveries d cross join blockwatcher_events e
-      ${withMatches ? "left join matches m on m.pk = e.match_pk" : ""}
-    where d.pk = found.pk and e.seq = d.event_seq`
+      ${lookUp(database, "blockwatcher_action_deliveries", "d", "d.pk = found.pk")}
+      ${lookUp(database, "blockwatcher_events", "e", "e.seq = d.event_seq")}
+      ${withMatches ? "left join matches m on m.pk = e.match_pk" : ""}`
 }
 
 const numberOf = (value: unknown): number | null => (value == null ? null : Number(value))
