@@ -92,16 +92,14 @@ const SUITES: Readonly<Record<string, TestUserConfig>> = {
 }
 
 export default defineConfig(({ mode }) => ({
-  // Vite would pick graphql's ES build while Node loads this one, and graphql refuses to be loaded twice.
-  resolve: { alias: [{ find: /^graphql$/, replacement: "graphql/index.js" }] },
-  // The workers get these conditions too. With "import", they would load required packages as ES modules.
-  ssr: { resolve: { conditions: ["blockwatcher-source", "node"] } },
   test: {
     silent: "passed-only",
     slowTestThreshold: 60_000,
     pool: "forks",
+    // Node runs the sources itself, as in production. That takes about a seventh less CPU time.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     // A large young generation saves about a tenth of the CPU time.
-    execArgv: ["--min-semi-space-size=32", "--max-semi-space-size=64"],
+    execArgv: ["--conditions=blockwatcher-source", "--min-semi-space-size=32", "--max-semi-space-size=64"],
     sequence: { sequencer: LongestFirst },
     testTimeout: 120_000,
     hookTimeout: 120_000,
