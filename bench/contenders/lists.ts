@@ -71,7 +71,7 @@ const measure = Effect.fnUntraced(
       return clock(blocks * logsPerBlock)
     })
     const rounds = yield* Effect.forEach(["a", "b", "c", "d"], read)
-  const steady = rounds.toSorted((a, b) => a.cpuMs - b.cpuMs)[0]!
+    const steady = rounds.toSorted((a, b) => a.cpuMs - b.cpuMs)[0]!
 
     const changeMs: Array<number> = []
     const changes = yield* Effect.suspend(() => {
