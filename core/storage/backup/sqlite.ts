@@ -10,6 +10,7 @@ import type { Database, Target } from "./database.ts"
 import { checkDowngrade } from "./downgrade.ts"
 import { attempt, inUse, isDamage, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
 import { publish, writeBackup } from "./file.ts"
+import { flushSteadily } from "./flush-steadily.ts"
 import {
   beforeUpgradeFile,
   isIntact,
@@ -45,7 +46,7 @@ const backUp = Effect.fnUntraced(function* (path: string, file: string) {
     Effect.fnUntraced(function* (work) {
       const { native } = yield* useFile(path)
       if ((yield* attempt(`read ${path}`, () => migrationsOf(native))).length === 0) return yield* missing(path)
-      yield* snapshot(native, path, work)
+      yield* flushSteadily(work, snapshot(native, path, work))
       // A copy that no restore would accept must not replace a good backup.
       const copy = yield* useFile(work)
       if (yield* attempt(`check the copy of ${path}`, () => !lacksTable(copy.native) && isIntact(copy.native))) return
