@@ -43,6 +43,13 @@ export const runHandler = Effect.fnUntraced(function* (
     return effect
   }
   const result = yield* Effect.try({ try: () => handler({ event, em, emit: collect }), catch: (error) => error })
+  if (emits.length > 1 && emits.some((emitted) => emitted === result)) {
+    return yield* Effect.die(
+      new Error(
+        "apply or revert called emit several times but returned only one; return nothing, or Effect.all of them",
+      ),
+    )
+  }
   if (Effect.isEffect(result)) return yield* result as Effect.Effect<void, unknown>
   const value = yield* Effect.tryPromise({ try: async () => result, catch: (error) => error })
   if (Effect.isEffect(value) && !emits.some((emitted) => emitted === value)) {

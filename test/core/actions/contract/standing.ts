@@ -86,6 +86,22 @@ export const standing = (test: Test): void => {
       assert.deepStrictEqual(yield* read, written)
     }))
 
+  test("an apply that returns only one of its emits fails instead of losing the other", (world) =>
+    Effect.gen(function* () {
+      const action = Action.whileStanding({
+        on: Transfers,
+        retry: { maxAttempts: 1 },
+        apply: ({ emit }) => {
+          emit(Noted, { text: "first" })
+          return emit(Noted, { text: "second" })
+        },
+        revert: () => {},
+      })
+      const started = yield* start(world, [action], { states: new Map([["m", { canonical: true, life: 1 }]]) })
+      yield* writeMatch(started, ["transfers"], { id: "m" })
+      assert.include((yield* started.until("failed", "transfers")).reason, "returned only one")
+    }))
+
   test("an async apply that returns an Effect fails instead of counting as applied", (world) =>
     Effect.gen(function* () {
       const apply = async () => Effect.void
