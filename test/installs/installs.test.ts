@@ -146,7 +146,10 @@ describe("the README's first monitor", () => {
 describe("the documented program", () => {
   afterInstalling(tarball)
 
-  it.concurrent.for(PROGRAMS)("at $place runs", async ({ file, code }) => {
+  // The exchanges need PostgreSQL and a bank, so test/examples/small-exchange.test.ts runs them.
+  const standalone = PROGRAMS.filter(({ code }) => !code.includes('BANK_URL = ""'))
+
+  it.concurrent.for(standalone)("at $place runs", async ({ file, code }) => {
     // Each has a working directory of its own, for its database.
     const program = new Project(file).start(["node", tarball.path(file), anvil.url], {
       RPC_URL: anvil.url,
