@@ -21,7 +21,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "core/storage": PLUGIN_CONTRACT,
   ...layers(
     "core",
-    ["lists", "delivery", "pipeline", "actions", "definitions", "feed", "replays", "network", "services"],
+    ["lists", "delivery", "pipeline", "actions", "definitions", "feed", "replays", "cluster", "network", "services"],
     [...PLUGIN_CONTRACT, "core/predicate", "core/storage"],
   ),
   "core/index.ts": ["core"],
