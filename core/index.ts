@@ -42,7 +42,7 @@ export {
   type DeadLettersRequest,
   type ReplayCounts,
 } from "./services/dead-letters.ts"
-export { defaultSettings, type EngineSettings } from "./services/engine.ts"
+export { defaultSettings, type EngineSettings } from "./services/settings.ts"
 export { Conflict, InvalidPosition, NotFound, NotReplayable, Refused, StalePosition } from "./definitions/error.ts"
 export { Feed, type FeedItem, type FeedRequest, type MatchPage } from "./services/feed.ts"
 export type { HostSink } from "./definitions/host-sink.ts"

@@ -22,30 +22,7 @@ import { makeSinkPauses } from "../definitions/sink-pauses.ts"
 import { makeSinkRegistry, type SinkRegistry } from "../definitions/sink-registry.ts"
 import { makeSupervisor, type Supervisor } from "../network/supervisor.ts"
 import { makeSupervisors } from "../network/supervisors.ts"
-
-/** The limits of retention, concurrency and shutdown. */
-export interface EngineSettings {
-  /** How many primaries (blocks) before the checkpoint the journal covers. */
-  readonly journalDepth: number
-  /** The minimum number of feed items kept per network. */
-  readonly feedRetention: number
-  /** How long a drain may take, in ms. */
-  readonly drainTimeoutMs: number
-  /** How many action deliveries this process runs concurrently. 0 leaves them to other processes. */
-  readonly actionConcurrency: number
-  /** How long finished action deliveries and their events are kept. */
-  readonly actionRetentionMs: number
-  /** How long a due delivery waits for a process that has its action, in ms. Default: ten minutes. */
-  readonly unknownActionTimeoutMs?: number
-}
-
-export const defaultSettings: EngineSettings = {
-  journalDepth: 1024,
-  feedRetention: 100_000,
-  drainTimeoutMs: 20_000,
-  actionConcurrency: 16,
-  actionRetentionMs: 604_800_000,
-}
+import type { EngineSettings } from "./settings.ts"
 
 /**
  * What runs in this process: definitions, sinks, and one supervisor per network. One writer at a time makes a change:
@@ -65,6 +42,8 @@ export class Engine extends Context.Service<
     readonly exclusively: <A, E, R>(
       change: Effect.Effect<A, E, R>,
     ) => Effect.Effect<A, Exclude<E, StaleResources> | Conflict | StorageError, R>
+    /** Applies what other processes have stored so far. */
+    readonly sync: Effect.Effect<void, Conflict | StorageError>
     /** Stores a checked set in one transaction, and applies it. */
     readonly put: (
       set: CheckedSet,
@@ -355,10 +334,13 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   )
   yield* Effect.forkIn(Effect.andThen(sinks.untilSecretFiles, watchSecrets), scope)
 
-  const follow = Effect.sleep(SYNC_EVERY).pipe(
-    Effect.andThen(storage.resourcesVersion),
+  const sync = storage.resourcesVersion.pipe(
     Effect.flatMap((latest) => (latest === version ? Effect.void : exclusively(reload))),
     Effect.flatMap(() => (catalog.lists.all.size > 0 ? syncLists : Effect.void)),
+  )
+
+  const follow = Effect.sleep(SYNC_EVERY).pipe(
+    Effect.andThen(sync),
     // The owner records effectiveFrom without changing the version, so standbys must poll it.
     Effect.andThen(
       Effect.suspend(() =>
@@ -376,6 +358,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     activity: (network) => supervisors.get(network)?.activity(),
     journalDepth: journalDepthOf,
     exclusively,
+    sync,
     put,
     changeLists: change,
     retry,

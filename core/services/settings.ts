@@ -1,0 +1,23 @@
+/** The limits of retention, concurrency and shutdown. */
+export interface EngineSettings {
+  /** How many primaries (blocks) before the checkpoint the journal covers. */
+  readonly journalDepth: number
+  /** The minimum number of feed items kept per network. */
+  readonly feedRetention: number
+  /** How long a drain may take, in ms. */
+  readonly drainTimeoutMs: number
+  /** How many action deliveries this process runs concurrently. 0 leaves them to other processes. */
+  readonly actionConcurrency: number
+  /** How long finished action deliveries and their events are kept. */
+  readonly actionRetentionMs: number
+  /** How long a due delivery waits for a process that has its action, in ms. Default: ten minutes. */
+  readonly unknownActionTimeoutMs?: number
+}
+
+export const defaultSettings: EngineSettings = {
+  journalDepth: 1024,
+  feedRetention: 100_000,
+  drainTimeoutMs: 20_000,
+  actionConcurrency: 16,
+  actionRetentionMs: 604_800_000,
+}
