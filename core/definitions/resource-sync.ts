@@ -17,6 +17,7 @@ export const monitorEntry = (catalog: Catalog, plugins: Plugins["Service"], stor
     plugin === undefined
       ? Result.fail([{ path: "network", message: `no source plugin is named "${module}"` }])
       : compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
+  if (active._tag === "Success") active.success.compiled.skipped.ranges = stored.skipped ?? []
   return { stored, active, effectiveFrom, waitsFor: null, error: null }
 }
 

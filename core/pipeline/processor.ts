@@ -3,7 +3,7 @@ import type { ProgressTracker, Slot } from "../delivery/checkpoint-tracker.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
-import { compareCursors, type Cursor, formatCursor, isAfter } from "../model/cursor.ts"
+import { compareCursors, type Cursor, formatCursor, isAfter, nextOf } from "../model/cursor.ts"
 import type { LateBatch, SourceBatch, SourceEvent } from "../plugin/source.ts"
 import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
 import { type DeliveryRow, type LateMintInput, type NewMatch, type StateChanges, Storage } from "../storage/storage.ts"
@@ -20,7 +20,7 @@ import { NetworkMonitors } from "./monitors.ts"
 import { type Effective, type Progress, splitAt } from "./progress.ts"
 import { checkRecords, isAmong } from "./records.ts"
 import { withoutRepeats } from "./repeats.ts"
-import { noteSkipped } from "./skipped.ts"
+import { makeSkippedReporter } from "./skipped.ts"
 
 /** Matches what the source emits, mints it, and enqueues the rows for the sink workers. */
 export interface Processor {
@@ -84,6 +84,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   const { network, owner, metrics, status, sinkHandle, onShown } = yield* OwnedNetwork
   const { interests, sinksOf, isEffective, effectiveFrom, onEffective, onWaiting } = yield* NetworkMonitors
   const report = yield* makeFailureReporter
+  const skipped = yield* makeSkippedReporter
   const queue = yield* Queue.bounded<Message, Cause.Done>(CAPACITY)
   let pending: Pending | null = null
   /** The end of the last matched batch, written or not; null before the first. */
@@ -244,7 +245,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     }
     const monitors = interests.take(batch.interests)
     noteDecoding(monitors, batch)
-    if (batch.skipped !== undefined) yield* noteSkipped(monitors, batch.skipped, metrics)
+    if (position === null && before !== null) yield* skipped.resume(monitors, nextOf(before))
+    if (batch.skipped !== undefined) yield* skipped.note(monitors, batch.skipped)
     const matched = matchEvents(network, monitors, sinksOf, batch.events, before)
     yield* report(matched)
     pending = extend(batch, monitors.values(), before ?? batch.upTo, yield* Clock.currentTimeMillis)

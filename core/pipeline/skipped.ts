@@ -1,51 +1,98 @@
 import { Effect } from "effect"
-import type { NetworkMetrics } from "../delivery/metrics.ts"
+import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { untilStored } from "../delivery/until-stored.ts"
 import type { Skipped } from "../plugin/source.ts"
-
-type Total = Pick<Skipped, "from" | "to" | "count">
+import { Storage } from "../storage/storage.ts"
+import type { SkippedRange } from "../storage/stored.ts"
 
 /** Bounds the error's length if a source words its reason differently each time. */
 const KEPT_REASONS = 4
 
-export const skippedText = ({ from, to, count }: Total, reason: string): string =>
+export const skippedText = ({ from, to, count, reason }: SkippedRange): string =>
   `${from === to ? `block ${from} was` : `${count} blocks from ${from} to ${to} were`} skipped: ${reason}`
+
+const join = (a: SkippedRange, b: SkippedRange, reason: string): SkippedRange => {
+  const [from, to] = [Math.min(a.from, b.from), Math.max(a.to, b.to)]
+  // The past of a list can skip the same blocks again.
+  return { from, to, count: Math.min(a.count + b.count, to - from + 1), reason }
+}
 
 /** What the source skipped for a monitor revision. Later blocks do not clear it, because those events stay missing. */
 export class SkippedStatus {
-  readonly #totals = new Map<string, Total>()
+  /** One for each reason. */
+  ranges: ReadonlyArray<SkippedRange> = []
 
   /** Returns a line for the log: for a new reason, and whenever its count passes a power of two. */
-  note({ from, to, count, reason }: Skipped): string | null {
-    const before = this.#totals.get(reason) ?? { from, to, count: 0 }
-    const [first, last] = [Math.min(before.from, from), Math.max(before.to, to)]
-    // After a rollback, the same blocks are skipped again.
-    const total = { from: first, to: last, count: Math.min(before.count + count, last - first + 1) }
-    this.#totals.set(reason, total)
-    if (this.#totals.size > KEPT_REASONS) this.#totals.delete(this.#totals.keys().next().value!)
-    return Math.clz32(total.count) < Math.clz32(before.count) ? skippedText(total, reason) : null
+  note(range: SkippedRange): string | null {
+    const before = this.ranges.find(({ reason }) => reason === range.reason)
+    const total = before === undefined ? range : join(before, range, range.reason)
+    const ranges = [...this.ranges.filter((other) => other !== before), total]
+    if (ranges.length > KEPT_REASONS) ranges.splice(0, 2, join(ranges[0]!, ranges[1]!, "the log has the reasons"))
+    this.ranges = ranges
+    return Math.clz32(total.count) < Math.clz32(before?.count ?? 0) ? skippedText(total) : null
   }
 
-  /** Forgets the ranges that a recheck has read completely. */
-  forget(isChecked: (range: Total) => boolean): void {
-    for (const [reason, total] of this.#totals) if (isChecked(total)) this.#totals.delete(reason)
+  /** Forgets the ranges that a recheck has read completely. Returns whether there were any. */
+  forget(isChecked: (range: SkippedRange) => boolean): boolean {
+    const { length } = this.ranges
+    this.ranges = this.ranges.filter((range) => !isChecked(range))
+    return this.ranges.length < length
+  }
+
+  /** Forgets the primaries from `next` on. Returns whether there were any. The count of a cut range is an estimate. */
+  cut(next: number): boolean {
+    if (this.ranges.every(({ to }) => to < next)) return false
+    this.ranges = this.ranges
+      .filter(({ from }) => from < next)
+      .map(({ from, to, count, reason }) => {
+        const last = Math.min(to, next - 1)
+        return { from, to: last, count: Math.ceil((count * (last - from + 1)) / (to - from + 1)), reason }
+      })
+    return true
   }
 
   get error(): string | null {
-    return [...this.#totals].map(([reason, total]) => skippedText(total, reason)).join("; ") || null
+    return this.ranges.map(skippedText).join("; ") || null
   }
 }
 
-/** Counts what a batch skipped, and passes it to the monitors that it was read for. */
-export const noteSkipped = Effect.fnUntraced(function* (
-  monitors: ReadonlyMap<string, { readonly skipped: SkippedStatus }>,
-  skipped: ReadonlyArray<Skipped>,
-  metrics: NetworkMetrics,
-) {
-  for (const one of skipped) {
-    const monitor = monitors.get(one.interest)
-    if (monitor === undefined) continue
-    metrics.count("skipped", one.count, { monitor: one.interest })
-    const line = monitor.skipped.note(one)
-    if (line !== null) yield* Effect.logWarning(`monitor "${one.interest}": ${line}`)
+interface Monitor {
+  readonly id: string
+  readonly matchRevision: string
+  readonly skipped: SkippedStatus
+}
+
+export const skippedOfMonitor = ({ id, matchRevision, skipped }: Monitor) => ({
+  id,
+  matchRevision,
+  skipped: skipped.ranges,
+})
+
+/** Keeps what was skipped at the monitors and in storage. Call it before the batch is minted, so that no crash hides it. */
+export const makeSkippedReporter = Effect.gen(function* () {
+  const storage = yield* Storage
+  const { owner, status, metrics } = yield* OwnedNetwork
+
+  const store = (changed: ReadonlyArray<Monitor>) =>
+    changed.length === 0
+      ? Effect.void
+      : Effect.suspend(() => storage.putSkipped(owner, changed.map(skippedOfMonitor))).pipe(untilStored(status))
+
+  return {
+    note: Effect.fnUntraced(function* (monitors: ReadonlyMap<string, Monitor>, skipped: ReadonlyArray<Skipped>) {
+      const changed = new Set<Monitor>()
+      for (const { interest, ...range } of skipped) {
+        const monitor = monitors.get(interest)
+        if (monitor === undefined) continue
+        changed.add(monitor)
+        metrics.count("skipped", range.count, { monitor: interest })
+        const line = monitor.skipped.note(range)
+        if (line !== null) yield* Effect.logWarning(`monitor "${interest}": ${line}`)
+      }
+      yield* store([...changed])
+    }),
+    /** After a rollback or a crash, the primaries from `next` on are read again. */
+    resume: (monitors: ReadonlyMap<string, Monitor>, next: number) =>
+      Effect.suspend(() => store([...monitors.values()].filter(({ skipped }) => skipped.cut(next)))),
   }
 })

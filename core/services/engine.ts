@@ -133,14 +133,15 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const journalDepthOf = (network: string): number =>
     catalog.networks.get(network)?.definition.journalDepth ?? settings.journalDepth
 
-  /** Where the networks' monitors took effect, as their owners recorded it. */
+  /** Where the networks' monitors took effect and what was skipped for them, as their owners recorded it. */
   const readEffectiveFrom = Effect.fnUntraced(
     function* (isOf: (network: string) => boolean) {
       const { monitors } = yield* storage.resources
-      for (const { definition, matchRevision, effectiveFrom } of monitors) {
+      for (const { definition, matchRevision, effectiveFrom, skipped = [] } of monitors) {
         const entry = catalog.monitors.get(definition.id)
         if (isOf(definition.network) && entry?.stored.matchRevision === matchRevision) {
           entry.effectiveFrom = effectiveFrom
+          if (entry.active._tag === "Success") entry.active.success.compiled.skipped.ranges = skipped
         }
       }
     },

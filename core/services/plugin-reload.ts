@@ -34,8 +34,9 @@ export const followPlugins = Effect.fnUntraced(function* (
       return yield* logWarnings(catalog, sinks, { sinks: stored, monitors: [] })
     }
     // A network builds its source when it runs again.
-    for (const { stored, effectiveFrom } of ids.flatMap((id) => catalog.monitorsOf(id))) {
-      catalog.monitors.set(stored.definition.id, { ...monitorEntry(catalog, plugins, stored), effectiveFrom })
+    for (const { stored, active, effectiveFrom } of ids.flatMap((id) => catalog.monitorsOf(id))) {
+      const skipped = active._tag === "Success" ? active.success.compiled.skipped.ranges : (stored.skipped ?? [])
+      catalog.monitors.set(stored.definition.id, monitorEntry(catalog, plugins, { ...stored, effectiveFrom, skipped }))
     }
   })
 

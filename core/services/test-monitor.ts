@@ -45,7 +45,7 @@ export const testMonitor = Effect.fnUntraced(function* (
   )
   const skipped = batches.flatMap((batch) => batch.skipped ?? [])
   if (skipped.length > 0) {
-    const problems = skipped.map((one) => ({ path: "selector", message: skippedText(one, one.reason) }))
+    const problems = skipped.map((one) => ({ path: "selector", message: skippedText(one) }))
     return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems })
   }
   const events = batches.flatMap((batch) => batch.events)

@@ -105,8 +105,8 @@ const apply = async <Manager extends EntityManager>(
     }
     // A batch may have stored `effectiveFrom` since the change was prepared. Ignore that value if the monitor was
     // disabled, because it has missed events since.
-    const recorded =
-      isSameRevision && effectiveFrom === null && definition.enabled && isEnabled(before.definition) ? before : null
+    const continued = isSameRevision && isEnabled(before.definition) ? before : null
+    const recorded = effectiveFrom === null && definition.enabled ? continued : null
     await em.upsert(MonitorEntity, {
       id: definition.id,
       network: definition.network,
@@ -115,6 +115,7 @@ const apply = async <Manager extends EntityManager>(
       matchRevision,
       effectivePrimary: effectiveFrom?.primary ?? recorded?.effectivePrimary ?? null,
       effectiveSecondary: effectiveFrom?.secondary ?? recorded?.effectiveSecondary ?? null,
+      skipped: continued?.skipped ?? null,
     })
   }
   await changeLists(em, changes)
@@ -145,6 +146,7 @@ export const makeResources = <Manager extends EntityManager>(
             row.effectivePrimary == null || row.effectiveSecondary == null
               ? null
               : { primary: row.effectivePrimary, secondary: row.effectiveSecondary },
+          ...(row.skipped == null ? {} : { skipped: JSON.parse(row.skipped) }),
         })),
       ),
       sinks: stored.sinks.flatMap((row) =>

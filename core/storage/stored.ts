@@ -1,5 +1,6 @@
 import type { Cursor } from "../model/cursor.ts"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
+import type { Skipped } from "../plugin/source.ts"
 import type { ListChange } from "./operations/lists.ts"
 
 export interface Stored<D> {
@@ -8,11 +9,16 @@ export interface Stored<D> {
   readonly revision: string
 }
 
+/** Primaries that a source could not read for a monitor. */
+export type SkippedRange = Omit<Skipped, "interest">
+
 export interface StoredMonitor extends Stored<MonitorDefinition> {
   /** Hash of selector, predicate and gate. */
   readonly matchRevision: string
   /** The cursor before the first batch that this `matchRevision` saw; null until then. */
   readonly effectiveFrom: Cursor | null
+  /** Only `putSkipped` writes it. */
+  readonly skipped?: ReadonlyArray<SkippedRange>
 }
 
 export interface StoredSink extends Stored<SinkDefinition> {

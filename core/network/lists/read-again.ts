@@ -7,7 +7,7 @@ import { viewOf } from "../../lists/view.ts"
 import { nextOf } from "../../model/cursor.ts"
 import { withAnswers } from "../../pipeline/answers.ts"
 import { type ActiveMonitor, interestOf } from "../../pipeline/interest-versions.ts"
-import { noteSkipped } from "../../pipeline/skipped.ts"
+import { makeSkippedReporter } from "../../pipeline/skipped.ts"
 import { SourceUnavailable } from "../../plugin/error.ts"
 import type { Interest, SourceBatch, SourceEvent } from "../../plugin/source.ts"
 import type { RunningSource } from "../running-source.ts"
@@ -65,7 +65,8 @@ export const readAgain = Effect.fnUntraced(function* (
   range: { readonly from: number; readonly to: number },
   isNew: (event: SourceEvent, monitor: Affected) => boolean = () => true,
 ) {
-  const { network, catalog, metrics } = yield* SupervisedNetwork
+  const { network, catalog } = yield* SupervisedNetwork
+  const skipped = yield* makeSkippedReporter
   yield* pipeline.settled
   const affected = (yield* affectedBy(entries)).filter(({ from }) => from <= range.to)
   const interests = {
@@ -91,7 +92,7 @@ export const readAgain = Effect.fnUntraced(function* (
     if (other !== undefined) {
       return yield* new SourceUnavailable({ reason: `block ${other.primary} is not the one that the network read` })
     }
-    yield* noteSkipped(compiled, batch.skipped ?? [], metrics)
+    yield* skipped.note(compiled, batch.skipped ?? [])
     const events = batch.events.flatMap(newPartOf)
     if (events.length === 0) return
     const primaries = new Set(events.map(({ cursor }) => cursor.primary))

@@ -1,6 +1,7 @@
 import { Effect, Option, Schedule, Stream } from "effect"
 import { nextOf } from "../../model/cursor.ts"
 import { withReadOnlyAnswers } from "../../pipeline/answers.ts"
+import { skippedOfMonitor } from "../../pipeline/skipped.ts"
 import type { Answers } from "../../plugin/answers.ts"
 import type { LateBatch, RecheckedPiece } from "../../plugin/source.ts"
 import { Storage } from "../../storage/storage.ts"
@@ -161,10 +162,10 @@ export const makeRecheck = Effect.fnUntraced(function* () {
       Effect.provideService(Storage, storage),
       Effect.ensuring(applyNewRecords(supervisor, progress)),
     )
-    for (const { id: monitor, skipped } of monitors.flatMap(({ active }) =>
-      active._tag === "Success" ? [active.success.compiled] : [],
-    ))
-      skipped.forget((blocks) => progress.hasChecked(monitor, blocks))
+    const repaired = monitors
+      .flatMap(({ active }) => (active._tag === "Success" ? [active.success.compiled] : []))
+      .filter((monitor) => monitor.skipped.forget((blocks) => progress.hasChecked(monitor.id, blocks)))
+    if (repaired.length > 0) yield* storage.putSkipped(owner, repaired.map(skippedOfMonitor))
     const { report } = progress
     yield* Effect.logInfo(
       `network ${id}: the recheck found ${report.found} missed matches; ${report.checked} of ${report.to - report.from + 1} blocks were checked completely`,

@@ -50,7 +50,8 @@ const takeProgress = (native: Native): void => {
     raiseLastKey(native, table, last)
   }
   native.exec(`UPDATE main.monitors AS b
-    SET effective_primary = r.effective_primary, effective_secondary = r.effective_secondary FROM replaced.monitors r
+    SET effective_primary = r.effective_primary, effective_secondary = r.effective_secondary, skipped = r.skipped
+    FROM replaced.monitors r
     WHERE (r.id, r.network, r.match_revision) = (b.id, b.network, b.match_revision) AND r.network NOT IN temp.deleted
     AND ${HAS_NO_GAP}`)
   native.exec("UPDATE main.sinks AS b SET paused = r.paused FROM replaced.sinks r WHERE r.id = b.id")

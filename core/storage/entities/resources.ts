@@ -19,6 +19,7 @@ export const MonitorEntity = defineEntity({
     matchRevision: p.text().fieldName("match_revision"),
     effectivePrimary: p.bigint("number").fieldName("effective_primary").nullable(),
     effectiveSecondary: p.bigint("number").fieldName("effective_secondary").nullable(),
+    skipped: p.text().nullable(),
   },
 })
 

@@ -8,7 +8,7 @@ import { Storage } from "../storage.ts"
 import type { ResourceChanges } from "../stored.ts"
 import { connection as makeConnection } from "./connection.ts"
 import { runQueries } from "./queries/alerts.ts"
-import { putAnswers, readAnswers, readAnswersBefore } from "./queries/answers.ts"
+import { putAnswers, putSkipped, readAnswers, readAnswersBefore } from "./queries/answers.ts"
 import {
   countDeadLetters,
   countLettersBetween,
@@ -164,6 +164,7 @@ const make = Effect.fnUntraced(function* (
     answers: (network, keys, from, to) => read("answers", (session) => readAnswers(session, network, keys, from, to)),
     answersBefore: (network, key, primary) =>
       read("answersBefore", (session) => readAnswersBefore(session, network, key, primary)),
+    putSkipped: (owner, monitors) => writeAs("putSkipped", owner, (group) => putSkipped(group, monitors)),
     putAnswers: (owner, answers) => writeAs("putAnswers", owner, (group) => putAnswers(group, answers)),
     emitOwed: (owner, terms, limit) =>
       at((now) => writeAs("emitOwed", owner, (group) => emitOwed(group, terms, limit, now))),

@@ -127,6 +127,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     records: (network, page) => run("records", () => reads.records(network, page)),
     answers: (network, keys, from, to) => run("answers", () => answers.between(network, keys, from, to)),
     answersBefore: (network, key, primary) => run("answersBefore", () => answers.before(network, key, primary)),
+    putSkipped: (owner, monitors) => writeAs("putSkipped", owner, () => answers.putSkipped(owner.network, monitors)),
     putAnswers: (owner, list) => writeAs("putAnswers", owner, () => answers.put(owner.network, list)),
     emitOwed: (owner, terms, limit) =>
       at((now) => writeAs("emitOwed", owner, (group, network) => emitOwed(group, network, terms, limit, now))),

@@ -11,4 +11,5 @@ export const stateAnswers: Statements = ({ text }) => [
     primary key (network, answer_key, primary_pos, hash)
   )`,
   "create index source_answers_kept on source_answers (network, kept_until)",
+  `alter table monitors add column skipped ${text}`,
 ]

@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import type { StoredAnswer } from "../../../plugin/answers.ts"
+import type { SkippedOfMonitor } from "../../operations/answers.ts"
 import { ANSWER_COLUMNS, type AnswerTuple, toAnswer } from "../../tuples/answer.ts"
 import type { Session } from "../connection.ts"
 import type { Group } from "../group.ts"
@@ -16,6 +17,10 @@ const PUT = `INSERT INTO source_answers AS a (network, ${ANSWER_COLUMNS})
   SELECT $1, u.* FROM unnest($2::text[], $3::bigint[], $4::text[], $5::text[], $6::bigint[]) u
   ON CONFLICT (network, answer_key, primary_pos, hash)
   DO UPDATE SET value = excluded.value, kept_until = greatest(a.kept_until, excluded.kept_until)`
+
+const PUT_SKIPPED = `UPDATE monitors m SET skipped = u.skipped
+  FROM unnest($2::text[], $3::text[], $4::text[]) u (id, revision, skipped)
+  WHERE m.network = $1 AND m.id = u.id AND m.match_revision = u.revision`
 
 export const PRUNE_ANSWERS = `DELETE FROM source_answers WHERE ctid = ANY(ARRAY(
   SELECT ctid FROM source_answers WHERE network = $1 AND kept_until < $2 ORDER BY kept_until LIMIT $3))`
@@ -40,3 +45,13 @@ export const putAnswers = ({ session, network }: Group, answers: ReadonlyArray<S
     ]),
   )
 }
+
+export const putSkipped = ({ session, network }: Group, monitors: ReadonlyArray<SkippedOfMonitor>) =>
+  Effect.asVoid(
+    session.run(PUT_SKIPPED, [
+      network.id,
+      monitors.map(({ id }) => id),
+      monitors.map(({ matchRevision }) => matchRevision),
+      monitors.map(({ skipped }) => JSON.stringify(skipped)),
+    ]),
+  )

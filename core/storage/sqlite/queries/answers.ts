@@ -1,4 +1,5 @@
 import type { StoredAnswer } from "../../../plugin/answers.ts"
+import type { SkippedOfMonitor } from "../../operations/answers.ts"
 import { ANSWER_COLUMNS, type AnswerTuple, toAnswer } from "../../tuples/answer.ts"
 import { type Native, rows } from "../native.ts"
 
@@ -15,6 +16,9 @@ export const makeAnswers = (native: Native) => {
   )
   const put = native.prepare(`INSERT INTO source_answers (network, ${ANSWER_COLUMNS}) VALUES (?, ?, ?, ?, ?, ?)
     ON CONFLICT DO UPDATE SET value = excluded.value, kept_until = max(kept_until, excluded.kept_until)`)
+  const putSkipped = native.prepare(
+    "UPDATE monitors SET skipped = ? WHERE network = ? AND id = ? AND match_revision = ?",
+  )
   return {
     between: (network: string, keys: ReadonlyArray<string>, from: number, to: number) =>
       [...new Set(keys)].flatMap((key) => between.all(network, key, from, to).map(toAnswer)),
@@ -23,6 +27,10 @@ export const makeAnswers = (native: Native) => {
     put: (network: string, answers: ReadonlyArray<StoredAnswer>): void => {
       for (const { key, primary, hash, value, keptUntil = primary } of answers)
         put.run(network, key, primary, hash, value, keptUntil)
+    },
+    putSkipped: (network: string, monitors: ReadonlyArray<SkippedOfMonitor>): void => {
+      for (const { id, matchRevision, skipped } of monitors)
+        putSkipped.run(JSON.stringify(skipped), network, id, matchRevision)
     },
   }
 }

@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import type { StoredAnswer } from "../../../../core/plugin/answers.ts"
-import { at } from "../builders.ts"
+import { at, monitor } from "../builders.ts"
 import { claim, deliveredRange, rollBack, started, type Test } from "./support.ts"
 
 const answer = (primary: number, hash: string, more: Partial<StoredAnswer> = {}): StoredAnswer => ({
@@ -16,6 +16,19 @@ const values = Effect.map((found: ReadonlyArray<StoredAnswer>) => found.map(({ v
 
 /** The part of the contract about the answers that sources store. */
 export const answers = (test: Test): void => {
+  test("skipped blocks stay with a monitor until it matches other events", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      const skipped = [{ from: 2, to: 5, count: 4, reason: "gone" }]
+      const put = (matchRevision: string) => storage.change({ putMonitors: [monitor("m", {}, { matchRevision })] })
+      const skip = storage.putSkipped(owner, [{ id: "m", matchRevision: "a", skipped }])
+      const stored = Effect.map(storage.resources, ({ monitors }) => monitors[0]!.skipped)
+      yield* Effect.all([put("a"), skip, put("a")])
+      assert.deepStrictEqual(yield* stored, skipped)
+      yield* Effect.all([put("b"), skip])
+      assert.isUndefined(yield* stored)
+    }))
+
   test("answers of every fork survive a rollback, until they leave the journal or the network is deleted", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()

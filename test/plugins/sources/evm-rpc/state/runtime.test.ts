@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Exit, Scope } from "effect"
 import { getAddress } from "viem"
 import { endOf } from "../../../../../core/model/cursor.ts"
 import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
@@ -8,6 +8,7 @@ import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { stateAt } from "../../../../../server/devnet/simulated/state.ts"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
 import { temporaryFolder } from "../../../../support/process.ts"
+import { waitForState } from "../../../../core/engine/owners/support.ts"
 import { until } from "../driver.ts"
 import { assetsOf, countingChain, countStateRequests, monitorOf, Receiver, stateOf, watch } from "./support.ts"
 
@@ -83,6 +84,68 @@ describe("state monitors in a runtime", () => {
         const [tested] = yield* resources.testMonitor(monitor, 4)
         assert.deepStrictEqual(tested!.event, receiver.held.get(tested!.id)!.event)
       }),
+  )
+
+  it.live("a take-over continues the samples and the alert from what the first owner read before it was final", () =>
+    Effect.gen(function* () {
+      const chain = countingChain().mine(8)
+      chain.finalized = 3
+      const node = yield* simulatedNode(chain)
+      const monitors = [
+        monitorOf("all", stateOf()),
+        monitorOf("edge", stateOf(), { predicate: "reads.x >= 2 && reads.x < 7", gate: { type: "edge" } }),
+      ]
+      const [expected, receiver] = [new Receiver(), new Receiver()]
+      yield* Effect.scoped(Effect.flatMap(watch(expected, { url: node.url }, monitors), ({ reached }) => reached(8)))
+      assert.strictEqual(expected.held.size, 11)
+
+      const start = watch(
+        receiver,
+        { url: node.url, confirmations: "finalized" },
+        monitors,
+        `${yield* temporaryFolder}/rows.db`,
+      )
+      const scope = yield* Scope.fork(yield* Effect.scope)
+      yield* (yield* Scope.provide(start, scope)).reached(3)
+      const second = yield* start
+      yield* waitForState(second.runtime, "STANDBY", "net")
+      yield* Scope.close(scope, Exit.void)
+      node.misbehave(noArchive(1))
+      chain.mine(1).finalized = 8
+      yield* second.reached(8)
+      assert.deepStrictEqual(Object.fromEntries(receiver.held), Object.fromEntries(expected.held))
+      assert.isEmpty(receiver.retracted)
+    }),
+  )
+
+  it.live("shows skipped blocks after a restart, until a rewind or a recheck has read them", () =>
+    Effect.gen(function* () {
+      const chain = countingChain().mine(1)
+      const node = yield* simulatedNode(chain)
+      const start = watch(
+        new Receiver(),
+        { url: node.url },
+        [monitorOf("m", stateOf())],
+        `${yield* temporaryFolder}/rows.db`,
+      )
+      yield* Effect.gen(function* () {
+        const { reached } = yield* start
+        yield* reached(1)
+        node.misbehave(noArchive(1))
+        yield* reached(chain.mine(5).head.number)
+      }).pipe(Effect.scoped)
+      node.faults.clear()
+      yield* Effect.gen(function* () {
+        const { reached, resources, monitor } = yield* start
+        yield* reached(chain.mine(1).head.number)
+        assert.match((yield* monitor("m")).error!, /^4 blocks from 2 to 5 were skipped/)
+        yield* resources.rewindNetwork("net", endOf(3))
+        yield* reached(chain.mine(1).head.number)
+        assert.match((yield* monitor("m")).error!, /^2 blocks from 2 to 3 were skipped/)
+        yield* resources.recheckNetwork("net", { from: 2 })
+      }).pipe(Effect.scoped)
+      assert.isNull((yield* (yield* start).monitor("m")).error)
+    }),
   )
 
   it.live("shows skipped blocks, finds them in a recheck, keeps previous over an edit, and tests any block", () =>
