@@ -6,6 +6,7 @@ import type { DefinitionInvalid } from "../actions/definition-invalid.ts"
 import { EventStore } from "../actions/event-store.ts"
 import { type Started, startLayer } from "../actions/started.ts"
 import { withOutbox } from "../actions/with-outbox.ts"
+import { Cluster } from "../cluster/cluster.ts"
 import { under } from "../model/problem.ts"
 import { Egress, type EgressPolicy, type EgressPolicyInvalid } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
@@ -118,7 +119,9 @@ export class Blockwatcher extends Context.Service<
       },
     })
     const eventStore: Layer.Layer<EventStore, E2 | StorageError, R2 | Storage> = options.eventStore ?? noEntities
-    const runtime = actions.pipe(
+    const runtime = inCluster.pipe(
+      Layer.provide(engine),
+      Layer.provideMerge(actions),
       // Exposed, so that the program can query its entities in the runtime's database.
       Layer.provideMerge(eventStore),
       // Actions start after the networks and stop before them.
@@ -143,6 +146,16 @@ export class Blockwatcher extends Context.Service<
 /** Without entities there is nothing to prepare, so `PrepareFailed` cannot happen. */
 const noEntities = EventStore.layerRuntime({ entities: [], discovery: { warnWhenNoEntities: false } }).pipe(
   Layer.catchTag("PrepareFailed", (failed) => Layer.effect(EventStore, Effect.die(failed))),
+)
+
+/** Replaces the services with ones that answer for the networks of other servers too. */
+const inCluster = Layer.effectContext(
+  Effect.gen(function* () {
+    if ((yield* Cluster).address === null) return Context.empty()
+    const { forwardServices } = yield* Effect.promise(() => import("./forwarding/forwarding.ts"))
+    const forwarded = yield* forwardServices((yield* Blockwatcher).health)
+    return Context.add(forwarded.services, Blockwatcher, { health: forwarded.health })
+  }),
 )
 
 const start = Effect.fnUntraced(function* <S>(

@@ -1,4 +1,5 @@
 import { Effect, References } from "effect"
+import { Cluster } from "../cluster/cluster.ts"
 import { NotOwner, type StaleResources, type StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import type { ResourceChanges } from "../storage/stored.ts"
@@ -60,6 +61,7 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
   readonly withLock: <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<A, E>
 }): Effect.fn.Return<Deletions, never, Storage> {
   const storage = yield* Storage
+  const cluster = yield* Cluster
   const { catalog, sinks, supervisors, change, exclusively, withLock } = options
   const { refresh, withoutPipeline, ownedHere } = supervisors
 
@@ -124,7 +126,8 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
     // Until the pipelines pause, they can still mint a batch that was matched while a monitor used the sink.
     const remove = Effect.gen(function* () {
       yield* requireNoBacklog(`sink "${id}"`, { sink: id }, discard)
-      for (const network of supervisors.networks()) {
+      // In a cluster, the other owners reopen their pipelines and discard the rest before the deletion returns.
+      for (const network of cluster.address === null ? supervisors.networks() : []) {
         const { owed, dead } = yield* storage.debts({ network, sink: id })
         if (owed + dead > 0) yield* ownedHere(network)
       }

@@ -1,5 +1,6 @@
 import { Clock, Effect, Result } from "effect"
 import type { NetworkState, SinkState } from "../definitions/views.ts"
+import type { NetworkActivity } from "../network/network-condition.ts"
 import type { Orphans } from "../network/orphans.ts"
 import { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
@@ -24,6 +25,22 @@ export interface Health {
 export const isNetworkReady = ({ state, error }: Health["networks"][number]): boolean =>
   state !== "FAILED" && error === null
 
+export const networkHealth = (
+  id: string,
+  activity: NetworkActivity | undefined,
+  now: number,
+): Health["networks"][number] => {
+  // A network that waits for its first monitor is no reason to take the program out of service.
+  const error = activity === undefined || activity.idle ? null : activity.error
+  const owes = (activity?.backlogs ?? []).map(({ sink, deliveries, since }) => ({
+    sink,
+    deliveries,
+    oldestSeconds: Math.max(0, now - since) / 1000,
+  }))
+  const orphans = activity === undefined || activity.orphans.length === 0 ? {} : { orphans: activity.orphans }
+  return { id, state: activity?.state ?? "STARTING", error, owes, ...orphans }
+}
+
 /** How long the database may take to answer a health check. */
 const HEALTH_WAIT = "1 second"
 
@@ -39,18 +56,7 @@ export const health: Effect.Effect<Health, never, Engine | Storage> = Effect.gen
   const now = yield* Clock.currentTimeMillis
   return {
     sinks: engine.sinks.all().map(({ definition: { id } }) => ({ id, ...sinkActivity(engine.sinks.handle(id)) })),
-    networks: [...engine.catalog.networks.keys()].map((id) => {
-      const activity = engine.activity(id)
-      // A network that waits for its first monitor is no reason to take the program out of service.
-      const error = activity === undefined || activity.idle ? null : activity.error
-      const owes = (activity?.backlogs ?? []).map(({ sink, deliveries, since }) => ({
-        sink,
-        deliveries,
-        oldestSeconds: Math.max(0, now - since) / 1000,
-      }))
-      const orphans = activity === undefined || activity.orphans.length === 0 ? {} : { orphans: activity.orphans }
-      return { id, state: activity?.state ?? ("STARTING" as const), error, owes, ...orphans }
-    }),
+    networks: [...engine.catalog.networks.keys()].map((id) => networkHealth(id, engine.activity(id), now)),
     storage: Result.isFailure(answer) ? answer.failure.message : null,
   }
 })

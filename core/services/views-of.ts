@@ -25,23 +25,24 @@ const notStarted: NetworkActivity = {
   orphans: [],
 }
 
+export const activityView = ({ idle: _, backlogs: __, orphans: ___, ...activity }: NetworkActivity) => {
+  const { head, checkpoint } = activity
+  const lag = head === null || checkpoint === null ? null : Math.max(0, head.primary - checkpoint.cursor.primary)
+  return { ...activity, lag }
+}
+
 export const networkView = (
   plugins: Plugins["Service"],
   { definition, revision }: Stored<NetworkDefinition>,
   activity: NetworkActivity = notStarted,
   deadLetterCount: number,
-): NetworkView => {
-  const { idle: _, backlogs: __, orphans: ___, ...shownActivity } = activity
-  const { head, checkpoint } = activity
-  return {
-    ...definition,
-    config: shown(definition.config, plugins.source(definition.module)?.sensitive),
-    revision,
-    ...shownActivity,
-    lag: head === null || checkpoint === null ? null : Math.max(0, head.primary - checkpoint.cursor.primary),
-    deadLetterCount,
-  }
-}
+): NetworkView => ({
+  ...definition,
+  config: shown(definition.config, plugins.source(definition.module)?.sensitive),
+  revision,
+  ...activityView(activity),
+  deadLetterCount,
+})
 
 export const monitorView = ({ stored, active, effectiveFrom, waitsFor, error }: MonitorEntry): MonitorView => ({
   ...stored.definition,

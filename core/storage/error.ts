@@ -15,13 +15,18 @@ export class StorageError extends Schema.TaggedError<StorageError>()("StorageErr
   }
 }
 
-/** The writer does not own the network: another claim has a later epoch. Nothing was written. */
+/** The writer does not own the network: another claim has a later epoch. Nothing was written here. */
 export class NotOwner extends Schema.TaggedError<NotOwner>()("NotOwner", {
   network: Schema.String,
   /** A description of the owner, if known. */
   holder: Schema.optionalKey(Schema.String),
+  /** In a cluster: why the owner gave no answer. */
+  reason: Schema.optionalKey(Schema.String),
+  /** In a cluster: the request reached the owner, and may have been carried out. */
+  outcomeUnknown: Schema.optionalKey(Schema.Boolean),
 }) {
   override get message() {
+    if (this.reason !== undefined) return this.reason
     return `network ${this.network} is run by ${this.holder ?? "another process"}, not by this one; send the request to that process`
   }
 }

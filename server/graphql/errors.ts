@@ -62,6 +62,8 @@ const extensions = (error: EngineError): Record<string, unknown> => {
       return { code: codes[error._tag], problems: error.problems }
     case "StalePosition":
       return { code: codes.StalePosition, oldest: error.oldest }
+    case "NotOwner":
+      return { code: codes.NotOwner, ...(error.outcomeUnknown && { outcomeUnknown: true }) }
     case "NotReplayable":
       return { code: error.code }
     default:

@@ -3,6 +3,7 @@ import { PrometheusMetrics } from "effect/observability"
 import { Actions } from "../../core/actions/actions.ts"
 import { Blockwatcher } from "../../core/services/blockwatcher.ts"
 import { Resources } from "../../core/services/resources.ts"
+import { ThisProcessOnly } from "../../core/services/this-process.ts"
 import { ofProcess } from "./process-metrics.ts"
 
 /** The text format of Prometheus, version 0.0.4. */
@@ -132,4 +133,4 @@ export const metricsBody = Effect.map(
     { concurrency: "unbounded" },
   ),
   (parts) => parts.join(""),
-)
+).pipe(Effect.provideService(ThisProcessOnly, true))

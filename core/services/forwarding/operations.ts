@@ -1,0 +1,219 @@
+import { Schema } from "effect"
+import { deliveryStates } from "../../actions/store/views.ts"
+import { InvalidPosition, NotFound, NotReplayable, Refused } from "../../definitions/error.ts"
+import { Cursor } from "../../model/cursor.ts"
+
+/**
+ * Something that one server asks of another. Two releases must understand each other, so an answer may only gain optional
+ * fields. Any other change needs a new name.
+ */
+export interface Operation<I, A, E> {
+  readonly name: string
+  readonly input: Schema.Codec<I, unknown>
+  readonly output: Schema.Codec<A, unknown>
+  readonly error: Schema.Codec<E, unknown>
+}
+
+export interface OwnerOperation<I, A, E> extends Operation<I, A, E> {
+  /** Whether it has changed nothing if it fails with `NotOwner`, so that the next owner may run it. */
+  readonly isAtomic: boolean
+}
+
+/** JavaScript programs may pass `undefined` where the types allow only a missing key. */
+const optional = <S extends Schema.Top>(schema: S) => Schema.optional(schema) as unknown as Schema.optionalKey<S>
+
+const Text = Schema.NullOr(Schema.String)
+
+const activity = {
+  state: Schema.Literals(["STARTING", "RUNNING", "DRAINING", "INVALIDATING", "PAUSED", "FAILED", "STANDBY"]),
+  error: Text,
+  waitingFor: Text,
+  warning: Text,
+  checkpoint: Schema.NullOr(Schema.Struct({ network: Schema.String, cursor: Cursor, updatedAt: Schema.Finite })),
+  head: Schema.NullOr(Cursor),
+  inFlightEvents: Schema.Int,
+}
+
+const Network = Schema.Struct({
+  id: Schema.String,
+  module: Schema.String,
+  config: Schema.Record(Schema.String, Schema.Json),
+  journalDepth: Schema.NullOr(Schema.Int),
+  revision: Schema.String,
+  ...activity,
+  lag: Schema.NullOr(Schema.Int),
+  deadLetterCount: Schema.Int,
+})
+
+export const NetworkReport = Schema.Struct({
+  id: Schema.String,
+  /** 0 while the server is still claiming the network. */
+  epoch: Schema.Int,
+  activity: Schema.Struct({
+    ...activity,
+    idle: Schema.Boolean,
+    backlogs: Schema.Array(Schema.Struct({ sink: Schema.String, deliveries: Schema.Int, since: Schema.Finite })),
+    orphans: Schema.Array(
+      Schema.Struct({ sink: Schema.String, matches: Schema.Int, needOfferRetractions: Schema.Int }),
+    ),
+  }),
+  monitors: Schema.Array(
+    Schema.Struct({ id: Schema.String, revision: Schema.String, effectiveFrom: Schema.NullOr(Cursor), error: Text }),
+  ),
+})
+
+const Kind = Schema.Literals(["match", "retracted"])
+
+const DeadLetter = Schema.Struct({
+  id: Schema.String,
+  seq: Schema.Int,
+  died: Schema.Int,
+  network: Schema.String,
+  sink: Schema.String,
+  monitor: Schema.String,
+  matchId: Schema.String,
+  life: Schema.Int,
+  cursor: Cursor,
+  kind: Kind,
+  attempts: Schema.Int,
+  reason: Schema.String,
+  createdAt: Schema.Finite,
+  payload: Text,
+  ended: Schema.Boolean,
+  replayable: Schema.Boolean,
+  whyNot: Schema.NullOr(Schema.Union([NotReplayable.fields.code, Schema.Literal("CONFLICT")])),
+})
+
+const filter = { sink: optional(Schema.String), monitor: optional(Schema.String) }
+const letterFilter = { ...filter, kind: optional(Kind), ended: optional(Schema.Boolean) }
+const page = { first: Schema.Number, after: Text }
+
+export const findOwner = {
+  name: "findOwner",
+  input: Schema.String,
+  output: Schema.Struct({ server: Schema.String, isMoving: Schema.Boolean }),
+  error: Schema.Never,
+}
+
+/** What a server knows about those of these networks that it owns, and about its sinks. */
+export const report = {
+  name: "report",
+  input: Schema.Struct({ networks: Schema.Array(Schema.String), withMonitors: Schema.Boolean }),
+  output: Schema.Struct({
+    networks: Schema.Array(NetworkReport),
+    failedSinks: Schema.Array(Schema.Struct({ id: Schema.String, error: Text })),
+  }),
+  error: Schema.Never,
+}
+
+/** Applies the stored changes, and restarts a resource if it is FAILED. */
+export const applyChanges = {
+  name: "applyChanges",
+  input: Schema.NullOr(Schema.Struct({ kind: Schema.Literals(["network", "sink"]), id: Schema.String })),
+  output: Schema.Void,
+  error: Schema.Never,
+}
+
+/** Waits for the changes since this reader's last request. */
+export const takeActionChanges = {
+  name: "takeActionChanges",
+  input: Schema.String,
+  output: Schema.Array(
+    Schema.Struct({
+      id: Schema.String,
+      store: Schema.String,
+      action: Schema.String,
+      event: Schema.String,
+      state: Schema.Literals(deliveryStates),
+      code: Text,
+    }),
+  ),
+  error: Schema.Never,
+}
+
+const atomic = { isAtomic: true, error: NotFound }
+const stepwise = { isAtomic: false, error: NotFound }
+
+export const pauseNetwork = { ...atomic, name: "pauseNetwork", input: Schema.Null, output: Network }
+
+export const resumeNetwork = { ...pauseNetwork, name: "resumeNetwork" }
+
+export const rewindNetwork = {
+  ...atomic,
+  name: "rewindNetwork",
+  input: Schema.Struct({
+    to: Schema.Struct({ primary: Schema.Number, secondary: Schema.Number }),
+    moveStart: optional(Schema.Boolean),
+  }),
+  output: Network,
+}
+
+export const recheckNetwork = {
+  ...atomic,
+  name: "recheckNetwork",
+  input: Schema.Struct({ last: optional(Schema.Number), from: optional(Schema.Number), to: optional(Schema.Number) }),
+  output: Schema.Struct({
+    from: Schema.Int,
+    to: Schema.Int,
+    checked: Schema.Int,
+    found: Schema.Int,
+    unchecked: Schema.Array(Schema.Struct({ from: Schema.Int, to: Schema.Int, monitor: Text, reason: Schema.String })),
+  }),
+  error: Schema.Union([NotFound, Refused]),
+}
+
+export const deleteNetwork = {
+  ...atomic,
+  name: "deleteNetwork",
+  input: Schema.Struct({ discard: optional(Schema.Boolean) }),
+  output: Schema.Void,
+}
+
+/** Deletes a monitor with its backlog. */
+export const discardMonitor = { ...atomic, name: "discardMonitor", input: Schema.String, output: Schema.Void }
+
+export const deadLetters = {
+  ...atomic,
+  name: "deadLetters",
+  input: Schema.Struct({ ...letterFilter, ...page }),
+  output: Schema.Struct({
+    items: Schema.Array(Schema.Struct({ cursor: Schema.String, node: DeadLetter })),
+    hasNextPage: Schema.Boolean,
+    endCursor: Text,
+    totalCount: Schema.Int,
+  }),
+  error: Schema.Union([NotFound, InvalidPosition]),
+}
+
+export const replayDeadLetter = {
+  ...stepwise,
+  name: "replayDeadLetter",
+  input: Schema.String,
+  output: Schema.Struct({ delivered: Schema.Boolean, deadLetter: Schema.NullOr(DeadLetter) }),
+  error: Schema.Union([NotFound, NotReplayable]),
+}
+
+export const replayDeadLetters = {
+  ...stepwise,
+  name: "replayDeadLetters",
+  input: Schema.Struct({ ...filter, ...page }),
+  output: Schema.Struct({
+    delivered: Schema.Int,
+    failed: Schema.Int,
+    skipped: Schema.Int,
+    whySkipped: Schema.Array(Schema.String),
+    endCursor: Text,
+  }),
+  error: Schema.Union([NotFound, InvalidPosition]),
+}
+
+export const discardDeadLetter = { ...atomic, name: "discardDeadLetter", input: Schema.String, output: Schema.Void }
+
+export const discardDeadLetters = {
+  ...stepwise,
+  name: "discardDeadLetters",
+  input: Schema.Struct(letterFilter),
+  output: Schema.Int,
+}
+
+export const offerRetractions = { ...stepwise, name: "offerRetractions", input: Schema.String, output: Schema.Int }

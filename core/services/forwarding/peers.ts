@@ -1,0 +1,105 @@
+import { Cause, Context, Effect, Result, Schema } from "effect"
+import { Cluster, describeTarget, type Server, type Target } from "../../cluster/cluster.ts"
+import { Unreachable } from "../../cluster/error.ts"
+import { Conflict } from "../../definitions/error.ts"
+import { StorageError } from "../../storage/error.ts"
+import type { Operation } from "./operations.ts"
+
+/** Any operation can fail with these. */
+export type PeerError = Unreachable | Conflict | StorageError
+
+/** How long a query waits for other servers. */
+export const QUERY_WAIT_MS = 1_500
+
+/** The pause between two searches for the new owner of a network. */
+export const SEARCH_EVERY_MS = 100
+
+const TOPIC = "services"
+
+const Request = Schema.Struct({ operation: Schema.String, input: Schema.Unknown })
+
+const answerOf = <A, E>({ output, error }: Pick<Operation<unknown, A, E>, "output" | "error">) =>
+  Schema.toCodecJson(
+    Schema.Union([
+      Schema.TaggedStruct("Done", { output }),
+      Schema.TaggedStruct("Failed", { error: Schema.Union([error, Unreachable, Conflict, StorageError]) }),
+      Schema.TaggedStruct("Unsupported", {}),
+      Schema.TaggedStruct("Crashed", {}),
+    ]),
+  )
+
+export const makePeers = Effect.gen(function* () {
+  const cluster = yield* Cluster
+  const address = cluster.address!
+  const handlers = new Map<string, (input: unknown) => Effect.Effect<unknown, Schema.SchemaError>>()
+  const unsupported = Effect.succeed({ _tag: "Unsupported" })
+  let members: ReadonlyArray<Server> = []
+
+  const serve = <I, A, E>(
+    operation: Operation<I, A, E>,
+    handler: (input: I) => Effect.Effect<NoInfer<A>, NoInfer<E> | PeerError>,
+  ) => {
+    const { name } = operation
+    const Input = Schema.toCodecJson(operation.input)
+    const Answer = answerOf(operation)
+
+    handlers.set(
+      name,
+      Effect.fnUntraced(function* (body) {
+        const result = yield* Effect.result(handler(yield* Schema.decodeUnknownEffect(Input)(body)))
+        const answer = Result.isSuccess(result)
+          ? { _tag: "Done", output: result.success }
+          : { _tag: "Failed", error: result.failure }
+        return yield* Effect.orDie(Schema.encodeUnknownEffect(Answer)(answer))
+      }),
+    )
+
+    return Effect.fnUntraced(function* (target: Target, input: I): Effect.fn.Return<A, E | PeerError> {
+      if ("server" in target && target.server === address) return yield* handler(input)
+      const peer = describeTarget(target)
+      const request = { operation: name, input: yield* Effect.orDie(Schema.encodeEffect(Input)(input)) }
+      const answer = yield* Schema.decodeUnknownEffect(Answer)(yield* cluster.request(target, TOPIC, request)).pipe(
+        Effect.mapError(
+          (cause) =>
+            new Unreachable({ target: peer, sent: true, reason: "this release cannot read its answer", cause }),
+        ),
+      )
+      switch (answer._tag) {
+        case "Done":
+          return answer.output
+        case "Failed":
+          return yield* Effect.fail(answer.error)
+        case "Unsupported":
+          return yield* new Conflict({
+            reason: `${peer} runs a release that does not support ${name}; upgrade it, or move the network to another server`,
+          })
+        case "Crashed":
+          return yield* Effect.die(new Error(`${name} failed unexpectedly on ${peer}; see its log`))
+      }
+    })
+  }
+
+  return {
+    address,
+    /** Registers this server's handler of an operation, and returns the function that calls it on any server, once. */
+    serve,
+    /** The other members. While the database is unavailable, those that were seen last. */
+    others: cluster.servers.pipe(
+      Effect.map((servers) => (members = servers.filter((server) => server.address !== address))),
+      Effect.catchTag("StorageError", () => Effect.succeed(members)),
+    ),
+    /** Starts to answer. Call it after the last `serve`, or an operation would look unsupported. */
+    listen: cluster.handle(TOPIC, (body) =>
+      Schema.decodeUnknownEffect(Request)(body).pipe(
+        Effect.flatMap(({ operation, input }) => handlers.get(operation)?.(input) ?? unsupported),
+        Effect.catchTag("SchemaError", () => unsupported),
+        Effect.catchDefect((defect) =>
+          Effect.as(Effect.logError("a request of another server failed", Cause.die(defect)), { _tag: "Crashed" }),
+        ),
+      ),
+    ),
+  }
+})
+
+/** Typed requests between the servers of a cluster. */
+export class Peers extends Context.Service<Peers, Effect.Success<typeof makePeers>>()("blockwatcher/Peers") {}

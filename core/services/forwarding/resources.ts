@@ -1,0 +1,103 @@
+import { Context, Effect } from "effect"
+import { Engine } from "../engine.ts"
+import { type PutOptions, Resources } from "../resources.ts"
+import { Seeds } from "../seeds.ts"
+import * as operations from "./operations.ts"
+import { Owners } from "./owners.ts"
+import { Peers } from "./peers.ts"
+import { Status } from "./status.ts"
+
+/** How long a change waits for a server to apply it. One that takes longer reads it from the database by itself. */
+const APPLY_WAIT = "5 seconds"
+
+type Restart = typeof operations.applyChanges.input.Type
+
+const completeOne =
+  <A>(complete: (local: ReadonlyArray<A>) => Effect.Effect<ReadonlyArray<A>>) =>
+  (view: A) =>
+    Effect.map(complete([view]), ([completed]) => completed!)
+
+/** `Resources` and `Seeds` for a whole cluster. */
+export const forwardResources = Effect.gen(function* () {
+  const local = yield* Resources
+  const seeds = yield* Seeds
+  const engine = yield* Engine
+  const peers = yield* Peers
+  const owners = yield* Owners
+  const status = yield* Status
+
+  const apply = peers.serve(
+    operations.applyChanges,
+    Effect.fnUntraced(function* (restart) {
+      yield* engine.sync
+      if (restart !== null) yield* engine.exclusively(engine.retry(restart.kind, restart.id))
+    }),
+  )
+
+  /** Not only on the owner: the next query may go to any server, and any may be the next owner. */
+  const applyEverywhere = Effect.fnUntraced(function* (restart: Restart) {
+    const others = (yield* peers.others).map(({ address }) => apply({ server: address }, restart))
+    yield* Effect.all([engine.sync, ...others], { concurrency: "unbounded", mode: "result" })
+  }, Effect.timeoutOption(APPLY_WAIT))
+
+  /** Checks a change against the latest definitions, and returns once it is in effect. */
+  const change = <A, E>(store: Effect.Effect<A, E>, restart: (result: A) => Restart = () => null) =>
+    Effect.tap(Effect.andThen(engine.sync, store), (result) => applyEverywhere(restart(result)))
+
+  const put = <A, E>(store: Effect.Effect<A, E>, options: PutOptions | undefined, restart?: (view: A) => Restart) =>
+    options?.validateOnly === true ? Effect.andThen(engine.sync, store) : change(store, restart)
+
+  const pause = owners.serve(operations.pauseNetwork, (id) => local.pauseNetwork(id))
+  const resume = owners.serve(operations.resumeNetwork, (id) => local.resumeNetwork(id))
+  const rewind = owners.serve(operations.rewindNetwork, (id, { to, ...rest }) => local.rewindNetwork(id, to, rest))
+  const deleteNetwork = owners.serve(operations.deleteNetwork, local.deleteNetwork)
+  const discardMonitor = owners.serve(operations.discardMonitor, (_, id) => local.deleteMonitor(id, { discard: true }))
+
+  const completeSink = Effect.flatMap(completeOne(status.sinks))
+
+  const resources = Resources.of({
+    networks: Effect.flatMap(local.networks, status.networks),
+    monitors: Effect.flatMap(local.monitors, status.monitors),
+    sinks: Effect.flatMap(local.sinks, status.sinks),
+    plugins: local.plugins,
+    lists: local.lists,
+    // It reads with a source of its own, so it needs no owner.
+    testMonitor: local.testMonitor,
+    putNetwork: (input, options) =>
+      put(local.putNetwork(input, options), options, ({ id }) => ({ kind: "network", id })).pipe(
+        Effect.flatMap(completeOne(status.networks)),
+      ),
+    putMonitor: (input, options) =>
+      Effect.flatMap(put(local.putMonitor(input, options), options), completeOne(status.monitors)),
+    putSink: (input, options) =>
+      completeSink(put(local.putSink(input, options), options, ({ id }) => ({ kind: "sink", id }))),
+    pauseSink: (id) => completeSink(change(local.pauseSink(id))),
+    resumeSink: (id) => completeSink(change(local.resumeSink(id))),
+    putList: (input, options) => change(local.putList(input, options)),
+    changeList: (id, edit) => change(local.changeList(id, edit)),
+    deleteList: (id) => change(local.deleteList(id)),
+    deleteSink: (id, options) => change(local.deleteSink(id, options)),
+    deleteNetwork: (id, options = {}) => change(deleteNetwork(id, options)),
+    deleteMonitor: (id, options) =>
+      change(
+        Effect.suspend(() => {
+          const network = engine.catalog.monitors.get(id)?.stored.definition.network
+          return network !== undefined && options?.discard ? discardMonitor(network, id) : local.deleteMonitor(id)
+        }),
+      ),
+    pauseNetwork: (id) => pause(id, null),
+    resumeNetwork: (id) => resume(id, null),
+    rewindNetwork: (id, to, options) => rewind(id, { ...options, to }),
+    recheckNetwork: owners.serve(operations.recheckNetwork, local.recheckNetwork),
+  })
+
+  return Context.make(Resources, resources).pipe(
+    Context.add(Seeds, {
+      apply: (files) =>
+        Effect.andThen(engine.sync, seeds.apply(files)).pipe(
+          Effect.tap((changed) => (changed === 0 ? Effect.void : applyEverywhere(null))),
+        ),
+      check: seeds.check,
+    }),
+  )
+})

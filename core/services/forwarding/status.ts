@@ -1,0 +1,136 @@
+import { Clock, Context, Effect } from "effect"
+import type { Server } from "../../cluster/cluster.ts"
+import type { MonitorView, NetworkView, SinkView } from "../../definitions/views.ts"
+import { Engine } from "../engine.ts"
+import { type Health, networkHealth } from "../health.ts"
+import { ThisProcessOnly } from "../this-process.ts"
+import { activityView, monitorView, sinkActivity } from "../views-of.ts"
+import { type NetworkReport, report } from "./operations.ts"
+import { Peers, QUERY_WAIT_MS, SEARCH_EVERY_MS } from "./peers.ts"
+
+/** Below the default timeout of a Kubernetes probe, so that a frozen server does not get the others restarted. */
+const HEALTH_WAIT_MS = 750
+
+/** What the servers have answered to one query. */
+class Reports {
+  readonly networks = new Map<string, typeof NetworkReport.Type>()
+  readonly #failedSinks = new Map<string, { readonly server: string; readonly error: string | null }>()
+  others: ReadonlyArray<Server> = []
+
+  add(server: string, { networks, failedSinks }: typeof report.output.Type): void {
+    for (const network of networks) {
+      // An earlier owner that cannot reach the database does not know that it was replaced.
+      if (network.epoch >= (this.networks.get(network.id)?.epoch ?? 0)) this.networks.set(network.id, network)
+    }
+    for (const { id, error } of failedSinks) {
+      // The lowest address wins, so that all servers give the same answer.
+      if (server <= (this.#failedSinks.get(id)?.server ?? server)) this.#failedSinks.set(id, { server, error })
+    }
+  }
+
+  /** A sink is FAILED if it is on any server. */
+  sink<S extends Health["sinks"][number]>(local: S): S {
+    const failed = this.#failedSinks.get(local.id)
+    return failed ? { ...local, state: "FAILED", error: `on server ${failed.server}: ${failed.error}` } : local
+  }
+
+  /** Explains why a network is shown as this server sees it. */
+  unreported<N extends Pick<NetworkView, "id" | "error">>(local: N): N {
+    const owner = this.others.find(({ networks }) => networks.includes(local.id))
+    return owner ? { ...local, error: `its owner, server ${owner.address}, does not answer; check that server` } : local
+  }
+}
+
+export const makeStatus = Effect.gen(function* () {
+  const engine = yield* Engine
+  const peers = yield* Peers
+  const { catalog, sinks } = engine
+  /** Networks that had no owner for a whole query. Further queries do not wait for one. */
+  const ownerless = new Set<string>()
+
+  const epochOf = (network: string) =>
+    engine.supervisor(network).pipe(
+      Effect.flatMap(({ tenure }) => tenure),
+      Effect.match({ onSuccess: ({ owner }) => owner.epoch, onFailure: () => 0 }),
+    )
+
+  const ask = peers.serve(
+    report,
+    Effect.fnUntraced(function* ({ networks: ids, withMonitors }) {
+      const monitors = Map.groupBy(withMonitors ? catalog.monitors.values() : [], (m) => m.stored.definition.network)
+      const networks: Array<typeof NetworkReport.Type> = []
+      for (const id of ids) {
+        const activity = engine.activity(id)
+        if (activity === undefined || activity.state === "STANDBY") continue
+        networks.push({ id, epoch: yield* epochOf(id), activity, monitors: monitors.get(id)?.map(monitorView) ?? [] })
+      }
+      const all = sinks.all().map(({ definition: { id } }) => ({ id, ...sinkActivity(sinks.handle(id)) }))
+      return { networks, failedSinks: all.filter(({ state }) => state === "FAILED") }
+    }),
+  )
+
+  /** Asks every server once, and again for networks that are between two owners. Returns what arrives in time. */
+  const gather = Effect.fnUntraced(function* (ids: Iterable<string>, withMonitors: boolean, waitMs = QUERY_WAIT_MS) {
+    const reports = new Reports()
+    if (yield* ThisProcessOnly) return reports
+    const wanted = [...new Set(ids)]
+    const awaited = () =>
+      wanted.filter((id) => !reports.networks.has(id) && !ownerless.has(id) && engine.activity(id) !== undefined)
+    const askAll = (networks: ReadonlyArray<string>) =>
+      Effect.forEach(
+        [peers.address, ...reports.others.map(({ address }) => address)],
+        (server) =>
+          Effect.ignore(Effect.map(ask({ server }, { networks, withMonitors }), (one) => reports.add(server, one))),
+        { concurrency: "unbounded", discard: true },
+      )
+    yield* Effect.gen(function* () {
+      reports.others = yield* peers.others
+      yield* askAll(wanted)
+      while (awaited().length > 0) yield* Effect.delay(askAll(awaited()), SEARCH_EVERY_MS)
+    }).pipe(Effect.timeoutOption(waitMs))
+    for (const id of awaited()) ownerless.add(id)
+    for (const id of ownerless) if (reports.networks.has(id) || !catalog.networks.has(id)) ownerless.delete(id)
+    return reports
+  })
+
+  return {
+    networks: Effect.fnUntraced(function* (local: ReadonlyArray<NetworkView>) {
+      const ids = local.map(({ id }) => id)
+      const reports = yield* gather(ids, false)
+      return local.map((view): NetworkView => {
+        const reported = reports.networks.get(view.id)
+        return reported ? { ...view, ...activityView(reported.activity) } : reports.unreported(view)
+      })
+    }),
+
+    monitors: Effect.fnUntraced(function* (local: ReadonlyArray<MonitorView>) {
+      const ids = local.map(({ network }) => network)
+      const { networks } = yield* gather(ids, true)
+      const reported = new Map([...networks.values()].flatMap(({ monitors }) => monitors.map((one) => [one.id, one])))
+      return local.map((view): MonitorView => {
+        const one = reported.get(view.id)
+        return one?.revision === view.revision ? { ...view, effectiveFrom: one.effectiveFrom, error: one.error } : view
+      })
+    }),
+
+    sinks: (local: ReadonlyArray<SinkView>) =>
+      Effect.map(gather([], false), (reports) => local.map((view) => reports.sink(view))),
+
+    health: Effect.fnUntraced(function* (local: Effect.Effect<Health>): Effect.fn.Return<Health> {
+      const gathered = gather(catalog.networks.keys(), false, HEALTH_WAIT_MS)
+      const [health, reports] = yield* Effect.all([local, gathered], { concurrency: 2 })
+      const now = yield* Clock.currentTimeMillis
+      return {
+        ...health,
+        sinks: health.sinks.map((sink) => reports.sink(sink)),
+        networks: health.networks.map((network) => {
+          const reported = reports.networks.get(network.id)
+          return reported ? networkHealth(network.id, reported.activity, now) : reports.unreported(network)
+        }),
+      }
+    }),
+  }
+})
+
+/** Completes this server's views with what only the owners know. */
+export class Status extends Context.Service<Status, Effect.Success<typeof makeStatus>>()("blockwatcher/Status") {}

@@ -1,0 +1,73 @@
+import { Effect } from "effect"
+import { Cluster, type Server } from "../../../core/cluster/cluster.ts"
+import { NotFound } from "../../../core/definitions/error.ts"
+import { Resources } from "../../../core/services/resources.ts"
+import { builder } from "../builder.ts"
+import { run } from "../run.ts"
+import { NetworkType } from "./refs.ts"
+
+const ServerType = builder.objectRef<Server>("Server").implement({
+  description: "A member of the cluster.",
+  fields: (t) => ({
+    address: t.exposeString("address", { description: "The `host:port` at which the other servers reach it." }),
+    networks: t.exposeIDList("networks", { description: "The ids of the networks that it owns." }),
+    load: t.exposeFloat("load", { description: "The sum of its networks' loads. An idle network counts 1." }),
+    since: t.expose("since", { type: "DateTime", description: "When it joined." }),
+    draining: t.exposeBoolean("draining", { description: "Whether `drainServer` keeps networks off it." }),
+    reachable: t.exposeBoolean("reachable", { description: "Whether it answers the server that was asked." }),
+  }),
+})
+
+builder.queryField("servers", (t) =>
+  t.field({
+    type: [ServerType],
+    description: "The members of the cluster, ordered by address. Empty outside a cluster.",
+    resolve: (_, __, context) =>
+      run(
+        context,
+        Cluster.use((cluster) => cluster.servers),
+      ),
+  }),
+)
+
+const moveNetwork = Effect.fnUntraced(function* (id: string, to: string) {
+  yield* (yield* Cluster).moveNetwork(id, to)
+  const networks = yield* (yield* Resources).networks
+  return networks.find((network) => network.id === id) ?? (yield* new NotFound({ resource: `network "${id}"` }))
+})
+
+builder.mutationFields((t) => ({
+  moveNetwork: t.field({
+    type: NetworkType,
+    description: "Moves a network to a server of the cluster, and returns once that server owns it.",
+    args: {
+      id: t.arg.id({ description: "The network's id." }),
+      to: t.arg.string({ description: "The server's `address`." }),
+    },
+    resolve: (_, { id, to }, context) => {
+      context.views.forget()
+      return run(context, moveNetwork(id, to))
+    },
+  }),
+  drainServer: t.field({
+    type: ServerType,
+    description:
+      "Moves all networks off a server, for example before its upgrade, and returns once it owns none. It still " +
+      "answers requests, and gets no network until it restarts.",
+    args: {
+      address: t.arg.string({ description: "The server's `address`." }),
+      draining: t.arg.boolean({
+        required: false,
+        defaultValue: true,
+        description: "False lets the server own networks again.",
+      }),
+    },
+    resolve: (_, { address, draining }, context) => {
+      context.views.forget()
+      return run(
+        context,
+        Cluster.use((cluster) => cluster.drainServer(address, draining ?? true)),
+      )
+    },
+  }),
+}))
