@@ -25,10 +25,11 @@ const notStarted: NetworkActivity = {
   orphans: [],
 }
 
-export const activityView = ({ idle: _, backlogs: __, orphans: ___, ...activity }: NetworkActivity) => {
+export const activityView = (activity: NetworkActivity) => {
+  const { idle: _, backlogs: __, orphans: ___, ...shownActivity } = activity
   const { head, checkpoint } = activity
   const lag = head === null || checkpoint === null ? null : Math.max(0, head.primary - checkpoint.cursor.primary)
-  return { ...activity, lag }
+  return { ...shownActivity, lag }
 }
 
 export const networkView = (

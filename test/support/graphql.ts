@@ -7,6 +7,7 @@ export interface GraphqlError {
   readonly extensions?: {
     readonly code?: string
     readonly oldest?: string
+    readonly outcomeUnknown?: boolean
     readonly reference?: string
     readonly problems?: ReadonlyArray<{ readonly path: string; readonly message: string }>
   }
