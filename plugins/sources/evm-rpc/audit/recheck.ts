@@ -1,7 +1,8 @@
 import { Effect, Option, Result, Stream } from "effect"
 import { startOf } from "../../../../core/model/cursor.ts"
+import { unreadOf } from "../../../../core/model/fields.ts"
 import type { SourceError } from "../../../../core/plugin/error.ts"
-import type { Anchor, RecheckedPiece, RecheckRequest } from "../../../../core/plugin/source.ts"
+import type { Anchor, RecheckedPiece, RecheckRequest, SourceEvent } from "../../../../core/plugin/source.ts"
 import { nearBatch } from "../reading/batches.ts"
 import { blockNumbers } from "../reading/block-reads.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
@@ -65,6 +66,15 @@ const withAudit = (chain: Chain, nodes: Nodes, problems: Map<number, string>): C
   }),
 })
 
+/** An event whose state cannot be read again was probably evaluated before. As a dead letter, it would look missed. */
+const withoutUnread = (events: ReadonlyArray<SourceEvent>, { details }: Routing, problems: Map<number, string>) =>
+  events.filter((event) => {
+    if (!event.interests.some((id) => details.has(id))) return true
+    const unread = Result.getOrUndefined(Result.try(() => unreadOf(event.fields())))
+    if (unread !== undefined) problems.set(event.cursor.primary, `read in part: ${unread}`)
+    return unread === undefined
+  })
+
 /** Headers of the fork that the network read. Ranges have few recorded hashes, so the next one after them counts too. */
 const verifiedHeaders = Effect.fnUntraced(function* (
   chain: Chain,
@@ -102,7 +112,7 @@ export const recheckChain = (
       for (const number of blockNumbers(first, last)) problems.set(number, `read in part: ${reason}`)
     const discovered = batch.records ?? []
     records = [...records, ...discovered]
-    const events = Map.groupBy(batch.events, ({ cursor }) => cursor.primary)
+    const events = Map.groupBy(withoutUnread(batch.events, routing, problems), ({ cursor }) => cursor.primary)
     return headers.map(({ number, hash }): RecheckedPiece => ({
       to: number,
       batch: {

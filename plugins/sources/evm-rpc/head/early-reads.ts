@@ -1,9 +1,10 @@
 import { Effect } from "effect"
 import { startOf } from "../../../../core/model/cursor.ts"
-import type { InterestSet } from "../../../../core/plugin/source.ts"
-import type { EarlyReader } from "./first-seen.ts"
+import type { InterestSet, SourceEvent } from "../../../../core/plugin/source.ts"
+import { type EarlyReader, orLater, RETRIES } from "./first-seen.ts"
 import { nearBatch } from "../reading/batches.ts"
 import type { Chain } from "../reading/chain.ts"
+import { withDetails } from "../reading/details/complete.ts"
 import { type Children, Factories } from "../routing/factories.ts"
 import { routingOf } from "../routing/routing.ts"
 import type { Selector } from "../selectors/selector.ts"
@@ -28,6 +29,24 @@ export const earlyReads = (
   /** The block of the newest child that was copied. */
   const copiedTo = new WeakMap<Children, number>()
 
+  /** The events that were left unread, by how many reads ago that was. */
+  const unread: Array<Set<SourceEvent>> = []
+
+  /** Makes single attempts, so that the blocks that are confirmed do not wait. */
+  const noting = (events: Set<SourceEvent>): Chain => ({
+    ...chain,
+    retrying: (_field, _drafts, attempt) =>
+      Effect.map(attempt, (failed) => {
+        for (const [{ event }, { isGone }] of failed) if (!isGone) events.add(event)
+      }),
+  })
+
+  const retry = Effect.fnUntraced(function* (events: Set<SourceEvent>) {
+    const batch = { events: [...events].toSorted((a, b) => a.cursor.primary - b.cursor.primary) }
+    events.clear()
+    yield* withDetails(noting(events), (yield* routing).details, batch)
+  }, orLater)
+
   const copyChildren = () => {
     for (const own of factories.used) {
       const original = emitted.used.find(({ key }) => key === own.key)
@@ -48,7 +67,12 @@ export const earlyReads = (
       // The first routing names the factories, and the second has their children.
       yield* routing
       copyChildren()
-      yield* nearBatch(chain, headers, yield* routing, startOf(headers[0]!.number))
+      const events = new Set<SourceEvent>()
+      yield* nearBatch(noting(events), headers, yield* routing, startOf(headers[0]!.number))
+      unread.unshift(events)
+      unread.splice(RETRIES.at(-1)! + 1)
+      const due = unread.filter(({ size }, age) => size > 0 && RETRIES.includes(age))
+      yield* Effect.forEach(due, retry, { concurrency: "unbounded", discard: true })
     }),
   }
 }

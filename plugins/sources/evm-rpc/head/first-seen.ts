@@ -12,6 +12,9 @@ const REACH = 256
 /** The shortest time between the polls that are made while the follower is busy. */
 const BUSY_POLL_MS = 1000
 
+/** What an early reader could not read is asked for again after this many further reads. */
+export const RETRIES = [1, 2, 4, 8, 16, 32]
+
 /** Reads and stores what nodes may have dropped by the time that a block is emitted. */
 export interface EarlyReader {
   readonly wants: (routing: Routing) => boolean
@@ -29,7 +32,7 @@ interface StepBlocks {
 }
 
 /** The emitting read repeats what failed here, and reports it. */
-const orLater = (read: Reading<void>): Effect.Effect<void, SourceRefused> =>
+export const orLater = (read: Reading<void>): Effect.Effect<void, SourceRefused> =>
   Effect.catchTag(read, "RpcFailure", ({ reason }) => Effect.logDebug(`new blocks are read later: ${reason}`))
 
 /** Passes blocks to the early readers as soon as they are seen, whatever `confirmations` says. */

@@ -58,7 +58,7 @@ export const deepBatch = Effect.fnUntraced(function* (
     decoding: routing.signatures.check(logs),
   })
   const read: ReadBatch = {
-    batch: yield* withDetails(chain, routing.details, batch),
+    batch: yield* withDetails(chain, routing.details, batch, blocks),
     selected: batch.events,
     logs,
     by,
@@ -135,5 +135,5 @@ const readNear = Effect.fnUntraced(function* (
     pending: routing.pending,
     decoding: routing.signatures.check(logs),
   })
-  return { batch: yield* withDetails(chain, routing.details, batch), selected: batch.events, logs, by, routing }
+  return { batch: yield* withDetails(chain, routing.details, batch, blocks), selected: batch.events, logs, by, routing }
 })

@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import type { TransactionRoutes, TransactionRouting } from "../routing/transaction-routing.ts"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
@@ -10,6 +10,7 @@ import { readWithdrawals, type Withdrawal } from "../wire/withdrawals.ts"
 import { blockNumbers, changed, fullBlockByHash, fullBlockByNumber, lacks } from "./block-reads.ts"
 import { heightReader, isBlock } from "./gaps.ts"
 import { receiptsOf } from "./receipts.ts"
+import { type Listing, listingOf, takeBlock } from "./traces/shared-blocks.ts"
 
 /** A transaction that an interest wants, with its receipt. */
 export interface WantedTransaction {
@@ -26,6 +27,8 @@ export interface Block {
   readonly candidates: ReadonlyArray<Transaction>
   /** Read only for interests in native transfers. */
   readonly withdrawals?: ReadonlyArray<Withdrawal>
+  /** Kept only for interests that need traces. */
+  readonly listing?: Listing | undefined
 }
 
 /** Full blocks per request. Each can take several hundred kilobytes. */
@@ -56,21 +59,26 @@ const readBlock = Effect.fnUntraced(function* (
     if (routes !== null) found.push({ transaction, routes })
     else if (routing.mayConcern(transaction)) candidates.push(transaction)
   }
-  if (!routing.hasTransfers) return { header, found, candidates }
-  return { header, found, candidates, withdrawals: yield* node.client.read(() => readWithdrawals(raw, node.chainId)) }
+  const block = { header, found, candidates, listing: routing.isTraced ? listingOf(node, transactions) : undefined }
+  if (!routing.hasTransfers) return block
+  return { ...block, withdrawals: yield* node.client.read(() => readWithdrawals(raw, node.chainId)) }
 })
 
 /** Fetches a few blocks at a time, to limit how many full blocks are in memory. */
 const readBlocks = Effect.fnUntraced(function* (
   node: RpcNode,
-  calls: ReadonlyArray<{ readonly number: number; readonly call: Call }>,
+  calls: ReadonlyArray<{ readonly number: number; readonly call: Call; readonly known?: unknown }>,
   routing: TransactionRouting,
 ): Effect.fn.Return<ReadonlyArray<Unproven>, RpcFailure> {
   const blocks: Array<Unproven> = []
   for (let i = 0; i < calls.length; i += AT_ONCE) {
     const some = calls.slice(i, i + AT_ONCE)
-    const answers = yield* node.client.batch(some.map(({ call }) => call))
-    for (const [j, { number }] of some.entries()) blocks.push(yield* readBlock(node, answers[j]!, number, routing))
+    const asked = some.filter(({ known }) => known === undefined)
+    const answers = asked.length === 0 ? [] : yield* node.client.batch(asked.map(({ call }) => call))
+    for (const one of some) {
+      const answer = one.known === undefined ? answers[asked.indexOf(one)]! : Result.succeed(one.known)
+      blocks.push(yield* readBlock(node, answer, one.number, routing))
+    }
   }
   return blocks
 })
@@ -100,7 +108,11 @@ export const blocksOfHeaders = Effect.fnUntraced(function* (
   headers: ReadonlyArray<Header>,
   routing: TransactionRouting,
 ): Effect.fn.Return<ReadonlyArray<Block>, RpcFailure> {
-  const calls = headers.map(({ number, hash }) => ({ number, call: fullBlockByHash(hash) }))
+  const calls = headers.map(({ number, hash }) => ({
+    number,
+    call: fullBlockByHash(hash),
+    known: takeBlock(node, hash),
+  }))
   const blocks = yield* readBlocks(node, calls, routing)
   for (const [i, { hash, number }] of headers.entries())
     if (blocks[i]!.header.hash !== hash)

@@ -8,6 +8,7 @@ import { type Nodes, noteHead, type RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { blockByNumber, latestHeader } from "./block-reads.ts"
 import { type Block, blocksOfHeaders } from "./blocks.ts"
+import { makeRetrying, type Retrying } from "./details/retries.ts"
 import { Tokens } from "./details/tokens.ts"
 import { heightReader, isBlock } from "./gaps.ts"
 import { headersInRange } from "./header-ranges.ts"
@@ -25,6 +26,7 @@ export interface Chain {
   /** What was read earlier and stored, because nodes drop it. */
   readonly answers: Answers
   readonly nodes: Nodes
+  readonly retrying: Retrying
   readonly tokens: Tokens
   readonly tracer: Tracer
   /** The newest block and those of `tags`, and in the same request what is `expected` to be read next. */
@@ -113,6 +115,7 @@ export const makeChain = (nodes: Nodes): Chain => {
   return {
     answers: noAnswers,
     nodes,
+    retrying: makeRetrying(nodes),
     tokens: new Tokens(nodes),
     tracer: new Tracer(nodes),
     tagged,

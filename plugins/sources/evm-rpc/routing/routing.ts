@@ -66,8 +66,13 @@ export class Routing {
     }))
     const transfers = ofKind("native_transfer")
     this.transfers = transfers.length === 0 ? null : new TransferRouting(transfers)
-    this.transactions = new TransactionRouting(readyCalls, ofKind("transaction"), this.transfers?.needsReceipt)
     this.traces = TraceRouting.of(readyCalls, transfers)
+    this.transactions = new TransactionRouting(
+      readyCalls,
+      ofKind("transaction"),
+      this.transfers?.needsReceipt,
+      this.traces !== null,
+    )
     this.states = ofKind("state")
       .filter(isReady)
       .map((one) => new StateRoute(one, factories))

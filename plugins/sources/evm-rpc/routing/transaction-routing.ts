@@ -109,6 +109,8 @@ export class TransactionRouting {
   /** Whether any interest wants calls to a factory's children. */
   readonly hasFactories: boolean
   readonly hasTransfers: boolean
+  /** Whether the blocks are traced too. */
+  readonly isTraced: boolean
   readonly #isTransfer: IsTransfer | undefined
   readonly #holds: HoldsTransaction | null
   readonly #calls = new Map<string, CallBucket>()
@@ -119,7 +121,9 @@ export class TransactionRouting {
     calls: ReadonlyArray<InterestInCalls>,
     transactions: ReadonlyArray<{ readonly id: string; readonly watched: WatchedTransactions }>,
     isTransfer?: IsTransfer,
+    isTraced = false,
   ) {
+    this.isTraced = isTraced
     this.#isTransfer = isTransfer
     this.hasTransfers = isTransfer !== undefined
     this.isEmpty = calls.length + transactions.length === 0 && !this.hasTransfers

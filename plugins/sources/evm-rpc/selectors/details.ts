@@ -57,12 +57,12 @@ const pathsOf = (fields: RecordType["fields"], prefix = ""): ReadonlyArray<reado
     ...(type.kind === "record" ? pathsOf(type.fields, `${prefix}${name}.`) : []),
   ])
 
-/** The reads of a selector whose events have these fields. Adds errors to `problems`. */
+/** The reads of a selector whose events have these fields. In a call, `$address` is `$to`. Adds errors to `problems`. */
 export const readsOf = (
   { reads = {} }: DetailedSelector,
   fields: RecordType["fields"],
   problems: Array<Problem>,
-): ReadonlyArray<Read> => parseReads(reads, new Map(pathsOf(fields)), problems)
+): ReadonlyArray<Read> => parseReads(reads, new Map(pathsOf({ address: { kind: "address" }, ...fields })), problems)
 
 type Described = SelectorDescription | { readonly problems: ReadonlyArray<Problem> }
 

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { EarlyReader } from "../head/first-seen.ts"
+import { type EarlyReader, RETRIES } from "../head/first-seen.ts"
 import type { Chain } from "../reading/chain.ts"
 import { Factories } from "../routing/factories.ts"
 import { compileLogs } from "../routing/log-routing.ts"
@@ -10,9 +10,6 @@ import type { Header } from "../wire/header.ts"
 import type { Wanted } from "./sample-reader.ts"
 import { sampledBlocks } from "./sampled-blocks.ts"
 import type { Sampler } from "./sampler.ts"
-
-/** An unknown sample is asked for again after this many further reads. */
-const RETRIES = [1, 2, 4, 8, 16, 32]
 
 /** Reads and stores samples when their blocks are first seen. */
 export class EarlySamples implements EarlyReader {

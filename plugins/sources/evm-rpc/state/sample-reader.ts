@@ -53,7 +53,7 @@ export class SampleReader {
       if (one.isComplete) this.#failing.delete(one.route)
       if (!one.isOpen) continue
       // Nodes name the block in their errors. The first text is kept, so that the monitor shows one error.
-      one.unread = { isGone: false, reason: this.#failing.get(one.route) ?? one.unread!.reason }
+      one.unread = { ...one.unread!, reason: this.#failing.get(one.route) ?? one.unread!.reason }
       this.#failing.set(one.route, one.unread.reason)
     }
     return due

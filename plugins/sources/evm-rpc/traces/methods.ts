@@ -8,12 +8,16 @@ import { type Frame, hasFailed, optionalHash, type Raw, readFrame, readList, typ
 export interface TraceMethod {
   readonly name: string
   readonly ofBlock: (header: Header) => Call
-  readonly readBlock: (answer: unknown) => ReadonlyArray<TransactionTrace>
+  readonly readBlock: (answer: unknown, header: Header) => ReadonlyArray<TransactionTrace>
   readonly ofTransaction: (hash: string) => Call
   readonly readTransaction: (answer: unknown, hash: string) => ReadonlyArray<TransactionTrace>
 }
 
-const readTree = (answer: unknown, hash: string | null): ReadonlyArray<TransactionTrace> => {
+const readTree = (
+  answer: unknown,
+  hash: string | null,
+  blockHash: string | null = null,
+): ReadonlyArray<TransactionTrace> => {
   if (answer === undefined || answer === null) return []
   const root = readObject(answer, "a traced call")
   // A node that ignores the tracer's name returns opcodes, which would look like a transaction without calls.
@@ -27,7 +31,7 @@ const readTree = (answer: unknown, hash: string | null): ReadonlyArray<Transacti
       visit(readObject(call, "a traced call"), [...path, i])
   }
   visit(root, [])
-  return [{ hash, blockHash: null, to: optionalAddress(root["to"]), frames }]
+  return [{ hash, blockHash, to: optionalAddress(root["to"]), frames }]
 }
 
 const TRACER = { tracer: "callTracer" }
@@ -35,12 +39,12 @@ const TRACER = { tracer: "callTracer" }
 const callTracer: TraceMethod = {
   name: "debug_traceBlockByHash",
   ofBlock: ({ hash }) => ({ method: callTracer.name, params: [hash, TRACER] }),
-  readBlock: (answer) =>
+  readBlock: (answer, { hash }) =>
     readList(answer, "the trace of a block").flatMap((one) => {
       const item = readObject(one, "the trace of a transaction")
-      if ("type" in item) return readTree(item, optionalHash(item["txHash"]))
+      if ("type" in item) return readTree(item, optionalHash(item["txHash"]), hash)
       if (hasFailed(item)) throw new MalformedAnswer(`a transaction was not traced: ${show(item["error"])}`)
-      return readTree(item["result"], optionalHash(item["txHash"]))
+      return readTree(item["result"], optionalHash(item["txHash"]), hash)
     }),
   ofTransaction: (hash) => ({ method: "debug_traceTransaction", params: [hash, TRACER] }),
   readTransaction: readTree,

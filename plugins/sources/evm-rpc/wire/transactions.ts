@@ -20,6 +20,9 @@ export interface Transaction {
   readonly value: bigint | null
   /** Raw hex of whole bytes. The digits are checked when they are read. */
   readonly input: string
+  /** As the node sent them. They are parsed only for `include`. */
+  readonly nonce?: unknown
+  readonly gasPrice?: unknown
 }
 
 /** Higher indexes would run into the cursors of logs. */
@@ -62,6 +65,8 @@ export const readTransaction = (answer: unknown, next: number): ReadonlyArray<Tr
     to: readReceiver(to),
     value: batch !== null && isAbsent(value) ? 0n : readValue(value, hash),
     input: readInput(input ?? data),
+    nonce: raw["nonce"],
+    gasPrice: raw["gasPrice"],
   }))
 }
 

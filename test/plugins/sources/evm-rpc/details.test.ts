@@ -1,7 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Effect, Schema, Stream } from "effect"
 import { stringToHex } from "viem"
 import { monitorProblems } from "../../../../core/definitions/compile-monitor.ts"
+import { noAnswers } from "../../../../core/plugin/answers.ts"
 import { Egress } from "../../../../core/plugin/egress.ts"
 import type { SourcePlugin } from "../../../../core/plugin/source.ts"
 import evmMempool from "../../../../plugins/sources/evm-mempool/index.ts"
@@ -19,13 +20,17 @@ import {
   noRevertData,
   stateByNumberOnly,
 } from "../../../../server/devnet/simulated/faults/state.ts"
+import { lacksMethod } from "../../../../server/devnet/simulated/faults/transport.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { CREATED, created, FACTORY } from "../../../support/factory.ts"
+import { waitUntil } from "../../../support/scripted-source.ts"
 import { monitor, watch } from "./details-support.ts"
 import { jsonOf, makeSource, quick, scan, until, watching } from "./driver.ts"
 import { live } from "./live.ts"
 import { omit, three } from "./omitting.ts"
+import { callData, TRANSFER_CALL } from "./selector-support.ts"
+import { countingChain } from "./state/support.ts"
 
 const plus = (argument: unknown) => ({
   address: "$address",
@@ -186,6 +191,95 @@ describe("reads and include", () => {
       yield* reach(2)
       assert.deepStrictEqual([events("reads").length, events("plain").length], [1, 2])
       assert.match((yield* deadReasons).join(), /^permanent: reads: no node answered for block 2 .*internal error/)
+    }),
+  )
+
+  live(
+    "that are always refused are not retried for each block, and do not stall the past of a list",
+    Effect.gen(function* () {
+      const { chain, node } = yield* setUp
+      node.misbehave(lacksMethod("eth_call"))
+      const { reach, deadReasons, resources } = yield* watch({ url: node.url }, [])
+      yield* resources.putList({ id: "wallets", values: [addressOf(9)] })
+      yield* resources.putMonitor(monitor("reads", { ...withRead, args: { to: { list: "wallets" } } }))
+      yield* reach(chain.mine(1, one).head.number)
+      yield* resources.changeList("wallets", { add: [addressOf(3)], since: new Date(0) })
+      yield* waitUntil(
+        "the past is read",
+        Effect.map(Effect.orDie(deadReasons), ({ length }) => length === 1),
+      )
+      const before = node.count("eth_call")
+      yield* reach(chain.mine(5, one).head.number)
+      assert.lengthOf(yield* deadReasons, 6)
+      assert.isAtMost(node.count("eth_call") - before, 10)
+    }),
+  )
+
+  live(
+    "that failed when their block was first seen are tried again before it is final",
+    Effect.gen(function* () {
+      const { chain, node, readBlocks } = yield* setUp
+      chain.mine(2, (number) => (number === 2 ? one(number) : []))
+      chain.finalized = chain.safe = 1
+      const repair = node.misbehave(lacksMethod("eth_call"))
+      const { reach, events } = yield* watch({ url: node.url, confirmations: "finalized" }, [monitor("m", withRead)])
+      yield* reach(1)
+      repair()
+      chain.mine(1, () => [])
+      yield* until("the block is read", () => readBlocks.has(2))
+      node.misbehave(noArchive(1))
+      chain.finalized = chain.safe = 2
+      yield* reach(2)
+      assert.strictEqual(events("m")[0].reads.n, "2")
+    }),
+  )
+
+  live(
+    "make no dead letter of an outage that begins with them",
+    Effect.gen(function* () {
+      const { chain, node } = yield* setUp
+      let outages = 8
+      let isDown = false
+      node.fault = (method) => {
+        const fails = method === "eth_call" ? outages-- > 0 : isDown
+        isDown = fails && method === "eth_call"
+        return fails ? { error: { code: -32603, message: "internal error" } } : undefined
+      }
+      chain.mine(1, one)
+      const { reach, events } = yield* watch({ url: node.url }, [monitor("reads", withRead)])
+      yield* reach(1)
+      assert.lengthOf(events("reads"), 1)
+    }),
+  )
+
+  live(
+    "that a recheck cannot repeat leave the block unchecked, and make no dead letter",
+    Effect.gen(function* () {
+      const { chain, node } = yield* setUp
+      chain.mine(3, one)
+      const source = yield* makeSource({ ...quick, url: node.url })
+      node.misbehave(noArchive(1))
+      const request = { from: 2, to: 3, interests: watching(withRead), anchors: [], records: [], answers: noAnswers }
+      const [gone, read] = yield* Stream.runCollect(source.recheck!(request))
+      assert.deepStrictEqual([gone!.batch!.events.length, read!.batch!.events.length], [0, 1])
+      assert.include(gone!.problem, "no node has the state of block 2")
+    }),
+  )
+
+  live(
+    "of a call know $address, and fetch neither its block nor its receipt again",
+    Effect.gen(function* () {
+      const chain = countingChain().mine(1, [], [{ to: addressOf(7), input: callData(addressOf(2), 5) }])
+      const node = yield* simulatedNode(chain)
+      const selector = {
+        kind: "call",
+        function: TRANSFER_CALL,
+        include: ["transaction"],
+        reads: { n: plus(0) },
+      } as const
+      const [batch] = yield* scan(yield* makeSource({ ...quick, url: node.url }), 1, 1, watching(selector))
+      assert.nestedInclude(jsonOf(selector, batch!.events[0]!), { "reads.n": "7001", "transaction.status": "success" })
+      assert.deepStrictEqual([node.count("eth_getBlockByHash"), node.count("eth_getTransactionReceipt")], [1, 1])
     }),
   )
 

@@ -15,6 +15,7 @@ import { type Fault, simulatedNode } from "../../../../server/devnet/simulated/n
 import { flatTraces, nestedTraces } from "../../../../server/devnet/simulated/traces.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { CREATED, created, FACTORY } from "../../../support/factory.ts"
+import { memoryAnswers } from "../../../support/memory-answers.ts"
 import { drive, makeSource, quick, scan, until, watching } from "./driver.ts"
 import { live } from "./live.ts"
 import { places, scanned, TRANSFER_CALL } from "./selector-support.ts"
@@ -262,3 +263,25 @@ describe("inner calls", () => {
     )
   })
 })
+
+live(
+  "a full block is fetched once, whether it is traced before or after it is confirmed",
+  Effect.gen(function* () {
+    const chain = payingChain(4)
+    const node = yield* simulatedNode(chain)
+    const fetched: Array<number> = []
+    node.fault = (method, [block, isFull]) => {
+      if (method.startsWith("eth_getBlockBy") && isFull === true)
+        fetched.push(chain.fromGenesis.find(({ hash }) => hash === block)?.number ?? Number(block))
+      return undefined
+    }
+    const source = yield* makeSource({ ...quick, url: node.url, confirmations: 2 })
+    yield* scan(source, 1, 4, watching(TRANSFERS))
+    assert.sameMembers(fetched.splice(0), [1, 2, 3, 4])
+    const { driven } = yield* drive(source, { interests: watching(TRANSFERS), answers: memoryAnswers() })
+    yield* until("the confirmed blocks are emitted", () => driven.upTo === 2)
+    chain.mine(2)
+    yield* until("the others are emitted", () => driven.upTo === 4)
+    assert.sameMembers(fetched, [0, 1, 2, 3, 4])
+  }),
+)

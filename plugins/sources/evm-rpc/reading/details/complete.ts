@@ -1,47 +1,51 @@
 import { Effect } from "effect"
-import type { Fields } from "../../../../../core/model/fields.ts"
 import type { SourceBatch, SourceEvent } from "../../../../../core/plugin/source.ts"
+import type { Block } from "../blocks.ts"
 import type { Chain, Reading } from "../chain.ts"
 import type { Unread } from "../../selectors/reads/request.ts"
 import type { Details } from "../../routing/details.ts"
-import { byBlock, type Draft, draftOf, eventOf, fieldAt } from "./draft.ts"
+import { contractOf, type Draft, draftOf, eventOf } from "./draft.ts"
 import { addReads } from "./event-reads.ts"
-import { Retries } from "./retries.ts"
 import { NO_TOKEN } from "./tokens.ts"
-import { includedTransactions } from "./transactions.ts"
+import { addTransactions } from "./transactions.ts"
 
-/** Adds the fields of `include` and `reads` to a batch's events, and drops those that cannot match whatever they say. */
+/**
+ * Adds the fields of `include` and `reads` to a batch's events, and drops those that cannot match whatever they say.
+ *
+ * @param blocks those that were fetched for the batch
+ */
 export const withDetails = <Batch extends Pick<SourceBatch, "events">>(
   chain: Chain,
   details: Details,
   batch: Batch,
+  blocks: ReadonlyArray<Block> = [],
 ): Reading<Batch> =>
   details.size === 0
     ? Effect.succeed(batch)
-    : Effect.map(complete(chain, details, batch.events), (events) => ({ ...batch, events }))
-
-/** A run, its early reads and each scan have their own routing, and so count their own attempts. */
-const retriesOf = new WeakMap<Details, Retries>()
+    : Effect.map(complete(chain, details, batch.events, blocks), (events) => ({ ...batch, events }))
 
 const mayMatch = ({ interest, fields }: Draft): boolean => interest.mayMatch(fields)
 
 const including = (drafts: ReadonlyArray<Draft>, name: string) =>
   drafts.filter(({ interest }) => interest.include.includes(name))
 
-const complete = Effect.fnUntraced(function* (chain: Chain, details: Details, events: ReadonlyArray<SourceEvent>) {
-  const retries = retriesOf.get(details) ?? new Retries()
-  retriesOf.set(details, retries)
+const complete = Effect.fnUntraced(function* (
+  chain: Chain,
+  details: Details,
+  events: ReadonlyArray<SourceEvent>,
+  blocks: ReadonlyArray<Block>,
+) {
   const parts = events.flatMap((event) => split(event, details))
   let drafts = parts.filter(isDraft)
   // Each step may spare the next its requests. Tokens are mostly cached, and reads can refer to all other fields.
-  yield* addTokens(chain, including(drafts, "token"), retries)
+  const ofTokens = including(drafts, "token")
+  if (ofTokens.length > 0) yield* chain.retrying("token", ofTokens, addTokens(chain, ofTokens))
   drafts = drafts.filter(mayMatch)
-  yield* addTransactions(chain, including(drafts, "transaction"))
+  yield* addTransactions(chain, including(drafts, "transaction"), blocks)
   drafts = drafts.filter(mayMatch)
   yield* addReads(
     chain,
     drafts.filter(({ interest }) => interest.reads !== null),
-    retries,
   )
   const kept = new Set(drafts.filter(mayMatch))
   return parts.flatMap((part) => (!isDraft(part) ? [part] : kept.has(part) ? [eventOf(part)] : []))
@@ -68,11 +72,7 @@ const split = (event: SourceEvent, interests: Details): ReadonlyArray<SourceEven
   }
 }
 
-/** The contract that logged or was called; null if the transaction creates one. */
-const contractOf = ({ fields }: Draft) => (fields["address"] ?? fields["to"] ?? null) as string | null
-
-const addTokens = Effect.fnUntraced(function* (chain: Chain, drafts: ReadonlyArray<Draft>, retries: Retries) {
-  if (drafts.length === 0) return
+const addTokens = Effect.fnUntraced(function* (chain: Chain, drafts: ReadonlyArray<Draft>) {
   const addresses = new Set(drafts.flatMap((draft) => contractOf(draft) ?? []))
   const { tokens, unread } = yield* chain.tokens.read(addresses, drafts.at(-1)!.block)
   const failed = new Map<Draft, Unread>()
@@ -81,16 +81,5 @@ const addTokens = Effect.fnUntraced(function* (chain: Chain, drafts: ReadonlyArr
     draft.fields["token"] = address === null ? NO_TOKEN : (tokens.get(address) ?? {})
     if (address !== null && unread.has(address)) failed.set(draft, unread.get(address)!)
   }
-  yield* retries.settle("token", failed)
-})
-
-const hashOf = (draft: Draft) => fieldAt(draft, "transaction.hash") as string
-
-const addTransactions = Effect.fnUntraced(function* (chain: Chain, drafts: ReadonlyArray<Draft>) {
-  const blocks = byBlock(drafts.filter(({ fields }) => fields["transaction"] !== null))
-  const wanted = blocks.map((ofBlock) => ({ block: ofBlock[0]!.block, hashes: new Set(ofBlock.map(hashOf)) }))
-  const found = yield* includedTransactions(chain.nodes, wanted)
-  for (const [i, ofBlock] of blocks.entries())
-    for (const draft of ofBlock)
-      draft.fields["transaction"] = { ...(draft.fields["transaction"] as Fields), ...found[i]!.get(hashOf(draft)) }
+  return failed
 })

@@ -27,6 +27,9 @@ export const eventOf = ({ event: { cursor, index, time }, interest, fields }: Dr
   fields: () => fields,
 })
 
+/** The contract that logged or was called; null if the transaction creates one. */
+export const contractOf = ({ fields }: Draft) => (fields["address"] ?? fields["to"] ?? null) as string | null
+
 /** The field at a path such as `args.to`; null if it is absent. */
 export const fieldAt = ({ fields }: Draft, path: string): FieldValue =>
   path.split(".").reduce<FieldValue>((record, name) => (record as Fields | null)?.[name] ?? null, fields)

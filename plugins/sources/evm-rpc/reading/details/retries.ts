@@ -1,43 +1,72 @@
 import { Clock, Effect } from "effect"
 import { UNREAD } from "../../../../../core/model/fields.ts"
+import type { SourceRefused } from "../../../../../core/plugin/error.ts"
+import { waitAfter } from "../../rpc/backoff.ts"
+import type { RpcFailure } from "../../rpc/errors.ts"
+import type { Nodes } from "../../rpc/nodes.ts"
 import type { Unread } from "../../selectors/reads/request.ts"
-import { RpcFailure } from "../../rpc/errors.ts"
+import { blockByNumber, headerOrNull, lacks } from "../block-reads.ts"
+import type { BlockId } from "../state/node-reader.ts"
 import type { Draft } from "./draft.ts"
 
-/**
- * About 13 s with the network's backoff. Attempts are counted instead of time, because none gets this far while the
- * nodes are down altogether.
- */
-const RETRIES = 6
+/** About 13 s of waiting for a node that is busy or late. */
+const ATTEMPTS = 7
 
-/** For this long after a dead letter, the network does not wait for the same monitor again. */
+/** 1.4 s of waiting. A refusal is not final at once, because a URL may lead to several machines. */
+const ATTEMPTS_IF_REFUSED = 4
+
+/** A monitor whose reads fail only for some contracts is waited for at most once in this time. */
 const NO_RETRIES_MS = 60_000
 
-const REMEMBERED_BLOCKS = 1024
+/** Runs `attempt`, which sets a field in the drafts and returns those that it could not read. */
+export type Retrying = (
+  field: "token" | "reads",
+  drafts: ReadonlyArray<Draft>,
+  attempt: Effect.Effect<ReadonlyMap<Draft, Unread>, RpcFailure | SourceRefused>,
+) => Effect.Effect<void, RpcFailure | SourceRefused>
 
-/** Decides between reading a block again and a dead letter, so that one monitor cannot stop its network. */
-export class Retries {
-  readonly #attempts = new Map<string, number>()
-  readonly #gaveUpAt = new Map<string, number>()
+const explain = ({ number }: BlockId, { isGone, reason }: Unread): string =>
+  isGone
+    ? `no node has the state of block ${number} any more (${reason}); add an archive node to urls`
+    : `no node answered for block ${number} (${reason}); add a node that serves these calls to urls`
 
-  /** Fails if the batch should be read again. Otherwise marks the events, which become dead letters. */
-  readonly settle = Effect.fnUntraced(function* (this: Retries, field: string, unread: ReadonlyMap<Draft, Unread>) {
+/** An outage or a reorganisation must not cause a dead letter: this fails, and the batch is read again. */
+const checkServed = (nodes: Nodes, { number, hash }: BlockId) =>
+  nodes.use(
+    Effect.fnUntraced(function* (node) {
+      const header = yield* headerOrNull(node, blockByNumber(number), () => false)
+      if (header?.hash !== hash) return yield* lacks(node, number)
+    }),
+    { from: number },
+  )
+
+/**
+ * Marks the events that stay unread, which become dead letters. Their monitors then get single attempts until their
+ * reads work again, so that they delay no others.
+ */
+export const makeRetrying = (nodes: Nodes): Retrying => {
+  const failingSince = { token: new Map<string, number>(), reads: new Map<string, number>() }
+  return Effect.fnUntraced(function* (field, drafts, attempt) {
+    const failing = failingSince[field]
+    let unread = yield* attempt
+    for (let attempts = 1; unread.values().some(({ isGone }) => !isGone); attempts++) {
+      yield* checkServed(nodes, drafts.at(-1)!.block)
+      const open = [...unread].filter(([{ interest }]) => !failing.has(interest.id))
+      const isTemporary = open.some(([, why]) => why.isTemporary)
+      if (open.length === 0 || attempts >= (isTemporary ? ATTEMPTS : ATTEMPTS_IF_REFUSED)) break
+      yield* Effect.sleep(waitAfter(attempts))
+      unread = yield* attempt
+    }
     const now = yield* Clock.currentTimeMillis
-    for (const [{ interest, block, fields }, { isGone, reason }] of unread) {
-      if (isGone) {
-        fields[UNREAD] =
-          `${field}: no node has the state of block ${block.number} any more (${reason}); add an archive node to urls`
-        continue
-      }
-      const problem = `${field}: no node answered for block ${block.number} (${reason})`
-      const attempts = this.#attempts.get(block.hash) ?? 0
-      if (attempts < RETRIES && now - (this.#gaveUpAt.get(interest.id) ?? -Infinity) > NO_RETRIES_MS) {
-        if (this.#attempts.size >= REMEMBERED_BLOCKS) this.#attempts.clear()
-        this.#attempts.set(block.hash, attempts + 1)
-        return yield* new RpcFailure({ kind: "overload", reason: `monitor ${interest.id}: ${problem}` })
-      }
-      this.#gaveUpAt.set(interest.id, now)
-      fields[UNREAD] = `${problem}; add a node that serves these calls to urls`
+    const failed = new Set<string>()
+    for (const [{ interest, block, fields }, why] of unread) {
+      fields[UNREAD] = `${field}: ${explain(block, why)}`
+      if (!why.isGone) failed.add(interest.id)
+    }
+    for (const { interest } of drafts) {
+      const since = failing.get(interest.id) ?? now
+      if (failed.has(interest.id)) failing.set(interest.id, since)
+      else if (now - since > NO_RETRIES_MS) failing.delete(interest.id)
     }
   })
 }

@@ -1,72 +1,88 @@
 import { Array as Arrays, Effect } from "effect"
 import type { Fields } from "../../../../../core/model/fields.ts"
-import { fullBlockByHash, headerAt, lacks } from "../block-reads.ts"
-import { receiptsOf } from "../receipts.ts"
-import type { BlockId } from "../state/node-reader.ts"
 import type { Answer } from "../../rpc/client.ts"
-import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
+import type { RpcNode } from "../../rpc/nodes.ts"
 import { optionalInteger, optionalQuantity } from "../../wire/optional.ts"
-import { readTransaction } from "../../wire/transactions.ts"
+import type { Receipt } from "../../wire/receipt.ts"
+import { readTransaction, type Transaction } from "../../wire/transactions.ts"
 import { areDigits, MalformedAnswer, readObject } from "../../wire/values.ts"
+import { fullBlockByHash, headerAt, lacks } from "../block-reads.ts"
+import type { Block } from "../blocks.ts"
+import type { Chain } from "../chain.ts"
+import { receiptsOf } from "../receipts.ts"
+import { byBlock, type Draft, fieldAt } from "./draft.ts"
 
 /** Full blocks per request, and concurrent requests. */
 const AT_ONCE = 8
 const REQUESTS = 4
 
-export interface WantedOfBlock {
-  readonly block: BlockId
-  readonly hashes: ReadonlySet<string>
+const hashOf = (draft: Draft) => fieldAt(draft, "transaction.hash") as string
+
+const include = ({ fields }: Draft, { from, to, value, input, nonce, gasPrice }: Transaction, receipt?: Receipt) => {
+  fields["transaction"] = {
+    ...(fields["transaction"] as Fields),
+    from,
+    to,
+    value,
+    nonce: optionalQuantity(nonce),
+    gas_used: optionalInteger(receipt?.gasUsed),
+    // Receipts from before EIP-1559 have no price.
+    effective_gas_price: optionalInteger(receipt?.effectiveGasPrice ?? gasPrice),
+    input: areDigits(input, 2) ? input.toLowerCase() : null,
+    status: receipt?.status ?? null,
+  }
 }
 
-const listedIn = (block: unknown, hashes: ReadonlySet<string>) => {
+const listedIn = (block: unknown, wanted: ReadonlyMap<string, unknown>) => {
   const { transactions } = readObject(block, "a block")
   if (!Array.isArray(transactions)) throw new MalformedAnswer("the transactions of a block should be a list")
   return transactions
-    .map((one) => readObject(one, "a transaction"))
-    .filter(({ hash }) => hashes.has(String(hash).toLowerCase()))
-    .map((raw) => ({ raw, transaction: readTransaction(raw, 0)[0]! }))
+    .filter((one) => wanted.has(String(readObject(one, "a transaction")["hash"]).toLowerCase()))
+    .map((one) => readTransaction(one, 0)[0]!)
 }
 
-const readBlock = Effect.fnUntraced(function* (node: RpcNode, { block, hashes }: WantedOfBlock, answer: Answer) {
-  const header = yield* headerAt(node, answer, block.number)
-  if (header?.hash !== block.hash) return yield* lacks(node, block.number)
+const readBlock = Effect.fnUntraced(function* (node: RpcNode, drafts: ReadonlyArray<Draft>, answer: Answer) {
+  const { number, hash } = drafts[0]!.block
+  const header = yield* headerAt(node, answer, number)
+  if (header?.hash !== hash) return yield* lacks(node, number)
   const raw = yield* Effect.fromResult(answer)
-  const listed = yield* node.client.read(() => listedIn(raw, hashes))
-  return { header, listed, transactions: listed.map(({ transaction }) => transaction) }
+  const wanted = Map.groupBy(drafts, hashOf)
+  return { header, wanted, transactions: yield* node.client.read(() => listedIn(raw, wanted)) }
 })
 
-const readOn = Effect.fnUntraced(function* (node: RpcNode, wanted: ReadonlyArray<WantedOfBlock>) {
-  const answers = yield* node.client.batch(wanted.map(({ block }) => fullBlockByHash(block.hash)))
-  const blocks = yield* Effect.forEach(wanted, (one, i) => readBlock(node, one, answers[i]!))
+/** Asks for whole blocks, because nodes drop their index of old transactions, and a hash does not tell the fork. */
+const readOn = Effect.fnUntraced(function* (node: RpcNode, groups: ReadonlyArray<ReadonlyArray<Draft>>) {
+  const answers = yield* node.client.batch(groups.map(([first]) => fullBlockByHash(first!.block.hash)))
+  const blocks = yield* Effect.forEach(groups, (drafts, i) => readBlock(node, drafts, answers[i]!))
   const receipts = yield* receiptsOf(node, blocks)
-  return blocks.map(({ listed }) => {
-    const found = new Map<string, Fields>()
-    for (const { raw, transaction } of listed) {
-      const { hash, from, to, value, input } = transaction
-      const receipt = receipts.get(transaction)
-      found.set(hash, {
-        from,
-        to,
-        value,
-        nonce: optionalQuantity(raw["nonce"]),
-        gas_used: optionalInteger(receipt?.gasUsed),
-        // Receipts from before EIP-1559 have no price.
-        effective_gas_price: optionalInteger(receipt?.effectiveGasPrice ?? raw["gasPrice"]),
-        input: areDigits(input, 2) ? input.toLowerCase() : null,
-        status: receipt?.status ?? null,
-      })
-    }
-    return found
-  })
+  for (const { wanted, transactions } of blocks)
+    for (const transaction of transactions)
+      for (const draft of wanted.get(transaction.hash)!) include(draft, transaction, receipts.get(transaction))
 })
 
-/**
- * For each block, the included fields of the wanted transactions that it lists, by hash. They are taken from the block,
- * because nodes drop their index of old transactions, and a hash does not tell the fork.
- */
-export const includedTransactions = (nodes: Nodes, wanted: ReadonlyArray<WantedOfBlock>) =>
-  Effect.forEach(
-    Arrays.chunksOf(wanted, AT_ONCE),
-    (some) => nodes.use((node) => readOn(node, some), { from: some[0].block.number }),
-    { concurrency: REQUESTS },
-  ).pipe(Effect.map((chunks) => chunks.flat()))
+/** Completes `transaction` in events. Nodes are asked only for the transactions that `blocks` lack. */
+export const addTransactions = Effect.fnUntraced(function* (
+  { nodes }: Chain,
+  drafts: ReadonlyArray<Draft>,
+  blocks: ReadonlyArray<Block>,
+) {
+  if (drafts.length === 0) return
+  const known = new Map(
+    blocks.flatMap(({ header, transactions }) =>
+      transactions
+        .filter(({ transaction }) => transaction.call === 0)
+        .map((one) => [header.hash + one.transaction.hash, one]),
+    ),
+  )
+  const missing: Array<Draft> = []
+  for (const draft of drafts.filter(({ fields }) => fields["transaction"] !== null)) {
+    const found = known.get(draft.block.hash + hashOf(draft))
+    if (found === undefined) missing.push(draft)
+    else include(draft, found.transaction, found.receipt)
+  }
+  yield* Effect.forEach(
+    Arrays.chunksOf(byBlock(missing), AT_ONCE),
+    (groups) => nodes.use((node) => readOn(node, groups), { from: groups[0][0]!.block.number }),
+    { concurrency: REQUESTS, discard: true },
+  )
+})

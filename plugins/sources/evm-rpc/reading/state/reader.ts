@@ -1,6 +1,6 @@
 import { Effect, Result } from "effect"
 import type { SourceRefused } from "../../../../../core/plugin/error.ts"
-import { RpcFailure } from "../../rpc/errors.ts"
+import { isTransient, RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import { type BlockId, readOnNode } from "./node-reader.ts"
 import { hasDropped, lacksState } from "./refusals.ts"
@@ -20,6 +20,7 @@ export const readState = Effect.fnUntraced(function* (
   const unread = new Map<string, Unread>()
   if (open.size === 0) return { answers, unread }
   const dropped = new Set<RpcNode>()
+  const refusing = new Set<RpcNode>()
 
   const ask = Effect.fnUntraced(function* (node: RpcNode) {
     const failures: Array<RpcFailure> = []
@@ -37,6 +38,7 @@ export const readState = Effect.fnUntraced(function* (
     if (failures.every(lacksState)) {
       if (yield* hasDropped(node, block.number, failure)) dropped.add(node)
     } else if (failure.kind === "unreachable" || failure.kind === "quota") return yield* failure
+    else if (!failures.some(isTransient)) refusing.add(node)
     // Refusing a read must not bench a node that serves blocks and logs.
     return yield* new RpcFailure({ kind: "missing", reason: failure.reason })
   })
@@ -47,7 +49,8 @@ export const readState = Effect.fnUntraced(function* (
   )
   if (reason !== null) {
     const isGone = dropped.size > 0 && nodes.list.every((node) => node.isForked || dropped.has(node))
-    for (const key of open.keys()) unread.set(key, { isGone, reason })
+    const isTemporary = nodes.list.some((node) => !node.isForked && !dropped.has(node) && !refusing.has(node))
+    for (const key of open.keys()) unread.set(key, { isGone, isTemporary, reason })
   }
   return { answers, unread }
 })

@@ -106,7 +106,7 @@ export const withTransfersAndInnerCalls = Effect.fnUntraced(function* (
 ): Effect.fn.Return<SourceBatch, RpcFailure> {
   const { transfers, traces } = routing
   if (transfers === null && traces === null) return batch
-  const headers = blocks.map(({ header }) => header)
+  const headers = blocks.map(({ header, listing }) => ({ ...header, listing }))
   const read = traces === null ? null : yield* readTraces(chain, headers, traces, "emitted")
   const added = blocks
     .filter(({ header }) => isBlock(header))

@@ -10,6 +10,7 @@ import { readTransactions, type Transaction } from "../../wire/transactions.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
 import { changed, fullBlockByNumber, lacks } from "../block-reads.ts"
 import { receiptsOf } from "../receipts.ts"
+import { keepBlock, type ListedHeader } from "./shared-blocks.ts"
 
 /** Concurrent requests for the traces of single transactions. */
 const AT_ONCE = 4
@@ -23,8 +24,17 @@ const transactionsOf = Effect.fnUntraced(function* (node: RpcNode, { number, has
   const header = yield* node.client.read(() => readHeader(block))
   if (header === null) return yield* lacks(node, number)
   if (header.hash !== hash) return yield* changed(node, `the node has another block ${number}`)
-  return Map.groupBy(yield* node.client.read(() => readTransactions(block)), (transaction) => transaction.hash)
+  const transactions = yield* node.client.read(() => readTransactions(block))
+  keepBlock(node, hash, block)
+  return Map.groupBy(transactions, (transaction) => transaction.hash)
 })
+
+/** The transactions that the node listed earlier, if the traces name the block and exactly these. */
+const listedEarlier = (node: RpcNode, { listing }: ListedHeader, traces: ReadonlyArray<TransactionTrace>) => {
+  if (listing?.by !== node || traces.some(({ blockHash }) => blockHash === null)) return null
+  const listed = Map.groupBy(listing.transactions, ({ hash }) => hash)
+  return new Set(traces.map(({ hash }) => hash)).symmetricDifference(listed).size === 0 ? listed : null
+}
 
 const traceSingly = Effect.fnUntraced(function* (node: RpcNode, method: TraceMethod, header: Header) {
   const { call, read } = node.client
@@ -47,12 +57,12 @@ const byHash = (traces: ReadonlyArray<TransactionTrace>, ...orders: ReadonlyArra
 export const traceOn = Effect.fnUntraced(function* (
   node: RpcNode,
   method: TraceMethod,
-  header: Header,
+  header: ListedHeader,
   functions: ReadonlySet<string>,
 ): Effect.fn.Return<BlockTrace, RpcFailure> {
   const { client } = node
   const answered = yield* client.call(method.ofBlock(header)).pipe(
-    Effect.flatMap((answer) => client.read(() => method.readBlock(answer))),
+    Effect.flatMap((answer) => client.read(() => method.readBlock(answer, header))),
     Effect.catchIf(isTooHeavy, (heavy) =>
       // A node that lacks the method for transactions still has the one for blocks.
       Effect.mapError(traceSingly(node, method, header), (failure) =>
@@ -62,7 +72,7 @@ export const traceOn = Effect.fnUntraced(function* (
   )
   if (answered.some(({ blockHash }) => (blockHash ?? header.hash) !== header.hash))
     return yield* changed(node, `${method.name} returned the trace of another block ${header.number}`)
-  const listed = yield* transactionsOf(node, header)
+  const listed = listedEarlier(node, header, answered) ?? (yield* transactionsOf(node, header))
   const expected = [...listed.values()].filter((own) => !own.some(isStateSync))
   const traces = byHash(
     answered,

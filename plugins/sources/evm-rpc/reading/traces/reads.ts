@@ -8,6 +8,7 @@ import { BlockTrace } from "../../traces/block-trace.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Chain } from "../chain.ts"
 import { isBlock } from "../gaps.ts"
+import type { ListedHeader } from "./shared-blocks.ts"
 import type { Lost } from "./tracer.ts"
 
 const KEY = "trace"
@@ -46,14 +47,14 @@ const storedTraces = Effect.fnUntraced(function* ({ answers }: Chain, headers: R
 /** Asks the nodes once for what `traces` lacks, and adds and stores what they return. `late` is the first failure. */
 const ask = Effect.fnUntraced(function* (
   { tracer, answers }: Chain,
-  headers: ReadonlyArray<Header>,
+  headers: ReadonlyArray<ListedHeader>,
   { needs }: TraceRouting,
   traces: Traces,
 ) {
   const functions = [...new Set([...needs.values()].flat())]
   const lost = new Map<Header, Lost>()
   const failures = new Map<Header, RpcFailure>()
-  const read = Effect.fnUntraced(function* (header: Header) {
+  const read = Effect.fnUntraced(function* (header: ListedHeader) {
     const { number: primary, hash } = header
     // One late trace must not cost those of later blocks, but an outage concerns them all.
     if (failures.size >= AT_ONCE || failures.values().some(isTransient)) return
@@ -91,7 +92,7 @@ export const untilLateTrace = Effect.fnUntraced(function* (
 /** The traces of consecutive blocks, stored or from a node, and what is skipped for lack of one. Null if all are empty. */
 export const readTraces = Effect.fnUntraced(function* (
   chain: Chain,
-  all: ReadonlyArray<Header>,
+  all: ReadonlyArray<ListedHeader>,
   routing: TraceRouting,
   kind: "early" | "emitted",
 ) {

@@ -9,6 +9,7 @@ import type { Header } from "../../wire/header.ts"
 import { blockByNumber, fetchLatestHeader, headerOrNull } from "../block-reads.ts"
 import { NEAR_BLOCKS } from "../near-blocks.ts"
 import { traceOn } from "./one-node.ts"
+import type { ListedHeader } from "./shared-blocks.ts"
 
 /** Why no node will trace a block. */
 export type Lost = Exclude<Refusal, "outage">
@@ -48,7 +49,7 @@ export class Tracer {
   /** Fails if some node may still have the trace later. */
   readonly trace = Effect.fnUntraced(function* (
     this: Tracer,
-    header: Header,
+    header: ListedHeader,
     functions: ReadonlySet<string>,
   ): Effect.fn.Return<BlockTrace | Lost, RpcFailure> {
     const offersNone = (node: RpcNode) => this.#learned.get(node)!.offersNone
@@ -71,7 +72,7 @@ export class Tracer {
   readonly #ask = Effect.fnUntraced(function* (
     this: Tracer,
     node: RpcNode,
-    header: Header,
+    header: ListedHeader,
     functions: ReadonlySet<string>,
   ) {
     const learned = this.#learned.get(node)!
@@ -87,7 +88,7 @@ export class Tracer {
 const tryMethods = Effect.fnUntraced(function* (
   node: RpcNode,
   learned: Learned,
-  header: Header,
+  header: ListedHeader,
   functions: ReadonlySet<string>,
 ): Effect.fn.Return<Result.Result<BlockTrace, ReadonlyArray<RpcFailure>>, RpcFailure> {
   const failures: Array<RpcFailure> = []

@@ -20,6 +20,8 @@ export const stateRequest = (kind: StateRequest["kind"], address: string, data: 
 export interface Unread {
   /** Every node has dropped the state of the block. Otherwise a later attempt may succeed. */
   readonly isGone: boolean
+  /** A node is busy, down or has not reached the block, so a later attempt is likely to succeed. */
+  readonly isTemporary: boolean
   readonly reason: string
 }
 

@@ -4,7 +4,7 @@ import { entriesOf, looksLikeJson } from "../abi-entries.ts"
 import { readItems, type Signature } from "../items.ts"
 import { type JsonItem, readParameters } from "../json-abi.ts"
 import { ParameterReader } from "../parameters.ts"
-import { orMessage } from "../signatures.ts"
+import { expectedSignature, orMessage } from "../signatures.ts"
 import { Tokens } from "../solidity.ts"
 import { type NamedParameter, nameParameters, parameterProblems } from "../../wire/abi.ts"
 
@@ -21,6 +21,8 @@ interface Returns {
   readonly outputs: ReadonlyArray<AbiParameter> | string
   readonly isView: boolean
 }
+
+const EXPECTED = "expected a signature such as function totalSupply() view returns (uint256)"
 
 const VIEW: ReadonlySet<unknown> = new Set(["view", "pure", "constant"])
 
@@ -54,16 +56,14 @@ export const parseFunction = (
   }
   const found: Array<Problem> = []
   const [item] = readItems("function", { signatures: written, abi: undefined }, found)
-  if (item === undefined) return refuse(...found.map(({ message }) => message))
+  if (item === undefined)
+    return refuse(...found.map(({ message }) => message.replace(expectedSignature("function"), EXPECTED)))
   const returns =
     typeof written === "string" && !looksLikeJson(written)
       ? returnsOfText(written)
       : returnsOfJson(entriesOf(written)[0] as JsonItem)
   if (typeof returns.outputs === "string") return refuse(returns.outputs)
-  if (returns.outputs.length === 0)
-    return refuse(
-      "the return type is missing; expected a signature such as function totalSupply() view returns (uint256)",
-    )
+  if (returns.outputs.length === 0) return refuse(`the return type is missing; ${EXPECTED}`)
   const outputs = nameParameters(returns.outputs)
   const wrong = parameterProblems(outputs)
   if (wrong.length > 0) return refuse(...wrong)
