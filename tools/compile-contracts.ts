@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 
-const SOURCES = [
+export const SOURCES = [
   "../plugins/sources/evm-rpc/reading/state/shared-call.yul",
   "../test/support/contracts/Payments.sol",
   "../test/support/contracts/State.sol",
@@ -17,7 +17,8 @@ interface Output {
 
 const solc: { readonly compile: (input: string) => string } = createRequire(import.meta.url)("solc")
 
-for (const path of SOURCES) {
+/** The JSON file of a source, and what it should contain. */
+export const compile = (path: string): readonly [URL, string] => {
   const input = {
     language: path.endsWith(".yul") ? "Yul" : "Solidity",
     sources: { source: { content: readFileSync(new URL(path, import.meta.url), "utf8") } },
@@ -35,8 +36,10 @@ for (const path of SOURCES) {
     name,
     { bytecode: `0x${evm.bytecode.object}` },
   ])
-  writeFileSync(
+  return [
     new URL(path.replace(/\w+$/, "json"), import.meta.url),
     `${JSON.stringify(Object.fromEntries(compiled), null, 2)}\n`,
-  )
+  ]
 }
+
+if (import.meta.main) for (const path of SOURCES) writeFileSync(...compile(path))

@@ -8,9 +8,10 @@ import { startReceiver } from "../support/receiver.ts"
 import { choices, isSoak } from "./seed.ts"
 
 const WALLET = "0xAb5801a7D398351b8bE11C439e05C5B3259aeC9B"
-const [KILLS, SAMPLES_PER_KILL] = isSoak ? [25, 10] : [0, 0]
+const [KILLS, SAMPLES_PER_KILL] = isSoak ? [25, 400] : [0, 0]
 
 const MATCHES = `query ($monitor: ID) { matches(monitor: $monitor) { edges { node { id event alert { status key since id reason } } } } }`
+const PROGRESS = "{ networks { checkpoint { cursor { primary } } } monitors { error } }"
 
 it.live(
   "a server fires and resolves alerts on a real node, once each, however often it is killed",
@@ -76,6 +77,13 @@ it.live(
       for (let kills = 0; kills < KILLS; kills++) {
         yield* Effect.all([mine(SAMPLES_PER_KILL), Effect.delay(server.kill, between(0, 400))], { concurrency: 2 })
         server = yield* serve
+        const head = Number(yield* Effect.promise(() => node.client.getBlockNumber()))
+        const { monitors } = yield* waitFor(
+          "the samples are read",
+          ask(PROGRESS),
+          ({ networks }) => Number(networks[0].checkpoint.cursor.primary) >= head,
+        )
+        for (const { error } of monitors) assert.isNull(error)
       }
       for (const value of [10n, 1n]) yield* Effect.promise(() => node.send([{ to: WALLET, value }]))
       yield* matchesOf("gas", 3)
@@ -94,5 +102,5 @@ it.live(
       yield* server.waitUntil("the last match is delivered", () => bodies().has(`gas resolved ${found[2].id}`))
       assert.strictEqual(bodies().size, 5)
     }),
-  300_000,
+  isSoak ? 1_200_000 : 300_000,
 )
