@@ -1,4 +1,6 @@
 import { ConfigProvider, Effect, FileSystem, Option, type Redacted, Schema } from "effect"
+import type { ClusterOptions } from "../core/cluster/options.ts"
+import { CLUSTER_VARIABLES, readCluster } from "./environment/cluster.ts"
 import { closest } from "./environment/closest.ts"
 import {
   DEVNET_URLS,
@@ -43,6 +45,8 @@ export interface Environment {
   readonly heartbeatUrl: Redacted.Redacted<URL> | null
   /** Null when traces are not exported. */
   readonly tracing: TracingEnvironment | null
+  /** Absent outside a cluster. */
+  readonly cluster?: ClusterOptions | undefined
 }
 
 /** Lists all invalid variables, without secrets. */
@@ -74,7 +78,7 @@ const PREFIX = "BLOCKWATCHER_"
 export const readEnvironment = Effect.fnUntraced(function* (defaults: EnvironmentDefaults = serveDefaults) {
   const problems: Array<string> = []
   // The devnet's variables are read elsewhere.
-  const names: Array<string> = [...DEVNET_URLS, ...LOG_VARIABLES]
+  const names: Array<string> = [...DEVNET_URLS, ...LOG_VARIABLES, ...CLUSTER_VARIABLES]
   yield* readLogSettings(problems)
 
   const read = <A>(name: string, parse: Variable<A>["parse"], byDefault: A) => {
@@ -123,9 +127,11 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
     problems.push(`${PREFIX}ALLOWED_ORIGINS needs a token: set ${PREFIX}API_TOKEN`)
   }
 
+  const cluster = yield* readCluster(problems, environment.database)
   yield* warnOfUnknown(names)
   if (problems.length > 0) return yield* new EnvironmentRefused({ problems })
-  return environment
+  const complete: Environment = cluster === undefined ? environment : { ...environment, cluster }
+  return complete
 })
 
 const warnOfUnknown = Effect.fnUntraced(function* (known: ReadonlyArray<string>) {

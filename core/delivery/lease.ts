@@ -11,6 +11,22 @@ const MIN_LEASE_MS = 15_000
 export const leaseMs = (longestAttemptMs: number): number => Math.max(MIN_LEASE_MS, 2 * longestAttemptMs)
 
 /**
+ * In a cluster, the leases of a server without a database session may be ended early. A lease therefore counts only while
+ * the session in which it was last claimed or renewed is known to be open.
+ */
+export interface Presence {
+  /** Identifies the session; null if it is lost or has not answered lately. */
+  readonly session: () => object | null
+  /** Waits until there is such a session. */
+  readonly confirmed: Effect.Effect<object>
+}
+
+const permanent = {}
+
+/** Outside a cluster, a lease depends on time alone. */
+const alwaysPresent: Presence = { session: () => permanent, confirmed: Effect.succeed(permanent) }
+
+/**
  * Tracks the time left on a network's lease. An owner that was suspended or disconnected finds it expired, and sends
  * nothing until it is renewed. The renewal fails if another process has taken over.
  */
@@ -18,6 +34,8 @@ export class HeldLease {
   #ms: number
   #since: Instant
   #longestAttempt: number
+  #session: object | null
+  readonly #presence: Presence
   readonly #wanted = Latch.makeUnsafe(false)
   readonly #renewed = Latch.makeUnsafe(false)
 
@@ -25,7 +43,9 @@ export class HeldLease {
    * @param longestAttemptMs among the known sinks; a slower sink extends the lease later
    * @param since taken before the claim was sent, so that the time left is never overestimated
    */
-  constructor(longestAttemptMs: number, since: Instant) {
+  constructor(longestAttemptMs: number, since: Instant, presence = alwaysPresent) {
+    this.#presence = presence
+    this.#session = presence.session()
     this.#ms = leaseMs(longestAttemptMs)
     this.#longestAttempt = longestAttemptMs
     this.#since = since
@@ -33,6 +53,7 @@ export class HeldLease {
 
   /** Whether an attempt of this length would end within the lease. */
   covers(attemptMs: number): boolean {
+    if (this.#session === null || this.#session !== this.#presence.session()) return false
     return this.#ms - elapsedMs(this.#since) > attemptMs
   }
 
@@ -59,12 +80,13 @@ export class HeldLease {
       yield* Effect.timeoutOption(this.#wanted.await, this.#ms / 3)
       this.#wanted.closeUnsafe()
       const ms = leaseMs(this.#longestAttempt)
-      yield* Effect.suspend(() => {
+      yield* Effect.flatMap(this.#presence.confirmed, (session) => {
         // Measure from the start of the try that succeeds.
         const since = instant()
         return Effect.map(storage.renew(owner, ms), () => {
           this.#ms = ms
           this.#since = since
+          this.#session = session
         })
       }).pipe(untilStored(status))
       this.#renewed.openUnsafe()
@@ -80,4 +102,5 @@ export interface Instant {
 
 export const instant = (): Instant => ({ monotonic: performance.now(), wall: Date.now() })
 
-const elapsedMs = ({ monotonic, wall }: Instant): number => Math.max(performance.now() - monotonic, Date.now() - wall)
+export const elapsedMs = ({ monotonic, wall }: Instant): number =>
+  Math.max(performance.now() - monotonic, Date.now() - wall)

@@ -49,6 +49,7 @@ export class NetworkMetrics {
   readonly #context: Context.Context<never>
   readonly #network: string
   readonly #counts = new Map<string, Count>()
+  readonly #totals = new Map<string, number>()
   readonly #ages = new Map<string, Ages>()
 
   constructor(network: string, context: Context.Context<never>) {
@@ -68,6 +69,12 @@ export class NetworkMetrics {
       this.#counts.set(key, counter)
     }
     counter.updateUnsafe(by, this.#context)
+    this.#totals.set(name, this.total(name) + by)
+  }
+
+  /** The sum of a counter over all its labels. */
+  total(name: keyof typeof counters): number {
+    return this.#totals.get(name) ?? 0
   }
 
   /** @param time event time in ms since 1970; nothing is measured without one */

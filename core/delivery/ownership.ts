@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { Held, StorageError } from "../storage/error.ts"
 import { isGone } from "../storage/holder.ts"
 import { type Owner, Storage } from "../storage/storage.ts"
-import { HeldLease, instant, leaseMs } from "./lease.ts"
+import { HeldLease, instant, leaseMs, type Presence } from "./lease.ts"
 
 export interface Ownership {
   readonly owner: Owner
@@ -14,21 +14,29 @@ export const claimNetwork = (
   network: string,
   holder: string,
   longestAttemptMs: number,
+  presence?: Presence,
 ): Effect.Effect<Ownership, StorageError | Held, Storage> =>
   Storage.use((storage) => {
-    const since = instant()
+    const lease = new HeldLease(longestAttemptMs, instant(), presence)
     return Effect.map(storage.claim(network, { holder, ms: leaseMs(longestAttemptMs), isGone }), (owner) => ({
       owner,
-      lease: new HeldLease(longestAttemptMs, since),
+      lease,
     }))
   })
 
 /** How long a stop waits for the database to release the lease. */
 const RELEASE_WAIT = "2 seconds"
 
-/** Releases the lease, so that another process need not wait for it to expire. */
-export const releaseNetwork = (owner: Owner): Effect.Effect<void, never, Storage> =>
-  Storage.use((storage) => storage.release(owner)).pipe(
+/** How long a released network is kept for the holder that is to claim it. */
+const RESERVE_MS = 3_000
+
+/** Releases the lease, so that another process need not wait for it to expire. A cluster can name the `next` holder. */
+export const releaseNetwork = (owner: Owner, next?: string): Effect.Effect<void, never, Storage> =>
+  Storage.use(({ cluster, release }) =>
+    next === undefined || cluster === undefined
+      ? release(owner)
+      : cluster.handOver(owner, { holder: next, ms: RESERVE_MS }),
+  ).pipe(
     Effect.timeoutOption(RELEASE_WAIT),
     Effect.asVoid,
     Effect.catchTags({

@@ -14,10 +14,13 @@
  *
  *   * Only a shutdown. A deletion waits for the retractions.
  *
+ * In a cluster, Move also ends each state of the owner, and a standby claims only when `Placement` advises it.
+ *
  * `endsState` decides whether a command ends the current state. After a claim and after each state, `nextState` applies
  * the waiting changes and takes the first transition that fits:
  *
  *   the process shuts down      -> release the lease and end
+ *   the network is moved        -> pass the lease on, then Standby
  *   an invalidation is stored   -> RollingBack
  *   the network is deleted      -> Finishing; on completion, release the lease and end
  *   the network is paused       -> Paused
@@ -27,6 +30,7 @@
  * a state can be left at any point and entered again, even by another process.
  */
 import { Cause, Clock, Effect, Exit, Fiber, Option, Semaphore } from "effect"
+import { Placement } from "../cluster/placement.ts"
 import { beforeAll } from "../delivery/draining.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import type { HeldLease } from "../delivery/lease.ts"
@@ -40,6 +44,7 @@ import { describeHolder } from "../storage/holder.ts"
 import { Shutdown } from "../storage/shutdown.ts"
 import { type DeliveryRow, type Invalidation, type Owner, Storage } from "../storage/storage.ts"
 import { watchBacklogs } from "./backlog.ts"
+import { makeLocalNetwork } from "./cluster/local-network.ts"
 import type { Command } from "./mailbox.ts"
 import { messageOf } from "./message-of.ts"
 import type { NetworkCondition } from "./network-condition.ts"
@@ -73,7 +78,7 @@ type State = { readonly _tag: RetractingState | WaitingState } | { readonly _tag
 const STANDBY_MS = 1_000
 
 const endsState = (state: State, { _tag: command }: Command, { ending, paused }: NetworkCondition): boolean => {
-  if (command === "Change" || command === "Rewind") return true
+  if (command === "Change" || command === "Rewind" || command === "Move") return true
   switch (state._tag) {
     case "Standby":
     case "Recovering":
@@ -106,6 +111,9 @@ export const makeLifecycle = Effect.gen(function* () {
   let tenure: Tenure | null = null
   let replaysEnded = false
   let isFinished = false
+  const placement = yield* Placement
+  const self = placement?.holder ?? supervised.holder
+  const advice = placement && (yield* placement.register(network, yield* makeLocalNetwork(() => tenure !== null)))
 
   /** Receives commands until one ends the state, and returns that one. */
   const stayIn = Effect.fnUntraced(function* (state: State) {
@@ -131,8 +139,8 @@ export const makeLifecycle = Effect.gen(function* () {
     while (!mailbox.isEmpty()) yield* Effect.andThen(mailbox.receive, applyChanges)
   })
 
-  const waitIn = (state: WaitingState, ms: number) =>
-    Effect.andThen(Effect.timeoutOption(stayIn({ _tag: state }), ms), emptyMailbox)
+  const waitIn = (state: WaitingState, until: Effect.Effect<unknown>) =>
+    Effect.andThen(Effect.raceFirst(stayIn({ _tag: state }), until), emptyMailbox)
 
   /** Loads the stored pause flag, feed position and checkpoint. */
   const loadProgress = Effect.gen(function* () {
@@ -147,25 +155,39 @@ export const makeLifecycle = Effect.gen(function* () {
     yield* hub.checkpoint(condition.checkpoint)
   })
 
+  const tryClaim = Effect.suspend(() =>
+    claimNetwork(network, self, sinks.longestAttemptMs(), placement?.presence),
+  ).pipe(untilStored(status), Effect.catchTag("Held", Effect.succeed))
+
+  /** The last owner may have applied a change a moment ago. Reading on without it would miss matches. */
+  const syncDefinitions = Effect.gen(function* () {
+    // Detached, because it may wait for this network to stop.
+    const fiber = yield* Effect.forkDetach(supervised.sync)
+    while (fiber.pollUnsafe() === undefined && condition.ending === null) yield* waitIn("Standby", Fiber.await(fiber))
+    if (condition.ending === null) yield* Effect.catchTag(Fiber.join(fiber), "Conflict", Effect.die)
+  }).pipe(untilStored(status))
+
   /** Claims the network, in Standby for as long as necessary; null if it stops first. A deletion still tries once. */
   const claim = Effect.gen(function* () {
     while (condition.ending !== "leave") {
-      const claimed = yield* claimNetwork(network, supervised.holder, sinks.longestAttemptMs()).pipe(
-        untilStored(status),
-        Effect.catchTag("Held", (held) => Effect.succeed(held)),
-      )
+      const other = advice !== null && condition.ending === null ? advice.leaveTo() : null
+      const claimed = other === null ? yield* tryClaim : { holder: other }
       if ("owner" in claimed) {
+        if (advice !== null) yield* syncDefinitions
         if (condition.heldBy !== null) yield* Effect.logInfo("the network is taken over")
         condition.heldBy = null
         return claimed
       }
       const holder = describeHolder(claimed.holder)
-      if (condition.heldBy !== holder) yield* Effect.logInfo(`the network is run by ${holder}; this process stands by`)
+      // In a cluster, only the servers that take part in a move log it.
+      if (advice === null && condition.heldBy !== holder) {
+        yield* Effect.logInfo(`the network is run by ${holder}; this process stands by`)
+      }
       condition.heldBy = holder
       status.head = null
       yield* loadProgress
       if (condition.ending !== null) return null
-      yield* waitIn("Standby", STANDBY_MS)
+      yield* waitIn("Standby", advice?.changed ?? Effect.sleep(STANDBY_MS))
     }
     return null
   })
@@ -222,6 +244,9 @@ export const makeLifecycle = Effect.gen(function* () {
       const from = command._tag === "Rewind" ? command.from : yield* storeInvalidation(run.reorganisation()!)
       condition.rollback = describeRollback(from)
       yield* drainAll(drainMs(), from)
+    } else if (command._tag === "Move" || (condition.ending === "leave" && advice?.hasSuccessor())) {
+      // The next owner sends what is still waiting.
+      yield* drainAll(drainMs(), beforeAll)
     } else if (command._tag === "Stop") {
       // After a shutdown the source finds the reorganisation again. A deleted network has no next run.
       const found = condition.ending === "finish" ? run.reorganisation() : null
@@ -240,7 +265,7 @@ export const makeLifecycle = Effect.gen(function* () {
   const nextState = Effect.fnUntraced(function* (replays: Replays) {
     condition.rollback = null
     yield* emptyMailbox
-    if (condition.ending === "leave") return false
+    if (condition.ending === "leave" || (condition.move !== null && condition.ending === null)) return false
     yield* loadProgress
     const invalidation = yield* storage.invalidation(network).pipe(untilStored(status))
     if (invalidation !== null) yield* rollingBack(replays, invalidation)
@@ -273,7 +298,9 @@ export const makeLifecycle = Effect.gen(function* () {
       yield* replays.drain(drainMs())
     })
     yield* Effect.raceFirst(states, lease.keep(owner, status))
-    yield* releaseNetwork(owner)
+    if (condition.move !== null && !isFinished) condition.heldBy = describeHolder(condition.move.to)
+    // No other server should start a network in the moment before it is deleted.
+    yield* releaseNetwork(owner, isFinished ? placement?.holder : condition.move?.to)
   })
 
   const claimAndRun = Effect.gen(function* () {
@@ -294,6 +321,9 @@ export const makeLifecycle = Effect.gen(function* () {
       Effect.ensuring(
         Effect.sync(() => {
           tenure = null
+          condition.move?.done.openUnsafe()
+          condition.move = null
+          advice?.released()
         }),
       ),
       Effect.scoped,
@@ -306,6 +336,7 @@ export const makeLifecycle = Effect.gen(function* () {
       const startedAt = yield* Clock.currentTimeMillis
       const exit = yield* Effect.exit(claimAndRun)
       yield* applyChanges
+      if (Exit.isSuccess(exit) && condition.ending === null) continue
       if (Exit.isSuccess(exit)) return
       condition.rollback = null
       condition.fault = messageOf(exit.cause)
@@ -316,7 +347,7 @@ export const makeLifecycle = Effect.gen(function* () {
         metrics.count("faults", 1)
         yield* Effect.logError("the network failed; restarting it from the database", exit.cause)
         delay.ranFor((yield* Clock.currentTimeMillis) - startedAt)
-        yield* waitIn("Recovering", delay.nextMs())
+        yield* waitIn("Recovering", Effect.sleep(delay.nextMs()))
       }
       condition.fault = null
     }

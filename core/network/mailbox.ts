@@ -10,6 +10,8 @@ export type Command =
   | { readonly _tag: "Refresh" }
   /** `NetworkCondition.ending` was set. */
   | { readonly _tag: "Stop" }
+  /** `NetworkCondition.move` was set. */
+  | { readonly _tag: "Move" }
   /** `apply` must run while nothing is minted or sent. With `drains`, deliveries finish first, so none is repeated. */
   | { readonly _tag: "Change"; readonly apply: Effect.Effect<void>; readonly drains: boolean }
   /** An operator's invalidation was stored. */

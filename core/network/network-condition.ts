@@ -39,6 +39,10 @@ export class NetworkCondition {
   checkpoint: CheckpointView | null = null
   phase: "working" | "draining" | "completed" = "working"
   ending: Ending | null = null
+  /** The holder that the network is being handed over to. `done` opens when this process no longer owns it. */
+  move: { readonly to: string; readonly done: Latch.Latch } | null = null
+  /** Counts the changes of its definition, monitors and sinks. */
+  refreshes = 0
   /** Mirrors the stored pause flag. */
   paused = false
   /** Counts writes of the pause flag, to recognise a read that is out of date. */

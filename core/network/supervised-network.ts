@@ -1,5 +1,6 @@
 import { Context, type Effect } from "effect"
 import type { Catalog } from "../definitions/catalog.ts"
+import type { Conflict } from "../definitions/error.ts"
 import type { SinkRegistry } from "../definitions/sink-registry.ts"
 import type { NetworkMetrics } from "../delivery/metrics.ts"
 import type { InterestVersions } from "../pipeline/interest-versions.ts"
@@ -20,6 +21,8 @@ export interface SupervisorOptions {
   readonly retention: () => Omit<PruneInput, "limit"> | null
   /** Reloads where the network's monitors took effect. Runs after a claim and after a rollback. */
   readonly reloadMonitors: Effect.Effect<void, StorageError>
+  /** Applies the changes of other processes. It may wait for the network's mailbox to be read. */
+  readonly sync: Effect.Effect<void, Conflict | StorageError>
   /** Pauses a sink whose receiver reports that it is permanently gone. */
   readonly onGone: (sink: string, reason: string) => Effect.Effect<void>
 }

@@ -22,6 +22,8 @@ export interface Supervisor {
   readonly source: () => RunningSource | null
   /** Describes the other process that runs the network, if any. */
   readonly heldBy: () => string | null
+  /** Whether it is being handed over to another server. */
+  readonly isMoving: () => boolean
   /** Applies the current definitions of the network, its monitors and its sinks. */
   readonly refresh: Effect.Effect<void>
   /** Closes the pipeline, runs the change, and reopens it from the database. With `drains`, deliveries finish first. */
@@ -90,6 +92,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
   const refresh = Effect.suspend(() => {
     // Publish at once, so that everything fetched after a mutation returns is matched by the new monitors.
     publishInterests()
+    condition.refreshes++
     return mailbox.send({ _tag: "Refresh" })
   })
 
@@ -105,6 +108,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
     activity: () => condition.activity(readinessOf(catalog, sinks, network), clock.currentTimeMillisUnsafe()),
     source: () => condition.source,
     heldBy: () => condition.heldBy,
+    isMoving: () => condition.move !== null,
     refresh,
     withoutPipeline: <A, E>(change: Effect.Effect<A, E>, { drains } = { drains: false }) =>
       Effect.gen(function* () {

@@ -7,6 +7,8 @@ import { EventStore } from "../actions/event-store.ts"
 import { type Started, startLayer } from "../actions/started.ts"
 import { withOutbox } from "../actions/with-outbox.ts"
 import { Cluster } from "../cluster/cluster.ts"
+import { layerCluster } from "../cluster/layer.ts"
+import type { ClusterOptions } from "../cluster/options.ts"
 import { under } from "../model/problem.ts"
 import { Egress, type EgressPolicy, type EgressPolicyInvalid } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
@@ -55,6 +57,8 @@ export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = ne
   readonly seeds?: ReadonlyArray<SeedFile>
   /** The addresses that sources and sinks may connect to. Default: public and loopback. */
   readonly egress?: EgressPolicy
+  /** Spreads the networks over all runtimes on this PostgreSQL database that set this option. */
+  readonly cluster?: ClusterOptions | undefined
   readonly settings?: Partial<EngineSettings>
   /**
    * The program's durable actions. Each runs once per event that it subscribes to. If there are any, the sink `actions`
@@ -106,7 +110,12 @@ export class Blockwatcher extends Context.Service<
       Egress.layer(options.egress ?? { loopback: true, allow: [] }),
       Layer.provide(Secrets.layer, NodeFileSystem.layer),
     )
-    const engine = Engine.layer(settings).pipe(Layer.provideMerge(FeedHub.layer), Layer.provideMerge(foundation))
+    const cluster = layerCluster(options.cluster)
+    const engine = Engine.layer(settings).pipe(
+      Layer.provideMerge(FeedHub.layer),
+      Layer.provideMerge(cluster),
+      Layer.provideMerge(foundation),
+    )
     const services = Layer.mergeAll(Resources.layer, Seeds.layer, Feed.layer, DeadLetters.layer)
     const started = Layer.effect(Blockwatcher, start(options)).pipe(Layer.provideMerge(services), Layer.provide(engine))
     const actions = Actions.layer<A>({
@@ -126,6 +135,7 @@ export class Blockwatcher extends Context.Service<
       Layer.provideMerge(eventStore),
       // Actions start after the networks and stop before them.
       Layer.provideMerge(started),
+      Layer.provideMerge(cluster),
       Layer.provide(foundation),
     )
     // Fresh, so that two runtimes in one program share nothing. The cast is needed because TypeScript cannot tell that

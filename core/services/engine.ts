@@ -162,6 +162,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       drainTimeoutMs: settings.drainTimeoutMs,
       journalDepth: () => journalDepthOf(network),
       reloadMonitors: readEffectiveFrom((id) => id === network),
+      sync: Effect.suspend((): Effect.Effect<void, Conflict | StorageError> => sync),
       onGone: (sink, reason) => pauses.gone(sink, reason),
       retention: () =>
         catalog.rechecking.has(network)

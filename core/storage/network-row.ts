@@ -137,6 +137,11 @@ export class NetworkRow {
     this.dirty = true
   }
 
+  handOver({ holder, ms }: Pick<Lease, "holder" | "ms">, now: number): void {
+    this.leaseOwner = holder
+    this.renew(ms, now)
+  }
+
   release(): void {
     this.leaseOwner = null
     this.leaseUntil = 0

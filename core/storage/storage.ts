@@ -3,6 +3,7 @@ import { Context, type Effect, type Scope } from "effect"
 import type { StorageError } from "./error.ts"
 import type { AnswerOperations } from "./operations/answers.ts"
 import type { AlertOperations } from "./operations/alerts.ts"
+import type { ClusterStorage } from "./operations/cluster.ts"
 import type { DeadLetterOperations } from "./operations/dead-letters.ts"
 import type { DeliveryOperations } from "./operations/deliveries.ts"
 import type { FeedOperations } from "./operations/feed.ts"
@@ -35,6 +36,8 @@ export interface StorageOperations
     ListOperations,
     ResourceOperations {
   readonly database: "sqlite" | "postgres"
+  /** Only on PostgreSQL. */
+  readonly cluster?: ClusterStorage
   /** 0, or the generation that the last restore started. No restore can happen while the storage is open. */
   readonly generation: number
   /**

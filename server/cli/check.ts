@@ -14,7 +14,7 @@ export const check = Command.make(
     const { seedsDir } = environment
     const { engineLayer, checkSeeds } = yield* loadServer
     // Uses an empty in-memory database and never starts its networks, so the real database is not touched.
-    const engine = engineLayer({ ...environment, database: { kind: "memory" } })(Effect.never)
+    const engine = engineLayer({ ...environment, database: { kind: "memory" }, cluster: undefined })(Effect.never)
     const files = yield* checkSeeds(seedsDir).pipe(Effect.provide(engine))
     return yield* Console.log(`The environment is fine, and so are ${files.length} seed files in ${seedsDir}.`)
   }),

@@ -32,6 +32,7 @@ export const runtimeOptions = (environment: Environment): RuntimeOptions<OpenErr
   reloadPlugins: environment.pluginsReload,
   egress: { loopback: isLoopback(environment.host), allow: environment.egressAllow },
   heartbeat: environment.heartbeatUrl === null ? undefined : sendHeartbeat(environment.heartbeatUrl),
+  cluster: environment.cluster,
   settings: {
     journalDepth: environment.journalDepth,
     feedRetention: environment.feedRetention,

@@ -10,6 +10,7 @@ type Operation = keyof Storage["Service"]
 export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   database: [],
   generation: [],
+  cluster: [],
   orm: [],
   resources: [],
   resourcesVersion: [],

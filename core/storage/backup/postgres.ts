@@ -12,7 +12,7 @@ import { writeBackup } from "./file.ts"
 import { column, migrationsOf, query, tablesOf } from "./postgres-client.ts"
 import { exportRows, importRows } from "./postgres-rows.ts"
 import { tablesOf as tablesOfFile, useFile } from "./sqlite-file.ts"
-import { BEFORE_UPGRADE, isForeign, TABLES } from "./tables.ts"
+import { BEFORE_UPGRADE, CLUSTER_TABLES, isForeign, TABLES } from "./tables.ts"
 
 /** A server always has a connection, because it listens for notifications. The URL may set another application name. */
 const SERVERS = `SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()
@@ -114,7 +114,10 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
       const { orm, client } = yield* lock
       yield* checkDowngrade(name, yield* attempt(`read ${name}`, () => migrationsOf(client)))
       yield* writeBackup(file, (work) => copyTo(client, "", work))
-      yield* attempt(`downgrade ${name}`, () => orm.migrator.down())
+      yield* attempt(`downgrade ${name}`, async () => {
+        await query(client, `DROP TABLE IF EXISTS ${CLUSTER_TABLES.join()}`)
+        await orm.migrator.down()
+      })
     }, Effect.scoped),
     vacuum,
     workPlace: Effect.succeed,

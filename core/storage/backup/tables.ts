@@ -45,6 +45,11 @@ export const MIGRATIONS_TABLE = "mikro_orm_migrations"
 /** The prefix of the tables in which PostgreSQL keeps the rows from before the last upgrade. */
 export const BEFORE_UPGRADE = "before_upgrade_"
 
+export const CLUSTER_PREFIX = "blockwatcher_cluster"
+
+/** effect/cluster creates these when the first server joins. They only list running servers, so they are not copied. */
+export const CLUSTER_TABLES = ["runners", "locks", "runner_migrations"].map((name) => `${CLUSTER_PREFIX}_${name}`)
+
 /** Row numbers. SQLite takes them from `counters`, and PostgreSQL from the sequences `numbers_<name>`. */
 export const COUNTERS = ["match", "delivery", "died", "hit"]
 
@@ -56,4 +61,4 @@ export const GENERATED_KEYS = [
 
 /** Whether a table belongs to an embedding program. */
 export const isForeign = (table: string): boolean =>
-  ![...TABLES, COUNTS_TABLE, MIGRATIONS_TABLE].includes(table) && !table.startsWith(BEFORE_UPGRADE)
+  ![...TABLES, ...CLUSTER_TABLES, COUNTS_TABLE, MIGRATIONS_TABLE].includes(table) && !table.startsWith(BEFORE_UPGRADE)

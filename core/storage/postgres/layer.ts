@@ -24,7 +24,7 @@ import {
 import { emitOwed } from "./queries/events.ts"
 import { readFeedPage, readFeedStates } from "./queries/feed.ts"
 import { makeFeedNotifications } from "./feed-notifications.ts"
-import { claim, renew } from "./queries/leases.ts"
+import { claim, handOver, renew } from "./queries/leases.ts"
 import { changeStart, mint, mintLate } from "./queries/mint.ts"
 import { makeNumbers } from "./queries/numbers.ts"
 import type { OpenError } from "../open-error.ts"
@@ -107,6 +107,13 @@ const make = Effect.fnUntraced(function* (
     database: "postgres",
     generation,
     orm: (options) => openOrm(opened, options),
+    cluster: {
+      session: Effect.flatMap(
+        Effect.promise(() => import("../cluster/session.ts")),
+        ({ openSession }) => openSession(opened.pool),
+      ),
+      handOver: (owner, next) => writeAs("handOver", owner, (group) => handOver(group, next)),
+    },
     resources: resources.read,
     resourcesVersion: read("resourcesVersion", (session) =>
       Effect.map(session.all<readonly [number]>(sql.counter, [RESOURCES]), ([row]) => row![0]),

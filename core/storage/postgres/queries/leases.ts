@@ -23,5 +23,8 @@ export const claim = Effect.fnUntraced(function* (
   return Exit.succeed(claimed.success)
 })
 
+export const handOver = (group: Group, next: Pick<Lease, "holder" | "ms">): Effect.Effect<void, QueryFailed> =>
+  Effect.map(clockOf(group), (clock) => group.network.handOver(next, clock))
+
 export const renew = (group: Group, ms: number): Effect.Effect<void, QueryFailed> =>
   Effect.map(clockOf(group), (clock) => group.network.renew(ms, clock))

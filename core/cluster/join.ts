@@ -1,0 +1,93 @@
+import { Context, Effect, Latch, Redacted, Result } from "effect"
+import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
+import { persistently } from "../delivery/repeat-forever.ts"
+import { isSecretReference, Secrets } from "../plugin/secrets.ts"
+import { Storage } from "../storage/storage.ts"
+import { Cluster } from "./cluster.ts"
+import { makeDeadServerCheck } from "./dead-servers.ts"
+import { makeServerHolder, serverOf } from "./holder.ts"
+import { makeLeader } from "./leader.ts"
+import { watchLeases } from "./leases.ts"
+import { makeLocalServer } from "./local-server.ts"
+import { keepRegistered } from "./membership.ts"
+import { GetReport } from "./messages.ts"
+import { exposeMetrics } from "./metrics.ts"
+import { answerMoves } from "./moves.ts"
+import { listServers, makeOperations } from "./operations.ts"
+import { checkSecret, type ClusterOptions, parseAddress, parseListen, refusedOption } from "./options.ts"
+import { Parts } from "./parts.ts"
+import { makePeers } from "./peers.ts"
+import { Placement } from "./placement.ts"
+import { makeTransport } from "./transport.ts"
+import { Trigger } from "./trigger.ts"
+
+/** How long the start waits to learn about the other servers. */
+const JOIN_WAIT = "1 second"
+
+const valid = <A>(option: keyof ClusterOptions, result: Result.Result<A, string>) =>
+  Effect.fromResult(Result.mapError(result, (expected) => refusedOption(option, expected)))
+
+/** Returns the current secret. A new one in a file applies to new connections. */
+const followSecret = Effect.fnUntraced(function* (setting: ClusterOptions["secret"]) {
+  const secrets = yield* Secrets
+  const text = typeof setting === "string" ? setting : Redacted.value(setting)
+  const read = (isSecretReference(text) ? secrets.resolve(text) : Effect.succeed(Redacted.make(text))).pipe(
+    Effect.mapError(({ message }) => refusedOption("", message)),
+    Effect.flatMap((secret) => valid("secret", checkSecret(secret))),
+  )
+  let current = yield* read
+  const reload = Effect.map(Effect.delay(read, CHECK_SECRETS_EVERY), (secret) => {
+    current = secret
+  })
+  if (text.startsWith("file:")) yield* reload.pipe(persistently("read the cluster's secret"), Effect.forkScoped)
+  return () => current
+})
+
+/** Makes this runtime a member of its database's cluster until the scope closes. */
+export const join = Effect.fnUntraced(function* ({ address, listen = address, secret }: ClusterOptions) {
+  const { cluster: storage } = yield* Storage
+  if (storage === undefined) {
+    return yield* refusedOption("", "its servers must share a PostgreSQL database; use layerPostgres")
+  }
+  const advertised = yield* valid("address", parseAddress(address))
+  const listenAt = yield* valid("listen", parseListen(listen))
+  const holder = makeServerHolder(address)
+  const leasesRead = new Trigger()
+
+  const transport = yield* makeTransport(address, listenAt, yield* followSecret(secret))
+  const leases = yield* watchLeases(storage, holder, leasesRead.fire)
+  const peers = yield* makePeers(address, transport, leases.refreshSoon)
+  const self = yield* makeLocalServer(holder, leases, peers)
+  const parts = { self, peers, leases, transport }
+  const [lead, checkDeadServers] = yield* Effect.all([makeLeader, makeDeadServerCheck, answerMoves]).pipe(
+    Effect.provideService(Parts, parts),
+  )
+  yield* transport.on(GetReport, () => Effect.sync(self.report))
+  yield* exposeMetrics(address, () => listServers(parts))
+
+  let registered: ReadonlyArray<string> = []
+  // Owners are followed even if they are not registered.
+  const trackPeers = Effect.suspend(() => {
+    const owners = [...leases.rows().values()].flatMap((row) => serverOf(row.holder) ?? [])
+    return peers.track(new Set([...registered, ...owners]))
+  })
+  const isRegistered = yield* Latch.make()
+  yield* keepRegistered(storage, advertised, (addresses) => {
+    registered = addresses
+    return Effect.asVoid(Effect.andThen(trackPeers, isRegistered.open))
+  }).pipe(Effect.forkScoped)
+
+  yield* Effect.all([leasesRead.wait(), Effect.sync(self.update), trackPeers, checkDeadServers, lead], {
+    discard: true,
+  }).pipe(persistently("place the networks"), Effect.forkScoped)
+
+  yield* isRegistered.await.pipe(
+    Effect.flatMap(() => Effect.forEach(registered, peers.refresh, { concurrency: "unbounded" })),
+    Effect.timeoutOption(JOIN_WAIT),
+  )
+  yield* leases.refresh
+  yield* Effect.logInfo(`joined the cluster as ${address}`)
+  return Context.make(Cluster, makeOperations(parts)).pipe(
+    Context.add(Placement, { holder, presence: leases.presence, register: self.register }),
+  )
+})

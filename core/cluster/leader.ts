@@ -1,0 +1,80 @@
+import { Clock, Effect } from "effect"
+import { candidatesFor } from "./local-server.ts"
+import { Claim, Move } from "./messages.ts"
+import { Parts } from "./parts.ts"
+import type { Member } from "./peers.ts"
+import { type Placeable, plan, TOLERANCE } from "./plan.ts"
+
+const SETTLING_MS = 10_000
+
+/** How long a server is not given a network after a failed move to it. */
+const AVOID_MS = 3_000
+
+/**
+ * The oldest server that answers and has the database. While links are cut there may be several. That is safe, because
+ * owners and leases check every move.
+ */
+const leaderOf = (members: ReadonlyArray<Member>): Member | undefined =>
+  members
+    .filter(({ present, networks }) => present && networks.size > 0)
+    .toSorted((a, b) => a.since - b.since || (a.address < b.address ? -1 : 1))[0]
+
+/** Returns one turn of the leader, which starts the moves that are due. On other servers it does nothing. */
+export const makeLeader = Effect.gen(function* () {
+  const { self, leases, transport } = yield* Parts
+  const scope = yield* Effect.scope
+  /** The targets of the moves in progress. */
+  const moving = new Map<string, string>()
+  const avoided = new Set<string>()
+  let lineup = ""
+  let settlingUntil = 0
+
+  const placeable = (id: string, load: number, members: ReadonlyArray<Member>): Placeable => {
+    const target = moving.get(id)
+    if (target !== undefined) return { id, load, server: target, candidates: [] }
+    const holder = leases.holderOf(id)
+    const candidates = candidatesFor(id, members).filter((address) => !avoided.has(`${address} ${id}`))
+    if (holder === null) return { id, load, server: null, candidates }
+    const owner = members.find((member) => member.present && member.holder === holder)
+    const report = owner?.networks.get(id)
+    // Its owner is unreachable, stopping or outside the cluster.
+    if (owner === undefined || report === undefined) return { id, load, server: holder, candidates: [] }
+    const stays = avoided.has(`${owner.address} ${id}`) || (report.pinned && candidates.includes(owner.address))
+    return { id, load, server: owner.address, candidates: stays ? [] : candidates }
+  }
+
+  const move = Effect.fnUntraced(
+    function* (network: string, from: string | null, to: string) {
+      const request =
+        from === null ? transport.ask(to, Claim, { network }) : transport.ask(from, Move, { network, to, pin: false })
+      const refusal = yield* request.pipe(
+        Effect.catch((error) => Effect.succeed(error.message)),
+        Effect.tap(leases.refresh),
+        Effect.ensuring(Effect.sync(() => moving.delete(network))),
+      )
+      if (refusal === null) return
+      avoided.add(`${to} ${network}`)
+      yield* Effect.logDebug(`network ${network} was not moved to server ${to}: ${refusal}`)
+      yield* Effect.sleep(AVOID_MS)
+      avoided.delete(`${to} ${network}`)
+    },
+    Effect.catchDefect((defect) => Effect.logError("moving a network failed; trying again", defect)),
+  )
+
+  return Effect.gen(function* () {
+    const now = yield* Clock.currentTimeMillis
+    const members = self.members()
+    const current = members.map((one) => [one.holder, one.present, one.draining, one.networks.size]).join()
+    if (current !== lineup) settlingUntil = now + SETTLING_MS
+    lineup = current
+    if (leaderOf(members)?.holder !== self.holder) return
+    const networks = [...self.entries.values()].map(({ id, load }) => placeable(id, load, members))
+    const moves = plan(networks, now < settlingUntil ? TOLERANCE.settling : TOLERANCE.steady)
+    for (const { id, server } of networks) {
+      const to = moves.get(id)
+      if (to === undefined) continue
+      moving.set(id, to)
+      yield* Effect.forkIn(move(id, server, to), scope)
+    }
+  })
+})

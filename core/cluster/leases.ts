@@ -1,0 +1,80 @@
+import { Effect, Latch } from "effect"
+import type { SqlClient } from "effect/sql/SqlClient"
+import { elapsedMs, type Instant, instant, type Presence } from "../delivery/lease.ts"
+import { type LeaseRow, lockPresence, readLeases, revokeIfAbsent } from "../storage/cluster/leases.ts"
+import { isGone } from "../storage/holder.ts"
+import type { ClusterStorage } from "../storage/operations/cluster.ts"
+import { reconnecting } from "./reconnecting.ts"
+import { Trigger } from "./trigger.ts"
+
+const READ_EVERY_MS = 400
+
+/**
+ * A server starts attempts only for this long after its session last answered, and others wait this long before they end
+ * its leases. Every release must use the same value.
+ */
+const PRESENCE_MS = 2_000
+
+/** Keeps the database session that shows this server to be alive, and reads all leases over it. */
+export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage, self: string, onRead: () => void) {
+  const trigger = new Trigger()
+  let rows: ReadonlyMap<string, LeaseRow> = new Map()
+  let current: { readonly sql: SqlClient; readonly confirmedAt: Instant } | null = null
+  /** Opens when a read that has not begun yet is over. */
+  let nextRead = Latch.makeUnsafe()
+
+  const read = Effect.fnUntraced(function* (sql: SqlClient) {
+    const done = nextRead
+    nextRead = Latch.makeUnsafe()
+    yield* Effect.addFinalizer(() => done.open)
+    const confirmedAt = instant()
+    const all = yield* readLeases(sql)
+    const gone = [...new Set(all.map(({ holder }) => holder))].filter((holder) => holder !== null && isGone(holder))
+    rows = new Map(all.map((row) => [row.network, gone.includes(row.holder) ? { ...row, holder: null } : row]))
+    current = { sql, confirmedAt }
+    onRead()
+  }, Effect.scoped)
+
+  const keep = Effect.fnUntraced(function* (sql: SqlClient, working: Effect.Effect<void>) {
+    yield* lockPresence(sql, self)
+    yield* Effect.addFinalizer(() =>
+      Effect.sync(() => {
+        current = null
+      }),
+    )
+    while (true) {
+      yield* Effect.andThen(read(sql), working)
+      yield* trigger.wait(READ_EVERY_MS)
+    }
+  })
+  yield* Effect.forkScoped(reconnecting(storage, "this server delivers nothing", keep))
+
+  const refresh = Effect.suspend(() => {
+    const done = nextRead
+    trigger.fire()
+    return Effect.asVoid(Effect.timeoutOption(done.await, PRESENCE_MS))
+  })
+  const session = () => (current !== null && elapsedMs(current.confirmedAt) < PRESENCE_MS ? current.sql : null)
+  const confirmed: Effect.Effect<SqlClient> = Effect.suspend(() => {
+    const sql = session()
+    return sql === null ? Effect.andThen(refresh, confirmed) : Effect.succeed(sql)
+  })
+
+  return {
+    presence: { session, confirmed } satisfies Presence,
+    isPresent: () => session() !== null,
+    /** As last read. A network that never ran has no row. */
+    rows: () => rows,
+    holderOf: (network: string) => rows.get(network)?.holder ?? null,
+    /** Reads them again, unless the database does not answer. */
+    refresh,
+    refreshSoon: trigger.fire,
+    /** Ends the leases of a holder that has no session, once it can no longer start an attempt. */
+    revoke: (holder: string, isStillDead: () => boolean) =>
+      Effect.flatMap(confirmed, (sql) =>
+        revokeIfAbsent(sql, holder, Effect.map(Effect.sleep(PRESENCE_MS), isStillDead)),
+      ),
+  }
+})
+
+export type Leases = Effect.Success<ReturnType<typeof watchLeases>>

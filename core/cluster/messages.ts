@@ -1,0 +1,70 @@
+/*
+ * What servers say to each other. Two releases must understand each other: unknown fields are ignored, a new field must be
+ * optional, and any other change needs a new topic.
+ */
+import { Schema } from "effect"
+
+export interface Message<Request, Answer> {
+  readonly topic: string
+  readonly request: Schema.Codec<Request>
+  readonly answer: Schema.Codec<Answer>
+}
+
+const NetworkReport = Schema.Struct({
+  id: Schema.String,
+  load: Schema.Finite,
+  /** Whether it can run properly on this server. */
+  able: Schema.Boolean,
+  /** Whether it must not be moved for its load. */
+  pinned: Schema.Boolean,
+})
+export type NetworkReport = typeof NetworkReport.Type
+
+const Report = Schema.Struct({
+  holder: Schema.String,
+  since: Schema.Finite,
+  draining: Schema.Boolean,
+  /** Whether it has its database session. */
+  present: Schema.Boolean,
+  /** The networks that it runs or stands by for. */
+  networks: Schema.Array(NetworkReport),
+})
+export type Report = typeof Report.Type
+
+/** Why a request was not carried out; null if it was. */
+const Refusal = Schema.NullOr(Schema.String)
+
+/** The refusal of a move that will soon be possible. */
+export const BETWEEN_OWNERS = "it is changing its owner; try again"
+
+export const GetReport = { topic: "cluster.report.v1", request: Schema.Struct({}), answer: Report }
+
+/** Says that the sender's report or leases have changed. */
+export const Changed = {
+  topic: "cluster.changed.v1",
+  request: Schema.Struct({ address: Schema.String }),
+  answer: Schema.Null,
+}
+
+/** Asks whether a server would take a network, before its owner stops it. */
+export const Prepare = {
+  topic: "cluster.prepare.v1",
+  request: Schema.Struct({ network: Schema.String, pin: Schema.Boolean }),
+  answer: Refusal,
+}
+
+/** Asks a server to claim a network. It answers when it owns it. */
+export const Claim = { topic: "cluster.claim.v1", request: Schema.Struct({ network: Schema.String }), answer: Refusal }
+
+/** Asks the owner to move a network. It answers when the other server owns it. */
+export const Move = {
+  topic: "cluster.move.v1",
+  request: Schema.Struct({ network: Schema.String, to: Schema.String, pin: Schema.Boolean }),
+  answer: Refusal,
+}
+
+export const Drain = {
+  topic: "cluster.drain.v1",
+  request: Schema.Struct({ draining: Schema.Boolean }),
+  answer: Refusal,
+}

@@ -1,0 +1,121 @@
+import { Effect, Metric, Schedule } from "effect"
+import { candidatesFor, type Entry, isAble } from "./local-server.ts"
+import { BETWEEN_OWNERS, Claim, Drain, Move, Prepare } from "./messages.ts"
+import { moves } from "./metrics.ts"
+import { Parts } from "./parts.ts"
+
+/** Polls until the condition holds. It counts steps, so a pause of the process does not use up the time. */
+const eventually = (ms: number, condition: () => boolean): Effect.Effect<boolean> =>
+  Effect.sync(condition).pipe(
+    Effect.repeat({ until: (holds) => holds, schedule: Schedule.spaced(20), times: ms / 20 }),
+    Effect.map(condition),
+  )
+
+const CLAIM_MS = 5_000
+
+/** How long a drain waits while none of its networks is moving. */
+const DRAIN_STALL_MS = 10_000
+
+/** Answers the requests that move networks to and from this server. A handler fails with the reason of its refusal. */
+export const answerMoves = Effect.gen(function* () {
+  const { self, peers, leases, transport } = yield* Parts
+  const name = `server ${self.address}`
+  const leaving = new Set<string>()
+
+  const entryOf = (network: string): Effect.Effect<Entry, string> => {
+    const entry = self.entries.get(network)
+    if (entry === undefined) return Effect.fail(`${name} has not loaded it yet; try again`)
+    return entry.local.isEnding() ? Effect.fail(`${name} is stopping it`) : Effect.succeed(entry)
+  }
+
+  const refusalOf = (work: Effect.Effect<unknown, string>) =>
+    Effect.match(work, { onSuccess: () => null, onFailure: (reason) => reason })
+
+  const agreed = (request: Effect.Effect<string | null, Error>) =>
+    Effect.matchEffect(request, {
+      onFailure: ({ message }) => Effect.fail(message),
+      onSuccess: (refusal) => (refusal === null ? Effect.void : Effect.fail(refusal)),
+    })
+
+  const prepare = Effect.fnUntraced(function* ({ network, pin }: typeof Prepare.request.Type) {
+    if (pin) yield* eventually(CLAIM_MS, () => self.entries.has(network))
+    const entry = yield* entryOf(network)
+    if (self.isDraining()) return yield* Effect.fail(`${name} is drained; end that with drainServer, or restart it`)
+    if (!leases.isPresent()) yield* leases.refresh
+    if (!leases.isPresent()) return yield* Effect.fail(`${name} cannot reach the database`)
+    const obstacle = entry.local.obstacle()
+    if (obstacle !== null && !candidatesFor(network, self.members()).includes(self.address)) {
+      return yield* Effect.fail(`it cannot run on ${name}: ${obstacle}`)
+    }
+    entry.pinned = pin
+    if (pin) self.announce()
+  }, refusalOf)
+
+  const claim = Effect.fnUntraced(
+    function* ({ network }: typeof Claim.request.Type) {
+      const entry = yield* entryOf(network)
+      yield* Effect.acquireRelease(
+        Effect.sync(() => entry.invitations++),
+        () => Effect.sync(() => entry.invitations--),
+      )
+      yield* entry.changed.open
+      yield* leases.refresh
+      const isTaken = () => leases.isPresent() && ![null, self.holder].includes(leases.holderOf(network))
+      yield* eventually(CLAIM_MS, () => entry.local.isOwned() || entry.local.isEnding() || isTaken())
+      self.announce()
+      if (!entry.local.isOwned()) return yield* Effect.fail(`${name} could not claim it; try again`)
+    },
+    Effect.scoped,
+    refusalOf,
+  )
+
+  const move = Effect.fnUntraced(
+    function* ({ network, to, pin }: typeof Move.request.Type) {
+      const entry = yield* entryOf(network)
+      if (!entry.local.isOwned() || leaving.has(network)) return yield* Effect.fail(BETWEEN_OWNERS)
+      // The leader may have planned with an old report.
+      if (!pin && entry.pinned && isAble(entry) && !self.isDraining()) return yield* Effect.fail("it is pinned")
+      yield* Effect.acquireRelease(
+        Effect.sync(() => leaving.add(network)),
+        () => Effect.sync(() => leaving.delete(network)),
+      )
+      yield* agreed(transport.ask(to, Prepare, { network, pin }))
+      if (to === self.address) return
+      if (pin) yield* peers.refresh(to)
+      const successor = peers.all.get(to)?.member?.holder
+      if (successor === undefined) return yield* Effect.fail(`${name} is not connected to server ${to}; try again`)
+      yield* Effect.annotateLogs(Effect.logInfo(`moving the network to server ${to}`), { network })
+      yield* entry.local.handOver(successor)
+      yield* Metric.update(moves, 1)
+      yield* agreed(transport.ask(to, Claim, { network }))
+    },
+    Effect.scoped,
+    refusalOf,
+  )
+
+  const drain = Effect.fnUntraced(function* ({ draining }: typeof Drain.request.Type) {
+    const owned = () => [...self.entries.values()].filter(({ local }) => local.isOwned()).map(({ id }) => id)
+    if (!draining) {
+      self.setDraining(false)
+      return yield* Effect.logInfo("this server takes networks again")
+    }
+    yield* Effect.forEach(peers.members(), ({ address }) => peers.refresh(address), { concurrency: "unbounded" })
+    const members = self.members()
+    const stuck = owned().filter((id) => candidatesFor(id, members).every((address) => address === self.address))
+    if (stuck.length > 0) {
+      return yield* Effect.fail(`no other server can take ${stuck.join(", ")}; start one that can, and try again`)
+    }
+    self.setDraining(true)
+    yield* Effect.logInfo("draining this server: its networks move to the others")
+    const isOver = () => !self.isDraining() || (owned().length === 0 && leaving.size === 0)
+    while (!(yield* eventually(DRAIN_STALL_MS, isOver))) {
+      if (leaving.size > 0) continue
+      return yield* Effect.fail(`it still runs ${owned().join(", ")}, and moves them as soon as it can`)
+    }
+  }, refusalOf)
+
+  yield* transport.on(Prepare, prepare)
+  yield* transport.on(Claim, claim)
+  yield* transport.on(Move, move)
+  yield* transport.on(Drain, drain)
+})

@@ -1,0 +1,40 @@
+import { Effect } from "effect"
+import type { SqlClient } from "effect/sql/SqlClient"
+import { toStorageError } from "./session.ts"
+
+export interface LeaseRow {
+  readonly network: string
+  /** Null if the lease was released or has expired. */
+  readonly holder: string | null
+  /** Changes whenever the checkpoint, the feed position or the pause flag does. */
+  readonly progress: string
+}
+
+export const readLeases = (sql: SqlClient) =>
+  sql<LeaseRow>`SELECT network,
+      CASE WHEN lease_until > extract(epoch FROM clock_timestamp()) * 1000 THEN lease_owner END AS holder,
+      concat_ws(' ', checkpoint_primary, checkpoint_secondary, feed_position, paused) AS progress
+    FROM pipelines WHERE deleted = 0`.pipe(Effect.mapError(toStorageError), Effect.withTracerEnabled(false))
+
+/** Marks the holder as present until the session ends. The lock is shared, because its last session may linger. */
+export const lockPresence = (sql: SqlClient, holder: string) =>
+  Effect.mapError(sql`SELECT pg_advisory_lock_shared(hashtextextended(${holder}, 0))`, toStorageError)
+
+/**
+ * Ends a holder's leases if it has no session and `confirm` agrees. It cannot become present meanwhile. Returns how many
+ * leases were ended.
+ */
+export const revokeIfAbsent = Effect.fnUntraced(
+  function* (sql: SqlClient, holder: string, confirm: Effect.Effect<boolean>) {
+    const locked = yield* sql`SELECT 1 WHERE pg_try_advisory_lock(hashtextextended(${holder}, 0))`
+    if (locked.length === 0) return 0
+    // If this fails, the session is lost, and the lock with it.
+    yield* Effect.addFinalizer(() => Effect.ignore(sql`SELECT pg_advisory_unlock(hashtextextended(${holder}, 0))`))
+    if (!(yield* confirm)) return 0
+    const revoked = yield* sql`UPDATE pipelines SET lease_until = 0 WHERE network IN (
+      SELECT network FROM pipelines WHERE lease_owner = ${holder} ORDER BY network FOR UPDATE) RETURNING 1`
+    return revoked.length
+  },
+  Effect.scoped,
+  Effect.mapError(toStorageError),
+)

@@ -1,0 +1,110 @@
+import { afterAll, assert, beforeAll, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { isForeign } from "../../../core/storage/backup/tables.ts"
+import { Postgres } from "../../support/postgres.ts"
+import { startRuntime } from "../../support/runtime.ts"
+import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
+import { makeHarness, SECRET, type TestServer } from "./harness.ts"
+
+let postgres: Postgres
+beforeAll(async () => {
+  postgres = await Postgres.start()
+})
+afterAll(() => postgres?.close())
+
+const refusal = <A>(request: Effect.Effect<A, Error>) => Effect.map(Effect.flip(request), ({ message }) => message)
+
+/** A stall of the machine makes servers doubt their database session for a moment. */
+const patiently = <A, E>(request: Effect.Effect<A, E>) => Effect.retry(Effect.delay(request, 20), { times: 100 })
+
+const lists = (server: TestServer, expected: ReadonlyArray<TestServer>) =>
+  waitUntil(
+    "it lists the servers with their networks",
+    Effect.map(Effect.orDie(server.cluster.servers), (servers) => {
+      const wanted = expected.map(({ address, owned }) => `${address} ${owned()}`).toSorted()
+      return servers.map(({ address, networks }) => `${address} ${networks}`).join() === wanted.join()
+    }),
+  )
+
+describe.concurrent("a cluster", () => {
+  it.live("spreads, moves and drains networks, and hands them over at a stop, without repeating a delivery", () =>
+    Effect.gen(function* () {
+      const { start, mine, spreadOver, delivered, violations, repeats, sql } = yield* makeHarness(postgres, 6)
+      const a = yield* start()
+      mine(3)
+      const b = yield* start()
+      const c = yield* start()
+      yield* spreadOver(a, b, c)
+      yield* lists(b, [a, b, c])
+
+      mine(10)
+      for (const id of ["net-0", "net-1", "net-2", "net-3"]) yield* patiently(b.cluster.moveNetwork(id, c.address))
+      yield* waitUntil("the other networks make room", () => a.owned().length === 1 && b.owned().length === 1)
+      assert.deepStrictEqual(c.owned(), ["net-0", "net-1", "net-2", "net-3"])
+      assert.include(yield* refusal(a.cluster.moveNetwork("none", b.address)), 'network "none" does not exist')
+      assert.include(yield* refusal(a.cluster.moveNetwork("net-0", "none")), b.address)
+
+      mine(3)
+      assert.isTrue((yield* patiently(a.cluster.drainServer(c.address, true))).draining)
+      yield* spreadOver(a, b)
+      assert.include(yield* refusal(a.cluster.moveNetwork("net-0", c.address)), "is drained")
+      yield* patiently(a.cluster.drainServer(c.address, false))
+      yield* spreadOver(a, b, c)
+      yield* delivered
+      assert.strictEqual(repeats(), 0)
+
+      mine(3)
+      yield* a.stop
+      yield* spreadOver(b, c)
+      yield* lists(c, [b, c])
+      yield* delivered
+      assert.deepStrictEqual(violations, [])
+      const tables = yield* sql("select tablename from pg_tables where schemaname = 'public'")
+      assert.deepStrictEqual(tables.map(({ tablename }) => String(tablename)).filter(isForeign), [])
+    }),
+  )
+
+  it.live("keeps networks off servers that lack their plugin or on which their source fails", () =>
+    Effect.gen(function* () {
+      const { start, mine, spreadOver, delivered } = yield* makeHarness(postgres, 2)
+      const refusing = new ScriptedFeed()
+      refusing.refusal = "its secret is not set"
+      yield* start({ plugins: [scriptedSource(refusing)] })
+      const bare = yield* start({ plugins: [] })
+      const able = yield* start()
+      mine(1)
+      yield* Effect.andThen(spreadOver(able), delivered)
+      yield* waitUntil(
+        "a move is refused",
+        Effect.match(able.cluster.moveNetwork("net-0", bare.address), {
+          onSuccess: () => false,
+          onFailure: ({ message }) => message.includes('no source plugin is named "scripted"'),
+        }),
+      )
+    }),
+  )
+
+  it.live("takes networks over from a process outside it, even if its servers cannot talk to each other", () =>
+    Effect.gen(function* () {
+      const { start, mine, spreadOver, delivered, violations } = yield* makeHarness(postgres, 2)
+      const outsider = yield* start({ secret: null })
+      yield* spreadOver(outsider)
+      const a = yield* start()
+      const b = yield* start({ secret: `another ${SECRET}` })
+      for (const server of [a, b]) yield* server.logs("set the same BLOCKWATCHER_CLUSTER_SECRET")
+      assert.notInclude([...a.log, ...b.log].join(), SECRET)
+      assert.include(yield* refusal(a.cluster.moveNetwork("net-0", a.address)), "not in the cluster")
+      yield* outsider.stop
+      mine(1)
+      yield* delivered
+      assert.deepStrictEqual(violations, [])
+    }),
+  )
+
+  it.live("is refused on SQLite", () =>
+    Effect.gen(function* () {
+      const error = yield* Effect.flip(startRuntime({ cluster: { address: "127.0.0.1:4100", secret: SECRET } }))
+      assert.include(error.message, "PostgreSQL")
+    }),
+  )
+})
