@@ -8,23 +8,25 @@ export type Transport = "websocket" | "sse"
 type Subscribe = (options: {
   readonly url: string
   readonly query: string
+  readonly operationName?: string
+  readonly variables?: Record<string, unknown>
   readonly headers?: Record<string, string>
   readonly onMessage: (text: string) => void
   readonly onEnd: (cause: unknown) => void
 }) => () => void
 
 export const transports: Record<Transport, Subscribe> = {
-  websocket: ({ url, query, headers = {}, onMessage, onEnd }) => {
+  websocket: ({ url, headers = {}, onMessage, onEnd, ...payload }) => {
     const socket = new WebSocket(url, "graphql-transport-ws", { headers })
     socket.on("open", () => socket.send(JSON.stringify({ type: "connection_init" })))
     socket.once("message", () => {
       socket.on("message", (data) => onMessage(String(data)))
-      socket.send(JSON.stringify({ type: "subscribe", id: "s", payload: { query } }))
+      socket.send(JSON.stringify({ type: "subscribe", id: "s", payload }))
     })
     socket.on("error", onEnd).on("close", onEnd)
     return () => socket.terminate()
   },
-  sse: ({ url, query, headers: own, onMessage, onEnd }) => {
+  sse: ({ url, headers: own, onMessage, onEnd, ...payload }) => {
     const headers = { ...own, "content-type": "application/json", accept: "text/event-stream" }
     const sent = request(url, { method: "POST", headers, agent: false }, (response) => {
       let rest = ""
@@ -34,7 +36,7 @@ export const transports: Record<Transport, Subscribe> = {
         for (const event of events) if (event !== ":") onMessage(event)
       })
     })
-    sent.on("error", onEnd).on("close", onEnd).end(JSON.stringify({ query }))
+    sent.on("error", onEnd).on("close", onEnd).end(JSON.stringify(payload))
     return () => sent.destroy()
   },
 }

@@ -1,31 +1,30 @@
 // Measures deliveries and /healthz while subscribers read a long feed from "0", and during a backup.
-// npx node bench/readers/main.ts [--readers 20] [--items 1000000] [--rate 500] [--transport websocket|sse] [--events]
+// npx node bench/readers/main.ts [--readers 20] [--items 1000000] [--rate 500] [--concurrency 8]
+//   [--transport websocket|sse] [--events]
 import { execFile } from "node:child_process"
 import { once } from "node:events"
-import { readFileSync } from "node:fs"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { text } from "node:stream/consumers"
 import { parseArgs, promisify } from "node:util"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect, Schedule, Schema } from "effect"
-import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
-import { simulatedNode } from "../../server/devnet/simulated/node.ts"
-import { addressOf, TRANSFER, transfer } from "../../server/devnet/simulated/transfer.ts"
-import { startServe, temporaryFolder, waitUntil, writeFiles } from "../../test/support/process.ts"
+import { transfer } from "../../server/devnet/simulated/transfer.ts"
+import { temporaryFolder, waitUntil } from "../../test/support/process.ts"
 import { runContender } from "../processes.ts"
 import { fillFeed } from "./feed.ts"
+import { BIN, serveLiveChain } from "./live-chain.ts"
+import { Count, cpuOf, report } from "./measure.ts"
 
-const BIN = `${import.meta.dirname}/../../bin/blockwatcher.js`
 const LIMIT_MS = 100
 const BLOCK_MS = 80
 
-const Count = Schema.FiniteFromString.check(Schema.isInt(), Schema.isGreaterThan(0))
-const { readers, items, rate, transport, events } = Schema.decodeUnknownSync(
+const { readers, items, rate, concurrency, transport, events } = Schema.decodeUnknownSync(
   Schema.Struct({
     readers: Count,
     items: Count,
     rate: Count,
+    concurrency: Count,
     transport: Schema.Literals(["websocket", "sse"]),
     events: Schema.Boolean,
   }),
@@ -35,30 +34,16 @@ const { readers, items, rate, transport, events } = Schema.decodeUnknownSync(
       readers: { type: "string", default: "20" },
       items: { type: "string", default: "1000000" },
       rate: { type: "string", default: "500" },
+      concurrency: { type: "string", default: "8" },
       transport: { type: "string", default: "websocket" },
       events: { type: "boolean", default: false },
     },
   }).values,
 )
 
-/** Prints the percentiles, and returns whether p99 is within the limit. */
-const report = (name: string, samples: ReadonlyArray<number>) => {
-  const sorted = samples.toSorted((a, b) => a - b)
-  const [p50, p99, max] = [0.5, 0.99, 1].map((share) => Math.round(sorted[Math.ceil(share * sorted.length) - 1]!))
-  return Effect.as(
-    Console.log(`  ${sorted.length} ${name}: p50 ${p50} ms, p99 ${p99} ms, max ${max} ms`),
-    p99! <= LIMIT_MS,
-  )
-}
-
-/** The CPU time of a process's main thread, in seconds. */
-const cpuOf = (pid: number) => Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8"), 10) / 1e9
-
 Effect.gen(function* () {
   const folder = yield* temporaryFolder
   yield* fillFeed(`${folder}/rows.db`, items)
-  const chain = new SimulatedChain()
-  const node = yield* simulatedNode(chain)
   const minedAt = [0]
   const deliveries: Array<number> = []
   const health: Array<number> = []
@@ -68,34 +53,8 @@ Effect.gen(function* () {
     response.end()
   })
   yield* Effect.promise(() => once(receiver.listen(0, "127.0.0.1").unref(), "listening"))
-  yield* writeFiles(`${folder}/seeds`, {
-    "networks/live.json": {
-      id: "live",
-      module: "evm-rpc",
-      // By default, blocks this fast are read together every 600 ms.
-      config: {
-        chain_id: 1,
-        url: node.url,
-        ws_url: node.wsUrl,
-        confirmations: 0,
-        start: 1,
-        poll_interval_ms: BLOCK_MS - 5,
-      },
-    },
-    "monitors/live.json": {
-      id: "live",
-      network: "live",
-      selector: { kind: "event", address: [addressOf(1)], event: TRANSFER },
-      sinks: ["hook"],
-    },
-    "sinks/hook.json": {
-      id: "hook",
-      module: "webhook",
-      concurrency: 8,
-      config: { url: `http://127.0.0.1:${(receiver.address() as AddressInfo).port}` },
-    },
-  })
-  const { url, pid } = yield* startServe({ DATABASE_URL: `sqlite:${folder}/rows.db`, SEEDS_DIR: `${folder}/seeds` })
+  const config = { url: `http://127.0.0.1:${(receiver.address() as AddressInfo).port}` }
+  const { url, pid, chain } = yield* serveLiveChain(folder, BLOCK_MS, { module: "webhook", concurrency, config })
 
   const logs = Array.from({ length: Math.ceil((rate * BLOCK_MS) / 1000) }, (_, i) => transfer(1, 2, 3, i))
   const mine = Effect.sync(() => {
@@ -119,8 +78,8 @@ Effect.gen(function* () {
     )
     yield* waitUntil("all is delivered", () => deliveries.length >= (minedAt.length - firstBlock) * logs.length)
     return [
-      yield* report("deliveries, from block to webhook", deliveries.splice(0)),
-      yield* report("/healthz", health.splice(0)),
+      yield* report("deliveries, from block to webhook", deliveries.splice(0), LIMIT_MS),
+      yield* report("/healthz", health.splice(0), LIMIT_MS),
     ]
   })
 
@@ -137,6 +96,6 @@ Effect.gen(function* () {
       env: { BLOCKWATCHER_DATABASE_URL: `sqlite:${folder}/rows.db` },
     }),
   )
-  yield* underLoad("a backup", backup)
+  passed.push(...(yield* underLoad("a backup", backup)))
   if (passed.includes(false)) return yield* Effect.fail(`a p99 is above ${LIMIT_MS} ms`)
 }).pipe(Effect.scoped, NodeRuntime.runMain)

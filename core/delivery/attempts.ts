@@ -57,6 +57,11 @@ const failureOf = (cause: Cause.Cause<DeliveryError>): DeliveryError => {
   return new Transient({ reason: `defect in the sink: ${error instanceof Error ? error.message : String(error)}` })
 }
 
+let lastAttemptAt = -Infinity
+
+/** The real time since an attempt in this process began. Work that can wait leaves the event loop to a busy sink. */
+export const msSinceLastAttempt = (): number => performance.now() - lastAttemptAt
+
 /**
  * Makes one attempt with a timeout, and returns null on success. The attempt runs in a detached fiber, so that an
  * uninterruptible sink cannot block its worker.
@@ -66,6 +71,7 @@ const attemptOnce = Effect.fnUntraced(function* <Event>(
   event: Event,
   delivery: Delivery,
 ): Effect.fn.Return<DeliveryError | null> {
+  lastAttemptAt = performance.now()
   const fiber = yield* Effect.forkDetach(
     Effect.suspend(() => sink.deliver(event, delivery)),
     { startImmediately: true },

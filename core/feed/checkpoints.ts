@@ -4,6 +4,7 @@ import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import type { CheckpointView } from "../definitions/views.ts"
 import type { Announcements } from "./hub.ts"
+import { awaitSlice } from "./time-slices.ts"
 
 type Views = readonly [CheckpointView, ...Array<CheckpointView>]
 
@@ -34,6 +35,7 @@ export const checkpointPull = (
 
   return Effect.gen(function* () {
     while (true) {
+      yield* awaitSlice
       const changed = announcements.changed.next
       const views = (started ? advanced() : yield* storedCheckpoints(network)).filter(isNews)
       started = true

@@ -21,6 +21,9 @@ export class LiveLog {
   readonly floors = new Map<string, number>()
   /** Each network's newest checkpoint whose items have all been read. */
   readonly checkpoints = new Map<string, Advance>()
+  /** Notified of new items. */
+  readonly grown = new Signal()
+  /** Notified of new items and checkpoints. */
   readonly changed = new Signal()
   /** The number of open subscriptions. With none, nothing needs to be read. */
   subscribers = 0

@@ -9,6 +9,7 @@ import { LiveLog } from "./live-log.ts"
 import { aheadOf, decodePosition, type ItemFilter, newestOf, type Positions, staleness } from "./position.ts"
 import { runPoller, runReader } from "./reader.ts"
 import { RecentPages } from "./recent-pages.ts"
+import { RecentTokens } from "./recent-tokens.ts"
 import { type Acceptance, Subscription } from "./subscription.ts"
 
 /** The capacity of the live log and the size of a page from storage, in items. */
@@ -25,7 +26,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
   const withStorage = Effect.provideService(Storage, storage)
   const { announcements } = yield* FeedHub
   const log = new LiveLog(limits.log)
-  const pages = new RecentPages()
+  const shared = { storage, log, pages: new RecentPages(), tokens: new RecentTokens() }
   let checkpointReaders = 0
 
   for (const { network, position } of yield* storage.feedStates()) announcements.shown(network, position)
@@ -67,8 +68,8 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
       Effect.acquireRelease(
         Effect.sync(() => {
           log.subscribers++
-          const { pull } = new Subscription(log, pages, filter, accepted, limits.page)
-          return Stream.fromPull(Effect.succeed(withStorage(pull)))
+          const { pull } = new Subscription(shared, filter, accepted, limits.page)
+          return Stream.fromPull(Effect.succeed(pull))
         }),
         () =>
           Effect.sync(() => {

@@ -36,6 +36,7 @@ const readNew = Effect.fnUntraced(function* (announcements: Announcements, log: 
         further.push([network, upTo])
         yield* Effect.yieldNow
       }
+      log.grown.notify()
       log.changed.notify()
       lagging = further
     }

@@ -1,6 +1,7 @@
 import { Effect } from "effect"
+import { isArrayNonEmpty } from "effect/Array"
 import type { StorageError } from "../storage/error.ts"
-import { Storage } from "../storage/storage.ts"
+import type { Storage } from "../storage/storage.ts"
 import type { StalePosition } from "../definitions/error.ts"
 import type { FeedItem } from "./item.ts"
 import type { LiveLog } from "./live-log.ts"
@@ -8,7 +9,8 @@ import type { StoredFeedItem } from "../storage/feed-item.ts"
 import { PageSize, sizeOf, STEP_SIZE } from "./page-size.ts"
 import { encodePosition, type ItemFilter, type Positions, staleness, wouldShow } from "./position.ts"
 import type { RecentPages } from "./recent-pages.ts"
-import { awaitSlice } from "./time-slices.ts"
+import type { RecentTokens } from "./recent-tokens.ts"
+import { awaitSlice, awaitSpareSlice } from "./time-slices.ts"
 import type { SharedItem } from "./view.ts"
 
 /** Where a subscription starts, fixed at the time it was opened. */
@@ -18,13 +20,21 @@ export interface Acceptance {
   readonly checkpointsAfter: number | null
 }
 
+/** What all subscribers of a feed share. */
+interface Shared {
+  readonly storage: Storage["Service"]
+  readonly log: LiveLog
+  readonly pages: RecentPages
+  readonly tokens: RecentTokens
+}
+
 /**
  * One subscriber. It reads from the live log if that holds all its next items, and otherwise pages through storage.
  * Nothing is queued for it, so a slow subscriber uses no memory and delays no one.
  */
 export class Subscription {
   readonly #log: LiveLog
-  readonly #pages: RecentPages
+  readonly #shared: Shared
   readonly #filter: ItemFilter
   readonly #page: number
   readonly #pageSize: PageSize<StoredFeedItem>
@@ -34,14 +44,16 @@ export class Subscription {
   #token: string
   /** The next entry of the log, or null while pages are read from storage. */
   #next: number | null = null
+  /** Waits until the log has changed since it was last read. */
+  #news = Effect.void
   /** The network of the last page, for round-robin reading. */
   #turn = ""
   readonly #checkpointsAfter: number | null
   readonly #checkpointsSeen = new Map<string, number>()
 
-  constructor(log: LiveLog, pages: RecentPages, filter: ItemFilter, accepted: Acceptance, page: number) {
-    this.#log = log
-    this.#pages = pages
+  constructor(shared: Shared, filter: ItemFilter, accepted: Acceptance, page: number) {
+    this.#log = shared.log
+    this.#shared = shared
     this.#filter = filter
     this.#page = page
     this.#pageSize = new PageSize(page, sizeOf)
@@ -51,19 +63,20 @@ export class Subscription {
   }
 
   /** The next items, at least one; waits until there are some. */
-  readonly pull: Effect.Effect<readonly [FeedItem, ...Array<FeedItem>], StalePosition | StorageError, Storage> =
-    Effect.gen({ self: this }, function* () {
+  readonly pull: Effect.Effect<readonly [FeedItem, ...Array<FeedItem>], StalePosition | StorageError> = Effect.gen(
+    { self: this },
+    function* () {
       while (true) {
+        if (this.#next === this.#log.end) yield* this.#news
         yield* awaitSlice
-        const changed = this.#log.changed.next
+        this.#news = (this.#checkpointsAfter === null ? this.#log.grown : this.#log.changed).next
         this.#join()
         const items = this.#next === null ? yield* this.#pageFromStorage() : this.#takeFromLog(this.#next)
         this.#addCheckpoints(items)
-        const [first, ...rest] = items
-        if (first !== undefined) return [first, ...rest] as const
-        if (this.#next === this.#log.end) yield* changed
+        if (isArrayNonEmpty(items)) return items
       }
-    })
+    },
+  )
 
   #concerns(network: string): boolean {
     return this.#filter.network === undefined || this.#filter.network === network
@@ -97,16 +110,16 @@ export class Subscription {
     if (!this.#concerns(network) || position <= (this.#positions.get(network) ?? 0)) return
     this.#positions.set(network, position)
     if (!wouldShow(this.#filter, network, item.stored)) return
-    this.#token =
-      this.#filter.network !== undefined && this.#positions.size === 1
-        ? (item.token ??= encodePosition(network, this.#positions))
-        : encodePosition(this.#filter.network, this.#positions)
+    if (this.#filter.network === undefined) this.#token = this.#shared.tokens.encode(this.#positions, position)
+    else if (this.#positions.size === 1) this.#token = item.token ??= encodePosition(network, this.#positions)
+    else this.#token = encodePosition(network, this.#positions)
     items.push(item.show(this.#token))
   }
 
   /** One page of the network whose turn it is. */
   #pageFromStorage = Effect.fnUntraced({ self: this }, function* (this: Subscription) {
-    const storage = yield* Storage
+    yield* awaitSpareSlice
+    const { storage, pages } = this.#shared
     const items: Array<FeedItem> = []
     const network = this.#nextLagging()
     if (network === undefined) return items
@@ -116,7 +129,7 @@ export class Subscription {
     const { monitor, kinds } = this.#filter
     if (kinds.length > 0) {
       const { limit } = this.#pageSize
-      const page = yield* this.#pages.read({
+      const page = yield* pages.read(storage, {
         network,
         kinds,
         after: after ?? 0,

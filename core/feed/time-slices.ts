@@ -1,5 +1,6 @@
 import { performance } from "node:perf_hooks"
 import { Clock, Effect } from "effect"
+import { msSinceLastAttempt } from "../delivery/attempts.ts"
 
 const MIN_SLICE_NS = 1_000_000
 const MAX_SLICE_NS = 5_000_000
@@ -14,6 +15,13 @@ const activeMs = () => performance.eventLoopUtilization().active
 
 /** How many waiting readers may be woken in one slice. */
 const WAKES = 64
+
+/** A sink that waits this briefly for its receiver is still busy, although the event loop is idle. */
+const SINK_BUSY_MS = 4
+
+/** Without spare time, readers that catch up still get this many steps per interval. */
+const CATCH_UP_STEPS = 4
+const CATCH_UP_INTERVAL_MS = 15
 
 /**
  * Gives all readers together at most one time slice per turn of the event loop, first come, first served. SQLite and sockets with
@@ -34,6 +42,8 @@ export class TimeSlices {
   /** The end of this turn's slice; null if it has not begun. */
   #endsAt: number | null = null
   #pausedAt = 0
+  readonly #catchingUp: Array<() => void> = []
+  #catchUpDueAt = 0
 
   private constructor(now: () => number) {
     this.#now = now
@@ -51,6 +61,22 @@ export class TimeSlices {
   /** Calls `resume` in a later slice. */
   wait(resume: () => void): void {
     this.#waiting.push(resume)
+  }
+
+  /** Calls `resume` in a slice that neither sinks nor other readers need, or once it is overdue. */
+  whenSpare(resume: () => void): void {
+    if (this.hasTime() && this.#catchingUp.length === 0 && this.#isSpare()) resume()
+    else this.#catchingUp.push(resume)
+  }
+
+  #isSpare(): boolean {
+    return this.#waiting.length === 0 && msSinceLastAttempt() > SINK_BUSY_MS
+  }
+
+  #admitCatchingUp(): void {
+    if (!this.#isSpare() && performance.now() < this.#catchUpDueAt) return
+    this.#catchUpDueAt = performance.now() + CATCH_UP_INTERVAL_MS
+    this.#waiting.push(...this.#catchingUp.splice(0, CATCH_UP_STEPS))
   }
 
   /** Node runs the promises of each immediate before the next one, so each reader is woken after the last has stopped. */
@@ -73,14 +99,16 @@ export class TimeSlices {
 
   readonly #end = (): void => {
     this.#pausedAt = this.#now()
-    if (this.#waiting.length === 0) this.#endsAt = null
+    if (this.#waiting.length + this.#catchingUp.length === 0) this.#endsAt = null
     else setImmediate(this.#scheduleWhenIdle, activeMs(), performance.now() + MAX_PAUSE_MS)
   }
 
   /** A delivery takes several turns of the event loop. A slice in each of them would slow a busy sink down many times. */
   readonly #scheduleWhenIdle = (activeBefore: number, dueAt: number): void => {
     const active = activeMs()
-    if (active - activeBefore < BUSY_MS || performance.now() >= dueAt) this.#schedule()
+    const isDue = active - activeBefore < BUSY_MS || performance.now() >= dueAt
+    if (isDue) this.#admitCatchingUp()
+    if (isDue && this.#waiting.length > 0) this.#schedule()
     else setTimeout(this.#scheduleWhenIdle, 1, active, dueAt)
   }
 }
@@ -90,3 +118,8 @@ export const awaitSlice: Effect.Effect<void> = Clock.clockWith((clock) => {
   const slices = TimeSlices.of(clock)
   return Effect.callback((resume) => (slices.hasTime() ? resume(Effect.void) : slices.wait(() => resume(Effect.void))))
 })
+
+/** Like `awaitSlice`, for a subscriber that catches up: deliveries and other readers go first. */
+export const awaitSpareSlice: Effect.Effect<void> = Clock.clockWith((clock) =>
+  Effect.callback((resume) => TimeSlices.of(clock).whenSpare(() => resume(Effect.void))),
+)

@@ -1,5 +1,7 @@
-import { Clock, Context } from "effect"
+import { Clock, Context, Effect, Fiber, Stream } from "effect"
+import type { GraphQLError } from "graphql"
 import { TimeSlices } from "../../core/feed/time-slices.ts"
+import { type EngineError, fromCause } from "./errors.ts"
 import type { WithServices } from "./services.ts"
 
 const slicesOf = ({ services }: WithServices) => TimeSlices.of(Context.get(services, Clock.Clock))
@@ -13,42 +15,83 @@ export async function* pacedList<A>(context: WithServices, items: Iterable<A>): 
   }
 }
 
-/** The same for a subscription. A generator could not be ended while it waits for an item. */
+/** A subscriber gets this much JSON even at the end of a slice, because another write would cost more. */
+const MIN_WRITE = 8192
+
+/**
+ * The same for a subscription, with one consumer. A single fiber runs the stream and pauses after each chunk;
+ * `Stream.toAsyncIterable` would start two fibers per chunk.
+ */
 export class PacedItems<A> implements AsyncIterableIterator<A> {
   readonly #slices: TimeSlices
-  readonly #chunks: AsyncIterator<ReadonlyArray<A>>
+  #fiber: Fiber.Fiber<void> | null = null
   #chunk: ReadonlyArray<A> = []
   #next = 0
   #isEnded = false
+  #failure: GraphQLError | null = null
+  /** Starts or resumes the stream. */
+  #pull: () => void
+  #onPulled = () => {}
 
-  /** @param chunks none of them is empty */
-  constructor(context: WithServices, chunks: AsyncIterable<ReadonlyArray<A>>) {
+  constructor(context: WithServices, stream: Stream.Stream<A, EngineError>) {
     this.#slices = slicesOf(context)
-    this.#chunks = chunks[Symbol.asyncIterator]()
+    const run = Stream.runForEachArray(stream, (chunk) =>
+      Effect.callback<void>((resume) => {
+        this.#chunk = chunk
+        this.#next = 0
+        this.#pull = () => resume(Effect.void)
+        this.#onPulled()
+      }),
+    ).pipe(
+      Effect.as(null),
+      Effect.catchCause(fromCause),
+      Effect.map((failure) => this.#end(failure)),
+    )
+    this.#pull = () => (this.#fiber = Effect.runForkWith(context.services)(run))
+  }
+
+  #end(failure: GraphQLError | null): void {
+    this.#isEnded = true
+    this.#failure = failure
+    this.#onPulled()
+  }
+
+  #untilChunk(): Promise<void> | void {
+    if (this.#isEnded) return
+    return new Promise((resolve) => {
+      this.#onPulled = resolve
+      this.#pull()
+    })
+  }
+
+  #untilSlice(): Promise<void> | void {
+    if (!this.#slices.hasTime()) return new Promise((resolve) => this.#slices.wait(resolve))
   }
 
   async next(): Promise<IteratorResult<A>> {
-    if (this.#next === this.#chunk.length) {
-      const read = await this.#chunks.next()
-      if (read.done === true) return read
-      this.#chunk = read.value
-      this.#next = 0
-    }
-    if (!this.#slices.hasTime()) await new Promise<void>((resolve) => this.#slices.wait(resolve))
+    if (this.#next === this.#chunk.length) await this.#untilChunk()
+    await this.#untilSlice()
+    if (this.#failure !== null) throw this.#failure
     return this.#isEnded ? { done: true, value: undefined } : { done: false, value: this.#chunk[this.#next++]! }
   }
 
-  /** Takes the next item if that needs no wait, and if `render` does not throw. */
-  takeReady(render: (item: A) => string): string | null {
-    if (this.#isEnded || this.#next === this.#chunk.length || !this.#slices.hasTime()) return null
-    const rendered = render(this.#chunk[this.#next]!)
-    this.#next++
-    return rendered
+  /** Takes the feed items that fit in a time slice. It leaves the end, a failure and an item without JSON for `next`. */
+  async takeSerialised(serialise: (item: A) => string | null): Promise<ReadonlyArray<string>> {
+    // The feed waits for a slice before each chunk. A second wait would send the subscriber to the end of the queue.
+    await (this.#next === this.#chunk.length ? this.#untilChunk() : this.#untilSlice())
+    const taken: Array<string> = []
+    for (let size = 0; !this.#isEnded && this.#next < this.#chunk.length; this.#next++) {
+      const json = size < MIN_WRITE || this.#slices.hasTime() ? serialise(this.#chunk[this.#next]!) : null
+      if (json === null) break
+      taken.push(json)
+      size += json.length
+    }
+    return taken
   }
 
   async return(): Promise<IteratorResult<A>> {
-    this.#isEnded = true
-    await this.#chunks.return?.()
+    this.#end(null)
+    if (this.#fiber !== null) await Effect.runPromise(Fiber.interrupt(this.#fiber))
     return { done: true, value: undefined }
   }
 

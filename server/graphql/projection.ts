@@ -61,5 +61,6 @@ export const projectionOf = (args: ExecutionArgs): Project => {
 
   const root = schema.getSubscriptionType()!
   const data = ofFields(root, collectFields(schema, fragments, variableValues, root, operation.selectionSet))
-  return (event) => `{"data":${data(event)}}`
+  // Unlike a concatenation, `join` gives a flat string, which is cheaper to keep and to copy for each subscriber.
+  return (event) => ['{"data":', data(event), "}"].join("")
 }

@@ -1,4 +1,4 @@
-import { Effect, Stream } from "effect"
+import { Effect, type Stream } from "effect"
 import { GraphQLError } from "graphql"
 import { awaitSlice } from "../../core/feed/time-slices.ts"
 import { type EngineError, fromCause } from "./errors.ts"
@@ -25,11 +25,4 @@ export const readPage: typeof run = (context, effect) => run(context, Effect.and
 export const subscribe = async <A>(
   context: WithServices,
   effect: Effect.Effect<Stream.Stream<A, EngineError>, EngineError | GraphQLError, Services>,
-): Promise<PacedItems<A>> => {
-  const stream = await run(context, effect)
-  const chunks = Stream.toAsyncIterableWith(
-    Stream.catchCause(Stream.chunks(stream), (cause) => Stream.fromEffect(Effect.flip(fromCause(cause)))),
-    context.services,
-  )
-  return new PacedItems(context, chunks)
-}
+): Promise<PacedItems<A>> => new PacedItems(context, await run(context, effect))

@@ -1,12 +1,13 @@
 import { Cause, Context, Effect, Struct, Tracer } from "effect"
 import { createYoga, type Plugin, type YogaServerInstance } from "graphql-yoga"
 import { spanOf } from "../../core/actions/runner/trace.ts"
-import { catchUpOverSse } from "./catch-up.ts"
 import type { GraphqlContext } from "./context.ts"
 import type { Services } from "./services.ts"
 import { isExpected, maskDefect } from "./errors.ts"
 import { limits } from "./limits.ts"
 import { schema } from "./schema.ts"
+import { serialisedOverSse } from "./serialised.ts"
+import { SharedResults } from "./shared-results.ts"
 import { Views } from "./views.ts"
 
 export const GRAPHQL_PATH = "/graphql"
@@ -24,19 +25,24 @@ const ignoreUnknownProperties: Plugin = {
 }
 
 /** An operation continues the trace of its request. Operations on a WebSocket have no request. */
-const contextOf = (engine: Context.Context<Services>, request: Request | undefined): GraphqlContext => {
+const contextOf = (
+  engine: Context.Context<Services>,
+  shared: SharedResults,
+  request: Request | undefined,
+): GraphqlContext => {
   const parent = spanOf(request?.headers.get("traceparent") ?? null)
   const services = parent === undefined ? engine : Context.add(engine, Tracer.ParentSpan, parent)
-  return { services, views: new Views(services), subscription: {} }
+  return { services, views: new Views(services), subscription: { shared } }
 }
 
 /** GraphQL over HTTP; `getEnveloped` also serves the WebSocket, so that limits and masking are the same on both. */
-export const makeYoga = (services: Context.Context<Services>): Yoga =>
-  createYoga<object, GraphqlContext>({
+export const makeYoga = (services: Context.Context<Services>): Yoga => {
+  const shared = new SharedResults()
+  return createYoga<object, GraphqlContext>({
     schema,
     graphqlEndpoint: GRAPHQL_PATH,
-    context: ({ request }) => contextOf(services, request),
-    plugins: [ignoreUnknownProperties, limits(), catchUpOverSse],
+    context: ({ request }) => contextOf(services, shared, request),
+    plugins: [ignoreUnknownProperties, limits(), serialisedOverSse],
     maskedErrors: {
       maskError: (error) => {
         if (isExpected(error)) return error
@@ -53,3 +59,4 @@ export const makeYoga = (services: Context.Context<Services>): Yoga =>
     multipart: false,
     logging: false,
   })
+}

@@ -5,7 +5,7 @@ import { type ExecutionArgs, type ExecutionResult, GraphQLError } from "graphql"
 import { CloseCode, type ConnectionInitMessage, handleProtocols, makeServer, type SubscribePayload } from "graphql-ws"
 import { isAsyncIterable } from "graphql-yoga"
 import { type WebSocket, WebSocketServer } from "ws"
-import { catchUp } from "../graphql/catch-up.ts"
+import { withSerialised } from "../graphql/serialised.ts"
 import type { Services } from "../graphql/services.ts"
 import { isExpected, maskDefect } from "../graphql/errors.ts"
 import { MAX_MESSAGE_BYTES, type Yoga } from "../graphql/yoga.ts"
@@ -38,43 +38,31 @@ const authorizationIn = (fields: Record<string, unknown>): unknown => {
   return name === undefined ? undefined : fields[name]
 }
 
-/** Sends the messages of one time slice with one system call. A subscription waits while its client's buffer is full. */
-const sender =
-  (socket: WebSocket, stream: Duplex) =>
-  (message: string): Promise<void> | void => {
-    if (socket.readyState !== socket.OPEN) return
-    if (stream.writableCorked === 0) {
-      stream.cork()
-      process.nextTick(() => stream.uncork())
-    }
-    if (stream.writableLength < stream.writableHighWaterMark) return socket.send(message)
-    // A failed write closes the socket, which ends its subscriptions.
-    return new Promise((resolve) => socket.send(message, () => resolve()))
-  }
+/** Sends messages with one system call. A subscription waits while its client's buffer is full. */
+const send = (socket: WebSocket, stream: Duplex, messages: ReadonlyArray<string>): Promise<void> | void => {
+  if (socket.readyState !== socket.OPEN) return
+  // Without compression `ws` queues nothing, so its own frames keep their order with these.
+  const frames = textFrames(messages)
+  if (stream.writableLength < stream.writableHighWaterMark) return void stream.write(frames)
+  // A failed write closes the socket, which ends its subscriptions.
+  return new Promise((resolve) => stream.write(frames, () => resolve()))
+}
 
-/** Sends the results that are ready each time before graphql-ws asks the executor for another. */
-const withCatchUp = (
-  results: AsyncIterable<ExecutionResult>,
+/** Sends serialised results directly, because graphql-ws would serialise them for each subscriber. */
+const sendingSerialised = (
+  executed: AsyncIterable<ExecutionResult>,
   id: string,
   args: ExecutionArgs,
   { socket, request }: Extra,
-): AsyncIterableIterator<ExecutionResult> => {
-  const iterator = results[Symbol.asyncIterator]()
-  const next = catchUp(args)
+) => {
   const prefix = `{"id":${JSON.stringify(id)},"type":"next","payload":`
-  return {
-    next: () => {
-      const messages: Array<string> = []
-      for (let json = next(); json !== null; json = next()) messages.push(`${prefix}${json}}`)
-      // Without compression `ws` queues nothing, so the order is kept. If this fills the buffer, the next `send` waits.
-      if (messages.length > 0 && socket.readyState === socket.OPEN) request.socket.write(textFrames(messages))
-      return iterator.next()
-    },
-    return: () => iterator.return!(),
-    [Symbol.asyncIterator]() {
-      return this
-    },
-  }
+  const toMessage = (json: string) => `${prefix}${json}}`
+  return withSerialised(executed, args, async (take, results) => {
+    for (let ready = await take(); ready.length > 0; ready = await take()) {
+      await send(socket, request.socket, ready.map(toMessage))
+    }
+    return results.next()
+  })
 }
 
 /** GraphQL over WebSocket by the graphql-transport-ws protocol. */
@@ -113,7 +101,7 @@ export const makeWebSocketEndpoint = (options: {
     execute: (args) => (args.rootValue as Operation).execute(args),
     subscribe: (args) => (args.rootValue as Operation).subscribe(args),
     onOperation: ({ extra }, id, _, args, result) =>
-      isAsyncIterable<ExecutionResult>(result) ? withCatchUp(result, id, args, extra) : undefined,
+      isAsyncIterable<ExecutionResult>(result) ? sendingSerialised(result, id, args, extra) : undefined,
     onConnect: (context) => {
       const presented = authorizationIn(context.connectionParams ?? {}) ?? context.extra.request.headers.authorization
       context.extra.authorized = authorize(context.extra.socket, presented)
@@ -164,7 +152,7 @@ export const makeWebSocketEndpoint = (options: {
     const closed = operations.opened(
       {
         protocol: socket.protocol,
-        send: sender(socket, request.socket),
+        send: (message) => send(socket, request.socket, [message]),
         close: (code, reason) => socket.close(code, reason),
         onMessage: (handle) => {
           socket.on("message", (data) => {

@@ -10,6 +10,7 @@ import { builder } from "../builder.ts"
 import type { GraphqlContext } from "../context.ts"
 import { defined } from "../input.ts"
 import { subscribe } from "../run.ts"
+import type { SharedEvent } from "../shared-results.ts"
 import { CheckpointType } from "./checkpoint.ts"
 import { CursorType } from "./cursor.ts"
 import { MatchType } from "./match.ts"
@@ -71,11 +72,11 @@ const AFTER =
 const isMatchEmitted = (item: FeedItem): item is MatchEmitted => item._tag === "MatchEmitted"
 const isMatchRetracted = (item: FeedItem): item is MatchRetracted => item._tag === "MatchRetracted"
 
-/** All fields of feed items must have synchronous resolvers, because `catchUp` calls them. */
-const subscribeToFeed = async <A>(
+/** Subscribers share results, so all resolvers below these fields must be synchronous and depend only on the item. */
+const subscribeToFeed = async <A extends SharedEvent>(
   context: GraphqlContext,
   open: Parameters<typeof subscribe<A>>[1],
-): Promise<AsyncIterable<A>> => (context.subscription.feed = await subscribe(context, open))
+): Promise<AsyncIterable<A>> => (context.subscription.items = await subscribe(context, open))
 
 builder.subscriptionFields((t) => {
   const filter = {
@@ -115,7 +116,7 @@ builder.subscriptionFields((t) => {
       description: "Each network's current checkpoint, then every advance. Coalesced for a slow reader.",
       args: { network: t.arg.id({ required: false, description: "Only the checkpoint of this network." }) },
       subscribe: (_, { network }, context) =>
-        subscribe(
+        subscribeToFeed(
           context,
           Feed.useSync((feed) => feed.checkpoints(network ?? undefined)),
         ),
