@@ -1,5 +1,6 @@
 import type { ChainView } from "../../server/devnet/simulated/view.ts"
 import type { Random } from "../../server/devnet/simulated/random.ts"
+import { nextTransactions } from "./rules/traffic.ts"
 import type { ChainEvent } from "./schedule.ts"
 import { DEEPEST } from "./setup.ts"
 import { nextLogs, nextLogsOfFactory } from "./traffic.ts"
@@ -8,10 +9,12 @@ import type { World } from "./world.ts"
 const logsIn = ({ providers }: World, random: Random) =>
   providers === null ? () => nextLogs(random) : (block: number) => nextLogsOfFactory(random, block)
 
+const transactionsIn = ({ rules }: World, random: Random) => (rules === null ? [] : () => nextTransactions(random))
+
 /** Mines blocks and advances the nodes' faults. */
 export const mine = (world: World, random: Random, blocks: number): void => {
   world.providers?.step()
-  world.chain.mine(blocks, logsIn(world, random))
+  world.chain.mine(blocks, logsIn(world, random), transactionsIn(world, random))
 }
 
 /** A fork that the chain may return to. It begins within the journal. */
@@ -30,7 +33,11 @@ export const happen = (world: World, random: Random, event: ChainEvent): ChainVi
   const depth = Math.min(event.depth, chain.head.number - 1)
   if (depth < 1) return null
   const before = chain.fork()
-  chain.reorg(depth, { length: depth + event.longer, logs: event.same ? "same" : logsIn(world, random) })
+  chain.reorg(depth, {
+    length: depth + event.longer,
+    logs: event.same ? "same" : logsIn(world, random),
+    transactions: transactionsIn(world, random),
+  })
   world.log(`${event._tag} of ${depth} blocks: head ${chain.head.number} ${chain.head.hash.slice(0, 10)}`)
   return event._tag === "Flip" ? before : null
 }

@@ -4,6 +4,8 @@ import type { Life } from "./life.ts"
 import { emissionsOf, type Hit, hitsOf } from "./oracle.ts"
 import type { Held, Receiver } from "./receivers.ts"
 import type { Learned } from "./late-finds.ts"
+import { checkRules } from "./rules/checks.ts"
+import { isRuleMonitor } from "./rules/matches.ts"
 import { CHANGING, NETWORK } from "./setup.ts"
 import type { World } from "./world.ts"
 
@@ -106,12 +108,14 @@ export const checkFeed = (world: World, life: Life) =>
   Effect.gen(function* () {
     const shown = new Set<string>()
     const ids = new Set<string>()
+    const ofRules: Array<string> = []
     for (let after: string | null = null; ;) {
       const page: { readonly items: ReadonlyArray<any>; readonly hasNextPage: boolean; readonly endCursor: string } =
         yield* life.parts!.feed.matches({ network: NETWORK, first: 1000, after })
       for (const { match } of page.items) {
         ids.add(match.id)
-        if (match.monitor === CHANGING.id) continue
+        if (isRuleMonitor(match.monitor)) ofRules.push(match.id)
+        if (match.monitor === CHANGING.id || isRuleMonitor(match.monitor)) continue
         const key = `${match.monitor} ${match.event.block.hash} ${indexInBlock(match.event.log.index)}`
         if (shown.has(key)) world.violation(`the feed shows ${key} twice`)
         shown.add(key)
@@ -122,6 +126,7 @@ export const checkFeed = (world: World, life: Life) =>
     for (const { key, block } of [...emissionsNow(world).values()].flat(2))
       if (!shown.delete(key)) world.violation(`the feed does not show ${key} of ${block}`)
     for (const key of shown) world.violation(`the feed shows ${key}, which is not canonical`)
+    if (world.rules !== null) yield* checkRules(world, life, ofRules)
     return ids
   }).pipe(
     Effect.catch((error) =>

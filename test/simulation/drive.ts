@@ -5,17 +5,18 @@ import { keyOfLetter, listLetters } from "./letters.ts"
 import type { Life, Parts } from "./life.ts"
 import { away, calm } from "./moods.ts"
 import type { Random } from "../../server/devnet/simulated/random.ts"
+import { edit, EDIT_KINDS } from "./rules/edits.ts"
 import type { ChainEvent, Event, LetterOperation, Round } from "./schedule.ts"
 import { CHANGING, monitorDefinition, NETWORK, sinkDefinition, SINKS } from "./setup.ts"
 import { startLife } from "./start-life.ts"
-import { hasLooked, isQuiet, unrest, waitAsItFalls, waitFor, waitWhile } from "./waits.ts"
+import { hasLooked, isQuiet, quietMs, unrest, waitAsItFalls, waitFor, waitWhile } from "./waits.ts"
 import type { World } from "./world.ts"
 
 /** The secondary after all events of a block. */
 const END_OF_BLOCK = 2 ** 31 - 1
 
 /** Timeouts for events that may never happen, in real ms. */
-const PATIENCE_MS = { trigger: 150, notice: 60, look: 300, change: 2_000, quiet: 10_000 }
+const PATIENCE_MS = { trigger: 150, notice: 60, look: 300, change: 2_000 }
 
 type Change = (parts: Parts) => Effect.Effect<unknown, { readonly message: string }>
 
@@ -45,6 +46,7 @@ export class Driver {
     const world = this.#world
     world.log(`round: ${JSON.stringify({ event, trigger, bursts, settles })}`)
     world.moods = moods
+    yield* this.#editRules()
     const fired = world.points.arm(trigger, (life) => this.#atOnce(event, life))
     const hasFired = () => Deferred.isDoneUnsafe(fired)
     const takesBack = ["invalidate", "retract", "rewind"].includes(trigger.point.split(":")[0]!)
@@ -71,7 +73,7 @@ export class Driver {
     if (!settles) return
     world.moods = calm
     const blocksLeft = () => Math.max(0, world.confirmed.number - world.minted)
-    const isDone = yield* waitAsItFalls(isQuiet(world, this.life), blocksLeft, PATIENCE_MS.quiet)
+    const isDone = yield* waitAsItFalls(isQuiet(world, this.life), blocksLeft, quietMs(world))
     if (world.providers === null) return
     if (isDone) yield* findLate(world, this.life)
     // One node is always healthy, but sinks may need longer.
@@ -79,6 +81,17 @@ export class Driver {
       world.violation(
         `is not current although a node is well: ${yield* unrest(world, this.life)}, while ${world.providers.wrong}`,
       )
+  })
+
+  /** Changes lists and gated monitors while new blocks are being read. */
+  readonly #editRules = Effect.fnUntraced(function* (this: Driver) {
+    const [world, random] = [this.#world, this.#random]
+    if (world.rules === null) return
+    mine(world, random, random.between(1, 4))
+    for (let left = random.between(1, 3); left > 0; left--) {
+      yield* waitWhile(() => true, random.between(0, 6))
+      yield* edit(world, this, random, random.pick(EDIT_KINDS))
+    }
   })
 
   /** The sinks recover once the runtime has seen the new chain. Earlier matches may be orphaned by then. */
@@ -157,6 +170,7 @@ export class Driver {
       case "Pause": {
         yield* this.change("pause", ({ resources }) => resources.pauseNetwork(NETWORK))
         yield* this.#chain(event.meanwhile)
+        yield* this.#editRules()
         yield* this.change("resume", ({ resources }) => resources.resumeNetwork(NETWORK))
         return
       }

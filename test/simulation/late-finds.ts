@@ -3,6 +3,7 @@ import { indexInBlock } from "../../server/devnet/simulated/faults/numbering.ts"
 import { checkLateGate } from "./late-gates.ts"
 import type { Life } from "./life.ts"
 import { groupOf, type Hit, hitsOf, keyOf } from "./oracle.ts"
+import { isRuleMonitor } from "./rules/matches.ts"
 import { CHANGING, type GateSetup, type MonitorSetup, NETWORK } from "./setup.ts"
 import { waitAsItFalls } from "./waits.ts"
 import type { World } from "./world.ts"
@@ -41,7 +42,7 @@ const readItems = Effect.fnUntraced(function* ({ storage }: Life) {
   for (let after = 0; ;) {
     const page = yield* storage!.feedPage({ network: NETWORK, kinds: ["match"], standing: true, after, limit: 1000 })
     for (const item of page) {
-      if (item.kind !== "match") continue
+      if (item.kind !== "match" || isRuleMonitor(item.monitor)) continue
       const { event } = JSON.parse(item.payload)
       const [hash, index] = [event.block.hash, indexInBlock(event.log.index)]
       const key = keyOf(item.monitor, hash, index)

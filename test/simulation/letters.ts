@@ -24,5 +24,5 @@ export const listLetters = Effect.fnUntraced(function* (world: World, { parts }:
 export const keyOfLetter = ({ monitor, payload }: DeadLetter): string | null => {
   if (payload === null) return null
   const { event } = JSON.parse(payload)
-  return keyOf(monitor, event.block.hash, event.log.index)
+  return event.log === undefined ? null : keyOf(monitor, event.block.hash, event.log.index)
 }

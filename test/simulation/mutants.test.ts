@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { isSoak } from "../system/seed.ts"
 import { hasProviders, lineupOf } from "./lineup.ts"
 import { MUTANTS } from "./mutants.ts"
+import { hasRules } from "./rules/rules.ts"
 import { runSeed } from "./run-seed.ts"
 
 /** The most seeds tried per mutant. Most are caught by the first. */
@@ -17,6 +18,7 @@ describe("the simulation finds", () => {
         const { firstSeed = 1 } = mutant
         for (let seed = firstSeed; seed < firstSeed + MOST_SEEDS; seed++) {
           if (hasProviders(seed) !== (mutant.needsProviders === true)) continue
+          if (hasRules(seed) !== (mutant.needsRules === true)) continue
           // Such a network sees no reorganisation.
           if (mutant.about?.has("Chain") && lineupOf(seed)?.finalized) continue
           const violations = await runSeed(seed, { mutant })

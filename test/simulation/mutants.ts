@@ -4,6 +4,8 @@ import type { DeliveryError, Delivery, SinkEvent, Storage } from "../../core/ind
 import type { SourceRecord } from "../../core/plugin/source.ts"
 import type { DeliveryRow, NewMatch, Owner } from "../../core/storage/storage.ts"
 import type { Life } from "./life.ts"
+import { RULE_MUTANTS } from "./rules/mutants.ts"
+import type { Options } from "./run-seed.ts"
 import type { Event } from "./schedule.ts"
 import type { networkDefinition } from "./setup.ts"
 import type { World } from "./world.ts"
@@ -22,6 +24,9 @@ export interface Mutant {
   readonly about?: ReadonlySet<Event["_tag"]>
   /** Needs a world with several nodes. */
   readonly needsProviders?: boolean
+  /** Needs a world with rules. */
+  readonly needsRules?: boolean
+  readonly script?: Options["script"]
   /** The search starts at this seed, which usually catches it quickly. */
   readonly firstSeed?: number
   /** Takes half a minute to catch, so it runs only in a soak test. */
@@ -294,4 +299,5 @@ export const MUTANTS: ReadonlyArray<Mutant> = [
   leftOutBelieved,
   oneNode,
   neverResent,
+  ...RULE_MUTANTS,
 ]

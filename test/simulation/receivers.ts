@@ -1,5 +1,7 @@
+import type { Alert } from "../../core/model/sink-event.ts"
 import { indexInBlock } from "../../server/devnet/simulated/faults/numbering.ts"
 import { keyOf } from "./oracle.ts"
+import { isRuleMonitor, readRuleMatch } from "./rules/matches.ts"
 import type { SinkSetup } from "./setup.ts"
 
 /** Where a log is. */
@@ -7,6 +9,8 @@ export interface LogPlace {
   readonly block: number
   readonly hash: string
   readonly index: number
+  /** A change of a list or monitor may have caused its match, which is then late. */
+  readonly followsChange?: boolean
 }
 
 /** A match as it appears in a body. */
@@ -17,6 +21,7 @@ export interface Member extends LogPlace {
   readonly key: string
   readonly monitor: string
   readonly value: string
+  readonly alert?: Alert | undefined
 }
 
 /** The facts that a receiver needs to check its deliveries. */
@@ -51,20 +56,22 @@ export interface Held extends Member {
   readonly together: ReadonlyArray<string>
 }
 
+const readMatch = ({ id, monitor, event }: any): Member => ({
+  id,
+  key: keyOf(monitor, event.block.hash, event.log.index),
+  monitor,
+  block: event.block.number,
+  hash: event.block.hash,
+  index: indexInBlock(event.log.index),
+  logIndex: event.log.index,
+  value: event.args.value,
+})
+
 export const readBody = (body: string): Content => {
   const json = JSON.parse(body)
   if (json.type === "retracted") return { kind: "retracted", match: json.match_id }
   const matches: ReadonlyArray<any> = json.type === "digest" ? json.matches : [json]
-  const members = matches.map(({ id, monitor, event }) => ({
-    id,
-    key: keyOf(monitor, event.block.hash, event.log.index),
-    monitor,
-    block: event.block.number,
-    hash: event.block.hash,
-    index: indexInBlock(event.log.index),
-    logIndex: event.log.index,
-    value: event.args.value,
-  }))
+  const members = matches.map((match) => (isRuleMonitor(match.monitor) ? readRuleMatch(match) : readMatch(match)))
   return { kind: json.type, members }
 }
 

@@ -1,12 +1,10 @@
-import { mkdtemp, rm } from "node:fs/promises"
-import { existsSync } from "node:fs"
-import { tmpdir } from "node:os"
-import { join } from "node:path"
 import { Clock, Effect, References } from "effect"
 import { isResendable } from "../../core/delivery/resend/dead-retractions.ts"
+import type { Postgres } from "../support/postgres.ts"
 import { checkChanging, checkFeed, checkHeld, checkTogether } from "./checks.ts"
 import { mine } from "./chain-events.ts"
 import { fastClock } from "./clock.ts"
+import { temporaryDatabase } from "./database.ts"
 import { Driver } from "./drive.ts"
 import { AUDIT_LAG, findLate, learn } from "./late-finds.ts"
 import { ledgerDebts, readLedger } from "./ledger.ts"
@@ -15,13 +13,17 @@ import type { Life } from "./life.ts"
 import { calm } from "./moods.ts"
 import type { Mutant } from "./mutants.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
+import { finishLists } from "./rules/checks.ts"
+import { killAt, killPoints } from "./rules/kills.ts"
 import { BLOCKS, type Event, scheduleAbout, scheduleOf } from "./schedule.ts"
 import { CHANGING, CHANGING_SINK, FINALITY, NETWORK, SINKS } from "./setup.ts"
-import { isQuiet, unrest, waitFor } from "./waits.ts"
+import { isQuiet, quietMs, unrest, waitFor } from "./waits.ts"
 import { makeWorld, type World } from "./world.ts"
 
 export interface Options {
   readonly mutant?: Mutant
+  /** Plays on this server instead of SQLite. */
+  readonly postgres?: Postgres | undefined
   /** Plays rounds of these kinds only. */
   readonly only?: ReadonlySet<Event["_tag"]>
   /** Replaces the seed's rounds; it has to start the driver. */
@@ -29,24 +31,14 @@ export interface Options {
   readonly trace?: (text: string) => void
 }
 
-/** How long a runtime may take to finish after all faults have ended, in real ms. */
-const QUIET_MS = 10_000
-
-/** Played only with one node: these rounds do not involve nodes, and cost more with several. */
+/** Not played with several nodes or with rules: these rounds involve neither, and cost more there. */
 const ABOUT_SINKS: ReadonlySet<string> = new Set(["PutSink", "PauseSink", "Letters"])
 
 /** Blocks of which some are too far from the head to be read one by one. */
 const PAST = [70, 130] as const
 
-const FOLDER = existsSync("/dev/shm") ? "/dev/shm" : tmpdir()
-
-const temporaryFolder = Effect.acquireRelease(
-  Effect.promise(() => mkdtemp(join(FOLDER, "blockwatcher-simulation-"))),
-  (folder) => Effect.promise(() => rm(folder, { recursive: true, force: true })),
-)
-
 const becomeQuiet = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  if (yield* waitFor(isQuiet(world, driver.life), QUIET_MS)) return true
+  if (yield* waitFor(isQuiet(world, driver.life), quietMs(world))) return true
   const { parts } = driver.life
   const [network] = parts === null ? [] : yield* parts.resources.networks
   const why = yield* unrest(world, driver.life)
@@ -57,6 +49,7 @@ const becomeQuiet = Effect.fnUntraced(function* (world: World, driver: Driver) {
 /** Waits until the omitted logs are delivered too. */
 const becomeComplete = Effect.fnUntraced(function* (world: World, driver: Driver) {
   if (!(yield* becomeQuiet(world, driver))) return false
+  if (world.rules !== null) yield* finishLists(world, driver.life)
   yield* findLate(world, driver.life)
   return yield* becomeQuiet(world, driver)
 })
@@ -70,7 +63,8 @@ const hasResent = ({ storage }: Life) =>
 
 /** Checks the receivers when only dead letters remain. */
 const checkWithLetters = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  if (!(yield* waitFor(hasResent(driver.life), QUIET_MS))) world.violation("failed retractions are not sent again")
+  if (!(yield* waitFor(hasResent(driver.life), quietMs(world))))
+    world.violation("failed retractions are not sent again")
   yield* learn(world, driver.life)
   const letters = yield* listLetters(world, driver.life)
   const of = (kind: string) => letters.filter((letter) => letter.kind === kind)
@@ -129,14 +123,17 @@ const checkAll = Effect.fnUntraced(function* (world: World, driver: Driver) {
 const playRounds = Effect.fnUntraced(function* (world: World, driver: Driver, random: Random, about: Options["only"]) {
   yield* driver.start
   const schedule = about === undefined ? scheduleOf(world.seed) : scheduleAbout(world.seed, about)
-  for (const round of schedule) {
-    if (world.providers === null || !ABOUT_SINKS.has(round.event._tag)) yield* driver.round(round)
+  const { providers, rules } = world
+  const kills = rules !== null && providers === null && about === undefined ? killPoints(world.seed) : []
+  for (const [i, round] of schedule.entries()) {
+    if ((providers === null && rules === null) || !ABOUT_SINKS.has(round.event._tag)) yield* driver.round(round)
+    if (i < kills.length) yield* killAt(world, driver, random, kills[i]!)
   }
   world.moods = calm
   mine(world, random, Math.max(1, BLOCKS - world.chain.head.number))
 })
 
-const play = Effect.fnUntraced(function* (world: World, { only, script }: Options) {
+const play = Effect.fnUntraced(function* (world: World, { only, script = world.mutant?.script }: Options) {
   const random = new Random(world.seed, "play")
   const driver = new Driver(world, random)
   mine(world, random, world.providers === null ? random.between(1, 20) : random.between(...PAST))
@@ -166,10 +163,9 @@ const buryAll = ({ lives }: World) =>
 /** Plays a seed and returns all violations. With a mutant, it stops once that is caught. */
 export const runSeed = (seed: number, { mutant, trace, ...options }: Options = {}): Promise<ReadonlyArray<string>> =>
   Effect.gen(function* () {
-    const folder = yield* temporaryFolder
     const world = yield* makeWorld({
       seed,
-      path: join(folder, "rows.db"),
+      database: yield* temporaryDatabase(options.postgres),
       mutant: mutant ?? null,
       trace: trace ?? null,
     })

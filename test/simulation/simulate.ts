@@ -1,7 +1,9 @@
 import { fork } from "node:child_process"
 import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
+import { Postgres } from "../support/postgres.ts"
 import { MUTANTS } from "./mutants.ts"
+import { hasRules } from "./rules/rules.ts"
 import { runSeed } from "./run-seed.ts"
 import { parseKind } from "./schedule.ts"
 
@@ -10,7 +12,8 @@ import { parseKind } from "./schedule.ts"
  * node test/simulation/simulate.ts --seed K               plays one, with a trace
  *
  * --mutant I breaks the rule of that mutant; --workers W uses W processes; --only A,B plays rounds of these
- * kinds only; --repeat R plays each of the --seeds R times.
+ * kinds only; --repeat R plays each of the --seeds R times; --rules plays only seeds with rules; --postgres uses
+ * PostgreSQL.
  */
 
 const { values } = parseArgs({
@@ -21,11 +24,16 @@ const { values } = parseArgs({
     mutant: { type: "string" },
     only: { type: "string" },
     repeat: { type: "string", default: "1" },
+    rules: { type: "boolean", default: false },
+    postgres: { type: "boolean", default: false },
     workers: { type: "string" },
   },
 })
 
+const isWorker = process.env["SIMULATION_WORKER"] !== undefined
+
 const options = {
+  postgres: values.postgres && (isWorker || values.seed !== undefined) ? await Postgres.start() : undefined,
   ...(values.mutant === undefined ? {} : { mutant: MUTANTS[Number(values.mutant)]! }),
   ...(values.only === undefined ? {} : { only: new Set(values.only.split(",").map(parseKind)) }),
 }
@@ -45,6 +53,7 @@ const play = async (seed: number, trace?: (text: string) => void): Promise<Playe
 /** Plays the seeds that come from the parent. */
 const work = (): void => {
   process.on("message", (seed: number) => void play(seed).then((played) => process.send!(played)))
+  process.once("disconnect", () => void options.postgres?.close())
 }
 
 const tell = ({ seed, ms, violations }: Played): void => {
@@ -56,8 +65,10 @@ const tell = ({ seed, ms, violations }: Played): void => {
 
 const playAll = async (): Promise<void> => {
   const startedAt = performance.now()
-  const [from, seeds] = [Number(values.from), Number(values.seeds)]
-  const count = seeds * Number(values.repeat)
+  const seeds: Array<number> = []
+  for (let seed = Number(values.from); seeds.length < Number(values.seeds); seed++)
+    if (!values.rules || hasRules(seed)) seeds.push(seed)
+  const count = seeds.length * Number(values.repeat)
   let next = 0
   const failed: Array<number> = []
   let played = 0
@@ -70,7 +81,7 @@ const playAll = async (): Promise<void> => {
         env: { ...process.env, SIMULATION_WORKER: "1" },
       })
       const ended = Promise.withResolvers<void>()
-      const takeNext = () => (next < count ? child.send(from + (next++ % seeds)) : child.disconnect())
+      const takeNext = () => (next < count ? child.send(seeds[next++ % seeds.length]!) : child.disconnect())
       child.on("message", (message) => {
         const one = message as Played
         played++
@@ -90,10 +101,11 @@ const playAll = async (): Promise<void> => {
   process.exitCode = failed.length > 0 || played < count ? 1 : 0
 }
 
-if (process.env["SIMULATION_WORKER"] !== undefined) work()
+if (isWorker) work()
 else if (values.seed === undefined) await playAll()
 else {
   const played = await play(Number(values.seed), (text) => console.log(text))
+  await options.postgres?.close()
   tell(played)
   process.exitCode = played.violations.length > 0 ? 1 : 0
 }

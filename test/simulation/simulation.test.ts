@@ -1,14 +1,17 @@
 import { assert, describe, it } from "@effect/vitest"
 import { FAULT_KINDS } from "../../server/devnet/simulated/catalog.ts"
+import { Postgres } from "../support/postgres.ts"
 import { isSoak } from "../system/seed.ts"
 import { kindsOf, lineupOf, nameOf } from "./lineup.ts"
+import { killsOnly } from "./rules/kills.ts"
 import { runSeed } from "./run-seed.ts"
+import { RULE_WRITES } from "./storage-layer.ts"
 
-/** One node: with an action, with gaps in the block numbers. Several nodes: at the head, at the finalized block. */
-const SEEDS = [13, 7, 4, 58]
+/** One node: with an action, with rules and gaps in the block numbers. Several nodes: at the head, at the finalized block. */
+const SEEDS = [13, 21, 4, 58]
 
 /** Most of these found a bug once. */
-const SOAK_SEEDS = [1, 2, 5, 54, 80, 177, 446]
+const SOAK_SEEDS = [1, 2, 5, 7, 11, 54, 80, 177, 446]
 
 describe("the whole system over a simulated chain", () => {
   for (const seed of [...SEEDS, ...(isSoak ? SOAK_SEEDS : [])]) {
@@ -16,6 +19,13 @@ describe("the whole system over a simulated chain", () => {
       assert.deepStrictEqual([...(await runSeed(seed))], [])
     })
   }
+
+  it("keeps samples, alerts and lists on PostgreSQL when it is killed at each of their writes", async (test) => {
+    const postgres = await Postgres.start()
+    test.onTestFinished(() => postgres.close())
+    const script = killsOnly(RULE_WRITES.map((step) => `${step}:after`))
+    assert.deepStrictEqual(await runSeed(2, isSoak ? { postgres } : { postgres, script }), [])
+  })
 })
 
 it("the simulation draws from every fault of the catalog, except the one that nothing can detect", () => {

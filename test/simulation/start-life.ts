@@ -6,7 +6,6 @@ import {
   type Delivery,
   EventStore,
   Feed,
-  layerSqlite,
   Permanent,
   Resources,
   type SinkEvent,
@@ -22,16 +21,15 @@ import { keepLedger, ledgerStore } from "./ledger.ts"
 import { Life } from "./life.ts"
 import type { Providers } from "./providers.ts"
 import { type Content, readBody } from "./receivers.ts"
+import { LISTS, ruleDefinition } from "./rules/monitors.ts"
 import {
   CHANGING,
-  CHANGING_SINK,
   JOURNAL_DEPTH,
   monitorDefinition,
   NETWORK,
   networkDefinition,
   PROVIDER_JOURNAL_DEPTH,
   sinkDefinition,
-  SINKS,
 } from "./setup.ts"
 import { simulatedStorage } from "./storage-layer.ts"
 import type { World } from "./world.ts"
@@ -50,7 +48,7 @@ const hasty = (egress: Egress["Service"], providers: Providers): Egress["Service
   withTimeout(egress, ({ port }) => (providers.isWrong(Number(port)) ? TIMEOUT_MS.faulty : TIMEOUT_MS.healthy))
 
 /** A source that stops reading once its runtime is dead, and emits nothing while it is frozen. */
-const mortal = (plugin: SourcePlugin, life: Life, { providers }: World): SourcePlugin => ({
+const mortal = (plugin: SourcePlugin, life: Life, { providers, rules }: World): SourcePlugin => ({
   ...plugin,
   make: (config) =>
     plugin.make(config).pipe(
@@ -59,8 +57,9 @@ const mortal = (plugin: SourcePlugin, life: Life, { providers }: World): SourceP
         ...source,
         run: (run) => {
           providers?.runBegins(run.resume.anchors.map(({ primary }) => primary))
-          return Effect.flatMap(Effect.raceFirst(source.run(run), Effect.as(life.died, null)), (outcome) =>
-            outcome === null ? Effect.never : Effect.as(life.proceeds, outcome),
+          return Effect.flatMap(
+            Effect.raceFirst(source.run(rules?.watchRun(run, life) ?? run), Effect.as(life.died, null)),
+            (outcome) => (outcome === null ? Effect.never : Effect.as(life.proceeds, outcome)),
           )
         },
       })),
@@ -140,15 +139,12 @@ export const startLife = (world: World): Effect.Effect<Life> =>
     world.lives.push(life)
     world.preferred = life
     world.log(`life ${life.number} starts`)
-    const real = Context.get(
-      yield* Layer.build(layerSqlite({ path: world.path })).pipe(Scope.provide(life.storageScope)),
-      Storage,
-    )
+    const real = Context.get(yield* Layer.build(world.database()).pipe(Scope.provide(life.storageScope)), Storage)
     life.storage = real
     const storage = { ...real, ...world.mutant?.storage?.(real, life, world) }
     const build = Layer.build(
       Blockwatcher.layer({
-        storage: Layer.succeed(Storage, simulatedStorage(storage, life, world)),
+        storage: Layer.succeed(Storage, simulatedStorage(world.rules?.watchStorage(storage) ?? storage, life, world)),
         plugins: [mortal(evmRpc, life, world), simulatedSink(life, world)],
         ...(life.number > 1 ? {} : { resources: definitions(world) }),
         ...(world.hasLedger ? { actions: [keepLedger(world)], eventStore: ledgerStore } : {}),
@@ -190,6 +186,10 @@ const nodesOf = ({ nodes, providers, mutant }: World) => {
 
 const definitions = (world: World) => ({
   networks: [networkDefinition(nodesOf(world), world.providers === null ? JOURNAL_DEPTH : PROVIDER_JOURNAL_DEPTH)],
-  sinks: [...SINKS, CHANGING_SINK].map((sink) => sinkDefinition(sink)),
-  monitors: [...world.monitors, CHANGING].map((monitor) => monitorDefinition(monitor)),
+  sinks: Array.from(world.receivers.values(), ({ setup }) => sinkDefinition(setup)),
+  lists: world.rules === null ? [] : Object.entries(LISTS).map(([id, values]) => ({ id, values })),
+  monitors: [
+    ...[...world.monitors, CHANGING].map((monitor) => monitorDefinition(monitor)),
+    ...(world.rules?.monitors ?? []).map((monitor) => ruleDefinition(monitor)),
+  ],
 })

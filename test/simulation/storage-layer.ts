@@ -7,6 +7,16 @@ import type { World } from "./world.ts"
 
 type Service = Storage["Service"]
 
+/** The writes for samples, gates over time and lists. */
+export const RULE_WRITES = [
+  "putAnswers",
+  "startSeries",
+  "removeKeys",
+  "setListVersion",
+  "closeListMarks",
+  "lowerListMarks",
+] as const
+
 /** The writing operations. Each is a trigger point. */
 const WRITES = [
   "change",
@@ -26,6 +36,7 @@ const WRITES = [
   "replayed",
   "discard",
   "offerRetractions",
+  ...RULE_WRITES,
 ] as const
 
 /** Operations that the runtime repeats by itself when the database refuses them for a while. */
@@ -39,6 +50,8 @@ const REPEATED = new Set<string>([
   "invalidate",
   "retract",
   "rewind",
+  "mintLate",
+  ...RULE_WRITES,
 ])
 
 /** Members that do not access the database. */

@@ -8,6 +8,9 @@ import type { World } from "./world.ts"
 /** The poll interval in real ms. It grows, because polls cost time too. */
 const LOOK_MS = { first: 2, last: 16 }
 
+/** How long a runtime may take to finish without faults, in real ms. With rules, it needs requests for every block. */
+export const quietMs = ({ rules }: World): number => (rules === null ? 10_000 : 40_000)
+
 const pause = (ms: number) =>
   Effect.callback<void>((resume) => {
     const timer = setTimeout(() => resume(Effect.void), ms)

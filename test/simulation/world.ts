@@ -3,6 +3,7 @@ import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { headOf } from "../../server/devnet/simulated/methods.ts"
 import { type SimulatedNode, simulatedNode } from "../../server/devnet/simulated/node.ts"
 import type { ChainView, SimulatedBlock } from "../../server/devnet/simulated/view.ts"
+import type { Database } from "./database.ts"
 import { rpcFault } from "./faults.ts"
 import type { Learned } from "./late-finds.ts"
 import type { Life } from "./life.ts"
@@ -14,6 +15,9 @@ import { Random } from "../../server/devnet/simulated/random.ts"
 import { lineupOf } from "./lineup.ts"
 import { Providers } from "./providers.ts"
 import { type Member, type LogPlace, Receiver } from "./receivers.ts"
+import { RULES_SINK } from "./rules/monitors.ts"
+import { hasRules, Rules } from "./rules/rules.ts"
+import { CHAIN_WITH_STATE } from "./rules/traffic.ts"
 import { CHANGING_SINK, FINALITY, type MonitorSetup, MONITORS, PROVIDER_MONITORS, SINKS } from "./setup.ts"
 import { TakenBack } from "./taken-back.ts"
 
@@ -31,13 +35,15 @@ const FIRST_LOG = 2 ** 20
 /** The chain, nodes and receivers of one simulation, and the facts recorded about them. */
 export class World {
   readonly seed: number
-  readonly path: string
+  readonly database: Database
   readonly chain: SimulatedChain
   readonly nodes: ReadonlyArray<SimulatedNode>
   /** Injects node faults; null in a world with a single node. */
   readonly providers: Providers | null
   /** The unchanging monitors, whose expected matches are known. */
   readonly monitors: ReadonlyArray<MonitorSetup>
+  /** The monitors with state, native transfers, lists and gates over time; null in a world without them. */
+  readonly rules: Rules | null
   /** Whether an action keeps a table of canonical matches. */
   readonly hasLedger: boolean
   /** Monitors that have a gate. */
@@ -74,15 +80,15 @@ export class World {
 
   constructor(options: {
     readonly seed: number
-    readonly path: string
+    readonly database: Database
     readonly nodes: ReadonlyArray<SimulatedNode>
     readonly chain: SimulatedChain
     readonly mutant: Mutant | null
     readonly trace: ((text: string) => void) | null
   }) {
-    const { seed, path, nodes, chain, mutant, trace } = options
+    const { seed, database, nodes, chain, mutant, trace } = options
     this.seed = seed
-    this.path = path
+    this.database = database
     this.nodes = nodes
     this.chain = chain
     this.mutant = mutant
@@ -90,7 +96,10 @@ export class World {
     const lineup = lineupOf(seed)
     this.providers =
       lineup === null ? null : new Providers({ seed, lineup, chain, nodes, log: (text) => this.log(text) })
-    const monitors = lineup === null ? MONITORS : PROVIDER_MONITORS.filter(({ gate }) => lineup.gates || gate === null)
+    this.rules = hasRules(seed) ? new Rules(this) : null
+    const all = lineup === null ? MONITORS : PROVIDER_MONITORS.filter(({ gate }) => lineup.gates || gate === null)
+    // One is enough next to the many monitors of rules.
+    const monitors = all.filter(({ id }) => this.rules === null || id === "burst")
     this.hasLedger = hasLedger(seed)
     this.monitors = this.hasLedger ? withLedger(monitors) : monitors
     this.gated = new Set(this.monitors.filter(({ gate }) => gate !== null).map(({ id }) => id))
@@ -100,7 +109,10 @@ export class World {
       for (const node of nodes) node.fault = () => rpcFault(this.moods, random)
     }
     this.receivers = new Map(
-      [...SINKS, CHANGING_SINK].map((setup) => [setup.id, new Receiver(setup, this, (text) => this.violation(text))]),
+      [...SINKS, CHANGING_SINK, ...(this.rules === null ? [] : [RULES_SINK])].map((setup) => [
+        setup.id,
+        new Receiver(setup, this, (text) => this.violation(text)),
+      ]),
     )
   }
 
@@ -116,8 +128,8 @@ export class World {
   }
 
   /** Whether a log's match may arrive late: out of order, and after a checkpoint that covers it. */
-  mayBeLate({ hash, index }: LogPlace): boolean {
-    return this.providers?.mayBeLate(hash, index) ?? false
+  mayBeLate({ hash, index, followsChange = false }: LogPlace): boolean {
+    return followsChange || (this.providers?.mayBeLate(hash, index) ?? false)
   }
 
   /** Whether a log may never be found. */
@@ -197,7 +209,8 @@ export class World {
     if (checkpoint === null || !holdsCheckpoint) return
     for (const member of members) {
       const { id: match, block, index, monitor } = member
-      if (this.gated.has(monitor) || this.isLetter(id, match) || this.mayBeLate(member)) continue
+      const isGated = this.gated.has(monitor) || this.rules?.monitors.some((it) => it.id === monitor && it.gate)
+      if (isGated || this.isLetter(id, match) || this.mayBeLate(member)) continue
       const place = { primary: block, secondary: FIRST_LOG + member.logIndex }
       if (!isAtOrBefore(place, checkpoint)) continue
       this.violation(`${id}: ${monitor} ${block}:${index} is sent, behind the checkpoint ${JSON.stringify(checkpoint)}`)
@@ -208,14 +221,18 @@ export class World {
 /** A chain with its nodes, and receivers; nothing runs yet. */
 export const makeWorld = (options: {
   readonly seed: number
-  readonly path: string
+  readonly database: Database
   readonly mutant: Mutant | null
   readonly trace: ((text: string) => void) | null
 }): Effect.Effect<World, never, Scope.Scope> =>
   Effect.gen(function* () {
     // One chain in seven has gaps in its block numbers.
     const skips = (number: number) => options.seed % 7 === 0 && [3, 4, 9].includes(number % 13)
-    const chain = new SimulatedChain({ seed: `${options.seed}`, skips })
+    const chain = new SimulatedChain({
+      seed: `${options.seed}`,
+      skips,
+      ...(hasRules(options.seed) && CHAIN_WITH_STATE),
+    })
     const lineup = lineupOf(options.seed)
     if (lineup?.finalized)
       chain.watch(() => (chain.finalized = Math.max(chain.finalized ?? 0, headOf({ chain, lag: FINALITY }))))

@@ -1,0 +1,83 @@
+import { Effect } from "effect"
+import type { Life } from "../life.ts"
+import type { Member } from "../receivers.ts"
+import { NETWORK } from "../setup.ts"
+import { isQuiet, quietMs, waitFor } from "../waits.ts"
+import type { World } from "../world.ts"
+import type { Expected } from "./expected.ts"
+import type { History } from "./history.ts"
+import { EDITED, LISTS, type RuleMonitor, RULES_SINK } from "./monitors.ts"
+
+/** Waits until all blocks are read again for the changes of lists. Only a new batch closes a mark. */
+export const finishLists = Effect.fnUntraced(function* (world: World, life: Life) {
+  const isFinished = Effect.gen(function* () {
+    if (!(yield* isQuiet(world, life))) return false
+    const marks = yield* Effect.orDie(life.storage!.listMarks(NETWORK, 0, 10_000))
+    if (marks.some(({ isOpen }) => isOpen)) world.chain.mine(1)
+    return marks.every(({ isOpen, since }) => !isOpen && since === null)
+  })
+  if (!(yield* waitFor(isFinished, quietMs(world)))) world.violation("the changes of lists are not finished")
+})
+
+function* differences(held: ReadonlyArray<Member>, expected: ReadonlyArray<Expected>) {
+  const left = Map.groupBy(held, ({ key }) => key)
+  for (const { text, isOptional } of expected.toSorted((a, b) => Number(a.isOptional) - Number(b.isOptional)))
+    if (left.get(text)?.pop() === undefined && !isOptional) yield `lost: ${text}`
+  for (const { key, id } of [...left.values()].flat()) yield `not expected: ${key} (${id})`
+}
+
+/** Follows the alerts of a monitor as an incident tracker would, in the order of their arrival. */
+function* wrongAlerts(monitor: RuleMonitor, held: ReadonlyArray<Member>, history: History) {
+  const subject = monitor.keys ?? monitor.id
+  const periodsOf = (key: string) => history.periods(subject).filter(({ value }) => !monitor.keys || value === key)
+  const open = new Map<string, Member>()
+  for (const match of held) {
+    if (match.alert === undefined) continue
+    const { status, key, since, id, reason } = match.alert
+    const firing = open.get(key)
+    if (status === "firing") {
+      if (id !== match.id) yield `has the id of another alert: ${match.key}`
+      if (firing !== undefined) yield `not resolved: ${firing.key}`
+      open.set(key, match)
+      continue
+    }
+    open.delete(key)
+    if (firing?.id !== id || firing.alert!.since !== since) yield `resolves no open alert: ${match.key}`
+    const reasons = periodsOf(key).flatMap(({ start, end }) => {
+      if (end === null || match.block < start.lowest || match.block > end.emitted) return []
+      if (monitor !== EDITED) return ["key_removed"]
+      return [end.add.length > 0 ? "monitor_edited" : "monitor_disabled"]
+    })
+    if (reason !== undefined && !reasons.includes(reason)) yield `no change explains ${reason}: ${match.key}`
+  }
+  for (const [key, firing] of open) {
+    const last = periodsOf(key).at(-1)
+    if (last && (last.end !== null || firing.block < last.start.lowest)) yield `not resolved: ${firing.key}`
+  }
+}
+
+/**
+ * Compares the receiver with the oracle, and the feed with the receiver.
+ *
+ * @param feed the matches of these monitors in the feed, by id
+ */
+export const checkRules = Effect.fnUntraced(function* (world: World, life: Life, feed: ReadonlyArray<string>) {
+  const { monitors, history } = world.rules!
+  const { held } = world.receivers.get(RULES_SINK.id)!
+  for (const monitor of monitors) {
+    const own = [...held.values()].filter((match) => match.monitor === monitor.id)
+    const expected = monitor.expected(world.chain, history).filter(({ block }) => block <= world.confirmed.number)
+    world.log(`${monitor.id}: ${own.length} matches, ${expected.filter((it) => !it.isOptional).length} required`)
+    const observed = own.filter(({ alert }) => alert?.reason === undefined)
+    for (const text of [...differences(observed, expected), ...wrongAlerts(monitor, own, history)])
+      world.violation(`${monitor.id}: ${text}`)
+  }
+  const unseen = new Map(held)
+  for (const id of feed) if (!unseen.delete(id)) world.violation(`the feed shows ${held.get(id)?.key ?? id} too often`)
+  for (const { monitor, key } of unseen.values()) world.violation(`${monitor}: the feed does not show ${key}`)
+  const lists = yield* life.parts!.resources.lists
+  for (const id of Object.keys(LISTS)) {
+    const values = lists.find((list) => list.id === id)?.values()
+    if (values?.toSorted().join() !== history.members(id).toSorted().join()) world.violation(`${id} holds ${values}`)
+  }
+})

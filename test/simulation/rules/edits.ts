@@ -1,0 +1,54 @@
+import { Effect, Fiber } from "effect"
+import type { Random } from "../../../server/devnet/simulated/random.ts"
+import type { Driver } from "../drive.ts"
+import type { Parts } from "../life.ts"
+import { JOURNAL_DEPTH } from "../setup.ts"
+import { waitWhile } from "../waits.ts"
+import type { World } from "../world.ts"
+import type { Edit } from "./history.ts"
+import { EDITED, edited, LIMITS, ruleDefinition } from "./monitors.ts"
+import { ACCOUNTS } from "./traffic.ts"
+
+/** A list to change, `deposits` with `since`, or the edited monitor. */
+export type EditKind = "deposits" | "own" | "vaults" | "since" | "monitor"
+
+export const EDIT_KINDS: ReadonlyArray<EditKind> = ["deposits", "deposits", "own", "vaults", "since", "monitor"]
+
+const drawEdit = (world: World, random: Random, kind: EditKind): Edit | null => {
+  const { history, monitors } = world.rules!
+  if (kind === "monitor") {
+    const [limit, remove] = [random.pick(LIMITS), history.members(EDITED.id)]
+    return monitors.includes(EDITED) ? { subject: EDITED.id, add: remove.includes(limit) ? [] : [limit], remove } : null
+  }
+  if (kind === "since") {
+    if (world.providers?.lineup.gates === false) return null
+    const back = random.between(0, random.chance(0.2) ? JOURNAL_DEPTH + 30 : 20)
+    const since = world.chain.at(Math.max(0, world.chain.head.number - back))!.timestamp + random.between(-1, 1)
+    return { subject: "deposits", add: [random.pick(ACCOUNTS)], remove: [], since }
+  }
+  // A gate does not notice a key that leaves and returns between two batches.
+  const isLeaving = (value: string) =>
+    kind === "vaults" &&
+    history.periods(kind).some((it) => it.value === value && it.end !== null && world.minted <= it.end.highest)
+  const values = random.shuffle(ACCOUNTS.filter((value) => !isLeaving(value))).slice(0, random.between(1, 2))
+  const members = history.members(kind)
+  const { add = [], remove = [] } = Object.groupBy(values, (value) => (members.includes(value) ? "remove" : "add"))
+  return { subject: kind, add, remove }
+}
+
+const request = ({ resources }: Parts, { subject, add, remove, since }: Edit): Effect.Effect<unknown, Error> =>
+  subject === EDITED.id
+    ? resources.putMonitor(ruleDefinition(edited(add[0] ?? remove[0]!), add.length > 0))
+    : resources.changeList(subject, { add, remove, since: since === undefined ? undefined : new Date(since * 1000) })
+
+/** Makes a random edit. If the runtime is killed meanwhile, the history has the edit exactly if it was committed. */
+export const edit = Effect.fnUntraced(function* (world: World, driver: Driver, random: Random, kind: EditKind) {
+  const rules = world.rules!
+  const drawn = drawEdit(world, random, kind)
+  if (drawn === null) return
+  rules.requested = drawn
+  // Detached, because a killed runtime never finishes its uninterruptible steps.
+  yield* driver.change(`edit ${kind}`, (parts) => Effect.flatMap(Effect.forkDetach(request(parts, drawn)), Fiber.join))
+  yield* waitWhile(() => rules.isCommitting, Infinity)
+  rules.requested = null
+})

@@ -1,0 +1,71 @@
+import { Effect } from "effect"
+import { Random } from "../../../server/devnet/simulated/random.ts"
+import { happen, mine } from "../chain-events.ts"
+import type { Driver } from "../drive.ts"
+import { calm } from "../moods.ts"
+import { waitWhile } from "../waits.ts"
+import type { World } from "../world.ts"
+import { edit, type EditKind } from "./edits.ts"
+
+/** The durable steps that change samples, lists or gates, and what makes a runtime take each. */
+const CAUSES: Readonly<Record<string, EditKind | "reorganisation" | "time">> = {
+  change: "deposits",
+  putAnswers: "own",
+  mint: "vaults",
+  mintLate: "since",
+  closeListMarks: "deposits",
+  lowerListMarks: "since",
+  startSeries: "monitor",
+  removeKeys: "vaults",
+  setListVersion: "vaults",
+  invalidate: "reorganisation",
+  retract: "reorganisation",
+  rewind: "reorganisation",
+  prune: "time",
+}
+
+const ATTEMPTS = 40
+
+/** In real ms: for reading new blocks, for the steps that follow that, and for a periodic step. */
+const PATIENCE_MS = { read: 10_000, follow: 30, time: 1_000 }
+
+/** The points at which a seed kills its runtime: before or after each step. The next seed has the other sides. */
+export const killPoints = (seed: number): ReadonlyArray<string> =>
+  new Random(seed, "kills").shuffle(
+    Object.keys(CAUSES).map((step, i) => `${step}:${(seed + i) % 2 === 0 ? "before" : "after"}`),
+  )
+
+/** Leads the runtime to a point, kills it there, and starts another. It is a violation if the point is not reached. */
+export const killAt = Effect.fnUntraced(function* (world: World, driver: Driver, random: Random, point: string) {
+  const { life } = driver
+  const cause = CAUSES[point.split(":")[0]!]!
+  const reorganise = () => happen(world, random, { _tag: "Reorg", depth: random.between(2, 9), longer: 1, same: false })
+  world.log(`round: kill at ${point}`)
+  world.moods = calm
+  world.points.arm({ point, passing: 1 }, () => life.die())
+  for (let attempt = 0; attempt < ATTEMPTS && !life.isOver; attempt++) {
+    mine(world, random, random.between(1, 4))
+    if (cause === "reorganisation") reorganise()
+    else if (cause !== "time") yield* edit(world, driver, random, cause)
+    yield* waitWhile(() => !life.isOver && world.minted < world.confirmed.number, PATIENCE_MS.read)
+    yield* waitWhile(() => !life.isOver, cause === "time" ? PATIENCE_MS.time : PATIENCE_MS.follow)
+  }
+  world.points.disarm()
+  if (!life.isOver) return world.violation(`the runtime never reached ${point}`)
+  yield* life.bury
+  if (random.chance(0.4)) reorganise()
+  yield* driver.start
+})
+
+/** A short script that replaces a seed's rounds. */
+export const killsOnly = (points: ReadonlyArray<string>) =>
+  Effect.fnUntraced(function* (world: World, driver: Driver) {
+    const random = new Random(world.seed, "script")
+    yield* driver.start
+    for (const point of points) {
+      mine(world, random, 10)
+      yield* waitWhile(() => world.minted < world.confirmed.number, PATIENCE_MS.read)
+      yield* killAt(world, driver, random, point)
+    }
+    mine(world, random, 10)
+  })

@@ -1,0 +1,119 @@
+import { Effect } from "effect"
+import type { KeyState } from "../../../core/storage/storage.ts"
+import type { Mutant } from "../mutants.ts"
+import { killsOnly } from "./kills.ts"
+
+/** Most are found only by the final comparison, so each plays a few kills instead of a whole seed. */
+const killedAt = (...points: ReadonlyArray<string>) => ({ needsRules: true, script: killsOnly(points) })
+
+const alteredStates =
+  (alter: (state: KeyState) => KeyState): NonNullable<Mutant["storage"]> =>
+  ({ keyStates }) => ({ keyStates: (...args) => Effect.map(keyStates(...args), (states) => states.map(alter)) })
+
+export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
+  {
+    name: "a restart forgets the previous sample",
+    ...killedAt("putAnswers:after", "putAnswers:before", "mint:after"),
+    shows: /^(fell|low): lost/,
+    storage: () => ({ answersBefore: () => Effect.succeed([]) }),
+  },
+  {
+    name: "the stored answers of an orphaned block are used for its replacement",
+    ...killedAt("rewind:after", "retract:after"),
+    shows: /^(fell|low|each-rich): not expected/,
+    storage: ({ answers }, _, { chain }) => ({
+      answers: (...args) =>
+        Effect.map(answers(...args), (rows) => rows.map((row) => ({ ...row, hash: chain.at(row.primary)!.hash }))),
+    }),
+  },
+  {
+    name: "equal transfers in one transaction count once",
+    ...killedAt("change:after", "mintLate:after"),
+    shows: /^coin-deposits: lost/,
+    storage: ({ mint }) => ({
+      mint: (owner, input) => {
+        const equal = Map.groupBy(input.matches, ({ id, monitor, payload }) =>
+          monitor === "coin-deposits" ? JSON.stringify({ ...JSON.parse(payload).event, path: null }) : id,
+        )
+        return mint(owner, { ...input, matches: Array.from(equal.values(), ([first]) => first!) })
+      },
+    }),
+  },
+  {
+    name: "an edge fires again while it is firing",
+    ...killedAt("mint:after"),
+    shows: /^(low|each-low|edited): not expected: .* firing/,
+    storage: alteredStates((state) => (state.since === null ? { ...state, firing: null } : state)),
+  },
+  {
+    name: "a rollback does not lower what a key has seen",
+    ...killedAt("rewind:before", "invalidate:after"),
+    shows: /^(low|silent|unanswered|each-low|edited): lost/,
+    storage: (storage, life, world) =>
+      alteredStates((state) => {
+        let { primary } = state.seen
+        while (world.takenBack.hasAny(primary + 1, primary + 1)) primary++
+        return { ...state, seen: { ...state.seen, primary } }
+      })(storage, life, world),
+  },
+  {
+    name: "an absence is due when its window has only just ended",
+    ...killedAt("mint:before"),
+    shows: /^(silent|each-silent): not expected: .* absence/,
+    storage: ({ waitingKeys }) => ({
+      waitingKeys: (...args) =>
+        Effect.map(waitingKeys(...args), (keys) => keys.map((key) => ({ ...key, since: key.since! - 1 }))),
+    }),
+  },
+  {
+    name: "a sum matches when it equals its limit",
+    ...killedAt("mint:after", "mint:before"),
+    shows: /^volume: not expected: .* sum 900 /,
+    storage: ({ mint }) => ({
+      mint: (owner, input) => {
+        const matches = input.matches.map((match) =>
+          match.gate?.gate.type === "sum"
+            ? { ...match, gate: { ...match.gate, gate: { ...match.gate.gate, above: "899" } } }
+            : match,
+        )
+        return mint(owner, { ...input, matches })
+      },
+    }),
+  },
+  {
+    name: "the alert of a key that leaves its list stays open",
+    ...killedAt("removeKeys:after", "setListVersion:after"),
+    shows: /^each-(low|silent): not resolved/,
+    storage: () => ({ removeKeys: () => Effect.void }),
+  },
+  {
+    name: "the alerts of an edited monitor stay open",
+    ...killedAt("startSeries:before"),
+    shows: /^edited: not resolved/,
+    storage: () => ({ firingKeys: () => Effect.succeed([]) }),
+  },
+  {
+    name: "a change of a list counts one block late",
+    ...killedAt("change:after", "change:after"),
+    shows: /^a change counts from/,
+    storage: ({ listMarks }) => ({
+      listMarks: (...args) =>
+        Effect.map(listMarks(...args), (marks) => marks.map((mark) => ({ ...mark, addsFrom: mark.addsFrom + 1 }))),
+    }),
+  },
+  {
+    name: "the past of a value is not read",
+    ...killedAt("lowerListMarks:before", "lowerListMarks:after"),
+    shows: /^(coin-deposits|token-deposits|sweeps): lost/,
+    storage: ({ mintLate }) => ({ mintLate: (owner, input) => mintLate(owner, { ...input, matches: [] }) }),
+  },
+  {
+    name: "a removed value still counts",
+    ...killedAt("closeListMarks:before", "closeListMarks:after", "putAnswers:after"),
+    shows: /^(coin-deposits|token-deposits|sweeps|each-rich): not expected/,
+    storage: ({ listEntries }) => ({
+      listEntries: (...args) =>
+        Effect.map(listEntries(...args), (all) => all.map((it) => (it.kind === "remove" ? { ...it, lines: "" } : it))),
+    }),
+  },
+]

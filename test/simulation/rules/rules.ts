@@ -1,0 +1,114 @@
+import { Effect } from "effect"
+import type { Cursor, Storage } from "../../../core/index.ts"
+import type { SourceRun } from "../../../core/plugin/source.ts"
+import type { Life } from "../life.ts"
+import { NETWORK } from "../setup.ts"
+import type { World } from "../world.ts"
+import { type Edit, History } from "./history.ts"
+import { EDITED, LIMITS, LISTS, RULE_MONITORS, type RuleMonitor } from "./monitors.ts"
+
+/** One seed of three has state, native transfers, lists and gates over time. A quarter of those has several nodes. */
+export const hasRules = (seed: number): boolean => [2, 3, 9, 11].includes(seed % 12)
+
+/** The first block that is not completely before a cursor. */
+const nextBlock = ({ primary, secondary }: Cursor): number => primary + Number(secondary === 2 ** 31 - 1)
+
+const START: Cursor = { primary: 0, secondary: 2 ** 31 - 1 }
+
+/** The monitors of a world with rules. It watches the runtimes to record how far they were at each change. */
+export class Rules {
+  readonly monitors: ReadonlyArray<RuleMonitor>
+  readonly history: History
+  /** The edit that the operator has asked for. */
+  requested: Edit | null = null
+  /** Where the network has been since the current commit of a change began; null between commits. */
+  #positions: Array<Cursor> | null = null
+  /** The lowest block with which a run has begun in that time. */
+  #resumed = Infinity
+  #emitted = 0
+  readonly #world: World
+
+  constructor(world: World) {
+    this.#world = world
+    this.history = new History(world.chain, { ...LISTS, [EDITED.id]: [LIMITS[0]] })
+    const hasTimes = world.providers?.lineup.gates ?? true
+    this.monitors = RULE_MONITORS.filter(
+      ({ selector, gate }) =>
+        !(world.hasLateFinds && selector.kind === "event") &&
+        (hasTimes || (gate === undefined && typeof selector["every"] !== "string")),
+    )
+  }
+
+  get isCommitting(): boolean {
+    return this.#positions !== null
+  }
+
+  watchRun<S>(run: SourceRun<S>, life: Life): SourceRun<S> {
+    const world = this.#world
+    if (world.owner !== life) return run
+    const { cursor } = run.resume
+    world.log(`a run begins after ${cursor.primary}:${cursor.secondary}`)
+    this.#positions?.push(cursor)
+    this.#resumed = Math.min(this.#resumed, nextBlock(cursor))
+    for (const change of this.history.changes) {
+      change.from = Math.min(change.from, cursor.primary + 1)
+      change.lowest = Math.min(change.lowest, nextBlock(cursor))
+      // The runtime may not have applied a change that it has yet to answer.
+      if (this.requested === null || change !== this.history.changes.at(-1))
+        change.highest = Math.min(change.highest, cursor.primary + 1)
+    }
+    this.#emitted = cursor.primary
+    return {
+      ...run,
+      emit: (batch) =>
+        Effect.suspend(() => {
+          this.#emitted = Math.max(this.#emitted, batch.upTo.primary)
+          for (const { interest, from, to, reason } of batch.skipped ?? [])
+            world.log(`${interest} skips ${from} to ${to}: ${reason}`)
+          return run.emit(batch)
+        }),
+    }
+  }
+
+  watchStorage(storage: Storage["Service"]): Storage["Service"] {
+    return {
+      ...storage,
+      mint: (owner, input) =>
+        Effect.tap(storage.mint(owner, input), () => Effect.sync(() => this.#positions?.push(input.upTo))),
+      change: (changes) =>
+        Effect.suspend(() => {
+          const { lists = [], putMonitors = [] } = changes
+          return this.requested === null || lists.length + putMonitors.length === 0
+            ? storage.change(changes)
+            : this.#commit(storage, this.requested, storage.change(changes))
+        }),
+    }
+  }
+
+  /** Records a change, and checks that its marks are where `minted` was at some moment of the commit. */
+  #commit<A, E>(storage: Storage["Service"], edit: Edit, commit: Effect.Effect<A, E>) {
+    const world = this.#world
+    const positions: Array<Cursor> = (this.#positions = [])
+    this.#resumed = Infinity
+    const notePosition = Effect.map(storage.pipeline(NETWORK), (row) => positions.push(row?.minted ?? START))
+    return Effect.gen({ self: this }, function* () {
+      const revision = (yield* storage.listEntries(0, 10_000)).at(-1)!.seq
+      yield* notePosition
+      const result = yield* commit
+      const [mark] = yield* storage.listMarks(NETWORK, revision, revision + 1)
+      yield* notePosition
+      const earliest = Math.min(...positions.map(nextBlock))
+      const { addsFrom = earliest, removesFrom = earliest } = mark ?? {}
+      const fits = (minted: Cursor) => Math.max(1, removesFrom) === minted.primary + 1 && addsFrom <= nextBlock(minted)
+      if (mark !== undefined && !positions.some(fits))
+        world.violation(
+          `a change counts from ${addsFrom} and ${removesFrom}, but minted is ${JSON.stringify(positions)}`,
+        )
+      const from = Math.max(earliest, addsFrom, removesFrom - 1)
+      const change = { ...edit, from, lowest: Math.min(from, this.#resumed), removesFrom, emitted: this.#emitted }
+      this.history.add({ ...change, highest: world.chain.head.number + 1 })
+      world.log(`committed: ${JSON.stringify(change)}`)
+      return result
+    }).pipe(Effect.ensuring(Effect.sync(() => (this.#positions = null))))
+  }
+}
