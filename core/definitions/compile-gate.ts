@@ -3,7 +3,7 @@ import type { EventShape } from "../model/fields.ts"
 import type { ListUse } from "../model/lists.ts"
 import { type Problem, under } from "../model/problem.ts"
 import type { GateExpressions } from "../pipeline/matcher.ts"
-import type { SourcePlugin } from "../plugin/source.ts"
+import type { SelectorDescription, SourcePlugin } from "../plugin/source.ts"
 import { type CompiledKey, compileKey, keyOfText, keySyntax } from "../predicate/key.ts"
 import { compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
 import { compileSummand, summandSyntax } from "../predicate/summand.ts"
@@ -45,7 +45,7 @@ const membersFor = ({ kind }: CompiledKey, { address }: EventShape): Pick<ListUs
 
 export const compileGate = (
   gate: WrittenGate,
-  shape: EventShape,
+  shape: EventShape & SelectorDescription,
 ): Result.Result<GateExpressions, ReadonlyArray<Problem>> => {
   const problems: Array<Problem> = []
   const warnings: Array<string> = []
@@ -61,6 +61,9 @@ export const compileGate = (
     return compiled
   }
   const by = expression("by", compileKey)
+  if (gate["type"] === "edge" && by === undefined && shape.samples === true && "key" in shape.fields.fields) {
+    warnings.push('gate: all members share one alert, which each of them fires and resolves; add "by": "key"')
+  }
   const list = Predicate.hasProperty(gate["keys"], "list") ? gate["keys"].list : undefined
   if (by !== undefined && typeof list === "string")
     shape.listScope?.use({ list, path: "gate.keys", ...membersFor(by, shape) })

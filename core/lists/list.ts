@@ -21,6 +21,8 @@ export class List {
   count = 0
   /** Its newest entry. */
   revision = 0
+  /** Its newest entry that removed a value. */
+  lastRemoval = 0
   /** The newest entry of each value, negated for a removal. */
   readonly #newest = new Column(Int32Array)
   /** The entries before that, newest first. Most values have none. */
@@ -37,6 +39,7 @@ export class List {
       this.count += Number(adds) - Number(newest > 0)
       if (newest !== 0 && newest !== seq) this.#earlier.set(index, this.history(index))
       this.#newest.set(index, adds ? seq : -seq)
+      if (!adds) this.lastRemoval = seq
       this.#pages[Math.floor(index / PAGE)] = seq
       if (kind === "seed" || kind === "unseed") this.#seeded.set(index, Number(adds))
     }
@@ -63,16 +66,14 @@ export class List {
     return false
   }
 
-  changedAfter(seq: number): ReadonlyArray<number> {
-    const changed: Array<number> = []
-    if (seq >= this.revision) return changed
+  *changedAfter(seq: number): Generator<number> {
+    if (seq >= this.revision) return
     for (const [page, newest] of this.#pages.entries()) {
       if (newest <= seq) continue
       for (let index = page * PAGE; index < (page + 1) * PAGE; index++) {
-        if (Math.abs(this.#newest.get(index)) > seq) changed.push(index)
+        if (Math.abs(this.#newest.get(index)) > seq) yield index
       }
     }
-    return changed
   }
 
   /** The values that these entries added; null if there are more than `limit`. */

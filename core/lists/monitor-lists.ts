@@ -1,7 +1,7 @@
 import type { Fields, FieldValue } from "../model/fields.ts"
 import type { ListScope, ListUse } from "../model/lists.ts"
 import type { ListViews } from "../plugin/lists.ts"
-import { PRESENT, type Timeline } from "./list.ts"
+import { type List, PRESENT, type Timeline } from "./list.ts"
 import type { Lists } from "./lists.ts"
 import { someValue, viewOf } from "./view.ts"
 
@@ -51,9 +51,7 @@ export class MonitorLists implements ListScope {
     return this.#fields.every((isMember) => isMember(fields))
   }
 
-  /** The values that were added or removed after a revision of a list, and its current revision. */
-  changedSince(id: string, version: number): { values: ReadonlyArray<string>; version: number } {
-    const list = this.#lists.get(id)
-    return { values: list.changedAfter(version).map((index) => list.values.at(index)), version: list.revision }
+  get({ list }: ListUse): List {
+    return this.#lists.get(list)
   }
 }

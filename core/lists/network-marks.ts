@@ -23,6 +23,8 @@ export interface PastMark {
   isLocated: boolean
   /** Whether matches before `readFrom` may be stored. Only their rows keep a retry from repeating them. */
   mayHaveMatches: boolean
+  /** Whether it affects alerts. Only the rows of later events show that a breach or opening in the past has ended. */
+  hasAlerts: boolean
   /** Whether its last read failed. It is then read alone, so that it cannot fail others. */
   hasFailed: boolean
 }
@@ -59,7 +61,16 @@ export class NetworkMarks implements Timeline {
     if (isOpen) this.open.set(seq, { seq, list, from, next: from })
     if (since !== null) {
       const mayHaveMatches = this.epoch === null // of an earlier owner
-      this.past.set(seq, { seq, list, since, readFrom: addsFrom, isLocated: false, mayHaveMatches, hasFailed: false })
+      this.past.set(seq, {
+        seq,
+        list,
+        since,
+        readFrom: addsFrom,
+        isLocated: false,
+        mayHaveMatches,
+        hasAlerts: false,
+        hasFailed: false,
+      })
       this.due.past.openUnsafe()
     }
     this.due.open.openUnsafe()
@@ -91,8 +102,8 @@ export class NetworkMarks implements Timeline {
   get keepFrom(): number {
     let first = Infinity
     for (const { from } of this.open.values()) first = Math.min(first, from)
-    for (const { seq, isLocated, mayHaveMatches } of this.past.values()) {
-      if (mayHaveMatches) first = Math.min(first, isLocated ? this.addsFrom(seq) : 0)
+    for (const { seq, isLocated, mayHaveMatches, hasAlerts } of this.past.values()) {
+      if (mayHaveMatches || hasAlerts) first = Math.min(first, isLocated ? this.addsFrom(seq) : 0)
     }
     return first
   }

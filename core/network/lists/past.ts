@@ -3,6 +3,7 @@ import { OwnedNetwork } from "../../delivery/owned-network.ts"
 import { untilStored } from "../../delivery/until-stored.ts"
 import type { NetworkMarks, PastMark } from "../../lists/network-marks.ts"
 import { type BlockTime, firstBlockAfter } from "../../model/block-time.ts"
+import { isAlertGate } from "../../model/gate.ts"
 import type { SourceError } from "../../plugin/error.ts"
 import type { SourceEvent } from "../../plugin/source.ts"
 import { Storage } from "../../storage/storage.ts"
@@ -12,10 +13,15 @@ import { type Affected, affectedBy, readAgain } from "./read-again.ts"
 /** Primaries that are read before the progress is stored. */
 const STEP = 1000
 
+const hasAlerts = ({ active: { compiled } }: Affected): boolean =>
+  compiled.gate !== null && isAlertGate(compiled.gate.gate)
+
 /** Finds the first primary at or after the `since` of new marks. From then on, their values count there. */
 const locate = Effect.fnUntraced(function* ({ source: { blockAt } }: RunningSource, marks: NetworkMarks) {
   const fresh = [...marks.past.values()].filter(({ isLocated }) => !isLocated).toSorted((a, b) => b.since - a.since)
-  const first = Math.min(...(yield* affectedBy(fresh)).map(({ from }) => from))
+  const affected = yield* affectedBy(fresh)
+  for (const mark of fresh) mark.hasAlerts = affected.some(hasAlerts)
+  const first = Math.min(...affected.map(({ from }) => from))
   const to = fresh.reduce((last, { readFrom }) => Math.max(last, readFrom - 1), -1)
   const blocks = new Map<number, BlockTime>()
   const cached = Effect.fnUntraced(function* (primary: number) {
@@ -36,12 +42,17 @@ const locate = Effect.fnUntraced(function* ({ source: { blockAt } }: RunningSour
   }
 })
 
-/** Whether an event was a hit without the unread past. The row of its match may be pruned, so storage cannot tell. */
+/**
+ * Whether an event could cause a match without the unread past. Its rows may be pruned, so storage cannot tell. With
+ * `opens`, that is an opening event. What ends an alert is always passed on, so that it pairs with what is new.
+ */
 const wasHit = (marks: NetworkMarks, event: SourceEvent, { active, lists }: Affected): boolean => {
+  const { gate, predicate } = active.compiled
   try {
     const fields = event.fields()
     return (
-      lists.selects(fields, event.cursor.primary, marks.read) && (active.compiled.predicate?.evaluate(fields) ?? true)
+      lists.selects(fields, event.cursor.primary, marks.read) &&
+      (gate?.opens?.(fields) ?? predicate?.evaluate(fields) ?? true)
     )
   } catch {
     // The pipeline reports an event that cannot be decoded or evaluated.

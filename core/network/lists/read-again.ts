@@ -87,6 +87,18 @@ export const readAgain = Effect.fnUntraced(function* (
     ]
   }
 
+  const found: Array<Pick<SourceBatch, "events" | "resume">> = []
+  const emitFound = Effect.suspend(() => {
+    const parts = found.splice(0)
+    if (parts.length === 0) return Effect.void
+    return pipeline.late({
+      events: parts.flatMap(({ events }) => events),
+      resume: parts.flatMap(({ resume }) => resume),
+      interests: interests.version,
+      ...(source.fingerprint === undefined ? {} : { fingerprint: source.fingerprint }),
+    })
+  })
+
   const take = Effect.fnUntraced(function* (batch: SourceBatch) {
     const other = batch.resume.find(({ primary, hash }) => (hashes.get(primary) ?? hash) !== hash)
     if (other !== undefined) {
@@ -96,17 +108,15 @@ export const readAgain = Effect.fnUntraced(function* (
     const events = batch.events.flatMap(newPartOf)
     if (events.length === 0) return
     const primaries = new Set(events.map(({ cursor }) => cursor.primary))
-    yield* pipeline.late({
-      events,
-      resume: batch.resume.filter(({ primary }) => primaries.has(primary)),
-      interests: interests.version,
-      ...(source.fingerprint === undefined ? {} : { fingerprint: source.fingerprint }),
-    })
+    found.push({ events, resume: batch.resume.filter(({ primary }) => primaries.has(primary)) })
+    // A new block between two parts would fire an absence whose hit is in the second.
+    if (!affected.some(({ active }) => active.compiled.gate?.gate.type === "absence")) yield* emitFound
   })
 
   const from = Math.max(range.from, Math.min(...affected.map((monitor) => monitor.from)))
   yield* withAnswers((answers) =>
     Stream.runForEach(source.scan({ from, to: range.to, interests, records, answers }), take),
   )
+  yield* emitFound
   yield* pipeline.settled
 })

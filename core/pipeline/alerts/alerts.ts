@@ -8,11 +8,11 @@ import { type LateMintInput, type Series, Storage } from "../../storage/storage.
 import { MINT } from "../chunks.ts"
 import type { CompiledMonitor, MatchReport, Observation } from "../matcher.ts"
 import { NetworkMonitors } from "../monitors.ts"
-import { foldBatch, loadStates, type Pass } from "./batch.ts"
+import { foldBatch, type Pass, readStates } from "./batch.ts"
 import type { BlockTimes } from "./block-times.ts"
 import { type Changes, Fold, type OpenSeries } from "./fold.ts"
-import { keyListOf } from "./key-list.ts"
-import { followList, startClocks } from "./keys.ts"
+import { keyListsOf } from "./key-lists.ts"
+import { followLists, startClocks } from "./keys.ts"
 import { isHit, isObservation, pieces } from "./pieces.ts"
 
 type Monitors = ReadonlyMap<string, CompiledMonitor>
@@ -84,7 +84,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
         series = yield* start.pipe(untilStored(status))
       }
       if (series?.revision === revision)
-        next.set(monitor, { ...series, gate, keyList: keyListOf(compiled), oldestSince: -Infinity })
+        next.set(monitor, { ...series, gate, keyLists: keyListsOf(compiled), oldestSince: -Infinity })
     }
     open = next
   })
@@ -109,10 +109,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
 
     /** Resolves the alerts of changed monitors and removed keys between batches. */
     resolveEnded: Effect.gen(function* () {
-      const stored = yield* resolveEnded
-      for (const series of open.values()) {
-        if (stored.get(series.monitor)?.id === series.id && (yield* followList(series, null))) yield* resolveEnded
-      }
+      yield* openSeries(monitors.interests.peek(monitors.interests.current.version), () => false)
+      for (const series of open.values()) if (yield* followLists(series, null)) yield* resolveEnded
     }).pipe(Effect.provideContext(services)),
 
     /** Mints a batch in pieces, and returns the changes of the last one, which the caller mints. */
@@ -132,7 +130,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
           if (batch.upTo.primary > before.primary) monitors.onPredicateFailure(series.monitor, NO_TIME)
           continue
         }
-        if (yield* followList(series, pass)) yield* resolveEnded
+        if (yield* followLists(series, pass)) yield* resolveEnded
         if (series.expectsKeys && !started.has(series)) yield* startClocks(pass, series)
         started.add(series)
       }
@@ -150,10 +148,15 @@ export const makeAlerts = Effect.fnUntraced(function* (
       anchors: ReadonlyArray<Anchor>,
       onFound?: (matches: number) => void,
     ) {
-      yield* openSeries(all, () => false)
+      yield* openSeries(all, (monitor) => monitors.effectiveFrom(monitor) !== null)
       const found = yield* canonical(observations, anchors)
       for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
-        yield* loadStates({ fold, open }, items)
+        const [from, to] = [items[0]!.cursor.primary, items.at(-1)!.cursor.primary]
+        const payloads = yield* storage.payloads(network, from, to).pipe(untilStored(status))
+        fold.load(
+          yield* readStates(open, items),
+          payloads.map((payload) => JSON.parse(payload)),
+        )
         for (const observation of items.filter(isObservation)) fold.observe(open.get(observation.monitor)!, observation)
         if (fold.hasChanges) yield* mintLate({ anchors, matches: [], alerts: fold.take() }, onFound)
       }

@@ -24,15 +24,12 @@ export interface Pass {
   readonly mint: (upTo: Cursor, changes: Changes) => Effect.Effect<void, NetworkFault>
 }
 
-/** Loads the states of the keys that the items observe. */
-export const loadStates = Effect.fnUntraced(function* (
-  { fold, open }: Pick<Pass, "fold" | "open">,
-  items: ReadonlyArray<Item>,
-) {
+/** Reads the states of the keys that the items observe. */
+export const readStates = Effect.fnUntraced(function* (open: Pass["open"], items: ReadonlyArray<Item>) {
   const storage = yield* Storage
   const { network, status } = yield* OwnedNetwork
   const keys = items.filter(isObservation).map(({ monitor, key }) => ({ series: open.get(monitor)!.id, key }))
-  fold.load(keys.length === 0 ? [] : yield* storage.keyStates(network, keys).pipe(untilStored(status)))
+  return keys.length === 0 ? [] : yield* storage.keyStates(network, keys).pipe(untilStored(status))
 })
 
 const deadlineOf = ({ oldestSince, gate }: OpenSeries): number => oldestSince + gate.windowMs
@@ -71,7 +68,7 @@ export const foldBatch = Effect.fnUntraced(function* (pass: Pass, { matches, obs
 
   const all = [...matches, ...observations.filter(({ monitor }) => open.has(monitor))]
   for (const { items, upTo } of pieces(all.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
-    yield* loadStates(pass, items)
+    fold.load(yield* readStates(open, items))
     for (const item of items) {
       if (item.cursor.primary > from) yield* fireDue(item.cursor.primary - 1, item.time ?? endTime)
       if (isObservation(item)) fold.observe(open.get(item.monitor)!, item)

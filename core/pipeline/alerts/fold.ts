@@ -2,17 +2,17 @@ import { hash } from "node:crypto"
 import type { BlockTime } from "../../model/block-time.ts"
 import { compareCursors, type Cursor, endOf, formatCursor, isAfter } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
-import { type Alert, encodePayload } from "../../model/sink-event.ts"
+import { type Alert, encodePayload, type Match } from "../../model/sink-event.ts"
 import { nameOfKey } from "../../storage/alerts/states.ts"
 import type { Firing, KeyState, NewMatch, Series, StateChanges } from "../../storage/storage.ts"
 import type { CompiledGate, Observation } from "../matcher.ts"
 import type { NetworkMonitors } from "../monitors.ts"
-import type { KeyList } from "./key-list.ts"
+import type { KeyLists } from "./key-lists.ts"
 
 /** A series that has not ended, with its gate. */
 export interface OpenSeries extends Series {
   readonly gate: CompiledGate
-  readonly keyList: KeyList | null
+  readonly keyLists: KeyLists | null
   listVersion: number
   /** No waiting key has an earlier `since`. It saves asking the database for every block. */
   oldestSince: number
@@ -39,6 +39,8 @@ export class Fold {
   #stored: ReadonlyMap<string, KeyState> = new Map()
   /** The newest rows of the keys that `load` was called for. */
   #current = new Map<string, KeyState>()
+  /** The id of the alert of each stored match that the observations may repeat. */
+  #minted: ReadonlyMap<string, string | undefined> = new Map()
   readonly #put = new Map<string, KeyState>()
   readonly #remove: Array<KeyState> = []
   readonly #matches: Array<NewMatch> = []
@@ -48,8 +50,9 @@ export class Fold {
     this.#sinks = sinks
   }
 
-  /** Sets the stored states of the keys that are observed next. */
-  load(states: ReadonlyArray<KeyState>): void {
+  /** Sets the stored states of the keys that are observed next, and for late observations the matches around them. */
+  load(states: ReadonlyArray<KeyState>, matches: ReadonlyArray<Match> = []): void {
+    this.#minted = new Map(matches.map(({ id, alert }) => [id, alert?.id]))
     this.#stored = new Map(states.map((state) => [nameOfKey(state), state]))
     this.#current = new Map(this.#stored)
   }
@@ -78,7 +81,7 @@ export class Fold {
 
   observe(series: OpenSeries, observation: Observation): void {
     const { key, cursor } = observation
-    if (series.keyList?.has(key) === false) return
+    if (series.keyLists?.hasKey(key) === false) return
     const name = nameOfKey({ series: series.id, key })
     const stored = this.#stored.get(name)
     // Compared with the stored row, because several new observations may share a cursor.
@@ -133,13 +136,11 @@ export class Fold {
   /** Returns what an observation changes in a state, and adds its match. */
   #step(series: OpenSeries, last: KeyState, observation: Observation): Partial<KeyState> {
     const { signal, time } = observation
-    if (signal === "fire") {
-      const shown = last.firing === null ? observation.show() : null
-      return shown === null ? {} : { firing: this.#fire(series, observation, time, shown) }
-    }
-    if (signal === "open") {
-      const shown = last.since === null ? observation.show() : null
-      return shown === null ? {} : { since: time, opened: shown.event }
+    if (signal === "fire" || signal === "open") {
+      const shown = last.firing === null && last.since === null ? observation.show() : null
+      if (shown === null || series.keyLists?.hasEvent(shown.event) === false) return {}
+      if (signal === "open") return { since: time, opened: shown.event }
+      return { firing: this.#fire(series, observation, time, { ...shown, id: this.#usableId(shown.id) }) }
     }
     if (last.firing !== null) {
       const shown = observation.show()
@@ -149,10 +150,22 @@ export class Fold {
       const sinks = [...new Set([...this.#sinksOf(series), ...told.filter(this.#sinks.hasSink)])]
       const [id, cursor] = isAfter(last.cursor, observation.cursor)
         ? [idOf("resolved", alert.id), last.cursor]
-        : [shown.id, observation.cursor]
+        : [this.#usableId(shown.id, alert.id), observation.cursor]
       this.#emit(series, id, cursor, { alert: { ...alert, status: "resolved" }, event: shown.event, time, sinks })
     }
     return { ...EMPTY, since: signal === "restart" ? time : null }
+  }
+
+  /**
+   * Storage drops a match whose id it has. That is right if a late event only repeats what an ended series has sent. If
+   * the id was sent for something else, or a change has resolved its alert since, the match needs another.
+   *
+   * @param resolves the alert that the match resolves, if any
+   */
+  #usableId(id: string, resolves?: string): string {
+    if (!this.#minted.has(id)) return id
+    const isRepeat = this.#minted.get(id) === (resolves ?? id) && !this.#minted.has(idOf("resolved", id))
+    return isRepeat ? id : this.#usableId(idOf("again", id), resolves)
   }
 
   #fire(

@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Iterable } from "effect"
 import { OwnedNetwork } from "../../delivery/owned-network.ts"
 import { untilStored } from "../../delivery/until-stored.ts"
 import { UNSTARTED } from "../../storage/operations/alerts.ts"
@@ -39,7 +39,7 @@ const join = Effect.fnUntraced(function* (pass: Pass, series: OpenSeries, keys: 
 export const startClocks = Effect.fnUntraced(function* (pass: Pass, series: OpenSeries) {
   const storage = yield* Storage
   const { network, status } = yield* OwnedNetwork
-  if (series.keyList === null) yield* join(pass, series, [""])
+  if (series.keyLists === null) yield* join(pass, series, [""])
   while (true) {
     const waiting = yield* storage.waitingKeys(network, series.id, MINT).pipe(untilStored(status))
     const stopped = waiting.filter(({ since }) => since === UNSTARTED)
@@ -49,32 +49,38 @@ export const startClocks = Effect.fnUntraced(function* (pass: Pass, series: Open
 })
 
 /**
- * Applies the changes of a series' list. Returns whether keys were removed.
+ * Applies the changes of a series' lists. Returns whether keys were removed.
  *
  * @param pass null between batches; keys that joined then wait for the next batch, which tells the time
  */
-export const followList = Effect.fnUntraced(function* (series: OpenSeries, pass: Pass | null) {
-  const { keyList } = series
-  if (keyList === null) return false
+export const followLists = Effect.fnUntraced(function* (series: OpenSeries, pass: Pass | null) {
+  const { keyLists, listVersion } = series
+  if (keyLists === null || keyLists.version() <= listVersion) return false
+  const version = keyLists.version()
   const storage = yield* Storage
-  const { owner, status } = yield* OwnedNetwork
-  const { keys, version } = keyList.changedSince(series.listVersion)
-  let hasRemoved = false
-  for (let i = 0; i < keys.length; i += MINT) {
-    const { joined = [], left = [] } = Object.groupBy(keys.slice(i, i + MINT), (key) =>
-      keyList.has(key) ? "joined" : "left",
-    )
-    const removed = yield* storedAmong(series, left)
-    if (removed.size > 0) {
-      yield* storage.removeKeys(owner, series, [...removed]).pipe(untilStored(status))
-      hasRemoved = true
-    }
-    if (pass !== null && series.expectsKeys) yield* join(pass, series, joined)
+  const { network, owner, status } = yield* OwnedNetwork
+  let ended: number | null = null
+  const remove = Effect.fnUntraced(function* (keys: ReadonlyArray<string>) {
+    if (keys.length > 0) ended = yield* storage.removeKeys(owner, series, keys, ended).pipe(untilStored(status))
     yield* Effect.yieldNow
+  })
+
+  for (const keys of Iterable.chunksOf(keyLists.changedKeys(listVersion), MINT)) {
+    const { joined = [], left = [] } = Object.groupBy(keys, (key) => (keyLists.hasKey(key) ? "joined" : "left"))
+    yield* remove([...(yield* storedAmong(series, left))])
+    if (pass !== null && series.expectsKeys) yield* join(pass, series, joined)
   }
-  if (pass !== null && version !== series.listVersion) {
+  for (let from = keyLists.dropsEvents(listVersion) ? "" : undefined; from !== undefined;) {
+    const states: ReadonlyArray<KeyState> = yield* storage
+      .activeKeys(network, series.id, from, MINT + 1)
+      .pipe(untilStored(status))
+    const dropped = states.filter(({ opened, firing }) => !keyLists.hasEvent(opened ?? firing!.event))
+    yield* remove(dropped.map(({ key }) => key))
+    from = states[MINT]?.key
+  }
+  if (pass !== null || !series.expectsKeys) {
     yield* storage.setListVersion(owner, series.id, version).pipe(untilStored(status))
     series.listVersion = version
   }
-  return hasRemoved
+  return ended !== null
 })

@@ -12,10 +12,12 @@ export const alertOperations = (
 ): AlertOperations => ({
   alertSeries: (network) => read("alertSeries", () => unfinishedSeries(network)),
   startSeries: (owner, series) => write("startSeries", owner, () => startSeries(owner.network, series)),
-  removeKeys: (owner, series, keys) => write("removeKeys", owner, () => removeKeys(owner.network, series, keys)),
+  removeKeys: (owner, series, keys, to) =>
+    write("removeKeys", owner, () => removeKeys(owner.network, series, keys, to)),
   setListVersion: (owner, series, version) =>
     write("setListVersion", owner, () => query("setListVersion", owner.network, series, version)),
   keyStates: (network, keys) => read("keyStates", () => newestStates(network, keys)),
   waitingKeys: (network, series, limit) => read("waitingKeys", () => statesByStatus("waiting", network, series, limit)),
+  activeKeys: (...input) => read("activeKeys", () => statesByStatus("active", ...input)),
   firingKeys: (network, series, limit) => read("firingKeys", () => statesByStatus("firing", network, series, limit)),
 })

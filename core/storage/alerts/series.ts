@@ -43,9 +43,15 @@ export function* startSeries(network: string, series: NewSeries): Queries<Series
   return open ?? (yield* addSeries(network, series, null))
 }
 
-export function* removeKeys(network: string, series: Series, keys: ReadonlyArray<string>): Queries<void> {
-  const ended = yield* addSeries(network, series, "key_removed")
-  for (const key of keys) yield* query("moveKey", network, series.id, key, ended.id)
+export function* removeKeys(
+  network: string,
+  series: Series,
+  keys: ReadonlyArray<string>,
+  to: number | null,
+): Queries<number> {
+  const ended = to ?? (yield* addSeries(network, series, "key_removed")).id
+  for (const key of keys) yield* query("moveKey", network, series.id, key, ended)
+  return ended
 }
 
 /** Ends a monitor's series in the transaction that changes the monitor. The network's owner then resolves its alerts. */

@@ -44,6 +44,8 @@ export const alertSql = (database: Dialect["database"]) => {
       ORDER BY since, gate_key LIMIT $3`,
     firing: `${states} WHERE network = $1 AND series = $2 AND status = 'firing'
       ORDER BY primary_pos, secondary_pos LIMIT $3`,
+    active: `${states} WHERE network = $1 AND series = $2 AND gate_key >= $3 AND expires IS NULL
+      ORDER BY gate_key, primary_pos, secondary_pos LIMIT $4`,
     after: `${states} WHERE network = $1 AND (last_primary, last_secondary) > ($2, $3)
       ORDER BY last_primary DESC, last_secondary DESC LIMIT $4`,
     expired: `SELECT status, ${ROW.join()} FROM alert_states WHERE network = $1 AND expires < $2 ORDER BY expires LIMIT $3`,

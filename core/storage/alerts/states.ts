@@ -54,12 +54,10 @@ export function* newestStates(network: string, keys: ReadonlyArray<SeriesKey>): 
 }
 
 export function* statesByStatus(
-  status: "waiting" | "firing",
-  network: string,
-  series: number,
-  limit: number,
+  status: "waiting" | "firing" | "active",
+  ...values: ReadonlyArray<string | number>
 ): Queries<ReadonlyArray<KeyState>> {
-  return (yield* query<StateTuple>(status, network, series, limit)).map(decode)
+  return (yield* query<StateTuple>(status, ...values)).map(decode)
 }
 
 /** Stores the rows of a mint. Returns its matches, without those of a series that has ended in the meantime. */

@@ -18,7 +18,7 @@ export interface NewSeries {
  */
 export interface Series extends NewSeries {
   readonly id: number
-  /** The version of its list of keys whose changes are all applied. */
+  /** The version of its lists whose changes are all applied. */
   readonly listVersion: number
   readonly endReason: NonNullable<Alert["reason"]> | null
 }
@@ -66,13 +66,15 @@ export interface AlertOperations {
   readonly alertSeries: (network: string) => Read<ReadonlyArray<Series>>
   /** Returns the monitor's series, which is created if necessary; null unless it is enabled with this revision. */
   readonly startSeries: (owner: Owner, series: NewSeries) => Write<Series | null>
-  /** Moves keys to a series that has ended. */
-  readonly removeKeys: (owner: Owner, series: Series, keys: ReadonlyArray<string>) => Write<void>
+  /** Moves keys to a series that has ended, and returns it. It is a new one unless `to` is given. */
+  readonly removeKeys: (owner: Owner, series: Series, keys: ReadonlyArray<string>, to: number | null) => Write<number>
   readonly setListVersion: (owner: Owner, series: number, version: number) => Write<void>
   /** The newest row of each key that has one. */
   readonly keyStates: (network: string, keys: ReadonlyArray<SeriesKey>) => Read<ReadonlyArray<KeyState>>
   /** Keys with a running clock and no alert, the oldest clock first. An ended series has none. */
   readonly waitingKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
+  /** Keys with a running clock or an alert, in their own order, starting at `from`. */
+  readonly activeKeys: (network: string, series: number, from: string, limit: number) => Read<ReadonlyArray<KeyState>>
   /** Keys with a firing alert, in cursor order. */
   readonly firingKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
 }

@@ -5,7 +5,7 @@ import { SourcePlugin, type SourceRun } from "../../../core/plugin/source.ts"
 import { evmAddress } from "../evm-rpc/wire/address.ts"
 import { Config, resolveConfig } from "./config.ts"
 import { describeSelector, Selector } from "./selector.ts"
-import { timeOf } from "./time.ts"
+import { AnswerTimes } from "./time.ts"
 
 /** Polls a web service that answers with JSON. Emits each answer as a sample, or the new and changed elements of a list. */
 export default SourcePlugin.make({
@@ -20,14 +20,15 @@ export default SourcePlugin.make({
   make: Effect.fn("http-json.make")(function* (config) {
     const egress = yield* Egress
     const settings = yield* resolveConfig(config)
+    const times = new AnswerTimes()
     return {
       start: Effect.map(Clock.currentTimeMillis, startOf),
       run: Effect.fnUntraced(function* (run: SourceRun<Selector>) {
         // Loaded lazily, so that a server without such a network starts faster.
         const { runPolls } = yield* Effect.promise(() => import("./run.ts"))
-        return yield* Effect.provideService(runPolls(settings, run), Egress, egress)
+        return yield* Effect.provideService(runPolls(settings, times, run), Egress, egress)
       }),
-      blockAt: (primary: number) => Effect.succeed(timeOf(primary)),
+      blockAt: (primary: number) => Effect.sync(() => times.at(primary)),
     }
   }),
 })

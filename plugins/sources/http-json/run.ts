@@ -1,4 +1,5 @@
 import { Array as Arrays, Clock, Effect } from "effect"
+import type { BlockTime } from "../../../core/model/block-time.ts"
 import { type Cursor, endOf } from "../../../core/model/cursor.ts"
 import type { SourceBatch, SourceRun } from "../../../core/plugin/source.ts"
 import { type Answer, readAnswer } from "./answer.ts"
@@ -6,7 +7,7 @@ import type { Settings } from "./config.ts"
 import { makeEventReader } from "./events.ts"
 import { Memory } from "./memory.ts"
 import type { Selector } from "./selector.ts"
-import { timeOf } from "./time.ts"
+import type { AnswerTimes } from "./time.ts"
 
 /** The comparisons or deleted records per batch, which keeps each to a few ms. */
 const BATCH = 200
@@ -14,19 +15,20 @@ const BATCH = 200
 /** A failed poll is repeated after this time, if `every` is longer. */
 const AFTER_FAILURE_MS = 60_000
 
-/** Emits an answer as the primary `time`. The secondary counts its comparisons. */
+/** Emits an answer as one primary. The secondary counts its comparisons. */
 const emitAnswer = Effect.fnUntraced(function* (
   run: SourceRun<Selector>,
   memory: Memory,
   answer: Answer,
-  time: number,
+  block: BlockTime,
 ) {
+  const time = block.primary
   const { interests, version } = yield* run.interests
   const readers = interests.map((interest) => makeEventReader(interest, memory))
   let secondary = 0
   const nextCursor = (): Cursor => ({ primary: time, secondary: secondary++ })
   const emit = (upTo: Cursor, content: Partial<SourceBatch>) =>
-    run.emit({ events: [], upTo, resume: [], interests: version, times: [timeOf(time)], ...content })
+    run.emit({ events: [], upTo, resume: [], interests: version, times: [block], ...content })
 
   yield* run.head(endOf(time))
   for (const reader of readers) {
@@ -45,9 +47,10 @@ const emitAnswer = Effect.fnUntraced(function* (
 })
 
 /** Polls the service until interrupted. */
-export const runPolls = Effect.fnUntraced(function* (settings: Settings, run: SourceRun<Selector>) {
+export const runPolls = Effect.fnUntraced(function* (settings: Settings, times: AnswerTimes, run: SourceRun<Selector>) {
   const memory = new Memory(run.resume.records)
   let time = run.resume.cursor.primary
+  times.add(time)
   let cache: Answer["pages"] = new Map()
   let reported: string | null = null
 
@@ -66,7 +69,8 @@ export const runPolls = Effect.fnUntraced(function* (settings: Settings, run: So
       cache = answer.pages
       // The cursor must advance even if the clock was set back.
       time = Math.max(time + 1, yield* Clock.currentTimeMillis)
-      yield* emitAnswer(run, memory, answer, time)
+      times.add(time)
+      yield* emitAnswer(run, memory, answer, times.at(time))
     }
     yield* report(failure?.reason ?? null)
     const elapsed = Math.max(0, (yield* Clock.currentTimeMillis) - started)

@@ -36,6 +36,19 @@ describe.each(DATABASES)("gates on $name", ({ runs, storage: layer }) => {
     600_000,
   )
 
+  it.live("add up exactly where floating point would round", () =>
+    Effect.gen(function* () {
+      const above = 2n ** 201n + 3n
+      const gate = { type: "sum", of: `value == 0 ? 1 : ${2n ** 200n + 1n}`, above: `${above}`, window: "1m" }
+      const { chain, read, matches } = yield* makeStepper("net", [{ gate }])
+      for (const value of [1, 1, 0, 0]) {
+        chain.add(1, [{ key: "", value }])
+        yield* read()
+      }
+      assert.deepStrictEqual((yield* matches).map(brief), [`4 ${above + 1n}`])
+    }).pipe(Effect.provide(layer)),
+  )
+
   it.live("resolve the alerts of a deleted monitor, also one that a reorganisation reopens, then prune its rows", () =>
     Effect.gen(function* () {
       const storage = yield* Storage
@@ -161,6 +174,28 @@ describe("a gate", () => {
         (yield* matches).map(brief),
         ["firing", "resolved", "firing"].map((status) => `${chain.head} ${status}`),
       )
+    }).pipe(Effect.provide(sqlite)),
+  )
+
+  it.live.each([
+    { from: "the start", first: 0, added: ["4 firing"] },
+    { from: "within an earlier alert", first: 1, added: ["2 firing", "3 resolved", "4 firing"] },
+  ])("fires again if a deleted monitor is restored and rechecked from $from", ({ first, added }) =>
+    Effect.gen(function* () {
+      const storage = yield* Storage
+      const { chain, read, late, matches, putMonitors } = yield* makeStepper("net", [edge])
+      const readings = [1, 1, 50, 1].map((value) => ({ key: "a", value }))
+      for (const reading of readings) chain.add(1, [reading])
+      yield* read()
+      yield* storage.change({ deleteMonitors: ["net-0"] })
+      yield* putMonitors
+      for (const reading of readings.slice(first)) yield* late(reading)
+      chain.add(2, [{ key: "a", value: 50 }])
+      yield* read()
+      const all = yield* matches
+      const before = ["1 firing", "3 resolved", "4 firing", "4 monitor_deleted"]
+      assert.deepStrictEqual(all.map(brief), [...before, ...added, "5 resolved"])
+      assert.strictEqual(all.at(-1)!.alert!.id, all.at(-2)!.id)
     }).pipe(Effect.provide(sqlite)),
   )
 

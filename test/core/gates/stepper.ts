@@ -39,7 +39,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
   const interests = new InterestVersions()
   interests.replace(active)
   let minted = endOf(0)
-  yield* storage.change({
+  const putMonitors = storage.change({
     putMonitors: definitions.map((definition, i) => ({
       definition,
       revision: "1",
@@ -47,6 +47,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
       effectiveFrom: minted,
     })),
   })
+  yield* putMonitors
   const owner = yield* storage.claim(network, lease())
   yield* storage.begin(owner, minted)
 
@@ -97,6 +98,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
   return {
     chain,
     definitions,
+    putMonitors,
     restart,
     minted: () => minted,
     /** Reads up to a block. With `mints`, it dies and restarts if that takes more transactions. */

@@ -130,6 +130,20 @@ it.live("the egress policy applies", () =>
   }),
 )
 
+it.live("an absence fires only at an answer without a hit, however long the time between answers", () =>
+  Effect.gen(function* () {
+    const service = yield* startReceiver()
+    service.always(respond(200, { body: '{"up": true}' }))
+    const monitor = { predicate: "fields.up", gate: { type: "absence", window: "1s" } }
+    const resources = resourcesFor({ url: service.origin, every: "1300ms" }, { up: "bool" }, monitor)
+    const runtime = yield* startRuntime({ plugins: [plugin], resources })
+    yield* waitFor("two answers", Effect.succeed(service.requests), ({ length }) => length >= 2)
+    service.always(respond(200, { body: '{"up": false}' }))
+    yield* waitFor("another answer", Effect.succeed(service.requests), ({ length }) => length >= 3)
+    assert.lengthOf(yield* untilMatches(runtime, 1), 1)
+  }),
+)
+
 it.live.each([{ type: "edge" }, { type: "absence", window: "1s" }])(
   "the gate $type fires and resolves on samples",
   (gate) =>

@@ -1,0 +1,57 @@
+import { someValue } from "../../lists/view.ts"
+import type { JsonObject } from "../../model/fields.ts"
+import { observesMisses } from "../../model/gate.ts"
+import { type ListUse, normalValue } from "../../model/lists.ts"
+import { LONGEST_KEY } from "../../predicate/key.ts"
+import type { CompiledMonitor } from "../matcher.ts"
+
+/** The lists that limit the keys of a gate. */
+export interface KeyLists {
+  /** Tests the list in the gate's `keys`, or else the one to which the selector limits the field in `by`. */
+  readonly hasKey: (key: string) => boolean
+  /** Tests the selector's other lists. Once they drop a firing or opening event, its counterpart may never come. */
+  readonly hasEvent: (event: JsonObject) => boolean
+  readonly version: () => number
+  /** The keys that may have joined or left after a version. */
+  readonly changedKeys: (version: number) => Iterable<string>
+  /** Whether `hasEvent` may have become false for an event after a version. */
+  readonly dropsEvents: (version: number) => boolean
+}
+
+/** Gates use the current members in every primary, so that a reorganisation does not fire a removed key again. */
+const NOW = Number.MAX_SAFE_INTEGER
+
+const textAt = (event: JsonObject, { field }: ListUse): string =>
+  String(field!.reduce<unknown>((inner, name) => (inner as JsonObject | null)?.[name], event))
+
+/** Null if there are none. */
+export const keyListsOf = ({ gate: compiled, lists }: CompiledMonitor): KeyLists | null => {
+  if (lists === undefined) return null
+  const { gate } = compiled!
+  const ofFields = lists.uses.filter(({ field }) => field !== undefined)
+  const ofKeys =
+    lists.uses.find(({ path }) => path === "gate.keys") ??
+    ofFields.find(({ field }) => field!.join(".") === gate.by?.trim())
+  const others = observesMisses(gate) ? ofFields.filter((use) => use !== ofKeys) : []
+  const all = ofKeys === undefined ? others : [ofKeys, ...others]
+  if (all.length === 0) return null
+  const views = new Map(all.map((use) => [use, lists.views(use)]))
+  const has = (use: ListUse, text: string) => views.get(use)!.has(text, NOW)
+  // A plugin may show a member in a form that its list does not know. That must not suppress an alert.
+  const wasRemoved = (use: ListUse, text: string) =>
+    !has(use, text) && someValue(lists.get(use), text, use.encode, (index) => index !== -1)
+  return {
+    // A selector's list does not know hashed keys, but has filtered their events already.
+    hasKey: (key) =>
+      ofKeys === undefined || has(ofKeys, key) || (key.length > LONGEST_KEY && ofKeys.path !== "gate.keys"),
+    hasEvent: (event) => !others.some((use) => wasRemoved(use, normalValue(textAt(event, use)))),
+    version: () => Math.max(...all.map((use) => lists.get(use).revision)),
+    changedKeys: (version) => {
+      if (ofKeys === undefined) return []
+      const list = lists.get(ofKeys)
+      const values = list.changedAfter(version).map((index) => list.values.at(index))
+      return ofKeys.encode === undefined ? values : values.map(ofKeys.encode)
+    },
+    dropsEvents: (version) => others.some((use) => lists.get(use).lastRemoval > version),
+  }
+}
