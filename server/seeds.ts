@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util"
 import { Effect, References, Schedule, Schema } from "effect"
 import type { Conflict, Refused } from "../core/definitions/error.ts"
 import { Problem } from "../core/model/problem.ts"
@@ -103,7 +104,7 @@ export const followSeeds = Effect.fnUntraced(function* (directory: string) {
     const before = content
     plugins = yield* resources.plugins
     content = yield* read(directory, content.ignored)
-    if (!isRefused && textOf(content) === textOf(before)) return
+    if (!isRefused && isDeepStrictEqual([content.files, content.problems], [before.files, before.problems])) return
     isRefused = true
     yield* applyAll(content, `${directory} after a change`).pipe(
       Effect.tapError((error) =>
@@ -120,7 +121,5 @@ export const followSeeds = Effect.fnUntraced(function* (directory: string) {
 })
 
 const isOutage = (error: SeedsRefused | StorageError): boolean => error._tag === "StorageError" && error.retryable
-
-const textOf = ({ files, problems }: SeedsDirectory): string => JSON.stringify([files, problems])
 
 const logRefusal = (error: SeedsRefused | StorageError) => Effect.logError(error.message)

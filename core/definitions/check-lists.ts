@@ -49,7 +49,7 @@ export const checkList = Effect.fnUntraced(function* (
 
 const misfitsOf = Effect.fnUntraced(function* (list: List, use: ListUse, removed: ReadonlySet<string>) {
   const problems: Array<Problem> = []
-  yield* inTurns(list.values.size, (index) => {
+  yield* inTurns(list.changedAfter(0), (index) => {
     if (problems.length === MAX_MISFITS || !list.isMember(index)) return
     const value = list.values.at(index)
     const expected = removed.has(value) ? null : use.check!(value)

@@ -10,12 +10,13 @@ const MAX_PROBLEMS = 20
 
 const TURN_MS = 5
 
-/** Counts up to `length`, and lets other fibers run in between. */
-export const inTurns = Effect.fnUntraced(function* (length: number, visit: (index: number) => void) {
+/** Visits all items, and lets other fibers run in between. */
+export const inTurns = Effect.fnUntraced(function* <A>(items: Iterable<A>, visit: (item: A, index: number) => void) {
   let until = performance.now() + TURN_MS
-  for (let index = 0; index < length; index++) {
-    visit(index)
-    if (index % 64 !== 63 || performance.now() < until) continue
+  let index = 0
+  for (const item of items) {
+    visit(item, index++)
+    if (index % 64 !== 0 || performance.now() < until) continue
     yield* Effect.yieldNow
     until = performance.now() + TURN_MS
   }
@@ -49,8 +50,8 @@ export const checkValues = Effect.fnUntraced(function* (
   const distinct = [...new Map(uses.map((use) => [use.check, use])).values()]
   const problems: Array<Problem> = []
   let count = 0
-  yield* inTurns(values.length, (i) => {
-    const message = problemOf(values[i], distinct)
+  yield* inTurns(values, (value, i) => {
+    const message = problemOf(value, distinct)
     if (message !== null && ++count <= MAX_PROBLEMS) problems.push({ path: `${path}.${i}`, message })
   })
   return count > MAX_PROBLEMS
@@ -64,14 +65,14 @@ export const difference = Effect.fnUntraced(function* (list: List, values: Reado
   const stays = new Uint8Array(list.values.size)
   const add: Array<string> = []
   const remove: Array<string> = []
-  yield* inTurns(values.length, (i) => {
-    const value = readValue(values[i]!)
+  yield* inTurns(values, (written) => {
+    const value = readValue(written)
     const index = list.values.indexOf(value)
     if (has(index)) stays[index] = 1
     else add.push(value)
   })
-  yield* inTurns(stays.length, (index) => {
-    if (has(index) && stays[index] === 0) remove.push(list.values.at(index))
+  yield* inTurns(stays, (isKept, index) => {
+    if (has(index) && isKept === 0) remove.push(list.values.at(index))
   })
   return { add, remove }
 })

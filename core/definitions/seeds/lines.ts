@@ -1,3 +1,5 @@
+import { Effect } from "effect"
+import { inTurns } from "../../lists/changes.ts"
 import type { Problem } from "../../model/problem.ts"
 
 export interface ParsedLines {
@@ -18,10 +20,12 @@ const INVISIBLE = /[\u200B\u200E\u200F\u202A-\u202E\u2060\uFEFF\u001A]/g
 const QUOTED = /^[\s,;]*=?["“'‘](.*?)["”'’][\s,;]*(?:#.*)?$/
 const EMPTY_CELLS = /^[\s,;]+|[\s,;]+$/g
 
+const LINE = /([^\r\n]*)(?:\r*\n|\r|$)/g
+
 const HEX = /^0x[0-9a-f]+$/i
 
-const readLine = (line: string): string | Pick<Problem, "message"> => {
-  if (HEX.test(line)) return line
+const readLine = (written: string): string | Pick<Problem, "message"> => {
+  const line = written.replaceAll(INVISIBLE, "")
   if (line.includes("\uFFFD") || line.includes("\0")) return { message: "is not UTF-8; save the file as UTF-8" }
   const quoted = QUOTED.exec(line)?.[1]
   if (quoted !== undefined && !/["”'’]\s*[,;\t]/.test(quoted)) return quoted.replaceAll('""', '"').trim()
@@ -39,24 +43,23 @@ const readLine = (line: string): string | Pick<Problem, "message"> => {
 const isHeading = (value: string): boolean => /^\p{L}/u.test(value) && !/[0-9a-f]{8}|\.\w/i.test(value)
 
 /** Parses a text file with one value per line, as people type it and as spreadsheets save one column. */
-export const parseLines = (text: string): ParsedLines => {
+export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.Return<ParsedLines> {
   const values: Array<string> = []
   const lines: Array<number> = []
   const errors: Array<string> = []
-  for (const [i, line] of text
-    .replaceAll(INVISIBLE, "")
-    .split(/\r*\n|\r/)
-    .entries()) {
-    const read = readLine(line)
-    if (read === "") continue
+  let notHex = 0
+  yield* inTurns(text.matchAll(LINE), ([, line = ""], i) => {
+    const isPlain = HEX.test(line)
+    const read = isPlain ? line : readLine(line)
+    if (read === "") return
     if (typeof read === "string") {
       values.push(read)
       lines.push(i + 1)
+      if (!isPlain && !HEX.test(read)) notHex++
     } else if (errors.length < MAX_ERRORS) errors.push(`${read.message} (line ${i + 1})`)
-  }
-  const first = values.findIndex((value) => !isHeading(value))
-  const headings = first > 0 && values.every((value, i) => i < first || HEX.test(value)) ? first : 0
+  })
+  const headings = notHex < values.length && values.slice(0, notHex).every(isHeading) ? notHex : 0
   const warnings = lines.splice(0, headings).map((line) => `line ${line} is skipped as a heading; start it with #`)
   values.splice(0, headings)
   return { values, lines, errors, warnings }
-}
+})

@@ -1,5 +1,6 @@
-import { hash } from "node:crypto"
+import { createHash, hash } from "node:crypto"
 import { Effect, Predicate } from "effect"
+import { inTurns } from "../../lists/changes.ts"
 import { canonicalJson } from "../../model/canonical.ts"
 import { type Problem, under } from "../../model/problem.ts"
 import type { ResourceKind } from "../../storage/stored.ts"
@@ -43,7 +44,7 @@ export const isLinesSeed = ({ kind, path }: Omit<SeedFile, "text">): boolean =>
 export const readSeedFiles = Effect.fnUntraced(function* (files: ReadonlyArray<SeedFile>): Effect.fn.Return<ReadSeeds> {
   const jsonPaths = new Set(files.filter(isJsonSeed).map(({ path }) => path))
   const read = yield* Effect.forEach(files, (file) => {
-    if (isLinesSeed(file)) return Effect.succeed(readLines(file))
+    if (isLinesSeed(file)) return readLines(file)
     // Some deployments generate their JSON from YAML in the same folder.
     const generated = file.path.replace(/\.\w+$/, ".json")
     return !isJsonSeed(file) && jsonPaths.has(generated)
@@ -67,8 +68,10 @@ const ignored = ({ path }: SeedFile, reason: string): ReadSeeds => ({
 /** A list that has only values is named after its file. */
 const idOfFile = (path: string): string => path.replaceAll(/^.*\/|\.\w+$/g, "")
 
-const readLines = ({ kind, path, text }: SeedFile): ReadSeeds => {
-  const { values, lines, errors, warnings } = parseLines(text)
+const readLines = Effect.fnUntraced(function* ({ kind, path, text }: SeedFile): Effect.fn.Return<ReadSeeds> {
+  const { values, lines, errors, warnings } = yield* parseLines(text)
+  const digest = createHash("sha256")
+  yield* inTurns(text.matchAll(/.{1,4096}/gsu), ([part]) => digest.update(part))
   const locate: Seed["locate"] = (found) =>
     found.map(({ path: field, message }) => {
       if (field === "id") return { path, message: `the file's name is the id of its list: ${message}` }
@@ -76,11 +79,11 @@ const readLines = ({ kind, path, text }: SeedFile): ReadSeeds => {
       return { path, message: line === undefined ? message : `${message} (line ${line})` }
     })
   return {
-    seeds: [{ kind, path, hash: hash("sha256", text, "hex"), input: { id: idOfFile(path), values }, locate }],
+    seeds: [{ kind, path, hash: digest.digest("hex"), input: { id: idOfFile(path), values }, locate }],
     problems: errors.map((message) => ({ path, message })),
     warnings: warnings.map((warning) => `${path}: ${warning}`),
   }
-}
+})
 
 const withListId = ({ kind, path }: SeedFile, document: SeedDocument): SeedDocument =>
   kind === "list" && Array.isArray(document.value) && !document.value.some(Predicate.isObject)

@@ -92,6 +92,8 @@ describe("lists", () => {
   )
 })
 
+const parse = (text: string) => Effect.runSync(parseLines(text))
+
 describe("a text file of values", () => {
   it.each([
     ["Windows line ends and a byte order mark", `\uFEFF${A}\r\n${B}\r\n\u001A`],
@@ -99,7 +101,7 @@ describe("a text file of values", () => {
     ["a Markdown fence", ["```csv", A, B, "```"].join("\n")],
     ["comments", `# hot, cold\n${A} # Alice's\n// next\n"${B}" # Bob`],
     ["a heading, quotes and empty cells", `sep=;\nDeposit address;;\n;"${A}";\n;;\n="${B}",`],
-  ])("is read with %s", (_, text) => assert.deepInclude(parseLines(text), { values: [A, B], errors: [] }))
+  ])("is read with %s", (_, text) => assert.deepInclude(parse(text), { values: [A, B], errors: [] }))
 
   it.each([
     [`${A},Alice`, "several columns"],
@@ -107,10 +109,10 @@ describe("a text file of values", () => {
     ["1.23457E+18", "rounded"],
     ["Z\uFFFDrich", "not UTF-8"],
   ])("is refused for the line %s", (line, why) => {
-    assert.match(parseLines(`${A}\n${line}`).errors.join(), new RegExp(`${why}.*\\(line 2\\)`))
+    assert.match(parse(`${A}\n${line}`).errors.join(), new RegExp(`${why}.*\\(line 2\\)`))
   })
 
   it("does not take a mistyped first address for a heading", () => {
-    assert.lengthOf(parseLines(`O${A.slice(1)}\n${B}`).values, 2)
+    assert.lengthOf(parse(`O${A.slice(1)}\n${B}`).values, 2)
   })
 })
