@@ -9,6 +9,7 @@ import type { Chain } from "./reading/chain.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
 import { waitAfter } from "./rpc/backoff.ts"
 import type { Nodes } from "./rpc/nodes.ts"
+import { OnSlowFailover } from "./rpc/slow-failover.ts"
 import type { Selector } from "./selectors/selector.ts"
 
 /** Reads fail while the chain reorganises, so missing blocks are reported only after this many failures in a row. */
@@ -54,6 +55,6 @@ export const runChain = Effect.fnUntraced(function* (
       yield* report(step.error)
       if (step._tag === "Idle") yield* follower.wait
     }
-  })
+  }).pipe(Effect.provideService(OnSlowFailover, report))
   return yield* Effect.raceAllFirst([follow, follower.audit?.compare ?? Effect.never, follower.agreement.watch])
 })

@@ -8,6 +8,7 @@ import { afterFailure, afterSuccess, type Health, healthy, inOrderOfHealth, isNo
 import { LogTraits } from "./log-traits.ts"
 import { NodeTrouble } from "./node-trouble.ts"
 import { RangeLimit } from "./range.ts"
+import { OnSlowFailover, SLOW_FAILOVER_MS } from "./slow-failover.ts"
 
 /** A node with what was learned about it. */
 export interface RpcNode {
@@ -258,14 +259,21 @@ export const makeNodes = Effect.fnUntraced(function* (
   const use: Nodes["use"] = Effect.fnUntraced(function* (ask, choice = {}) {
     yield* startProbes
     const failures: Array<RpcFailure> = []
+    let began: number | undefined
     for (const node of order(choice)) {
-      const waiting = mustWait(node, yield* Clock.currentTimeMillis)
+      const now = yield* Clock.currentTimeMillis
+      const isSlow = now - (began ??= now) >= SLOW_FAILOVER_MS && failures.length > 0
+      if (isSlow) yield* (yield* OnSlowFailover)(failures.map(({ reason }) => reason).join("; "))
+      const waiting = mustWait(node, now)
       if (waiting !== null) {
         failures.push(waiting)
         continue
       }
       const result = yield* Effect.result(on(node, ask))
-      if (Result.isSuccess(result)) return result.success
+      if (Result.isSuccess(result)) {
+        if (isSlow) yield* (yield* OnSlowFailover)(null)
+        return result.success
+      }
       if (result.failure.kind !== "wrong-chain") failures.push(result.failure)
     }
     const wrong = list.filter(isWrong)
