@@ -1,7 +1,15 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Schema } from "effect"
 import { matchRevisionOf } from "../../../core/definitions/compile-monitor.ts"
-import { Action, Blockwatcher, DeadLetters, layerSqlite, Match, type MatchEvent } from "../../../core/index.ts"
+import {
+  Action,
+  Blockwatcher,
+  DeadLetters,
+  type HostSink,
+  layerSqlite,
+  Match,
+  type MatchEvent,
+} from "../../../core/index.ts"
 import { MonitorDefinition } from "../../../core/model/resource.ts"
 import { networkNow, resourcesOf, waitForCheckpoint } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
@@ -14,6 +22,7 @@ const start = Effect.gen(function* () {
   const chain = new TimedChain()
   const sent: Array<Match> = []
   const handled: Array<MatchEvent<unknown>> = []
+  const deliver: HostSink["deliver"] = (event) => Effect.sync(() => event.type === "match" && sent.push(event))
   const runtime = yield* Layer.build(
     Blockwatcher.layer({
       storage: layerSqlite({ path: ":memory:" }),
@@ -30,7 +39,10 @@ const start = Effect.gen(function* () {
           { id: "net", module: "timed", config: {} },
           { id: "other", module: "scripted", config: {} },
         ],
-        sinks: [{ id: "mine", deliver: (event) => Effect.sync(() => event.type === "match" && sent.push(event)) }],
+        sinks: [
+          { id: "mine", deliver },
+          { id: "once", deliver, throttle: { maxDeliveries: 1, windowMs: 3_600_000 } },
+        ],
       },
     }),
   )
@@ -103,6 +115,16 @@ describe("an alert", () => {
       assert.include((yield* Effect.flip(resources.deleteSink("mine"))).message, "has alerts to resolve")
       yield* resources.resumeNetwork("net")
       yield* receives("a monitor_deleted 3")
+    }),
+  )
+
+  it.live("that a change resolves is not throttled", () =>
+    Effect.gen(function* () {
+      const { resources, mine, receives } = yield* start
+      yield* resources.putMonitor({ ...edge, sinks: ["once"] })
+      yield* mine(1, { key: "a", value: 5 })
+      yield* resources.putMonitor({ ...edge, enabled: false })
+      yield* receives("a firing 1", "a monitor_disabled 1")
     }),
   )
 
