@@ -36,6 +36,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   setListVersion: ["setListVersion"],
   keyStates: [],
   waitingKeys: [],
+  activeKeys: [],
   firingKeys: [],
   settle: ["offer", "settle"],
   checkpoint: ["checkpoint"],
