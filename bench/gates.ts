@@ -9,13 +9,14 @@ import { temporaryFolder } from "../test/support/process.ts"
 
 const [, , size = "1000000", url] = process.argv
 const BLOCK = 10_000
+const DAY = 86_400
 
 const readings = (count: number, keyOf: (i: number) => number) =>
   Array.from({ length: count }, (_, i) => ({ key: `0x${keyOf(i).toString(16).padStart(40, "0")}`, value: 1 }))
 
 const measure = Effect.fnUntraced(function* <E, R>(what: string, work: Effect.Effect<unknown, E, R>) {
   globalThis.gc?.()
-  const heap = process.memoryUsage().heapUsed / 2 ** 20
+  const { heapUsed, rss } = process.memoryUsage()
   const delay = monitorEventLoopDelay({ resolution: 1 })
   delay.enable()
   yield* Effect.sleep(5)
@@ -24,8 +25,16 @@ const measure = Effect.fnUntraced(function* <E, R>(what: string, work: Effect.Ef
   const [ms, { user, system }] = [performance.now() - began, process.cpuUsage(cpu)]
   yield* Effect.sleep(5)
   delay.disable()
-  const [wall, busy, stall, megabytes] = [ms, (user + system) / 1000, delay.max / 1e6, heap].map(Math.round)
-  yield* Console.log(`${what}: ${wall} ms, ${busy} ms of CPU, longest stall ${stall} ms, heap ${megabytes} MB`)
+  const [wall, busy, stall, heap, resident] = [
+    ms,
+    (user + system) / 1000,
+    delay.max / 1e6,
+    heapUsed / 1e6,
+    rss / 1e6,
+  ].map(Math.round)
+  yield* Console.log(
+    `${what}: ${wall} ms, ${busy} ms of CPU, longest stall ${stall} ms, heap ${heap} MB, resident ${resident} MB`,
+  )
 })
 
 /** Returns a function that mines and reads a block, and then forgets its readings, so that they use no memory. */
@@ -39,22 +48,6 @@ const miner = Effect.fnUntraced(function* (network: string, gate: object) {
 })
 
 const bench = Effect.gen(function* () {
-  const absence = yield* miner("absence", { type: "absence", window: "1d", by: "key" })
-  yield* absence(
-    1,
-    readings(BLOCK, (i) => i),
-  )
-  for (let keys = 2 * BLOCK, time = 2; keys <= Number(size); keys += BLOCK) {
-    yield* absence(
-      time++,
-      readings(BLOCK, (i) => keys - BLOCK + i),
-    )
-    if (![2 * BLOCK, 10 * BLOCK, Number(size)].includes(keys)) continue
-    const spread = readings(100, (i) => BLOCK + (i * (keys - BLOCK)) / 100)
-    yield* measure(`a batch of 100 among ${keys} keys`, absence(time++, spread))
-  }
-  yield* measure(`${BLOCK} keys expire in one block`, absence(86_402, []))
-
   const sum = yield* miner("sum", { type: "sum", of: "value", above: "1000000000", window: "1d" })
   yield* sum(
     1,
@@ -67,6 +60,21 @@ const bench = Effect.gen(function* () {
       readings(100, () => 0),
     ),
   )
+
+  const absence = yield* miner("absence", { type: "absence", window: "1d", by: "key" })
+  const sizes = [5 * BLOCK, Number(size) / 2, Number(size)]
+  // The first blocks are a second apart, so that the keys of one expire at each size.
+  const expiring = sizes.length * BLOCK
+  for (let keys = BLOCK, time = DAY + 1; keys <= Number(size); keys += BLOCK) {
+    yield* absence(
+      keys <= expiring ? keys / BLOCK : time,
+      readings(BLOCK, (i) => keys - BLOCK + i),
+    )
+    if (!sizes.includes(keys)) continue
+    const spread = readings(100, (i) => expiring + (i * (keys - expiring)) / 100)
+    yield* measure(`${BLOCK} of ${keys} keys expire in one block`, absence(++time, []))
+    yield* measure(`a batch of 100 among ${keys} keys`, absence(time, spread))
+  }
 }).pipe(Effect.scoped)
 
 await Effect.gen(function* () {
