@@ -7,7 +7,7 @@ import type { OrmOptions } from "../storage/orm-options.ts"
 import { Storage } from "../storage/storage.ts"
 import { DefinitionInvalid, nameProblems } from "./definition-invalid.ts"
 import { createEventTables, type EventTablesError } from "./store/create-tables.ts"
-import { hideTables, RUNTIME_TABLES, STORE_TABLES } from "./store/hide-tables.ts"
+import { hidesStoreTables, hideTables, RUNTIME_TABLES, STORE_TABLES } from "./store/hide-tables.ts"
 import { RUNTIME } from "./store/store.ts"
 
 export interface EventStoreOptions {
@@ -47,12 +47,19 @@ export class EventStore extends Context.Service<
     orm: MikroORM<any, any, any>,
     { name = "program", tenantProperty = "tenant" }: EventStoreOptions = {},
   ): Layer.Layer<EventStore, EventTablesError | DefinitionInvalid> => {
+    const isProtected = hidesStoreTables(orm)
     hideTables(orm, [STORE_TABLES])
     return Layer.effect(
       EventStore,
       Effect.gen(function* () {
         yield* checkName(name)
-        const database = yield* createEventTables(name, orm)
+        const { database, created } = yield* createEventTables(name, orm)
+        if (created && !isProtected) {
+          yield* Effect.logWarning(
+            `event store ${name} created its tables. MikroORM's schema tools drop them if they run before EventStore.layer; ` +
+              "add schemaGenerator: { skipTables: [EventStore.tables] } to your MikroORM config",
+          )
+        }
         return EventStore.of({ name, orm: orm as MikroORM, database, tenantProperty })
       }),
     )

@@ -1,5 +1,5 @@
 /* Decides when a call may be sent, and with which key. */
-import { Cause } from "effect"
+import { Cause, Predicate } from "effect"
 import { nextKey } from "../keys.ts"
 import { diverged, unknownOutcome, type Verdict } from "../runner/verdict.ts"
 import type { RecordedCall } from "../store/calls.ts"
@@ -69,12 +69,30 @@ export const hasKeyExpired = ({ keyLastsMs }: Operation, { sentAt }: RecordedCal
 /** Without a `refusal` schema, only the action knows which errors of a `keyed` call are refusals. */
 export const trustsAction = ({ repeat, refusal }: Operation): boolean => repeat === "keyed" && refusal === undefined
 
-/** Codes and names of errors that mean that the provider did not answer. */
-const NO_ANSWER = /^(TimeoutError|AbortError|ECONNRESET|EPIPE|ETIMEDOUT|UND_ERR_(SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT))$/
+/** Names, codes and statuses of errors after which a request may have taken effect. */
+const NO_ANSWER =
+  /^(\w*(Timeout|Connection)Error|(Abort|Syntax|Schema|Decode)Error|ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|UND_ERR_(SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT)|HTTP 5(?!03)\d\d)$/
 
-export const mayBeRefusal = (cause: Cause.Cause<unknown>): boolean =>
+/** Those of errors that say nothing about an earlier request with the same key. */
+const NOT_PROCESSED =
+  /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(HOST|NET)UNREACH|UND_ERR_CONNECT_TIMEOUT|TransportError|HTTP (401|403|404|408|409|429|503))$/
+
+const fieldsOf = (value: unknown, ...names: ReadonlyArray<string>): ReadonlyArray<unknown> =>
+  names.flatMap((name) => (Predicate.hasProperty(value, name) ? [value[name]] : []))
+
+/** How common HTTP clients identify an error. */
+const labelsOf = (error: unknown): ReadonlyArray<string> => [
+  ...fieldsOf(error, "name", "_tag", "type", "code").filter(Predicate.isString),
+  ...[error, ...fieldsOf(error, "response")]
+    .flatMap((value) => fieldsOf(value, "status", "statusCode"))
+    .filter(Predicate.isNumber)
+    .map((status) => `HTTP ${status}`),
+]
+
+/** @param repeated whether an earlier request with the same key may have taken effect */
+export const mayBeRefusal = (cause: Cause.Cause<unknown>, repeated: boolean): boolean =>
   !causeChain(Cause.squash(cause)).some(
     (error) =>
       error instanceof NothingDone ||
-      (error instanceof Error && [error.name, Reflect.get(error, "code")].some((id) => NO_ANSWER.test(`${id}`))),
+      labelsOf(error).some((label) => NO_ANSWER.test(label) || (repeated && NOT_PROCESSED.test(label))),
   )

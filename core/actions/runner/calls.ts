@@ -35,15 +35,17 @@ const untilStored = Schedule.min([Schedule.exponential("20 millis"), Schedule.sp
 /** A call that has not given the action a recorded outcome. Only the latest call of a run can be open. */
 interface OpenCall {
   readonly operation: Operation
+  /** Whether an earlier request with the same key may have taken effect. */
+  readonly repeated: boolean
   call: RecordedCall
   /** The provider's failure that the action received. Null if it got no answer, as after an interrupt. */
   cause: Cause.Cause<unknown> | null
 }
 
 /** Whether the action may continue as if the call had no effect. */
-const mayContinueAfter = ({ operation, call, cause }: OpenCall): boolean =>
+const mayContinueAfter = ({ operation, repeated, call, cause }: OpenCall): boolean =>
   operation.repeat === "safe" ||
-  (cause !== null && (call.state !== "intent" || (trustsAction(operation) && mayBeRefusal(cause))))
+  (cause !== null && (call.state !== "intent" || (trustsAction(operation) && mayBeRefusal(cause, repeated))))
 
 const asFinal = ({ operation, call, cause }: OpenCall): RecordedCall => ({
   ...call,
@@ -87,7 +89,7 @@ export class RunCalls {
     const wrap = (operation: Operation) => (input: unknown) =>
       this.#turn
         .withPermits(1)(this.#invoke(operation, input))
-        .pipe(Effect.withSpan(`call ${operation.name}`, { kind: "client", attributes: { operation: operation.name } }))
+        .pipe(Effect.withSpan(`call ${operation.name}`, { kind: "client", attributes: { operation: operation.name } }, { captureStackTrace: false }))
     this.calls = Object.fromEntries(Object.entries(operations).map(([name, operation]) => [name, wrap(operation)]))
   }
 
@@ -211,7 +213,7 @@ export class RunCalls {
       const key = repeat === "keyed" ? keyAfter(earlier, operation, firstKey) : null
       const sentAt = repeated ? earlier.sentAt : yield* Clock.currentTimeMillis
       const intent: RecordedCall = { ...request, operation: name, state: "intent", result: null, key, sentAt }
-      const open: OpenCall = { operation, call: intent, cause: null }
+      const open: OpenCall = { operation, repeated, call: intent, cause: null }
       const traceparent = yield* currentTraceparent
       let sent = false
       const call = Effect.suspend(() => {

@@ -47,7 +47,7 @@ export interface InRunner extends Running {
 
 const shortened = (text: string): string => (text.length > REASON ? `${text.slice(0, REASON)}…` : text)
 
-const reasonOf = (cause: Cause.Cause<unknown>): string => shortened(describeError(Cause.squash(cause)))
+const reasonOf = (cause: Cause.Cause<unknown>): string => Cause.hasInterruptsOnly(cause) ? "the action interrupted itself" : shortened(describeError(Cause.squash(cause)))
 
 /** A run either has an outcome, or must be repeated for the given reason. */
 type RunResult = { readonly over: RunOutcome } | { readonly again: string }
@@ -108,16 +108,15 @@ const decide = Effect.fnUntraced(function* (
 })
 
 const runUntilOver = Effect.fnUntraced(function* (
-  claimed: Job,
+  job: Job,
   action: Action,
   subscribed: Subscribed,
   payload: unknown,
   running: InRunner,
   restore: Restore,
 ): Effect.fn.Return<RunOutcome, StoreFailed> {
-  let job = claimed
+  let result = yield* runOnce(job, action, subscribed, payload, running, restore)
   for (let reruns = 0; ; reruns++) {
-    const result = yield* runOnce(job, action, subscribed, payload, running, restore)
     if ("over" in result) return result.over
     running.metrics.ended(action.name, "conflict")
     if (reruns === RERUNS) {
@@ -134,11 +133,11 @@ const runUntilOver = Effect.fnUntraced(function* (
     const next = yield* Effect.exit(refreshed(job, action, running))
     if (Exit.isFailure(next)) {
       if (isLost(next.cause)) return "overtaken"
-      // The database may be available again on the next run.
+      // Without the records of its calls, a rerun would send them again.
       continue
     }
-    job = next.value
-    if (job.handled) return yield* endSucceeded(job, running, "repeated")
+    if (next.value.handled) return yield* endSucceeded(job, running, "repeated")
+    result = yield* runOnce(next.value, action, subscribed, payload, running, restore)
   }
 })
 
@@ -167,10 +166,7 @@ const runOnce = Effect.fnUntraced(function* (
         return { over: yield* endRetried(job, action, running, shortened(verdict.reason)) }
     }
   }
-  if (Exit.isFailure(exit)) {
-    if (Cause.hasInterruptsOnly(exit.cause)) return { over: yield* giveBack(job, running) }
-    return yield* failedRun(job, action, running, exit.cause)
-  }
+  if (Exit.isFailure(exit)) return yield* failedRun(job, action, running, exit.cause)
   const committed = yield* Effect.exit(
     running.withoutSlot(action.name, commitRun(job, action, running.written, done.value)),
   )

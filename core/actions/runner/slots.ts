@@ -1,6 +1,12 @@
+/** Reservations leave this many slots to busy actions, or three quarters of all if that is less. */
+const SHARED = 12
+
+/** Enough slots to reserve one for every action, however many of the others hang. */
+export const defaultConcurrency = (actions: number): number => Math.max(16, SHARED + actions - 1)
+
 /**
  * Shares a process's concurrency among its actions. A run cannot be preempted, so one slot stays free for each action
- * that has none, up to a quarter of all slots. An action that hangs then cannot keep another from starting.
+ * that has none. An action that hangs then cannot keep another from starting.
  */
 export class Slots {
   readonly #concurrency: number
@@ -27,7 +33,8 @@ export class Slots {
   }
 
   allows(action: string): boolean {
-    const reserved = this.usedBy(action) === 0 ? 0 : Math.min(this.#idleActions, Math.ceil(this.#concurrency / 4))
+    const reservable = Math.max(Math.ceil(this.#concurrency / 4), this.#concurrency - SHARED)
+    const reserved = this.usedBy(action) === 0 ? 0 : Math.min(this.#idleActions, reservable)
     return this.free > 0 && this.#concurrency - this.#used > reserved
   }
 

@@ -4,7 +4,7 @@ import { eventTables, eventTablesExist, SHARED_DATABASE_ADVICE } from "../../sto
 import { actionStatements } from "../../storage/migrations/0007-rules/index.ts"
 import { type Dialect, dialects } from "../../storage/migrations/dialect.ts"
 import { storeFailed, type StoreFailed } from "./error.ts"
-import { type Session, sessionsOf } from "./session.ts"
+import { type Database, type Session, sessionsOf } from "./session.ts"
 
 /** The database cannot hold events. `reason` says what happened, `advice` what to do. */
 export class EventStoreUnusable extends Schema.TaggedError<EventStoreUnusable>()("EventStoreUnusable", {
@@ -33,7 +33,8 @@ export const MIGRATING = 7_042_651_932
 
 class TooNew extends Error {}
 
-const migrate = async (session: Session, dialect: Dialect): Promise<void> => {
+/** Returns whether the tables are new. */
+const migrate = async (session: Session, dialect: Dialect): Promise<boolean> => {
   if (dialect.database === "postgres") await session.all(`select pg_advisory_xact_lock(${MIGRATING})`)
   await session.run(
     `create table if not exists blockwatcher_migrations (name ${dialect.text} not null primary key, executed_at bigint not null)`,
@@ -47,6 +48,7 @@ const migrate = async (session: Session, dialect: Dialect): Promise<void> => {
     for (const statement of statements(dialect)) await session.run(statement)
     await session.run("insert into blockwatcher_migrations (name, executed_at) values (?, ?)", [name, Date.now()])
   }
+  return executed.size === 0
 }
 
 const whileLocked = Schedule.min([Schedule.exponential("5 millis"), Schedule.spaced("100 millis")]).pipe(
@@ -57,7 +59,7 @@ const whileLocked = Schedule.min([Schedule.exponential("5 millis"), Schedule.spa
 export const createEventTables = Effect.fnUntraced(function* (
   store: string,
   orm: MikroORM,
-): Effect.fn.Return<"sqlite" | "postgres", EventTablesError> {
+): Effect.fn.Return<{ readonly database: Database; readonly created: boolean }, EventTablesError> {
   const driver = orm.em.getDriver().constructor.name
   const database = driver === "PostgreSqlDriver" ? "postgres" : /sqlite/i.test(driver) ? "sqlite" : undefined
   if (database === undefined) {
@@ -67,7 +69,7 @@ export const createEventTables = Effect.fnUntraced(function* (
       advice: "Use the driver of @mikro-orm/sqlite or @mikro-orm/postgresql.",
     })
   }
-  yield* Effect.tryPromise({
+  const created = yield* Effect.tryPromise({
     try: () => sessionsOf(orm, database).begin((session) => migrate(session, dialects[database])),
     catch: (cause) =>
       cause instanceof TooNew
@@ -90,5 +92,5 @@ export const createEventTables = Effect.fnUntraced(function* (
     }),
     Effect.uninterruptible,
   )
-  return database
+  return { database, created }
 })

@@ -13,6 +13,12 @@ export const RUNTIME_TABLES = [
   MIGRATIONS_TABLE,
 ]
 
+/** Whether schema tools skip a store's tables also when they run before the store is opened. */
+export const hidesStoreTables = (orm: MikroORM): boolean =>
+  (orm.config.get("schemaGenerator").skipTables ?? []).some(
+    (pattern) => pattern instanceof RegExp && pattern.test("blockwatcher_events"),
+  )
+
 /** Hides tables from the schema generator and the migrator, which drop every table that has no entity. */
 export const hideTables = (orm: MikroORM, tables: ReadonlyArray<string | RegExp>): void => {
   // Changed in place, because a schema generator that exists already holds this object.

@@ -26,6 +26,9 @@ export const FATES = [
   "refuse",
   "error",
   "unreachable",
+  "down",
+  "bad gateway",
+  "garble answer",
   "lose request",
   "lose answer",
   "hang before",
@@ -62,7 +65,8 @@ export interface Request extends Schema.Schema.Type<typeof Input> {
   receipt?: number
 }
 
-const reset = () => Effect.fail(Object.assign(new Error("socket hang up"), { code: "ECONNRESET" }))
+const failure = (fields: object) => Effect.fail(Object.assign(new Error("the request failed"), fields))
+const reset = () => failure({ code: "ECONNRESET" })
 const unavailable = () => Effect.fail(new NothingDone({ reason: "unavailable" }))
 
 /** Simulated providers, and everything that they were asked and did. */
@@ -112,10 +116,13 @@ export class Ledger {
     const fate = this.#fates.get(request.order)![request.step]?.shift() ?? "succeed"
     const hang = Effect.andThen(expire, Effect.never)
     if (fate === "unreachable") return unavailable()
+    if (fate === "down") return failure({ code: "ECONNREFUSED" })
     if (fate === "lose request") return reset()
     if (fate === "hang before") return hang
     const answer = this.#answer(request, fate)
     if (fate === "lose answer") return reset()
+    if (fate === "bad gateway") return failure({ response: { status: 502 } })
+    if (fate === "garble answer") return Effect.try(() => JSON.parse("<html>"))
     if (fate === "hang after") return hang
     return fate === "answer late" ? Effect.andThen(expire, answer) : answer
   }

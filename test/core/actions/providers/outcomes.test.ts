@@ -4,6 +4,7 @@ import { Action, type Calls } from "../../../../core/actions/action.ts"
 import { EventStore } from "../../../../core/actions/event-store.ts"
 import { layerSqlite } from "../../../../core/storage/sqlite/layer.ts"
 import { waitUntil } from "../../../support/scripted-source.ts"
+import { watch } from "../../../support/watched-orm.ts"
 import { Credit, entities, prepare, start } from "../program.ts"
 import { HOUR_MS, jumpingClock } from "./clock.ts"
 import { Declined, type Fate, Ledger, withTimeout } from "./ledger.ts"
@@ -42,10 +43,17 @@ const makeShop = Effect.gen(function* () {
       })
     },
   })
+  /** The next statements to fail, in order. */
+  const outages: Array<RegExp> = []
+  const statement = (sql: string) => {
+    if (!outages[0]?.test(sql)) return
+    outages.shift()
+    throw new Error("Connection terminated unexpectedly")
+  }
   const world = {
     name: "runtime",
     storage: layerSqlite({ path: ":memory:" }),
-    store: EventStore.layerRuntime({ entities, prepare }),
+    store: EventStore.layerRuntime({ entities, prepare: (orm) => prepare(watch(orm, { statement })) }),
   }
   const { actions, sql } = yield* clock.use(start(world, [action], { settings: { retentionMs: 1_000 * HOUR_MS } }))
   yield* sql(`insert into credits (id, amount) values ('${TAKEN}', '')`)
@@ -84,7 +92,7 @@ const makeShop = Effect.gen(function* () {
           .join(", "),
     }
   })
-  return { order, actions, sql, clock }
+  return { order, actions, sql, clock, outages }
 })
 
 class Shop extends Context.Service<Shop, Effect.Success<typeof makeShop>>()("test/Shop") {}
@@ -107,6 +115,26 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
     }
   })
 
+  test("a rerun does not start before it has read the recorded calls", function* ({ order, outages }) {
+    outages.push(/state = 'succeeded', code/, /set lease_until = /)
+    const { first, sent } = yield* order([["refuse"]], ({ call }) => Effect.catch(call("bank", 0), () => call("card", 1)))
+    assert.deepStrictEqual([first, sent(), outages], ["succeeded", "bank 0, card 1 paid", []])
+  })
+
+  test("a run that interrupts itself counts as a failed attempt", function* ({ order }) {
+    const { first } = yield* order([], ({ run }) => (run === 1 ? Effect.interrupt : Effect.void))
+    assert.strictEqual(first, "attempts_exhausted")
+  })
+
+  test("a provider that is down is skipped only if no earlier request may have reached it", function* ({ order }) {
+    const fallingBack = (fates: ReadonlyArray<Fate>) =>
+      order([fates], ({ call }) => Effect.catch(call("plain", 0), () => call("card", 1)))
+    assert.strictEqual((yield* fallingBack(["down"])).sent(), "plain 0, card 1 paid")
+    const { retry, sent } = yield* fallingBack(["lose answer", "down"])
+    assert.deepStrictEqual([yield* retry, yield* retry], ["attempts_exhausted", "succeeded"])
+    assert.strictEqual(sent(), "plain 0 paid, plain 0, plain 0")
+  })
+
   test("a handled failure of the last call is replayed after a conflict", function* ({ order }) {
     const { first, sent } = yield* order([["refuse"]], ({ call, conflictOnce }) =>
       Effect.andThen(Effect.ignore(call("plain", 0)), conflictOnce),
@@ -116,7 +144,7 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
 
   test("no fallback is sent while the call before it may have taken effect", function* ({ order }) {
     for (const provider of ["bank", "plain"] as const) {
-      for (const fate of ["lose answer", "hang after", "answer late"] as const) {
+      for (const fate of ["lose answer", "bad gateway", "garble answer", "hang after", "answer late"] as const) {
         const { reason, retry, sent } = yield* order([[fate]], ({ call }) =>
           withTimeout(call(provider, 0)).pipe(Effect.catch(() => call("card", 1))),
         )

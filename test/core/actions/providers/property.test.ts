@@ -21,6 +21,9 @@ const postgres = postgresServer()
 const PHASES = [[1], [1, 2], [1], [1, 2]]
 const [ROUNDS, ORDERS_PER_PHASE] = isSoak ? [10, 250] : [1, 50]
 
+/** How often the database fails a few statements of a process that will be killed. */
+const STATEMENTS_PER_OUTAGE = 300
+
 const FOREVER_MS = 100_000 * HOUR_MS
 const SETTINGS = { concurrency: 64, drainTimeoutMs: 1, retentionMs: FOREVER_MS, unknownTimeoutMs: FOREVER_MS }
 
@@ -39,6 +42,7 @@ const simulate = Effect.fnUntraced(
       const isDead = () => left <= 0
       const statement = () => {
         if (--left <= 0) throw new Error("the process was killed")
+        if (left % STATEMENTS_PER_OUTAGE < 4) throw new Error("Connection terminated unexpectedly")
       }
       const store = EventStore.layerRuntime({ entities, prepare: async (orm) => watch(orm, { statement }) })
       const actions = actionsOf(release, orders, ledger.operations(isDead))
