@@ -9,7 +9,7 @@ type Failpoints = ReturnType<typeof makeFailpoints>
 
 /** Identifies the step of an action's transaction by what it writes. */
 const steps: ReadonlyArray<readonly [step: string, statement: RegExp]> = [
-  ["claim", /^\s*with candidates[^]*update blockwatcher_action_deliveries/],
+  ["claim", /^\s*update blockwatcher_action_deliveries as d set state = 'running'/],
   ["record", /^\s*insert into blockwatcher_provider_calls/],
   ["finish", /^\s*insert into blockwatcher_handled_deliveries/],
   ["park", /update blockwatcher_action_deliveries[^]*state = 'parked'/],

@@ -89,7 +89,13 @@ export class RunCalls {
     const wrap = (operation: Operation) => (input: unknown) =>
       this.#turn
         .withPermits(1)(this.#invoke(operation, input))
-        .pipe(Effect.withSpan(`call ${operation.name}`, { kind: "client", attributes: { operation: operation.name } }, { captureStackTrace: false }))
+        .pipe(
+          Effect.withSpan(
+            `call ${operation.name}`,
+            { kind: "client", attributes: { operation: operation.name } },
+            { captureStackTrace: false },
+          ),
+        )
     this.calls = Object.fromEntries(Object.entries(operations).map(([name, operation]) => [name, wrap(operation)]))
   }
 

@@ -50,6 +50,12 @@ export const makeClaim = (
   const other = stores.find((one) => one !== store)
   let passedOver = false
 
+  /** Keys apply across stores, so every claim holds the lock of the store that actions write to. */
+  const inTransaction = <A>(of: Store, work: (session: Session) => Promise<A>) =>
+    of.writeInParallel("claim deliveries", async (session) =>
+      work(await beginClaim(session, withKeys && of === written)),
+    )
+
   const take = async (
     session: Session,
     now: number,
@@ -58,7 +64,6 @@ export const makeClaim = (
     const subscribers = registry.known.filter(({ action }) => slots.allows(action))
     if (subscribers.length === 0) return { claimed: [], more: false, contended: false }
     const limit = Math.max(slots.free, passedOver ? LOOK_AHEAD : 0)
-    await beginClaim(session, withKeys && store === written)
     const due = await readDue(session, { subscribers, limit, withKeys, withMatches: store.name === RUNTIME, now })
     const held = withKeys && due.length > 0 ? [...(await readHeldKeys(session)), ...(await heldElsewhere())] : []
     const { chosen, blocked } = choose(due, held, slots, registry)
@@ -109,24 +114,17 @@ export const makeClaim = (
     const run = Effect.runPromiseWith(yield* Effect.context<never>())
     if (store === written) {
       const heldElsewhere = other && (() => run(other.read("read held keys", readHeldKeys)))
-      return yield* store.writeInParallel("claim deliveries", async (session) =>
-        number(session, await take(session, now, heldElsewhere)),
-      )
+      return yield* inTransaction(store, async (session) => number(session, await take(session, now, heldElsewhere)))
     }
     if (withKeys) {
-      // Keys apply across stores, so every claim holds the lock of the store that actions write to.
-      return yield* written.writeInParallel("number runs", async (session) => {
-        await beginClaim(session, true)
+      return yield* inTransaction(written, async (session) => {
         const held = await readHeldKeys(session)
-        return number(
-          session,
-          await run(store.writeInParallel("claim deliveries", (own) => take(own, now, async () => held))),
-        )
+        return number(session, await run(inTransaction(store, (own) => take(own, now, async () => held))))
       })
     }
-    const claims = yield* store.writeInParallel("claim deliveries", (session) => take(session, now))
+    const claims = yield* inTransaction(store, (session) => take(session, now))
     if (claims.claimed.length === 0) return { ...claims, claimed: [] }
-    return yield* written.writeInParallel("number runs", (session) => number(session, claims))
+    return yield* inTransaction(written, (session) => number(session, claims))
   }).pipe(
     // Another process claimed a delivery of the same match at the same moment.
     Effect.catchIf(

@@ -60,10 +60,9 @@ const endings: Kind<Ending> = {
     )
     const pks = pksOf(all)
     const held = pks.length === 0 ? new Set() : await holdDeliveries(session, all[0]!.job.held.holder, pks)
-    const handled = await readHandled(
-      session,
-      all.map(({ job }) => job.run.key),
-    )
+    // In one store, a delivery that is still held cannot have been handled since its claim.
+    const keys = all.filter(({ own }) => !own).map(({ job }) => job.run.key)
+    const handled = keys.length === 0 ? new Set() : await readHandled(session, keys)
     const refused = new Map<Ending, Error>()
     for (const ending of all) {
       const { run, held: delivery } = ending.job
@@ -103,12 +102,12 @@ const endings: Kind<Ending> = {
     }
   },
   finish: async (session, all) => {
-    const { now, job } = all[0]!
+    const { now } = all[0]!
     // A finished delivery without a match has no later runs.
     const over = all.filter(({ own, job }) => own && job.claimed.matchId === null).map(({ job }) => job.run.subject)
     if (over.length > 0) await endNumbers(session, over)
     const pks = pksOf(all)
-    if (pks.length > 0) await succeedAll(session, job.held.holder, pks, now)
+    if (pks.length > 0) await succeedAll(session, pks, now)
     const keys = all.filter(({ wrote }) => wrote).map(({ job }) => job.run.key)
     if (keys.length > 0) await recordHandled(session, keys, now)
   },

@@ -47,7 +47,8 @@ export interface InRunner extends Running {
 
 const shortened = (text: string): string => (text.length > REASON ? `${text.slice(0, REASON)}…` : text)
 
-const reasonOf = (cause: Cause.Cause<unknown>): string => Cause.hasInterruptsOnly(cause) ? "the action interrupted itself" : shortened(describeError(Cause.squash(cause)))
+const reasonOf = (cause: Cause.Cause<unknown>): string =>
+  Cause.hasInterruptsOnly(cause) ? "the action interrupted itself" : shortened(describeError(Cause.squash(cause)))
 
 /** A run either has an outcome, or must be repeated for the given reason. */
 type RunResult = { readonly over: RunOutcome } | { readonly again: string }

@@ -103,8 +103,7 @@ export const startRunner = Effect.fnUntraced(function* (
   let turn = 0
   let wasContended = false
   const work = Effect.gen(function* () {
-    // Let the runs that committed together free their slots first.
-    yield* Effect.yieldNow
+    // Do not yield here: on SQLite, the claim shares a transaction with the commits of the previous batch.
     if (slots.free < batch) yield* Effect.timeoutOption(untilBatchIsFree, GATHER_MS)
     if (slots.free > 0) batch = Math.min(slots.free, concurrency / 2)
     wanted.closeUnsafe()

@@ -2,7 +2,7 @@
 const SHARED = 12
 
 /** Enough slots to reserve one for every action, however many of the others hang. */
-export const defaultConcurrency = (actions: number): number => Math.max(16, SHARED + actions - 1)
+export const slotsFor = (actions: number): number => SHARED + actions - 1
 
 /**
  * Shares a process's concurrency among its actions. A run cannot be preempted, so one slot stays free for each action

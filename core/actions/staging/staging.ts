@@ -52,7 +52,9 @@ type Phase = { name: "running" | "writing" }
 
 type Methods = Readonly<Record<string, (...args: ReadonlyArray<any>) => any>>
 
-const PHASE = Symbol("phase")
+const RUN = Symbol("run")
+
+type Guarded = EntityManager & { [RUN]: { readonly phase: Phase; readonly limit: TenantLimit | null } }
 
 const guardedPrototypes = new WeakMap<Methods, object>()
 
@@ -60,42 +62,42 @@ const guardedPrototypes = new WeakMap<Methods, object>()
 const guardedPrototype = (original: Methods): object => {
   const known = guardedPrototypes.get(original)
   if (known !== undefined) return known
-  const guarded = Object.create(original) as Record<string, unknown>
+  const guarded = Object.create(original) as Record<string, (this: Guarded, ...args: Array<unknown>) => unknown>
   for (const [name, reason] of Object.entries(refused)) {
     if (!(name in original)) continue
-    guarded[name] = function (this: { readonly [PHASE]: Phase }, ...args: Array<unknown>) {
-      if (this[PHASE].name === "running") throw new StagingRefused({ reason })
+    guarded[name] = function (...args) {
+      if (this[RUN].phase.name === "running") throw new StagingRefused({ reason })
       return original[name]!.apply(this, args)
     }
+  }
+  guarded["fork"] = function (options) {
+    const forked: EntityManager = original["fork"]!.call(this, options)
+    guard(forked, this[RUN])
+    return Object.assign(forked, { persist: refuseFork, remove: refuseFork })
+  }
+  guarded["withSessionContext"] = function (context, work, on) {
+    return original["withSessionContext"]!.call(
+      this,
+      context,
+      work,
+      on ?? original["getConnection"]!.call(this, "write"),
+    )
+  }
+  // countBy uses a query builder internally, so it needs an unguarded fork.
+  guarded["countBy"] = function (...args) {
+    const reader = original["fork"]!.call(this, { keepTransactionContext: true })
+    if (this[RUN].limit !== null) limitReads(reader, this[RUN].limit)
+    return reader.countBy(...args)
   }
   guardedPrototypes.set(original, guarded)
   return guarded
 }
 
 /** Makes the forbidden methods throw until the write phase. This also affects MikroORM's internal calls. */
-const guard = (em: EntityManager, phase: Phase, limit: TenantLimit | null): void => {
-  const original = em as unknown as Methods
-  const overrides: { [name: string]: (...args: ReadonlyArray<any>) => unknown } = {}
-  const fork = em.fork.bind(em)
-  overrides["fork"] = (options?: Parameters<typeof fork>[0]) => {
-    const forked = fork(options)
-    guard(forked, phase, limit)
-    return Object.assign(forked, { persist: refuseFork, remove: refuseFork })
-  }
-  const connection = em.getConnection.bind(em)
-  const withSessionContext = original["withSessionContext"]!.bind(em)
-  overrides["withSessionContext"] = (context, work, on) => withSessionContext(context, work, on ?? connection("write"))
-  if ("countBy" in em) {
-    // countBy uses a query builder internally, so it needs an unguarded fork.
-    overrides["countBy"] = (...args) => {
-      const reader = fork({ keepTransactionContext: true })
-      if (limit !== null) limitReads(reader, limit)
-      return (reader as unknown as Methods)["countBy"]!(...args)
-    }
-  }
-  if (limit !== null) limitReads(em, limit)
-  Object.setPrototypeOf(em, guardedPrototype(Object.getPrototypeOf(em) as Methods))
-  Object.assign(em, overrides, { [PHASE]: phase })
+const guard = (em: EntityManager, run: Guarded[typeof RUN]): void => {
+  if (run.limit !== null) limitReads(em, run.limit)
+  const guarded: Guarded = Object.setPrototypeOf(em, guardedPrototype(Object.getPrototypeOf(em) as Methods))
+  guarded[RUN] = run
 }
 
 /** Creates a run's EntityManager. It sees only the tenant's entities, or all if there is no tenant. */
@@ -119,7 +121,7 @@ export const stage = (store: Store, tenant: string | null): Staging => {
       })
     },
   })
-  guard(em, phase, limit)
+  guard(em, { phase, limit })
   return {
     em,
     // The tenant checks and the program's subscribers need a flush.

@@ -1,4 +1,4 @@
-import { places, type Session } from "./session.ts"
+import { IN_LIST, type Session } from "./session.ts"
 
 /**
  * - `intent`: it may have been sent, and its outcome is unknown.
@@ -33,8 +33,8 @@ export const readCalls = async (
   const rows = await session.all<RecordedCall & { readonly delivery: string }>(
     `select delivery, place, operation, arguments_hash as "argumentsHash", state, result, idempotency_key as "key",
         sent_at as "sentAt"
-      from blockwatcher_provider_calls where delivery in ${places(1, deliveries.length)} order by delivery, place`,
-    deliveries,
+      from blockwatcher_provider_calls where delivery ${IN_LIST[session.database]} order by delivery, place`,
+    [deliveries],
   )
   for (const { delivery, ...call } of rows) {
     if (!calls.has(delivery)) calls.set(delivery, [])
@@ -78,8 +78,8 @@ export const resolveIntent = async (
 export const reopenRefusals = async (session: Session, deliveries: ReadonlyArray<string>): Promise<void> => {
   await session.run(
     `update blockwatcher_provider_calls as c set state = 'key_spent'
-      where delivery in ${places(1, deliveries.length)} and state = 'refused' and not exists (
+      where delivery ${IN_LIST[session.database]} and state = 'refused' and not exists (
         select 1 from blockwatcher_provider_calls later where later.delivery = c.delivery and later.place > c.place)`,
-    deliveries,
+    [deliveries],
   )
 }

@@ -1,4 +1,5 @@
-import { places, type Session } from "./session.ts"
+import { PREPARED } from "../../storage/postgres/prepared.ts"
+import { IN_LIST, LIST, places, type Session } from "./session.ts"
 
 /** How much longer than the action's timeout a lease lasts, in ms. */
 export const LEASE_MARGIN_MS = 60_000
@@ -37,11 +38,27 @@ const USE_INDEXES = ["enable_seqscan", "enable_bitmapscan", "enable_sort", "enab
   .map((setting) => `set_config('${setting}', 'off', true)`)
   .join(", ")
 
-/** Prepares a transaction for claims. With `lockKeys`, no other claim can take a `oneAtATime` key until it ends. */
-export const beginClaim = async (session: Session, lockKeys: boolean): Promise<void> => {
-  if (session.database === "sqlite") return
-  await session.all(`select ${USE_INDEXES}${lockKeys ? `, pg_advisory_xact_lock(${KEYS_LOCK})` : ""}`)
+/**
+ * Prepares a transaction for claims, and returns a session whose statements are planned only once. With `lockKeys`, no
+ * other claim can take a `oneAtATime` key until it ends.
+ */
+export const beginClaim = async (session: Session, lockKeys: boolean): Promise<Session> => {
+  if (session.database === "sqlite") return session
+  const prepared: Session = {
+    ...session,
+    all: (sql, values) => session.all(sql + PREPARED, values),
+    run: (sql, values) => session.run(sql + PREPARED, values),
+  }
+  await prepared.all(`select ${USE_INDEXES}, set_config('plan_cache_mode', 'force_generic_plan', true)
+    ${lockKeys ? `, pg_advisory_xact_lock(${KEYS_LOCK})` : ""}`)
+  return prepared
 }
+
+/** A row's value in the object that `byPk` makes. For a join, PostgreSQL could scan the whole table. */
+const OWN_VALUE = { sqlite: "? ->> ('$.' || pk)", postgres: "cast(? as jsonb) ->> cast(pk as text)" }
+
+const byPk = <A extends { readonly pk: number }>(rows: ReadonlyArray<A>, field: keyof A): string =>
+  `{${rows.map((row) => `"${row.pk}":${JSON.stringify(row[field])}`).join()}}`
 
 export const readHeldKeys = async (session: Session): Promise<ReadonlyArray<string>> => {
   const rows = await session.all<{ readonly held_key: string }>(
@@ -57,9 +74,9 @@ export const awaitKeys = async (
 ): Promise<void> => {
   if (deliveries.length === 0) return
   await session.run(
-    `with blocked (id, name) as (values ${places(deliveries.length, 2)})
-      update blockwatcher_action_deliveries set awaited_key = name from blocked where pk = cast(id as bigint)`,
-    deliveries.flatMap(({ pk, key }) => [pk, key]),
+    `update blockwatcher_action_deliveries set awaited_key = ${OWN_VALUE[session.database]}
+      where pk ${IN_LIST[session.database]}`,
+    [byPk(deliveries, "key"), deliveries.map(({ pk }) => pk)],
   )
 }
 
@@ -83,15 +100,14 @@ export const claim = async (
   leases: ReadonlyArray<{ readonly pk: number; readonly until: number; readonly key: string | null }>,
 ): Promise<ReadonlySet<number>> => {
   if (leases.length === 0) return new Set()
+  const { database } = session
   // The concatenation keeps the planner from scanning the index of all waiting deliveries.
   const rows = await session.all<Row>(
-    `with candidates (id, ends, name) as (values ${places(leases.length, 3)})
-      update blockwatcher_action_deliveries as d
-      set state = 'running', holder = ?, lease_until = cast(ends as bigint), held_key = name, awaited_key = null
-      from candidates where d.pk = cast(id as bigint) and d.state || '' = 'waiting'
-        ${session.database === "postgres" ? MATCH_IS_FREE : ""}
+    `update blockwatcher_action_deliveries as d set state = 'running', holder = ?, awaited_key = null,
+        lease_until = cast(${OWN_VALUE[database]} as bigint), held_key = ${OWN_VALUE[database]}
+      where pk ${IN_LIST[database]} and state || '' = 'waiting' ${database === "postgres" ? MATCH_IS_FREE : ""}
       returning pk`,
-    [...leases.flatMap(({ pk, until, key }) => [pk, until, key]), holder],
+    [holder, byPk(leases, "until"), byPk(leases, "key"), leases.map(({ pk }) => pk)],
   )
   return new Set(rows.map((row) => Number(row["pk"])))
 }
@@ -104,9 +120,9 @@ export const takeNumbers = async (
   // A fixed order avoids deadlocks.
   const ordered = subjects.toSorted()
   const rows = await session.all<Row>(
-    `insert into blockwatcher_runs (subject, number) values ${ordered.map(() => "(?, 1)").join(", ")}
+    `insert into blockwatcher_runs (subject, number) select value, 1 from ${LIST[session.database]} where true
       on conflict (subject) do update set number = blockwatcher_runs.number + 1 returning subject, number`,
-    ordered,
+    [ordered],
   )
   return new Map(rows.map((row) => [row["subject"] as string, Number(row["number"])]))
 }

@@ -1,4 +1,4 @@
-import { places, type Session } from "./session.ts"
+import { IN_LIST, type Session } from "./session.ts"
 
 /** Why a delivery is no longer retried automatically. */
 export type Code =
@@ -56,23 +56,18 @@ export const holdDeliveries = async (
   const lock = session.database === "postgres" ? "order by pk for update" : ""
   const rows = await session.all<{ readonly pk: number | string }>(
     `select pk from blockwatcher_action_deliveries
-      where pk in ${places(1, pks.length)} and state = 'running' and holder = ? ${lock}`,
-    [...pks, holder],
+      where pk ${IN_LIST[session.database]} and state = 'running' and holder = ? ${lock}`,
+    [pks, holder],
   )
   return new Set(rows.map(({ pk }) => Number(pk)))
 }
 
 /** Marks deliveries as succeeded. Lock them with `holdDeliveries` first. */
-export const succeedAll = async (
-  session: Session,
-  holder: string,
-  pks: ReadonlyArray<number>,
-  now: number,
-): Promise<void> => {
+export const succeedAll = async (session: Session, pks: ReadonlyArray<number>, now: number): Promise<void> => {
   await session.run(
     `update blockwatcher_action_deliveries set holder = null, lease_until = null, ${SUCCEEDED}
-      where pk in ${places(1, pks.length)} and state = 'running' and holder = ?`,
-    [now, ...pks, holder],
+      where pk ${IN_LIST[session.database]}`,
+    [now, pks],
   )
 }
 

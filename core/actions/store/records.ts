@@ -1,5 +1,5 @@
 import { readCalls, type RecordedCall } from "./calls.ts"
-import { places, type Session } from "./session.ts"
+import { IN_LIST, LIST, type Session } from "./session.ts"
 
 /** Identifies a run of a delivery. */
 export interface RunId {
@@ -37,8 +37,8 @@ export interface Records {
 /** Returns the keys that are already handled. */
 export const readHandled = async (session: Session, keys: ReadonlyArray<string>): Promise<ReadonlySet<string>> => {
   const rows = await session.all<{ readonly delivery: string }>(
-    `select delivery from blockwatcher_handled_deliveries where delivery in ${places(1, keys.length)}`,
-    keys,
+    `select delivery from blockwatcher_handled_deliveries where delivery ${IN_LIST[session.database]}`,
+    [keys],
   )
   return new Set(rows.map(({ delivery }) => delivery))
 }
@@ -55,8 +55,8 @@ export const holdNumbers = async (
 ): Promise<ReadonlyMap<string, number>> => {
   const lock = session.database === "postgres" ? "order by subject for update" : ""
   const rows = await session.all<{ readonly subject: string; readonly number: number | string }>(
-    `select subject, number from blockwatcher_runs where subject in ${places(1, subjects.length)} ${lock}`,
-    subjects,
+    `select subject, number from blockwatcher_runs where subject ${IN_LIST[session.database]} ${lock}`,
+    [subjects],
   )
   return new Map(rows.map(({ subject, number }) => [subject, Number(number)]))
 }
@@ -68,12 +68,12 @@ export const holdNumber = async (session: Session, { subject, number }: RunId): 
 
 /** Deletes the run counters of subjects that will have no more runs. */
 export const endNumbers = async (session: Session, subjects: ReadonlyArray<string>): Promise<void> => {
-  await session.run(`delete from blockwatcher_runs where subject in ${places(1, subjects.length)}`, subjects)
+  await session.run(`delete from blockwatcher_runs where subject ${IN_LIST[session.database]}`, [subjects])
 }
 
 export const recordHandled = async (session: Session, keys: ReadonlyArray<string>, now: number): Promise<void> => {
   await session.run(
-    `insert into blockwatcher_handled_deliveries (delivery, handled_at) values ${places(keys.length, 2)}`,
-    keys.flatMap((key) => [key, now]),
+    `insert into blockwatcher_handled_deliveries (delivery, handled_at) select value, ? from ${LIST[session.database]}`,
+    [now, keys],
   )
 }

@@ -2,8 +2,8 @@ import type { EntityManager, MikroORM } from "@mikro-orm/core"
 
 export type Database = "sqlite" | "postgres"
 
-/** A value that can be bound. */
-export type Value = string | number | null
+/** A value that can be bound. An array is for `IN_LIST` or `LIST`. */
+export type Value = string | number | null | ReadonlyArray<string | number>
 
 /** A compiled Kysely query. */
 interface Query {
@@ -51,7 +51,7 @@ export interface Sessions {
 }
 
 /** A no-op write. An SQLite transaction that reads first cannot write if another connection wrote meanwhile. */
-const TAKE_LOCK = "update blockwatcher_runs set number = number where subject = ''"
+const TAKE_LOCK = "update blockwatcher_runs set number = ? where subject = ''"
 
 const QUERY_ID = { queryId: "blockwatcher" }
 
@@ -68,7 +68,9 @@ const sessionOn = (
   on: Transaction | undefined,
   execute: (query: Query) => ReturnType<Executor["executeQuery"]>,
 ): Session => {
-  const ask = (text: string, parameters: ReadonlyArray<Value> = []) => {
+  const ask = (text: string, values: ReadonlyArray<Value> = []) => {
+    const parameters =
+      database === "postgres" ? values : values.map((value) => (Array.isArray(value) ? JSON.stringify(value) : value))
     const sql = database === "postgres" ? numbered(text) : text
     const query = { kind: "RawNode", sqlFragments: [sql], parameters: [] }
     return execute({ sql, parameters, query, queryId: QUERY_ID })
@@ -106,7 +108,7 @@ export const sessionsOf = (orm: MikroORM, database: Database): Sessions => {
     begin,
     transaction: (work) =>
       begin(async (session) => {
-        if (database === "sqlite") await session.run(TAKE_LOCK)
+        if (database === "sqlite") await session.run(TAKE_LOCK, [0])
         return work(session)
       }),
   }
@@ -115,6 +117,12 @@ export const sessionsOf = (orm: MikroORM, database: Database): Sessions => {
 /** The transaction that an EntityManager is in. */
 export const sessionIn = (em: EntityManager, database: Database): Session =>
   inside(database, em.getTransactionContext() as unknown as Transaction)
+
+/** Tests for membership in a bound array. The statement is the same for any length, so it is prepared only once. */
+export const IN_LIST = { sqlite: "in (select value from json_each(?))", postgres: "= any(?)" }
+
+/** A bound array of strings as a table with the column `value`. */
+export const LIST = { sqlite: "json_each(?)", postgres: "unnest(cast(? as text[])) value" }
 
 /** Placeholders for rows of values: `(?, ?), (?, ?)`. */
 export const places = (rows: number, columns: number): string =>

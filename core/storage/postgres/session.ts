@@ -1,4 +1,5 @@
 import type { NativeClient } from "./native.ts"
+import { prepareMarked } from "./prepared.ts"
 
 /** The purpose of a connection: long migrations, the runtime's short statements, or a program's own statements. */
 export type ClientUse = "migrations" | "rows" | "program"
@@ -41,7 +42,10 @@ const prepare = async (client: NativeClient, text: string): Promise<void> => {
 export const startSession = (client: NativeClient): Promise<void> => prepare(client, `${planner}; ${settings}`)
 
 /** Prepares a connection for a program, whose statements are planned as usual. */
-const startProgramSession = (client: NativeClient): Promise<void> => prepare(client, settings)
+const startProgramSession = (client: NativeClient): Promise<void> => {
+  prepareMarked(client)
+  return prepare(client, settings)
+}
 
 const onConnect: Readonly<Record<ClientUse, object>> = {
   migrations: {},

@@ -8,7 +8,8 @@ import { waitUntil } from "../../support/scripted-source.ts"
 import { runtimeDatabases } from "../storage/postgres/databases.ts"
 import { postgresServer } from "../storage/postgres/server.ts"
 import { actionsContract } from "./contract.ts"
-import { Noted } from "./contract/support.ts"
+import { Noted, testOn } from "./contract/support.ts"
+import { plans } from "./plans.ts"
 import { Account, entities, prepare, start, type World } from "./program.ts"
 
 const postgres = postgresServer()
@@ -38,6 +39,8 @@ describe("actions that write the runtime's own PostgreSQL database", { concurren
 describe("actions that write another PostgreSQL database", { concurrent: true }, () =>
   actionsContract(another, ["calls"]),
 )
+
+plans(testOn(own))
 
 it.live("two processes that write the same accounts in opposite orders do not deadlock", () =>
   Effect.gen(function* () {

@@ -117,7 +117,9 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
 
   test("a rerun does not start before it has read the recorded calls", function* ({ order, outages }) {
     outages.push(/state = 'succeeded', code/, /set lease_until = /)
-    const { first, sent } = yield* order([["refuse"]], ({ call }) => Effect.catch(call("bank", 0), () => call("card", 1)))
+    const { first, sent } = yield* order([["refuse"]], ({ call }) =>
+      Effect.catch(call("bank", 0), () => call("card", 1)),
+    )
     assert.deepStrictEqual([first, sent(), outages], ["succeeded", "bank 0, card 1 paid", []])
   })
 
