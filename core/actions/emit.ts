@@ -11,6 +11,7 @@ import { type StoreFailed, storeFailed } from "./store/error.ts"
 import { type NewEvent, writeEvents } from "./store/outbox.ts"
 import { sessionIn } from "./store/session.ts"
 import type { Store } from "./store/store.ts"
+import type { Kind } from "./store/transactions.ts"
 
 export interface EmitOptions {
   /** The event's tenant. Actions that receive the event see only that tenant's entities. Default: none. */
@@ -28,6 +29,18 @@ export type Emit = <Name extends string, A>(
   options?: EmitOptions,
 ) => Effect.Effect<string, InvalidPayload | EmitRefused | StoreFailed>
 
+const emits: Kind<{ readonly event: NewEvent; readonly now: number }> = {
+  operation: "emit an event",
+  each: (session, { event, now }) => writeEvents(session, [event], now),
+  canCombine: () => true,
+  combined: (session, all) =>
+    writeEvents(
+      session,
+      all.map(({ event }) => event),
+      all.at(-1)!.now,
+    ),
+}
+
 export const makeEmit = (written: Store, registry: Registry, wake: Effect.Effect<void>): Emit =>
   Effect.fnUntraced(
     function* (type, payload, { tenant, em } = {}) {
@@ -43,7 +56,7 @@ export const makeEmit = (written: Store, registry: Registry, wake: Effect.Effect
       }
       const now = yield* Clock.currentTimeMillis
       if (em === undefined) {
-        yield* written.write("emit an event", (session) => writeEvents(session, [event], now))
+        yield* written.writeOf(emits, { event, now })
         yield* wake
         return event.id
       }

@@ -60,6 +60,8 @@ export const startRunner = Effect.fnUntraced(function* (
   const wake = Effect.sync(() => void wanted.openUnsafe())
 
   const slots = new Slots(concurrency, registry.actions.keys())
+  /** Whether the last claim left slots unused because keys or matches were held. */
+  let isBlocked = false
   const process = (job: Job): Effect.Effect<void> => {
     slots.take(job.claimed.action)
     const over = Effect.sync(() => {
@@ -73,7 +75,8 @@ export const startRunner = Effect.fnUntraced(function* (
     withoutSlot: (action, commit) =>
       Effect.suspend(() => {
         slots.beginCommit(action)
-        wanted.openUnsafe()
+        // Keys and matches stay held until the commit, so a claim would find nothing new.
+        if (!isBlocked) wanted.openUnsafe()
         return Effect.ensuring(
           commit,
           Effect.sync(() => slots.endCommit(action)),
@@ -101,7 +104,7 @@ export const startRunner = Effect.fnUntraced(function* (
 
   let idle = IDLE_MS.least
   let turn = 0
-  let wasContended = false
+  let wasLeftOut = false
   const work = Effect.gen(function* () {
     // Do not yield here: on SQLite, the claim shares a transaction with the commits of the previous batch.
     if (slots.free < batch) yield* Effect.timeoutOption(untilBatchIsFree, GATHER_MS)
@@ -117,9 +120,12 @@ export const startRunner = Effect.fnUntraced(function* (
       more ||= found.more
       contended ||= found.contended
     }
-    if (contended && (any || !wasContended)) idle = IDLE_MS.contended
+    isBlocked = contended && !more
+    // A process with runs is woken when they end. One that got nothing polls often, to take over keys from the others.
+    const isLeftOut = contended && !any
+    if (isLeftOut) idle = wasLeftOut ? Math.min(idle * 1.25, IDLE_MS.most) : IDLE_MS.contended
     else idle = any ? IDLE_MS.least : Math.min(idle * 2, IDLE_MS.most)
-    wasContended = contended
+    wasLeftOut = isLeftOut
     if (!wanted.isOpen() && !(more && slots.free > 0)) yield* Effect.timeoutOption(wanted.await, idle)
   })
 

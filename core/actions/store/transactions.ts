@@ -13,13 +13,13 @@ const GROUP_MS = { sqlite: 10, postgres: 50 }
 export interface Kind<Item> {
   readonly operation: string
   /** Runs first. Returns the items to refuse, with their errors. It must lock the rows that it checks. */
-  readonly check: (session: Session, items: ReadonlyArray<Item>) => Promise<ReadonlyMap<Item, unknown>>
+  readonly check?: (session: Session, items: ReadonlyArray<Item>) => Promise<ReadonlyMap<Item, unknown>>
   readonly each: (session: Session, item: Item) => Promise<void>
   readonly canCombine: (item: Item) => boolean
   /** Writes several items at once, instead of `each`. If it throws, it is rolled back and `each` runs for all of them. */
   readonly combined: (session: Session, items: ReadonlyArray<Item>) => Promise<void>
   /** Runs last, with the successful items. If it throws, the whole transaction rolls back. */
-  readonly finish: (session: Session, items: ReadonlyArray<Item>) => Promise<void>
+  readonly finish?: (session: Session, items: ReadonlyArray<Item>) => Promise<void>
 }
 
 export interface Transactions {
@@ -80,7 +80,7 @@ export const makeTransactions = Effect.fnUntraced(function* (
     const refused = new Map<unknown, unknown>()
     for (const [kind, own] of kinds) {
       const items = own.map(({ item }) => item)
-      for (const [item, cause] of await kind.check(session, items)) refused.set(item, cause)
+      for (const [item, cause] of (await kind.check?.(session, items)) ?? []) refused.set(item, cause)
     }
     const exits: Array<Exit.Exit<unknown, StoreFailed>> = []
     const done = new Set<Write>()
@@ -115,7 +115,7 @@ export const makeTransactions = Effect.fnUntraced(function* (
     if (savepoints > 0) await session.run("release savepoint work_0")
     for (const [kind, own] of kinds) {
       const items = own.filter((write) => done.has(write)).map(({ item }) => item)
-      if (items.length > 0) await kind.finish(session, items)
+      if (items.length > 0) await kind.finish?.(session, items)
     }
     return exits
   }

@@ -43,7 +43,6 @@ export const plans = (test: Test): void =>
         "empty statistics": yield* Effect.andThen(sql("discard plans"), claimSome),
         "current statistics": yield* Effect.andThen(analyze, claimSome),
       }
-      console.error("OUT", JSON.stringify(outcomes))
       for (const [when, { claimed, read }] of Object.entries(outcomes)) {
         assert.strictEqual(claimed, 8 + 3, when)
         assert.isBelow(read, BACKLOG / 2, `pages and rows, ${when}`)

@@ -1,9 +1,10 @@
-import { assert, describe, it } from "@effect/vitest"
+import { afterAll, assert, describe, it } from "@effect/vitest"
 import { MikroORM } from "@mikro-orm/postgresql"
-import { Effect, Latch } from "effect"
+import { Context, Effect, Exit, Latch, Layer, Scope } from "effect"
 import { Action } from "../../../core/actions/action.ts"
 import { EventStore } from "../../../core/actions/event-store.ts"
 import { layerPostgres } from "../../../core/storage/postgres.ts"
+import { Storage } from "../../../core/storage/storage.ts"
 import { waitUntil } from "../../support/scripted-source.ts"
 import { runtimeDatabases } from "../storage/postgres/databases.ts"
 import { postgresServer } from "../storage/postgres/server.ts"
@@ -16,23 +17,50 @@ const postgres = postgresServer()
 
 const runtime = runtimeDatabases(() => postgres.server)
 
-/** Everything in one database. */
-const own = Effect.map(runtime, (url): World => ({
+/** Everything in one database. Each process has its own connections. */
+const unshared = Effect.map(runtime, (url): World => ({
   name: "runtime",
   storage: layerPostgres({ url }),
   store: EventStore.layerRuntime({ entities, prepare }),
 }))
 
+const connections = Scope.makeUnsafe()
+afterAll(() => Effect.runPromise(Scope.close(connections, Exit.void)))
+
+const connect = Effect.fnUntraced(
+  function* (url: string) {
+    const storage = Context.get(yield* Layer.build(layerPostgres({ url })), Storage)
+    const orm = yield* storage.orm({ entities })
+    return Layer.succeed(Storage, { ...storage, orm: () => Effect.succeed(orm) })
+  },
+  Scope.provide(connections),
+  Effect.orDie,
+)
+
+const connected = new Map<string, World["storage"]>()
+
+/** An empty database whose connections stay open for the next test. Opening them costs more than most tests. */
+const storage = Effect.gen(function* () {
+  const url = yield* runtime
+  if (!connected.has(url)) connected.set(url, yield* connect(url))
+  return connected.get(url)!
+})
+
+const own = Effect.map(storage, (storage): World => ({
+  name: "runtime",
+  storage,
+  store: EventStore.layerRuntime({ entities, prepare }),
+}))
+
 /** The program's tables in a database of its own. */
 const another = Effect.gen(function* () {
-  const url = yield* runtime
   const clientUrl = yield* postgres.database
   const orm = yield* Effect.acquireRelease(
     Effect.promise(() => MikroORM.init({ entities, clientUrl })),
     (opened) => Effect.promise(() => opened.close(true)),
   )
   yield* Effect.promise(() => prepare(orm))
-  return { name: "program", storage: layerPostgres({ url }), store: EventStore.layer(orm) } satisfies World
+  return { name: "program", storage: yield* storage, store: EventStore.layer(orm) } satisfies World
 })
 
 describe("actions that write the runtime's own PostgreSQL database", { concurrent: true }, () => actionsContract(own))
@@ -40,11 +68,11 @@ describe("actions that write another PostgreSQL database", { concurrent: true },
   actionsContract(another, ["calls"]),
 )
 
-plans(testOn(own))
+plans(testOn(unshared))
 
 it.live("two processes that write the same accounts in opposite orders do not deadlock", () =>
   Effect.gen(function* () {
-    const world = yield* own
+    const world = yield* unshared
     const allHaveRead = yield* Latch.make()
     let runs = 0
     const credit = (name: string) =>

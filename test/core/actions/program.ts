@@ -93,10 +93,10 @@ export const start = <A extends Action = never>(
     const context = yield* Layer.build(layer)
     const service = Context.get(context, Actions)
     const { orm } = Context.get(context, EventStore)
-    const runtime = yield* Context.get(context, Storage).orm({
-      entities: [],
-      discovery: { warnWhenNoEntities: false },
-    })
+    const runtime =
+      world.name === "runtime"
+        ? orm
+        : yield* Context.get(context, Storage).orm({ entities: [], discovery: { warnWhenNoEntities: false } })
     return {
       actions: service,
       orm,

@@ -1,11 +1,13 @@
-import { describe } from "@effect/vitest"
+import { assert, describe } from "@effect/vitest"
 import { MikroORM } from "@mikro-orm/sqlite"
 import { Effect } from "effect"
+import { Action } from "../../../core/actions/action.ts"
 import { EventStore } from "../../../core/actions/event-store.ts"
 import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
 import { databaseFiles } from "../storage/sqlite/files.ts"
 import { actionsContract } from "./contract.ts"
-import { entities, prepare, type World } from "./program.ts"
+import { Noted, testOn, Transfers, writeMatch } from "./contract/support.ts"
+import { entities, prepare, start, type World } from "./program.ts"
 
 const file = databaseFiles()
 let worlds = 0
@@ -38,3 +40,22 @@ const another = Effect.gen(function* () {
 describe("actions that write the runtime's own SQLite database", () => actionsContract(own))
 describe("actions that write another SQLite database", () =>
   actionsContract(another, ["running", "calls", "runners", "sharing", "standing"]))
+
+testOn(another)("a backlog in one store does not hold up the other", (world) =>
+  Effect.gen(function* () {
+    const types: Array<string> = []
+    const action = Action.async({
+      name: "both",
+      on: [Noted, Transfers],
+      run: async ({ event }) => types.push(event.type),
+    })
+    const host = yield* start(world, [action], { settings: { concurrency: 0 } })
+    for (const id of ["a", "b", "c"]) {
+      yield* writeMatch(host, ["both"], { id })
+      yield* host.actions.emit(Noted, { text: id })
+    }
+    const { until } = yield* start(world, [action], { settings: { concurrency: 1 } })
+    yield* until("succeeded", "both", 6)
+    assert.strictEqual(types.join(), "match,noted,match,noted,match,noted")
+  }),
+)
