@@ -28,6 +28,7 @@ import { checkDefinitions } from "../definitions/check-definitions.ts"
 import { checkConflicts } from "../definitions/check-conflicts.ts"
 import { DeadLetters } from "./dead-letters.ts"
 import { Engine } from "./engine.ts"
+import { slotsFor } from "../actions/runner/slots.ts"
 import { defaultSettings, type EngineSettings } from "./settings.ts"
 import { type Conflict, Refused } from "../definitions/error.ts"
 import { Feed } from "./feed.ts"
@@ -121,7 +122,9 @@ export class Blockwatcher extends Context.Service<
     const actions = Actions.layer<A>({
       actions: options.actions ?? [],
       settings: {
-        concurrency: settings.actionConcurrency,
+        concurrency:
+          options.settings?.actionConcurrency ??
+          Math.max(defaultSettings.actionConcurrency, slotsFor(options.actions?.length ?? 0)),
         drainTimeoutMs: settings.drainTimeoutMs,
         retentionMs: settings.actionRetentionMs,
         unknownTimeoutMs: settings.unknownActionTimeoutMs,
