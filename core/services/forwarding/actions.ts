@@ -37,7 +37,7 @@ export const forwardActions = Effect.gen(function* () {
     const reader = crypto.randomUUID()
     const followers = yield* FiberMap.make<string>()
     while (true) {
-      for (const { address: server } of yield* peers.others) {
+      for (const server of yield* peers.reachable) {
         const follow = take({ server }, reader).pipe(Effect.flatMap(emit), Effect.forever, Effect.ignore)
         yield* FiberMap.run(followers, server, follow, { onlyIfMissing: true })
       }

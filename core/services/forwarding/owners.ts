@@ -28,7 +28,7 @@ export const makeOwners = Effect.gen(function* () {
       onFailure: () => Effect.succeed("owner" as const),
       onSuccess: (supervisor) =>
         Effect.match(supervisor.tenure, {
-          onSuccess: () => "owner" as const,
+          onSuccess: () => (supervisor.isMoving() ? "moving" : "owner"),
           onFailure: ({ _tag }) => (_tag === "NotOwner" ? "standby" : "claiming"),
         }),
     })

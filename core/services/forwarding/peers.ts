@@ -1,5 +1,5 @@
 import { Cause, Context, Effect, Result, Schema } from "effect"
-import { Cluster, describeTarget, type Server, type Target } from "../../cluster/cluster.ts"
+import { Cluster, describeTarget, type Target } from "../../cluster/cluster.ts"
 import { Unreachable } from "../../cluster/error.ts"
 import { Conflict } from "../../definitions/error.ts"
 import { StorageError } from "../../storage/error.ts"
@@ -33,7 +33,10 @@ export const makePeers = Effect.gen(function* () {
   const address = cluster.address!
   const handlers = new Map<string, (input: unknown) => Effect.Effect<unknown, Schema.SchemaError>>()
   const unsupported = Effect.succeed({ _tag: "Unsupported" })
-  let members: ReadonlyArray<Server> = []
+  const others = cluster.servers.pipe(
+    Effect.map((servers) => servers.filter((server) => server.address !== address)),
+    Effect.orElseSucceed(() => []),
+  )
 
   const serve = <I, A, E>(
     operation: Operation<I, A, E>,
@@ -83,11 +86,10 @@ export const makePeers = Effect.gen(function* () {
     address,
     /** Registers this server's handler of an operation, and returns the function that calls it on any server, once. */
     serve,
-    /** The other members. While the database is unavailable, those that were seen last. */
-    others: cluster.servers.pipe(
-      Effect.map((servers) => (members = servers.filter((server) => server.address !== address))),
-      Effect.catchTag("StorageError", () => Effect.succeed(members)),
-    ),
+    /** The other members. */
+    others,
+    /** The addresses of those that are worth waiting for. */
+    reachable: Effect.map(others, (servers) => servers.flatMap((server) => (server.reachable ? server.address : []))),
     /** Starts to answer. Call it after the last `serve`, or an operation would look unsupported. */
     listen: cluster.handle(TOPIC, (body) =>
       Schema.decodeUnknownEffect(Request)(body).pipe(

@@ -36,7 +36,7 @@ export const forwardResources = Effect.gen(function* () {
 
   /** Not only on the owner: the next query may go to any server, and any may be the next owner. */
   const applyEverywhere = Effect.fnUntraced(function* (restart: Restart) {
-    const others = (yield* peers.others).map(({ address }) => apply({ server: address }, restart))
+    const others = (yield* peers.reachable).map((server) => apply({ server }, restart))
     yield* Effect.all([engine.sync, ...others], { concurrency: "unbounded", mode: "result" })
   }, Effect.timeoutOption(APPLY_WAIT))
 

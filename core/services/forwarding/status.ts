@@ -73,21 +73,22 @@ export const makeStatus = Effect.gen(function* () {
   const gather = Effect.fnUntraced(function* (ids: Iterable<string>, withMonitors: boolean, waitMs = QUERY_WAIT_MS) {
     const reports = new Reports()
     if (yield* ThisProcessOnly) return reports
+    const servers = [peers.address, ...(yield* peers.reachable)]
     const wanted = [...new Set(ids)]
     const awaited = () =>
       wanted.filter((id) => !reports.networks.has(id) && !ownerless.has(id) && engine.activity(id) !== undefined)
     const askAll = (networks: ReadonlyArray<string>) =>
       Effect.forEach(
-        [peers.address, ...reports.others.map(({ address }) => address)],
+        servers,
         (server) =>
           Effect.ignore(Effect.map(ask({ server }, { networks, withMonitors }), (one) => reports.add(server, one))),
         { concurrency: "unbounded", discard: true },
       )
     yield* Effect.gen(function* () {
-      reports.others = yield* peers.others
       yield* askAll(wanted)
       while (awaited().length > 0) yield* Effect.delay(askAll(awaited()), SEARCH_EVERY_MS)
     }).pipe(Effect.timeoutOption(waitMs))
+    reports.others = yield* peers.others
     for (const id of awaited()) ownerless.add(id)
     for (const id of ownerless) if (reports.networks.has(id) || !catalog.networks.has(id)) ownerless.delete(id)
     return reports

@@ -6,7 +6,7 @@ import { Effect } from "effect"
 export type WireState = "open" | "silent" | "reset"
 
 /** A TCP proxy on loopback that can be cut. */
-export const makeWire = Effect.fnUntraced(function* (target: () => number, onData?: (chunk: Buffer) => void) {
+export const makeWire = Effect.fnUntraced(function* (target: () => number, onData?: (chunk: Buffer) => void, port = 0) {
   const sockets = new Set<Socket>()
   const held: Array<() => unknown> = []
   let state: WireState = "open"
@@ -38,6 +38,6 @@ export const makeWire = Effect.fnUntraced(function* (target: () => number, onDat
     set("reset")
   }
   yield* Effect.addFinalizer(() => Effect.sync(close))
-  yield* Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening"))
+  yield* Effect.promise(() => once(server.listen(port, "127.0.0.1"), "listening"))
   return { port: (server.address() as AddressInfo).port, set, close }
 })
