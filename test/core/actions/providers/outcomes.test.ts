@@ -118,7 +118,7 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
   test("a rerun does not start before it has read the recorded calls", function* ({ order, outages }) {
     outages.push(/state = 'succeeded', code/, /set lease_until = /)
     const { first, sent } = yield* order([["refuse"]], ({ call }) =>
-      Effect.catch(call("bank", 0), () => call("card", 1)),
+      call("bank", 0).pipe(Effect.catch(() => call("card", 1))),
     )
     assert.deepStrictEqual([first, sent(), outages], ["succeeded", "bank 0, card 1 paid", []])
   })
@@ -130,7 +130,7 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
 
   test("a provider that is down is skipped only if no earlier request may have reached it", function* ({ order }) {
     const fallingBack = (fates: ReadonlyArray<Fate>) =>
-      order([fates], ({ call }) => Effect.catch(call("plain", 0), () => call("card", 1)))
+      order([fates], ({ call }) => call("plain", 0).pipe(Effect.catch(() => call("card", 1))))
     assert.strictEqual((yield* fallingBack(["down"])).sent(), "plain 0, card 1 paid")
     const { retry, sent } = yield* fallingBack(["lose answer", "down"])
     assert.deepStrictEqual([yield* retry, yield* retry], ["attempts_exhausted", "succeeded"])
