@@ -33,6 +33,7 @@ export { StagingRefused, TenantViolation } from "./actions/staging/refused.ts"
 export { EventStoreUnusable } from "./actions/store/create-tables.ts"
 export { StoreFailed } from "./actions/store/error.ts"
 export * from "./actions/views.ts"
+export { Cluster, type Server } from "./cluster/cluster.ts"
 export type { ClusterOptions } from "./cluster/options.ts"
 export { Blockwatcher, type Health, type RuntimeOptions } from "./services/blockwatcher.ts"
 export {

@@ -49,7 +49,7 @@ export const describeTarget = (target: Target): string =>
 
 const NO_CLUSTER = "this server is not in a cluster; set BLOCKWATCHER_CLUSTER_ADDRESS on every server"
 
-const standalone: ClusterOperations = {
+export const standalone: ClusterOperations = {
   address: null,
   servers: Effect.succeed([]),
   moveNetwork: () => Effect.fail(new Conflict({ reason: NO_CLUSTER })),

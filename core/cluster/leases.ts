@@ -29,8 +29,9 @@ export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage,
     yield* Effect.addFinalizer(() => done.open)
     const confirmedAt = instant()
     const all = yield* readLeases(sql)
-    const gone = [...new Set(all.map(({ holder }) => holder))].filter((holder) => holder !== null && isGone(holder))
-    rows = new Map(all.map((row) => [row.network, gone.includes(row.holder) ? { ...row, holder: null } : row]))
+    const holders = new Set(all.map(({ holder }) => holder))
+    const gone = new Set(holders.values().filter((holder) => holder !== null && isGone(holder)))
+    rows = new Map(all.map((row) => [row.network, gone.has(row.holder) ? { ...row, holder: null } : row]))
     current = { sql, confirmedAt }
     onRead()
   }, Effect.scoped)

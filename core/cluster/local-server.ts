@@ -4,7 +4,7 @@ import type { Leases } from "./leases.ts"
 import { IDLE_LOAD, nextLoad, type Work } from "./load.ts"
 import type { Report } from "./messages.ts"
 import { type Member, memberOf, type Peers } from "./peers.ts"
-import type { LocalNetwork, PlacementOperations } from "./placement.ts"
+import { FITNESS, type LocalNetwork, type PlacementOperations } from "./placement.ts"
 
 /** How long a network without an owner is left to the leader's choice. A server that should not run it waits longer. */
 const GRACE_MS = { suitable: 1_000, unsuitable: 3_000 }
@@ -27,13 +27,12 @@ export interface Entry {
   readonly changed: Latch.Latch
 }
 
-export const isAble = ({ local }: Entry): boolean => local.obstacle() === null && !local.hasFailed()
-
-/** The servers that should run a network. If it is broken on all of them, any will do. */
+/** The servers that can run a network best, unless they are drained. */
 export const candidatesFor = (network: string, members: ReadonlyArray<Member>): ReadonlyArray<string> => {
   const knowing = members.filter(({ present, networks }) => present && networks.has(network))
-  const able = knowing.filter(({ networks }) => networks.get(network)!.able)
-  return (able.length > 0 ? able : knowing).filter(({ draining }) => !draining).map(({ address }) => address)
+  const fitnessOf = ({ networks }: Member) => networks.get(network)!.fitness
+  const best = Math.max(...knowing.map(fitnessOf))
+  return knowing.filter((member) => fitnessOf(member) === best && !member.draining).map(({ address }) => address)
 }
 
 /** This server's networks: their loads, and whether to claim them. It needs no other server to decide that. */
@@ -56,7 +55,7 @@ export const makeLocalServer = Effect.fnUntraced(function* (holder: string, leas
     if (entry.invitations > 0 || owner === holder) return null
     if (owner !== null) return owner
     if (!leases.isPresent()) return UNDECIDED
-    const isSuitable = !draining && isAble(entry)
+    const isSuitable = !draining && entry.local.fitness() === FITNESS.full
     // A new network starts where it is first known.
     if (isSuitable && !leases.rows().has(entry.id)) return null
     const unownedMs = entry.unownedSince === null ? 0 : clock.currentTimeMillisUnsafe() - entry.unownedSince
@@ -100,7 +99,7 @@ export const makeLocalServer = Effect.fnUntraced(function* (holder: string, leas
     networks: [...entries.values()].flatMap((entry) => {
       const { id, load, local, pinned } = entry
       if (local.isEnding()) return []
-      return { id, load, able: isAble(entry), pinned: pinned || local.isBusy() }
+      return { id, load, fitness: local.fitness(), pinned: pinned || local.isBusy() }
     }),
   })
 

@@ -13,8 +13,8 @@ export interface Message<Request, Answer> {
 const NetworkReport = Schema.Struct({
   id: Schema.String,
   load: Schema.Finite,
-  /** Whether it can run properly on this server. */
-  able: Schema.Boolean,
+  /** See `FITNESS`. */
+  fitness: Schema.Finite,
   /** Whether it must not be moved for its load. */
   pinned: Schema.Boolean,
 })

@@ -1,5 +1,5 @@
 import { Effect, Metric, Schedule } from "effect"
-import { candidatesFor, type Entry, isAble } from "./local-server.ts"
+import { candidatesFor, type Entry } from "./local-server.ts"
 import { BETWEEN_OWNERS, Claim, Drain, Move, Prepare } from "./messages.ts"
 import { moves } from "./metrics.ts"
 import { Parts } from "./parts.ts"
@@ -16,6 +16,15 @@ const CLAIM_MS = 5_000
 /** How long a drain waits while none of its networks is moving. */
 const DRAIN_STALL_MS = 10_000
 
+const refusalOf = (work: Effect.Effect<unknown, string>) =>
+  Effect.match(work, { onSuccess: () => null, onFailure: (reason) => reason })
+
+const agreed = (request: Effect.Effect<string | null, Error>) =>
+  Effect.matchEffect(request, {
+    onFailure: ({ message }) => Effect.fail(message),
+    onSuccess: (refusal) => (refusal === null ? Effect.void : Effect.fail(refusal)),
+  })
+
 /** Answers the requests that move networks to and from this server. A handler fails with the reason of its refusal. */
 export const answerMoves = Effect.gen(function* () {
   const { self, peers, leases, transport } = yield* Parts
@@ -28,14 +37,7 @@ export const answerMoves = Effect.gen(function* () {
     return entry.local.isEnding() ? Effect.fail(`${name} is stopping it`) : Effect.succeed(entry)
   }
 
-  const refusalOf = (work: Effect.Effect<unknown, string>) =>
-    Effect.match(work, { onSuccess: () => null, onFailure: (reason) => reason })
-
-  const agreed = (request: Effect.Effect<string | null, Error>) =>
-    Effect.matchEffect(request, {
-      onFailure: ({ message }) => Effect.fail(message),
-      onSuccess: (refusal) => (refusal === null ? Effect.void : Effect.fail(refusal)),
-    })
+  const isCandidate = (network: string) => candidatesFor(network, self.members()).includes(self.address)
 
   const prepare = Effect.fnUntraced(function* ({ network, pin }: typeof Prepare.request.Type) {
     if (pin) yield* eventually(CLAIM_MS, () => self.entries.has(network))
@@ -44,7 +46,7 @@ export const answerMoves = Effect.gen(function* () {
     if (!leases.isPresent()) yield* leases.refresh
     if (!leases.isPresent()) return yield* Effect.fail(`${name} cannot reach the database`)
     const obstacle = entry.local.obstacle()
-    if (obstacle !== null && !candidatesFor(network, self.members()).includes(self.address)) {
+    if (obstacle !== null && !isCandidate(network)) {
       return yield* Effect.fail(`it cannot run on ${name}: ${obstacle}`)
     }
     entry.pinned = pin
@@ -74,7 +76,7 @@ export const answerMoves = Effect.gen(function* () {
       const entry = yield* entryOf(network)
       if (!entry.local.isOwned() || leaving.has(network)) return yield* Effect.fail(BETWEEN_OWNERS)
       // The leader may have planned with an old report.
-      if (!pin && entry.pinned && isAble(entry) && !self.isDraining()) return yield* Effect.fail("it is pinned")
+      if (!pin && entry.pinned && isCandidate(network)) return yield* Effect.fail("it is pinned")
       yield* Effect.acquireRelease(
         Effect.sync(() => leaving.add(network)),
         () => Effect.sync(() => leaving.delete(network)),

@@ -2,6 +2,17 @@ import { Context, type Effect, type Scope } from "effect"
 import type { Presence } from "../delivery/lease.ts"
 import type { Work } from "./load.ts"
 
+/** How well a server can run a network. Servers exchange these numbers. */
+export const FITNESS = {
+  /** A plugin is missing, or a monitor does not compile. */
+  broken: 0,
+  /** Its source was FAILED there, or it waits for a FAILED sink. */
+  failed: 1,
+  /** It runs, but one of its sinks is FAILED. */
+  degraded: 2,
+  full: 3,
+}
+
 /** What the cluster sees of a network's supervisor. */
 export interface LocalNetwork {
   readonly isOwned: () => boolean
@@ -11,8 +22,7 @@ export interface LocalNetwork {
   readonly isBusy: () => boolean
   /** Why it cannot run properly on this server, as far as that is known without running it. */
   readonly obstacle: () => string | null
-  /** Whether its source was FAILED when it last ran here. */
-  readonly hasFailed: () => boolean
+  readonly fitness: () => number
   readonly work: () => Work
   /** Finishes the attempts in flight and passes the lease to that holder. Returns when it is no longer owned. */
   readonly handOver: (holder: string) => Effect.Effect<void>

@@ -1,10 +1,22 @@
 import { Clock, Effect, Latch } from "effect"
-import type { LocalNetwork } from "../../cluster/placement.ts"
-import { readinessOf } from "../readiness.ts"
+import { FITNESS, type LocalNetwork } from "../../cluster/placement.ts"
+import { type Readiness, readinessOf } from "../readiness.ts"
 import { SupervisedNetwork } from "../supervised-network.ts"
 
 /** How long a server avoids a network whose source was FAILED on it, unless the network's definition changes. */
 const AVOID_FAILED_MS = 3_600_000
+
+interface Check {
+  readonly fitness: number
+  readonly obstacle: string | null
+}
+
+const checkOf = (readiness: Readiness): Check => {
+  if (readiness._tag === "Broken") return { fitness: FITNESS.broken, obstacle: readiness.reason }
+  if (readiness._tag === "Waiting" && !readiness.idle) return { fitness: FITNESS.failed, obstacle: readiness.reason }
+  const obstacle = readiness._tag === "Ready" ? (readiness.without[0] ?? null) : null
+  return { fitness: obstacle === null ? FITNESS.full : FITNESS.degraded, obstacle }
+}
 
 /** Presents a supervised network to the cluster. */
 export const makeLocalNetwork = Effect.fnUntraced(function* (isOwned: () => boolean) {
@@ -12,32 +24,26 @@ export const makeLocalNetwork = Effect.fnUntraced(function* (isOwned: () => bool
   const clock = yield* Clock.Clock
   const revision = () => catalog.networks.get(network)?.revision
   let failed: { readonly revision: unknown; readonly at: number } | null = null
-  let checked: { readonly refreshes: number; readonly obstacle: string | null } | null = null
+  let checked: (Check & { readonly refreshes: number }) | null = null
 
-  const findObstacle = (): string | null => {
-    const readiness = readinessOf(catalog, sinks, network)
-    if (readiness._tag === "Ready") return readiness.without[0] ?? null
-    return readiness._tag === "Waiting" && readiness.idle ? null : readiness.reason
+  const check = (): Check => {
+    const { refreshes } = condition
+    if (checked?.refreshes !== refreshes) checked = { ...checkOf(readinessOf(catalog, sinks, network)), refreshes }
+    return checked
   }
 
-  const obstacle = () => {
-    const { refreshes } = condition
-    if (checked?.refreshes !== refreshes) checked = { refreshes, obstacle: findObstacle() }
-    return checked.obstacle
+  const hasFailed = () => {
+    const now = clock.currentTimeMillisUnsafe()
+    if (condition.pipeline !== null) failed = condition.failure === null ? null : { revision: revision(), at: now }
+    return failed !== null && failed.revision === revision() && now - failed.at < AVOID_FAILED_MS
   }
 
   return {
     isOwned,
     isEnding: () => condition.ending !== null,
     isBusy: () => catalog.rechecking.has(network),
-    obstacle,
-    hasFailed: () => {
-      const now = clock.currentTimeMillisUnsafe()
-      if (condition.pipeline !== null) {
-        failed = condition.failure === null || obstacle() !== null ? null : { revision: revision(), at: now }
-      }
-      return failed !== null && failed.revision === revision() && now - failed.at < AVOID_FAILED_MS
-    },
+    obstacle: () => check().obstacle,
+    fitness: () => (check().fitness > FITNESS.failed && hasFailed() ? FITNESS.failed : check().fitness),
     work: () => ({
       events: metrics.total("events"),
       matches: metrics.total("matches") + metrics.total("gateHits"),

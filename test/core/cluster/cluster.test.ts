@@ -1,5 +1,8 @@
 import { afterAll, assert, beforeAll, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Context, Effect, Layer } from "effect"
+import { HeldLease, instant } from "../../../core/delivery/lease.ts"
+import { layerPostgres, Storage } from "../../../core/index.ts"
+import { lockPresence, revokeIfAbsent } from "../../../core/storage/cluster/leases.ts"
 import { isForeign } from "../../../core/storage/backup/tables.ts"
 import { Postgres } from "../../support/postgres.ts"
 import { startRuntime } from "../../support/runtime.ts"
@@ -100,6 +103,52 @@ describe.concurrent("a cluster", () => {
       assert.deepStrictEqual(violations, [])
     }),
   )
+
+  it.live("ends leases early only if both address and session are gone, and their owner sends nothing afterwards", () =>
+    Effect.gen(function* () {
+      // These leases would last two hours.
+      const { start, mine, spreadOver, delivered, violations } = yield* makeHarness(postgres, 3, 3_600_000)
+      const survivor = yield* start()
+      const [noAddress, noSession] = yield* Effect.all([start(), start()])
+      yield* spreadOver(survivor, noAddress, noSession)
+      yield* lists(survivor, [survivor, noAddress, noSession])
+      noSession.database.set("reset")
+      noAddress.link.close()
+      yield* survivor.logs(`${noAddress.address} has left`)
+      mine(2)
+      const kept = noSession.owned()
+
+      // It is still alive, so the verdict is wrong.
+      noAddress.database.set("reset")
+      yield* waitUntil("its network is taken over", () => noAddress.owned().length === 0)
+      assert.deepStrictEqual(noSession.owned(), kept)
+      for (const { database } of [noAddress, noSession]) database.set("open")
+      mine(2)
+      yield* delivered
+      yield* noAddress.logs("another process took the network over")
+      assert.deepStrictEqual(violations, [])
+    }),
+  )
+
+  it.live("cannot end the leases of a server that has its session", () =>
+    Effect.gen(function* () {
+      const url = yield* Effect.promise(() => postgres.database("presence"))
+      const storage = Context.get(yield* Layer.build(layerPostgres({ url })), Storage)
+      const [own, other] = yield* Effect.all([storage.cluster!.session, storage.cluster!.session])
+      for (const holder of ["present", "absent"])
+        yield* storage.claim(holder, { holder, ms: 3_600_000, isGone: () => false })
+      yield* lockPresence(own.sql, "present")
+      assert.strictEqual(yield* revokeIfAbsent(other.sql, "present", Effect.succeed(true)), 0)
+      assert.strictEqual(yield* revokeIfAbsent(other.sql, "absent", Effect.succeed(true)), 1)
+    }),
+  )
+
+  it("does not let a server send under a lease from before it lost its session", () => {
+    let session: object | null = {}
+    const lease = new HeldLease(3_600_000, instant(), { session: () => session, confirmed: Effect.never })
+    assert.isTrue(lease.covers(1))
+    for (session of [null, {}]) assert.isFalse(lease.covers(1))
+  })
 
   it.live("is refused on SQLite", () =>
     Effect.gen(function* () {

@@ -21,7 +21,7 @@ interface StartOptions extends Pick<RuntimeOptions<never>, "plugins"> {
 }
 
 /** Runtimes on one database, each behind proxies, and one receiver. All networks follow the same scripted chain. */
-export const makeHarness = Effect.fnUntraced(function* (postgres: Postgres, size: number) {
+export const makeHarness = Effect.fnUntraced(function* (postgres: Postgres, size: number, timeoutMs = 5_000) {
   const name = `cluster_${crypto.randomUUID().slice(0, 8)}`
   const url = yield* Effect.promise(() => postgres.database(name))
   const parent = yield* Scope.fork(yield* Effect.scope, "parallel")
@@ -107,7 +107,7 @@ export const makeHarness = Effect.fnUntraced(function* (postgres: Postgres, size
           Storage.useSync((storage) => watched(storage, epochs)),
         ).pipe(Layer.provide(layerPostgres({ url: url.replace(`:${postgres.port}/`, `:${database.port}/`) }))),
         plugins,
-        resources: { sinks: [{ id: "receiver", deliver }], ...(isSeeded ? {} : definitions) },
+        resources: { sinks: [{ id: "receiver", timeoutMs, deliver }], ...(isSeeded ? {} : definitions) },
         cluster: secret === null ? undefined : { address, listen: `127.0.0.1:${listenPort}`, secret },
         settings: { drainTimeoutMs: 5_000 },
       })
