@@ -8,7 +8,9 @@ import { startReceiver } from "../support/receiver.ts"
 import { choices, isSoak } from "./seed.ts"
 
 const WALLET = "0xAb5801a7D398351b8bE11C439e05C5B3259aeC9B"
-const [KILLS, SAMPLES_PER_KILL] = isSoak ? [25, 400] : [0, 0]
+const LOW_SAMPLES = isSoak ? 10_000 : 0
+const SAMPLES_PER_KILL = 400
+const MINED_AT_ONCE = 100
 
 const MATCHES = `query ($monitor: ID) { matches(monitor: $monitor) { edges { node { id event alert { status key since id reason } } } } }`
 const PROGRESS = "{ networks { checkpoint { cursor { primary } } } monitors { error } }"
@@ -17,7 +19,7 @@ it.live(
   "a server fires and resolves alerts on a real node, once each, however often it is killed",
   () =>
     Effect.gen(function* () {
-      const node = yield* anvil(["--timestamp", "1700000000"])
+      const node = yield* anvil(["--timestamp", "1700000000", "--prune-history", "256"])
       const receiver = yield* startReceiver()
       const cwd = yield* temporaryFolder
       const monitor = { network: "net", sinks: ["hook"] }
@@ -74,9 +76,12 @@ it.live(
       assert.deepStrictEqual(putMonitor.gate, { type: "EDGE", windowMs: 0, window: null })
       yield* matchesOf("gas", 1, mine(1))
       const { between } = choices(1)
-      for (let kills = 0; kills < KILLS; kills++) {
-        yield* Effect.all([mine(SAMPLES_PER_KILL), Effect.delay(server.kill, between(0, 400))], { concurrency: 2 })
-        server = yield* serve
+      for (let samples = 0; samples < LOW_SAMPLES; samples += MINED_AT_ONCE) {
+        yield* mine(MINED_AT_ONCE)
+        if (samples % SAMPLES_PER_KILL === 0) {
+          yield* Effect.delay(server.kill, between(0, 400))
+          server = yield* serve
+        }
         const head = Number(yield* Effect.promise(() => node.client.getBlockNumber()))
         const { monitors } = yield* waitFor(
           "the samples are read",
