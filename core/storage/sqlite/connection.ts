@@ -2,7 +2,7 @@ import type { EntityManager } from "@mikro-orm/sqlite"
 import { Effect, Semaphore } from "effect"
 import type { StorageError } from "../error.ts"
 import { classify, type Locked, whileLocked } from "./error.ts"
-import type { Native } from "./native.ts"
+import { type Native, preparingLazily } from "./native.ts"
 import type { Opened } from "./connect.ts"
 
 /**
@@ -33,7 +33,7 @@ export const connection = ({ native, orm }: Opened): Connection => {
     }
   }
   return {
-    native,
+    native: preparingLazily(native),
     turn,
     run: (operation, work) =>
       turn

@@ -23,3 +23,50 @@ export interface Native {
 /** Prepares a read whose rows are arrays in the order of its columns. */
 export const rows = <Row extends ReadonlyArray<Value>>(native: Native, sql: string): Statement<Row> =>
   native.prepare<Row>(sql).raw()
+
+class LazyStatement<Row> implements Statement<Row> {
+  readonly #prepare: () => Statement<Row>
+  #prepared: Statement<Row> | undefined
+
+  constructor(prepare: () => Statement<Row>) {
+    this.#prepare = prepare
+  }
+
+  get #statement(): Statement<Row> {
+    return (this.#prepared ??= this.#prepare())
+  }
+
+  get reader() {
+    return this.#statement.reader
+  }
+
+  run(...values: ReadonlyArray<Value>) {
+    return this.#statement.run(...values)
+  }
+
+  get(...values: ReadonlyArray<Value>) {
+    return this.#statement.get(...values)
+  }
+
+  all(...values: ReadonlyArray<Value>) {
+    return this.#statement.all(...values)
+  }
+
+  iterate(...values: ReadonlyArray<Value>) {
+    return this.#statement.iterate(...values)
+  }
+
+  raw(): Statement<Row> {
+    return new LazyStatement(() => this.#statement.raw())
+  }
+}
+
+/** Compiles each statement at its first use. A process never uses most of them. */
+export const preparingLazily = (native: Native): Native => ({
+  get inTransaction() {
+    return native.inTransaction
+  },
+  prepare: <Row>(sql: string) => new LazyStatement(() => native.prepare<Row>(sql)),
+  exec: (sql) => native.exec(sql),
+  pragma: (text) => native.pragma(text),
+})
