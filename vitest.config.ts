@@ -68,8 +68,8 @@ const INSTALLS = "test/installs/*.test.ts"
 /** `npm run test:mutants`: the simulation catches deliberate faults. */
 const MUTANTS = "test/simulation/mutants.test.ts"
 
-const full = (exclude: ReadonlyArray<string>) => ({
-  globalSetup: ["test/support/install-programs.ts", "test/support/bundle/setup.ts"],
+const full = (exclude: ReadonlyArray<string>, ...setups: ReadonlyArray<string>) => ({
+  globalSetup: ["test/support/install-programs.ts", "test/support/bundle/setup.ts", ...setups],
   setupFiles: "test/support/skip-missing-programs.ts",
   // More workers than the two cores of CI, because many tests mostly wait.
   maxWorkers: 4,
@@ -85,7 +85,7 @@ const full = (exclude: ReadonlyArray<string>) => ({
 /** By `--mode`. Without one, every test runs. */
 const SUITES: Readonly<Record<string, TestUserConfig>> = {
   quick: { include: QUICK, isolate: false, maxWorkers: 2 },
-  main: full([INSTALLS, MUTANTS]),
+  main: full([INSTALLS, MUTANTS], "test/support/bundle/setup-sources.ts", "test/support/temporary-files.ts"),
   installs: { include: [INSTALLS] },
   mutants: { include: [MUTANTS] },
   soak: { ...full([]), env: { BLOCKWATCHER_TEST_SOAK: "1" } },

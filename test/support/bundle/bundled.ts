@@ -1,19 +1,21 @@
-import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { delimiter, join } from "node:path"
 
-/** Where Node keeps compiled sources by default; without it each start compiles everything again. */
-export const COMPILE_CACHE = join(tmpdir(), "node-compile-cache")
+/** The cache of bundles. Packages that are left out of them are resolved from here. */
+export const FOLDER = join(import.meta.dirname, "../../../node_modules/.cache/blockwatcher-test")
 
-/** Names the bundle's module in the environment of the tests. */
-export const BUNDLE = "BLOCKWATCHER_TEST_BUNDLE"
+/** Where Node keeps compiled sources; without it each start compiles everything again. */
+export const COMPILE_CACHE = join(FOLDER, "compiled")
+
+/** The variable that lists the modules which redirect imports to the bundles. */
+export const BUNDLES = "BLOCKWATCHER_TEST_BUNDLES"
 
 /** Outside a soak run, these processes end before optimised code has paid for its compilation. */
 const SHORT_LIVED = process.env["BLOCKWATCHER_TEST_SOAK"]
   ? []
   : ["--no-maglev", "--no-turbofan", "--min-semi-space-size=16"]
 
-/** The Node options that load dependencies from the bundle. The program's own sources run unbundled. */
+/** The Node options that make a process start from the bundles. */
 export const fromBundle = (): ReadonlyArray<string> => {
-  const module = process.env[BUNDLE]
-  return module === undefined ? [] : [...SHORT_LIVED, "--import", module]
+  const modules = process.env[BUNDLES]?.split(delimiter)
+  return modules === undefined ? [] : [...SHORT_LIVED, ...modules.flatMap((module) => ["--import", module])]
 }

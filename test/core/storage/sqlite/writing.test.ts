@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Result, Schedule } from "effect"
+import { Effect, Fiber, Result } from "effect"
 import { TestClock } from "effect/testing"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
@@ -63,12 +63,8 @@ describe("the group writer", () => {
           Effect.forkChild(storage.mint(owner, batch([match(at(1))]))),
           Effect.forkChild(storage.change({ putSinks: [sink("log")] })),
         ])
-        let turns = 0
-        yield* Effect.sync(() => turns++).pipe(
-          Effect.delay("10 millis"),
-          Effect.repeat(Schedule.upTo(Schedule.forever, { duration: "1 second" })),
-        )
-        assert.isAbove(turns, 10)
+        for (let turn = 0; turn < 20; turn++) yield* Effect.promise(() => new Promise(setImmediate))
+        for (const fiber of fibers) assert.isUndefined(fiber.pollUnsafe())
         assert.deepStrictEqual(yield* storage.owed("net", "log", { afterSeq: 0, limit: 10 }), [])
         held.exec("COMMIT")
         yield* Fiber.joinAll(fibers)

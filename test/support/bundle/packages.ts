@@ -5,11 +5,9 @@ import { isBuiltin } from "node:module"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { build, type Rolldown } from "vite"
+import { FOLDER } from "./bundled.ts"
 
 const root = join(import.meta.dirname, "../../..")
-
-/** The bundle cache, keyed by the inputs. External packages are resolved from here. */
-const FOLDER = join(root, "node_modules/.cache/blockwatcher-test")
 
 /** Not bundled: native and single-file packages, CommonJS that bundling breaks, missing packages, and the program. */
 const LEFT_OUT = [
@@ -17,7 +15,6 @@ const LEFT_OUT = [
   "better-sqlite3",
   "minijinja-js",
   "@graphql-yoga/render-graphiql",
-  "undici",
   "jsonc-parser",
   "pg",
   "pg-cursor",
@@ -40,10 +37,11 @@ const importedByProgram = async (): Promise<ReadonlyArray<string>> => {
 }
 
 /** Redirects all imports of bundled packages to the bundle. */
-const register = (entries: Readonly<Record<string, string>>, inside: ReadonlyArray<string>): string => `
+const register = (entries: Readonly<Record<string, string>>): string => `
+import { readFileSync } from "node:fs"
 import { flushCompileCache, registerHooks } from "node:module"
 const entries = new Map(Object.entries(${JSON.stringify(entries)}).map(([name, file]) => [name, new URL(file, import.meta.url).href]))
-const inside = new Set(${JSON.stringify(inside)})
+const inside = readFileSync(new URL("inside.txt", import.meta.url), "latin1")
 const root = new URL("../../../../", import.meta.url).href
 // Node writes its compile cache on exit, which a killed server never reaches.
 setInterval(flushCompileCache, 1000).unref()
@@ -56,7 +54,7 @@ registerHooks({
       return { url: new URL(specifier, context.parentURL).href, format: "module-typescript", shortCircuit: true }
     const found = next(specifier, context)
     // A second copy would have a state of its own.
-    if (inside.has(found.url)) throw new Error(specifier + " is in the bundle, but the program does not import it")
+    if (found.url.includes("/node_modules/") && inside.includes(found.url + "\\n")) throw new Error(specifier + " is in the bundle, but the program does not import it")
     return found
   },
 })
@@ -99,9 +97,10 @@ const bundle = async (names: ReadonlyArray<string>, folder: string): Promise<voi
   })) as Rolldown.RolldownOutput
   const files = output.flatMap((chunk) => (chunk.type === "chunk" ? chunk.moduleIds : []))
   const entries = Object.fromEntries(names.map((name) => [name, `./${entryOf(name)}.js`]))
-  const inside = files.map((file) => pathToFileURL(file).href)
+  const inside = files.map((file) => `${pathToFileURL(file).href}\n`)
   await writeFile(join(folder, "package.json"), `{ "type": "module" }`)
-  await writeFile(join(folder, "register.js"), register(entries, inside))
+  await writeFile(join(folder, "register.js"), register(entries))
+  await writeFile(join(folder, "inside.txt"), inside.join(""))
 }
 
 /**
