@@ -1,8 +1,15 @@
 import type { Statements } from "../dialect.ts"
 
-export const gates: Statements = ({ text }) => [
+export const gates: Statements = ({ text, database }) => [
   `alter table gate_hits add column amount ${text}`,
   `drop index gate_hits_time`,
+  // SQLite adds up the hits of a `sum` on the event loop, so it must not visit their rows.
+  ...(database === "sqlite"
+    ? [
+        `create index gate_hits_amount on gate_hits (monitor, revision, gate_key, event_time, amount)
+      where consumed = 0 and amount is not null`,
+      ]
+    : []),
   `create table alert_series (
     network ${text} not null,
     series bigint not null,

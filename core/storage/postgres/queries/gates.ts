@@ -12,6 +12,7 @@ import {
   matchesOf,
   newHit,
   reachOf,
+  roomOf,
   sessionOf,
   storedHit,
 } from "../../gate-evaluation.ts"
@@ -85,6 +86,7 @@ const openSessions = Effect.fnUntraced(function* (
     keyed.map(({ gate }) => (gate.gate.type === "max_once" ? 1 : 0)),
     keyed.map(({ reach }) => reach.from),
     keyed.map(({ reach }) => reach.to),
+    recording.map(([, ofKey]) => roomOf(ofKey)?.toString() ?? null),
   ])
   const recorded = Map.groupBy(found, ([place]) => place - 1)
   keyed.forEach(({ name, gate }, i) => {

@@ -9,6 +9,7 @@ import {
   matchesOf,
   newHit,
   reachOf,
+  roomOf,
   sessionOf,
   storedHit,
 } from "../../gate-evaluation.ts"
@@ -20,12 +21,20 @@ import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
 import { hitColumns, sql } from "./sql.ts"
 
+const HELD_TOTAL = `SELECT total(amount) FROM gate_hits INDEXED BY gate_hits_amount
+    WHERE monitor = ? AND revision = ? AND gate_key = ? AND event_time >= ? AND event_time <= ?
+    AND consumed = 0 AND amount IS NOT NULL`
+
+/** SQLite adds in floating point. This is far more than its rounding error. */
+const MARGIN = 1.000_001
+
 /** Prepares the evaluation of gates, which runs in the minting transaction. */
 export const makeGates = (native: Native) => {
   const hasRevision = rows<readonly [number]>(native, sql.hasRevision)
   const inRange = rows<readonly [number]>(native, sql.hitsInRange)
   const recorded = rows<readonly [number]>(native, sql.hit)
   const sessionHits = rows<HitTuple>(native, sql.sessionHits)
+  const heldTotal = rows<readonly [number]>(native, HELD_TOTAL)
   const payloadOf = rows<readonly [string]>(native, sql.hitPayload)
   const consume = native.prepare(sql.consumeHit)
   const hitRows = bulkInsert(native, "gate_hits", hitColumns)
@@ -38,6 +47,9 @@ export const makeGates = (native: Native) => {
       gate.gate,
       hits.map(({ time }) => time),
     )
+    const room = roomOf(hits)
+    if (room !== null && heldTotal.get(monitor, revision, gate.key, from, to)![0] * MARGIN < room)
+      return gateSession(gate.gate, [])
     const consumed = gate.gate.type === "max_once" ? 1 : 0
     return gateSession(gate.gate, sessionHits.all(monitor, revision, gate.key, consumed, from, to).map(storedHit))
   }

@@ -116,6 +116,7 @@ describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables th
     ...["newest", "deleteRows", "deleteOldest", "moveKey"].map(
       (name) => [`alerts ${name}`, "alert_states_pkey", "AND (gate_key = "] as const,
     ),
+    ["alerts active", "alert_states_pkey", "network = $1) AND (series = $2) AND (gate_key >= $3)"],
     ["alerts deleteOfSeries", "alert_states_pkey", "network = $1) AND (series = $2)"],
     ["alerts series", "alert_states_firing", "network = $1) AND (series = a.series)"],
     ["alerts waiting", "alert_states_waiting", "network = $1) AND (series = $2)"],
