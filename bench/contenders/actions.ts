@@ -41,11 +41,16 @@ const Deposited = EventType.make({
   schema: Schema.Struct({ id: Schema.String, amount: Schema.BigInt }),
 })
 
+let runs = 0
+
 const credit = Action.make({
   name: "credit",
   on: Deposited,
   run: ({ event, em }) =>
-    Effect.sync(() => em.create(Credit, { id: event.payload.id, amount: `${event.payload.amount}` })),
+    Effect.sync(() => {
+      runs++
+      em.create(Credit, { id: event.payload.id, amount: `${event.payload.amount}` })
+    }),
 })
 
 type Database = Layer.Layer<Storage, unknown>
@@ -77,16 +82,20 @@ const fill = (database: Database, deliveries: number) =>
 const runAll = (database: Database, deliveries: number) =>
   Effect.scoped(
     Effect.gen(function* () {
+      runs = 0
       const actions = yield* start(database, 16)
       const read = startClock()
-      const left = Effect.map(actions.count({ state: "succeeded" }), (count) => deliveries - count)
-      while ((yield* left) > 0) yield* Effect.sleep(POLL_MS)
+      // Counting in the database would slow the runs, so it starts after the last one.
+      const succeeded = Effect.suspend(() =>
+        runs < deliveries ? Effect.succeed(0) : actions.count({ state: "succeeded" }),
+      )
+      while ((yield* succeeded) < deliveries) yield* Effect.sleep(POLL_MS)
       return read(deliveries)
     }),
   )
 
 /** How often to check whether all deliveries have run. */
-const POLL_MS = 50
+const POLL_MS = 20
 
 const END = `update blockwatcher_action_deliveries set state = 'succeeded', settled_at = `
 const HANDLED = `insert into blockwatcher_handled_deliveries (delivery, handled_at) values `

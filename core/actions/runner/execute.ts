@@ -58,21 +58,23 @@ export const eventOf = (subscription: Subscription, claimed: Claimed, payload: u
   }
 }
 
-const emitter = (claimed: Claimed, subscribers: Environment["subscribers"], emitted: Array<NewEvent>) =>
-  Effect.fnUntraced(function* <A>(type: EventType<string, A>, payload: A, options: { readonly tenant?: string } = {}) {
-    const text = yield* Effect.fromResult(writerOf(type)(payload))
-    emitted.push({
-      id: randomUUID(),
-      type: type.name,
-      version: type.version,
-      payload: text,
-      // An action cannot emit for another tenant.
-      tenant: claimed.tenant ?? options.tenant ?? null,
-      traceparent: yield* currentTraceparent,
-      depth: claimed.depth + 1,
-      actions: subscribers(type.name),
+const emitter =
+  (claimed: Claimed, subscribers: Environment["subscribers"], emitted: Array<NewEvent>) =>
+  <A>(type: EventType<string, A>, payload: A, options: { readonly tenant?: string } = {}) =>
+    Effect.gen(function* () {
+      const text = yield* Effect.fromResult(writerOf(type)(payload))
+      emitted.push({
+        id: randomUUID(),
+        type: type.name,
+        version: type.version,
+        payload: text,
+        // An action cannot emit for another tenant.
+        tenant: claimed.tenant ?? options.tenant ?? null,
+        traceparent: yield* currentTraceparent,
+        depth: claimed.depth + 1,
+        actions: subscribers(type.name),
+      })
     })
-  })
 
 /** Runs an action once, in its own scope and span. Only its calls are stored at this point. */
 export const execute = Effect.fnUntraced(function* (

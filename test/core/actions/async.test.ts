@@ -1,7 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { backoffMs } from "../../../core/delivery/backoff.ts"
-import { Action, Blockwatcher, EventStore, layerSqlite, Provider } from "../../../core/index.ts"
+import { Action, Blockwatcher, EventStore, EventType, layerSqlite, Provider } from "../../../core/index.ts"
+import { waitUntil } from "../../support/scripted-source.ts"
 import { AT_ONCE, Deposited, Noted, Transfers } from "./contract/support.ts"
 import { Credit, entities, prepare, start } from "./program.ts"
 
@@ -53,6 +54,32 @@ describe("an async action", () => {
       assert.include((yield* until("failed", "emits")).reason, "amount: is missing")
       yield* until("failed", "hangs")
       assert.deepStrictEqual(new Set(signals.map(({ aborted }) => aborted)), new Set([true]))
+    }),
+  )
+
+  it.live("starts however many other actions hang", () =>
+    Effect.gen(function* () {
+      const types = Array.from({ length: 20 }, (_, i) =>
+        EventType.make({ name: `type-${i}`, version: 1, schema: Schema.Null }),
+      )
+      const started = new Set<string>()
+      const actions = types.map((on) =>
+        Action.async({
+          name: on.name,
+          on,
+          timeoutMs: 3_600_000,
+          run: () => new Promise(() => void started.add(on.name)),
+        }),
+      )
+      const { emit } = yield* Effect.acquireRelease(
+        Effect.promise(() => Blockwatcher.start({ storage: world.storage, actions, settings: { drainTimeoutMs: 1 } })),
+        ({ stop }) => Effect.promise(stop),
+      )
+      for (const type of types) {
+        yield* Effect.promise(() => Promise.all(Array.from({ length: 16 }, () => emit(type, null))))
+        yield* waitUntil(`${type.name} has started`, () => started.has(type.name))
+      }
+      assert.strictEqual(started.size, types.length)
     }),
   )
 

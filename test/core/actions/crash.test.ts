@@ -23,6 +23,7 @@ const IDLE = /subject = ''|lease_until <=|known_actions|with recursive|set await
 
 /** A process that ends before its n-th write: from then on, nothing of it reaches the database. */
 class Process {
+  isRestart = false
   statements = 0
   ends = Number.POSITIVE_INFINITY
 
@@ -33,6 +34,11 @@ class Process {
   /** Makes the tables, and hears of every statement from then on. */
   readonly prepare = async (orm: MikroORM): Promise<void> => {
     await prepare(orm)
+    // The real process has not exited, so the leases must expire.
+    if (this.isRestart)
+      await orm.em
+        .getConnection()
+        .execute("update blockwatcher_action_deliveries set lease_until = 1 where state = 'running'")
     watch(orm, {
       statement: (sql) => {
         if (/^\s*(insert|update|delete|with)/i.test(sql) && !IDLE.test(sql)) this.statements++
@@ -65,29 +71,26 @@ class PaymentProvider {
   }
 }
 
-interface Crashing {
-  readonly world: (process: Process) => World
+interface Crashing extends Omit<World, "store"> {
+  readonly store: (process: Process) => World["store"]
 }
 
-const sqliteOwn = Effect.sync((): Crashing => {
-  const path = file(`${crypto.randomUUID()}/runtime.db`)
-  return {
-    world: (process) => ({
-      name: "runtime",
-      storage: layerSqlite({ path }),
-      store: EventStore.layerRuntime({ entities, prepare: process.prepare }),
-    }),
-  }
+const inRuntime = (storage: World["storage"]): Crashing => ({
+  name: "runtime",
+  storage,
+  store: (process) => EventStore.layerRuntime({ entities, prepare: process.prepare }),
 })
+
+const sqliteOwn = Effect.sync(() => inRuntime(layerSqlite({ path: ":memory:" })))
 
 const sqliteAnother = Effect.promise(async (): Promise<Crashing> => {
   const sqlite = await import("@mikro-orm/sqlite")
-  const [path, dbName] = [file(`${crypto.randomUUID()}/runtime.db`), file(`${crypto.randomUUID()}.db`)]
+  const dbName = file(`${crypto.randomUUID()}.db`)
   return {
-    world: (process) => ({
-      name: "program",
-      storage: layerSqlite({ path }),
-      store: Layer.unwrap(
+    name: "program",
+    storage: layerSqlite({ path: ":memory:" }),
+    store: (process) =>
+      Layer.unwrap(
         Effect.gen(function* () {
           const orm = yield* Effect.acquireRelease(
             Effect.promise(() => sqlite.MikroORM.init({ entities, dbName, driverOptions: { timeout: 0 } })),
@@ -97,19 +100,12 @@ const sqliteAnother = Effect.promise(async (): Promise<Crashing> => {
           return EventStore.layer(orm)
         }),
       ),
-    }),
   }
 })
 
 const postgresOwn = Effect.map(
   runtimeDatabases(() => postgres.server),
-  (url): Crashing => ({
-    world: (process) => ({
-      name: "runtime",
-      storage: layerPostgres({ url }),
-      store: EventStore.layerRuntime({ entities, prepare: process.prepare }),
-    }),
-  }),
+  (url) => inRuntime(layerPostgres({ url })),
 )
 
 /** Credits an account, once it was paid for, and tells of it. */
@@ -138,7 +134,10 @@ const crashAt = Effect.fnUntraced(function* (
   repeat: "keyed" | "never",
   check: Check,
 ) {
-  const { world } = yield* make
+  const crashing = yield* make
+  // Each process has its own MikroORM, which is all that actions use.
+  const storage = Layer.succeedContext(yield* Layer.build(crashing.storage))
+  const world = (process: Process): World => ({ name: crashing.name, storage, store: crashing.store(process) })
   const provider = new PaymentProvider()
   const crashed = yield* Effect.scoped(
     Effect.gen(function* () {
@@ -162,9 +161,8 @@ const crashAt = Effect.fnUntraced(function* (
   yield* Effect.scoped(
     Effect.gen(function* () {
       const process = new Process()
+      process.isRestart = true
       const started = yield* start(world(process), [makeAction(provider, repeat, process)])
-      // The process of these tests has not ended: its leases are let run out.
-      yield* started.sql("update blockwatcher_action_deliveries set lease_until = 1 where state = 'running'")
       const first = Effect.map(started.actions.list(), ({ deliveries }) => deliveries[0])
       // Nothing, where not even the event was committed.
       if ((yield* first) === undefined) return

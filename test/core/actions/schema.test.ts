@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { defineEntity, type MikroORM, p } from "@mikro-orm/core"
 import { MikroORM as Sqlite } from "@mikro-orm/sqlite"
-import { Context, Effect, Layer } from "effect"
+import { Context, Effect, Layer, Logger } from "effect"
 import { EventStore, layerPostgres, layerSqlite } from "../../../core/index.ts"
 import { entities as runtimeEntities } from "../../../core/storage/entities/index.ts"
 import { runtimeDatabases } from "../storage/postgres/databases.ts"
@@ -26,18 +26,30 @@ const open = <E>(layer: Layer.Layer<EventStore, E>) => Effect.map(Layer.build(la
 
 describe("schema tools", () => {
   const inRuntime = EventStore.layerRuntime({ entities, prepare: (orm) => orm.schema.update() })
-  const ownSqlite = Effect.acquireRelease(
-    Effect.promise(() => Sqlite.init({ entities, dbName: ":memory:" })),
-    (orm) => Effect.promise(() => orm.close(true)),
-  )
+  const ownSqlite = (skipTables: Array<RegExp> = []) =>
+    Effect.acquireRelease(
+      Effect.promise(() => Sqlite.init({ entities, dbName: ":memory:", schemaGenerator: { skipTables } })),
+      (orm) => Effect.promise(() => orm.close(true)),
+    )
   const stores: Record<string, Layer.Layer<EventStore, unknown>> = {
     "the runtime's SQLite": Layer.provide(inRuntime, layerSqlite({ path: ":memory:" })),
     "the runtime's PostgreSQL": Layer.unwrap(
       Effect.map(runtimeUrl, (url) => Layer.provide(inRuntime, layerPostgres({ url }))),
     ),
-    "a program's SQLite": Layer.unwrap(Effect.map(ownSqlite, (orm) => EventStore.layer(orm))),
+    "a program's SQLite": Layer.unwrap(Effect.map(ownSqlite(), (orm) => EventStore.layer(orm))),
     "a program's PostgreSQL": Layer.unwrap(Effect.map(postgres.database, (url) => EventStore.postgres(url, entities))),
   }
+
+  it.live("that could drop a store's new tables at the next start cause a warning", () =>
+    Effect.gen(function* () {
+      const lines: Array<string> = []
+      const logger = Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
+      yield* open(EventStore.layer(yield* ownSqlite([EventStore.tables]))).pipe(Effect.provide(logger))
+      assert.isEmpty(lines)
+      yield* open(EventStore.layer(yield* ownSqlite())).pipe(Effect.provide(logger))
+      assert.include(lines.join(), "skipTables: [EventStore.tables]")
+    }),
+  )
 
   it.live.each(Object.keys(stores))("create and drop only the program's tables in %s database", (name) =>
     Effect.gen(function* () {
