@@ -1,5 +1,6 @@
 import { Console, Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { constants, setPriority } from "node:os"
 import { readEnvironment } from "../environment.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { describeRestore } from "./restore-report.ts"
@@ -32,6 +33,8 @@ export const backup = Command.make(
   { file, beforeUpgrade: flag("before-upgrade", "Writes the backup that the last upgrade kept.") },
   Effect.fnUntraced(function* ({ file, beforeUpgrade }) {
     const database = yield* loadDatabase
+    // A server on this machine goes first. This fails harmlessly if the priority is already lower.
+    yield* Effect.ignore(Effect.try(() => setPriority(constants.priority.PRIORITY_BELOW_NORMAL)))
     const leftOut = yield* database.backUp(file, { beforeUpgrade })
     yield* Console.log(`Backed up ${database.name} to ${file}.`)
     if (leftOut.length > 0) yield* Console.log(`Tables of other programs are not included: ${leftOut.join(", ")}.`)

@@ -13,7 +13,7 @@ const FLUSHER = `
  * Creates a file and keeps flushing it while `write` fills it. One large flush at the end would hold up the commits of a
  * server on the same disk. It takes a thread, because SQLite writes synchronously.
  */
-export const flushSteadily = Effect.fnUntraced(function* <E>(path: string, write: Effect.Effect<void, E>) {
+export const flushSteadily = Effect.fnUntraced(function* <A, E>(path: string, write: Effect.Effect<A, E>) {
   const what = `write ${path}`
   const { fd } = yield* Effect.acquireRelease(
     attempt(what, () => open(path, "wx")),
@@ -25,8 +25,9 @@ export const flushSteadily = Effect.fnUntraced(function* <E>(path: string, write
   )
   const writeAll = attempt(what, () => once(flusher, "message")).pipe(
     Effect.andThen(write),
-    Effect.map(() => flusher.postMessage("stop", [])),
+    Effect.tap(() => Effect.sync(() => flusher.postMessage("stop", []))),
   )
   // A failed flush is reported only once, so the thread's error must fail the copy.
-  yield* Effect.all([attempt(what, () => once(flusher, "exit")), writeAll], { concurrency: 2 })
+  const [, written] = yield* Effect.all([attempt(what, () => once(flusher, "exit")), writeAll], { concurrency: 2 })
+  return written
 }, Effect.scoped)

@@ -9,6 +9,7 @@ import type { Database, MaintenanceError, Target } from "./database.ts"
 import { checkDowngrade } from "./downgrade.ts"
 import { attempt, inUse, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
 import { writeBackup } from "./file.ts"
+import { flushSteadily } from "./flush-steadily.ts"
 import { column, migrationsOf, query, tablesOf } from "./postgres-client.ts"
 import { exportRows, importRows } from "./postgres-rows.ts"
 import { tablesOf as tablesOfFile, useFile } from "./sqlite-file.ts"
@@ -108,7 +109,9 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     name,
     backUp: Effect.fnUntraced(function* (file, { beforeUpgrade }) {
       const { client } = yield* session
-      return yield* writeBackup(file, (work) => copyTo(client, beforeUpgrade ? BEFORE_UPGRADE : "", work))
+      return yield* writeBackup(file, (work) =>
+        flushSteadily(work, copyTo(client, beforeUpgrade ? BEFORE_UPGRADE : "", work)),
+      )
     }, Effect.scoped),
     downgrade: Effect.fnUntraced(function* (file) {
       const { orm, client } = yield* lock

@@ -39,6 +39,15 @@ const checkPaths = Effect.fnUntraced(function* (path: string, file: string) {
   }
 })
 
+/** Like `snapshot`, for a database that a server is writing to. */
+const snapshotOnline = Effect.fnUntraced(function* (native: Native, path: string, work: string) {
+  // The copy inherits this size, and writes its whole cache in one burst at the end.
+  yield* attempt(`read ${path}`, () => native.pragma("cache_size = -1024"))
+  yield* snapshot(native, path, work)
+  // The WAL has grown meanwhile. Unless this succeeds, the server's next commit copies all of it on the event loop.
+  yield* Effect.ignore(Effect.try(() => native.pragma("wal_checkpoint(PASSIVE)")))
+})
+
 const backUp = Effect.fnUntraced(function* (path: string, file: string) {
   yield* checkPaths(path, file)
   yield* writeBackup(
@@ -46,7 +55,7 @@ const backUp = Effect.fnUntraced(function* (path: string, file: string) {
     Effect.fnUntraced(function* (work) {
       const { native } = yield* useFile(path)
       if ((yield* attempt(`read ${path}`, () => migrationsOf(native))).length === 0) return yield* missing(path)
-      yield* flushSteadily(work, snapshot(native, path, work))
+      yield* flushSteadily(work, snapshotOnline(native, path, work))
       // A copy that no restore would accept must not replace a good backup.
       const copy = yield* useFile(work)
       if (yield* attempt(`check the copy of ${path}`, () => !lacksTable(copy.native) && isIntact(copy.native))) return
