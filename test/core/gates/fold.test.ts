@@ -33,7 +33,7 @@ describe.each(DATABASES)("gates on $name", ({ runs, storage: layer }) => {
       Effect.gen(function* () {
         for (let history = 0; history * GATES.length < runs; history++) yield* playHistory(history)
       }).pipe(Effect.provide(layer), Effect.provideService(References.MinimumLogLevel, "None")),
-    600_000,
+    isSoak ? 1_800_000 : 600_000,
   )
 
   it.live("add up exactly where floating point would round", () =>
