@@ -86,7 +86,7 @@ it.live(
         const { monitors } = yield* waitFor(
           "the samples are read",
           ask(PROGRESS),
-          ({ networks }) => Number(networks[0].checkpoint.cursor.primary) >= head,
+          ({ networks }) => Number(networks[0].checkpoint?.cursor.primary) >= head,
         )
         for (const { error } of monitors) assert.isNull(error)
       }
