@@ -8,6 +8,7 @@ import { deadLetterCursor, deadLetterId, parseDeadLetterCursor, parseDeadLetterI
 import { Engine } from "./engine.ts"
 import { Conflict, InvalidPosition, NotFound, NotReplayable } from "../definitions/error.ts"
 import { MAX_PAGE_SIZE } from "../feed/page-size.ts"
+import { awaitSlice } from "../feed/time-slices.ts"
 import { letterPages, letterSize } from "../replays/letter-pages.ts"
 import { type BulkOutcome, replayAll } from "../replays/replay-all.ts"
 import { sinkRefusal } from "../replays/sink-refusal.ts"
@@ -255,10 +256,12 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       // Limit it to the current count: the operator has not seen dead letters that arrive meanwhile.
       let left = yield* storage.deadLetterCount(filter)
       let discarded = 0
-      const next = letterPages(storage, filter, 0)
-      while (left > 0) {
-        const seqs = (yield* next).slice(0, left).map(({ seq }) => seq)
-        if (seqs.length === 0) break
+      for (let after = 0; left > 0;) {
+        yield* awaitSlice
+        const keys = yield* storage.deadLetterKeys(filter, { after, limit: Math.min(left, STEP) })
+        if (keys.length === 0) break
+        after = keys.at(-1)![1]
+        const seqs = keys.map(([seq]) => seq)
         left -= seqs.length
         discarded += yield* replays.holding(seqs, (held) =>
           held.length === 0 ? Effect.succeed(0) : storage.discard(owner, held),

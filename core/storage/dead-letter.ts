@@ -43,3 +43,6 @@ export interface LetterFilter extends DeadLetterFilter {
   /** Whether the match was retracted. */
   readonly ended?: boolean
 }
+
+/** Identifies a dead letter and gives its order. */
+export type DeadLetterKey = readonly [seq: number, died: number]

@@ -64,6 +64,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   feedStates: [],
   deadLetters: [],
   deadLetterCount: [],
+  deadLetterKeys: [],
   deadLettersBetween: [],
   deadLetter: [],
   deadRetractions: [],

@@ -1,4 +1,4 @@
-import type { DeadLetterCount, DeadLetterRow, LetterFilter } from "../dead-letter.ts"
+import type { DeadLetterCount, DeadLetterKey, DeadLetterRow, LetterFilter } from "../dead-letter.ts"
 import type { DeadRetraction } from "../dead-retraction.ts"
 import type { EventTerms } from "../events.ts"
 import type { DeliveryRow, Outcome } from "./deliveries.ts"
@@ -11,6 +11,11 @@ export interface DeadLetterOperations {
     filter: LetterFilter,
     page: { readonly after: number; readonly limit: number },
   ) => Read<ReadonlyArray<DeadLetterRow>>
+  /** The same page without reading the matches. */
+  readonly deadLetterKeys: (
+    filter: LetterFilter,
+    page: { readonly after: number; readonly limit: number },
+  ) => Read<ReadonlyArray<DeadLetterKey>>
   /** The cost does not grow with the number of dead letters. */
   readonly deadLetterCount: (filter: LetterFilter) => Read<number>
   /** Counts up to `limit` dead letters in a range of `died`, and returns the last value. Reads only an index. */

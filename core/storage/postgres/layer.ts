@@ -16,6 +16,7 @@ import {
   isRetractionOwed,
   readDeadLetter,
   readDeadLetterCounts,
+  readLetterKeys,
   readDeadLetters,
   readDeadRetractions,
   replayed,
@@ -187,6 +188,7 @@ const make = Effect.fnUntraced(function* (
 
     deadLetters: (filter, page) => read("deadLetters", (session) => readDeadLetters(session, filter, page)),
     deadLetterCount: (filter) => read("deadLetterCount", (session) => countDeadLetters(session, filter)),
+    deadLetterKeys: (filter, page) => read("deadLetterKeys", (session) => readLetterKeys(session, filter, page)),
     deadLettersBetween: (filter, page) =>
       read("deadLettersBetween", (session) => countLettersBetween(session, filter, page)),
     deadLetter: (network, seq) => read("deadLetter", (session) => readDeadLetter(session, network, seq)),

@@ -141,6 +141,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
 
     deadLetters: (filter, page) => run("deadLetters", () => deadLetters.list(filter, page)),
     deadLetterCount: (filter) => run("deadLetterCount", () => deadLetters.count(filter)),
+    deadLetterKeys: (filter, page) => run("deadLetterKeys", () => deadLetters.keys(filter, page)),
     deadLettersBetween: (filter, page) => run("deadLettersBetween", () => deadLetters.between(filter, page)),
     deadLetter: (network, seq) => run("deadLetter", () => deadLetters.one(network, seq)),
     deadRetractions: (network, sink, page) =>

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { DeadLetterCount, DeadLetterRow, LetterFilter } from "../../dead-letter.ts"
+import type { DeadLetterCount, DeadLetterKey, DeadLetterRow, LetterFilter } from "../../dead-letter.ts"
 import { type DeadRetraction, type DeadRetractionTuple, toDeadRetraction } from "../../dead-retraction.ts"
 import type { EventTerms } from "../../events.ts"
 import type { DeliveryRow, Outcome } from "../../storage.ts"
@@ -9,7 +9,7 @@ import type { Session } from "../connection.ts"
 import type { QueryFailed } from "../error.ts"
 import { emitDeadLetter } from "./events.ts"
 import type { Group } from "../group.ts"
-import { deadLetterCountSql, deadLettersSql, lettersBetweenSql, sql } from "./sql.ts"
+import { deadLetterCountSql, deadLettersSql, letterKeysSql, lettersBetweenSql, sql } from "./sql.ts"
 import { storable } from "../text.ts"
 
 export const readDeadLetters = (
@@ -41,6 +41,16 @@ export const countLettersBetween = (
     ]),
     ([counted]) => ({ letters: Number(counted![0]), last: Number(counted![1]) }),
   )
+}
+
+export const readLetterKeys = (
+  session: Session,
+  filter: LetterFilter,
+  page: { readonly after: number; readonly limit: number },
+): Effect.Effect<ReadonlyArray<DeadLetterKey>, QueryFailed> => {
+  const parts = filterParts(filter)
+  if (parts.kinds.length === 0) return Effect.succeed([])
+  return session.all<DeadLetterKey>(letterKeysSql(parts), [page.limit, page.after, ...filterValues(filter)])
 }
 
 export const countDeadLetters = (session: Session, filter: LetterFilter): Effect.Effect<number, QueryFailed> => {

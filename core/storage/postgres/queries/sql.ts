@@ -338,6 +338,9 @@ export const sql = {
 /** A page of dead letters, oldest first. Parameters: limit, after, filter values. */
 export const deadLettersSql = (parts: LetterParts): string => lettersSql(parts, deadLetter, matchOf)
 
+/** The same page, with only the keys. */
+export const letterKeysSql = (parts: LetterParts): string => lettersSql(parts, "d.seq, d.died")
+
 /** Counts the next dead letters and returns the last `died`. Parameters: limit, after, filter values, upTo. */
 export const lettersBetweenSql = (parts: LetterParts): string =>
   `SELECT count(*), coalesce(max(n.died), 0)

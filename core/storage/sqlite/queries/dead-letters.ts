@@ -1,4 +1,4 @@
-import type { DeadLetterCount, DeadLetterRow, LetterFilter } from "../../dead-letter.ts"
+import type { DeadLetterCount, DeadLetterKey, DeadLetterRow, LetterFilter } from "../../dead-letter.ts"
 import { type DeadRetraction, type DeadRetractionTuple, toDeadRetraction } from "../../dead-retraction.ts"
 import type { EventTerms } from "../../events.ts"
 import type { DeliveryRow, Outcome } from "../../storage.ts"
@@ -26,6 +26,20 @@ export const makeDeadLetterReads = (native: Native) => {
       return rows<DeadLetterTuple>(native, deadLettersSql(parts))
         .all(...values, page.limit)
         .map(toDeadLetterRow)
+    },
+
+    keys: (
+      filter: LetterFilter,
+      page: { readonly after: number; readonly limit: number },
+    ): ReadonlyArray<DeadLetterKey> => {
+      const parts = filterParts(filter)
+      if (parts.kinds.length === 0) return []
+      const values = parts.kinds.flatMap(() => [...filterValues(filter), page.after])
+      // SQLite does not read the unused columns of a subquery.
+      return rows<DeadLetterKey>(native, `SELECT seq, died FROM (${deadLettersSql(parts)}) ORDER BY died`).all(
+        ...values,
+        page.limit,
+      )
     },
 
     between: (

@@ -12,6 +12,10 @@ const list = Effect.fnUntraced(function* (storage: Storage["Service"], filter: P
   const whole = { network: "net", ...filter }
   const found = yield* storage.deadLetters(whole, page)
   assert.strictEqual(yield* storage.deadLetterCount(whole), found.length)
+  assert.deepStrictEqual(
+    yield* storage.deadLetterKeys(whole, page),
+    found.map(({ seq, died }) => [seq, died]),
+  )
   const between = { after: 0, upTo: Number.MAX_SAFE_INTEGER, limit: 1000 }
   const last = found.at(-1)?.died ?? 0
   assert.deepStrictEqual(yield* storage.deadLettersBetween(whole, between), { letters: found.length, last })
