@@ -169,7 +169,7 @@ export const deliverWithRetry = Effect.fnUntraced(function* <E>(
         if (!lease.covers(sink.timeoutMs)) return { _tag: "GivenUp", attempts: made }
       }
       made++
-      failure = yield* attemptOnceInSpan(sink, event, { ...delivery, attempt: earlier + made }, trace)
+      failure = yield* attemptOnceInSpan(sink, event, { attempt: earlier + made, ...delivery }, trace)
     }
     if (failure === null) return { _tag: "Delivered", attempts: made }
     const reason = reasonOf(failure)

@@ -78,8 +78,11 @@ export class NetworkMetrics {
   }
 
   /** @param time event time in ms since 1970; nothing is measured without one */
-  age(name: keyof typeof ages, time: number | null | undefined, now: number, labels: Attributes = {}): void {
-    if (time == null) return
+  age(name: keyof typeof ages, time: number | null | undefined, now: number): void {
+    if (time != null) this.#observe(name, [time], now, {})
+  }
+
+  #observe(name: keyof typeof ages, times: ReadonlyArray<number>, now: number, labels: Attributes): void {
     const key = `${name} ${Object.values(labels).join(" ")}`
     let histogram = this.#ages.get(key)
     if (histogram === undefined) {
@@ -88,20 +91,19 @@ export class NetworkMetrics {
       histogram = Metric.histogram(id, { description, boundaries: AGES, attributes })
       this.#ages.set(key, histogram)
     }
-    histogram.updateUnsafe(Math.max(0, now - time) / 1000, this.#context)
+    for (const time of times) histogram.updateUnsafe(Math.max(0, now - time) / 1000, this.#context)
   }
 
   /** Counts settled deliveries by sink, kind and outcome. */
   settled(deliveries: ReadonlyArray<{ readonly item: WorkItem; readonly outcome: Outcome }>, now: number): void {
     for (const [sink, ofSink] of Map.groupBy(deliveries, ({ item }) => item.row.sink)) {
-      const ends = Map.groupBy(ofSink, ({ item, outcome }) => `${item.row.kind} ${outcome.state}`)
-      for (const alike of ends.values()) {
-        const { item, outcome } = alike[0]!
-        this.count("deliveries", alike.length, { sink, kind: item.row.kind, outcome: outcome.state })
-      }
-      for (const { item, outcome } of ofSink) {
-        if (outcome.state === "delivered" && item.row.kind === "match")
-          this.age("delivered", item.row.time, now, { sink })
+      for (const [kind, ofKind] of Map.groupBy(ofSink, ({ item }) => item.row.kind)) {
+        for (const [outcome, alike] of Map.groupBy(ofKind, ({ outcome }) => outcome.state)) {
+          this.count("deliveries", alike.length, { sink, kind, outcome })
+          if (kind !== "match" || outcome !== "delivered") continue
+          const times = alike.map(({ item }) => item.row.time).filter((time) => time != null)
+          if (times.length > 0) this.#observe("delivered", times, now, { sink })
+        }
       }
     }
   }

@@ -67,7 +67,7 @@ export const makeSettler = Effect.fnUntraced(function* (
     rows.written += group.length
     progress.openUnsafe()
     metrics.settled(group, yield* Clock.currentTimeMillis)
-    onWritten(group.flatMap(({ item: { slot } }) => (slot === null ? [] : [slot])))
+    onWritten(group.map(({ item }) => item.slot).filter((slot) => slot !== null))
   })
   /** Outcomes that follow each other without a wait go into one write. */
   const gather = Effect.gen(function* () {

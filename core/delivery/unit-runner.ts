@@ -149,14 +149,13 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       const trace = { network: owner.network, sink, parents: () => spansOf(unit) }
       const before = (isLast: boolean) => resendBefore(unit, runtime, isLast)
       const terms = { trace, retry, earlier, lease, draining, before, onRetry, secret: runtime.secret }
-      return Effect.onExit(deliverWithRetry(watched, event, delivery, terms), (exit) =>
-        Effect.sync(() => {
-          inFlight.delete(own)
-          // No result counts the attempts of an interrupted delivery. One that a drain or a pause cuts off is left out.
-          const isCutOff = own.since !== null && (draining.isBegun || handle.paused !== null)
-          if (exit._tag === "Failure") unit.attempts += isCutOff ? made - 1 : made
-        }),
-      )
+      return Effect.onExit(deliverWithRetry(watched, event, delivery, terms), (exit) => {
+        inFlight.delete(own)
+        // No result counts the attempts of an interrupted delivery. One that a drain or a pause cuts off is left out.
+        const isCutOff = own.since !== null && (draining.isBegun || handle.paused !== null)
+        if (exit._tag === "Failure") unit.attempts += isCutOff ? made - 1 : made
+        return Effect.void
+      })
     })
 
   const refusal = (): string | null => {

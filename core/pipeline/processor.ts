@@ -1,4 +1,4 @@
-import { type Cause, Clock, Deferred, Effect, Option, Queue, type Tracer } from "effect"
+import { type Cause, Clock, Deferred, Effect, Latch, Option, Queue, type Tracer } from "effect"
 import type { ProgressTracker, Slot } from "../delivery/checkpoint-tracker.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { untilStored } from "../delivery/until-stored.ts"
@@ -11,7 +11,7 @@ import { makeAlerts } from "./alerts/alerts.ts"
 import { BlockTimes } from "./alerts/block-times.ts"
 import type { Changes } from "./alerts/fold.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
-import { chunks } from "./chunks.ts"
+import { chunks, PLAIN_MINT } from "./chunks.ts"
 import { noteDecoding } from "./decoding-status.ts"
 import { makeFailureReporter, reportUndecodable } from "./failures.ts"
 import { groupByCursor } from "./group-matches.ts"
@@ -55,6 +55,12 @@ type Message =
 const CAPACITY = 2
 
 /**
+ * With this many events, `emit` waits until matching begins. Otherwise the source would parse further batches, and all
+ * would live long enough to reach the old generation of the heap.
+ */
+const LARGE_BATCH = 2_000
+
+/**
  * How often to yield to busy workers before a mint. Rows for an idle worker are minted as offered, which saves a write.
  */
 const TURNS = 16
@@ -86,6 +92,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   const report = yield* makeFailureReporter
   const skipped = yield* makeSkippedReporter
   const queue = yield* Queue.bounded<Message, Cause.Done>(CAPACITY)
+  const taken = Latch.makeUnsafe(false)
   let pending: Pending | null = null
   /** The end of the last matched batch, written or not; null before the first. */
   let position: Cursor | null = null
@@ -113,7 +120,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     { matches, states }: Changes,
     span: Tracer.Span | null,
   ) {
-    const sinks = [...new Set(matches.flatMap((match) => match.sinks))].filter(isSent)
+    const sinks = [...new Set([...new Set(matches.map((match) => match.sinks))].flat())].filter(isSent)
     for (let turn = 0; turn < TURNS && sinks.some((sink) => options.room(sink) === 0); turn++) yield* Effect.yieldNow
     const offer = new Map(sinks.map((sink) => [sink, options.room(sink) ?? 0]))
     const durable = new Set(sinks.filter((sink) => sinkHandle(sink).isDurable))
@@ -230,13 +237,14 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     }
   }
 
+  /** Returns the last write, so that the events can be collected while it runs. */
   const processBatch = Effect.fnUntraced(function* (batch: SourceBatch) {
     const before = position ?? options.minted()
     if (before !== null && compareCursors(batch.upTo, before) < 0) {
       yield* Effect.logWarning(
         `the source emitted up to ${formatCursor(batch.upTo)}, which is before ${formatCursor(before)}; the batch is ignored`,
       )
-      return
+      return Effect.void
     }
     checkRecords(batch.records, batch.upTo)
     if (batch.events.length > 0) {
@@ -259,7 +267,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       last = yield* alerts.batch({ batch, before: before ?? batch.upTo, mint: mintPart }, monitors, hasBegun, matched)
       yield* reportUndecodable(metrics, matched)
     } else {
-      for (const { matches, upTo } of chunks(matched.matches)) {
+      for (const { matches, upTo } of chunks(matched.matches, PLAIN_MINT)) {
         if (upTo === null) last = { matches }
         else yield* mintPart(upTo, { matches })
       }
@@ -269,11 +277,11 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       const atHead = status.head !== null && compareCursors(batch.upTo, status.head) >= 0
       const { anchors, records, forget } = pending
       const isLarge = anchors.length + records.length + forget.length >= QUIET_ROWS
-      return yield* atHead || isLarge ? flush : Effect.void
+      return atHead || isLarge ? flush : Effect.void
     }
     const rest = pending
     pending = null
-    yield* mint(rest, last.matches, last.states)
+    return mint(rest, last.matches, last.states)
   })
 
   const processLate = Effect.fnUntraced(function* (batch: LateBatch, onFound: OnFound) {
@@ -340,18 +348,31 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   })
 
   const handle = (message: Message): Effect.Effect<void, NetworkFault, Storage> => {
+    if (Queue.sizeUnsafe(queue) === 0) taken.openUnsafe()
     if (message._tag === "Resolve") return alerts.resolveEnded
     if (message._tag === "Settle")
       return Effect.andThen(flush, Effect.asVoid(Deferred.succeed(message.done, undefined)))
     const process = () =>
-      message._tag === "Batch" ? processBatch(message.batch) : processLate(message.batch, message.onFound)
+      message._tag === "Batch"
+        ? Effect.flatten(processBatch(message.batch))
+        : processLate(message.batch, message.onFound)
     return inSpan("match", () => matching(message), process)
   }
   const step = Effect.flatMap(next, Option.match({ onNone: () => flush, onSome: handle }))
   const accept = (message: Message) => Effect.asVoid(Queue.offer(queue, message))
+  const untilTaken = Effect.suspend(() => {
+    // Match in this turn of the event loop: V8 collects between turns, and would copy the events.
+    Queue.flushUnsafe(queue)
+    if (Queue.sizeUnsafe(queue) === 0) return Effect.void
+    taken.closeUnsafe()
+    return taken.await
+  })
 
   return {
-    emit: (batch) => Effect.flatMap(activeSpan, (span) => accept({ _tag: "Batch", batch, span })),
+    emit: (batch) =>
+      Effect.flatMap(activeSpan, (span) => accept({ _tag: "Batch", batch, span })).pipe(
+        Effect.andThen(batch.events.length < LARGE_BATCH ? Effect.void : untilTaken),
+      ),
     late: (batch, onFound) => Effect.flatMap(activeSpan, (span) => accept({ _tag: "Late", batch, onFound, span })),
     useSource: (source) => {
       blocks.source = source

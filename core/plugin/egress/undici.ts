@@ -97,7 +97,8 @@ class Exchange implements Dispatcher.DispatchHandler {
   }
 
   #succeed() {
-    const chunks = this.#chunks
+    // The connection can keep this handler alive, which must not keep a second copy of the body.
+    const chunks = this.#chunks.splice(0)
     const body = chunks.length === 1 && chunks[0] !== undefined ? chunks[0] : Buffer.concat(chunks)
     this.#settle(Effect.succeed({ status: this.#status, headers: this.#headers, body }))
   }

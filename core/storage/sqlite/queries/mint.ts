@@ -1,6 +1,6 @@
 import type { Cursor } from "../../../model/cursor.ts"
 import type { SourceRecord } from "../../../plugin/source.ts"
-import { distinct, type Emission, emissionOf } from "../../emission.ts"
+import { distinct, type Emission, emissionOf, type OpenedMatch } from "../../emission.ts"
 import { countRows, rowsOf, type RowTerms } from "../../minted-rows.ts"
 import type { NetworkRow } from "../../network-row.ts"
 import type { LateMintInput, Minted, MintInput, NewMatch, StartChange } from "../../storage.ts"
@@ -56,14 +56,17 @@ export const makeMint = (native: Native) => {
     { fresh, late }: Terms,
   ): ReadonlyArray<Emission> => {
     const units = passGates(group, network, distinct(matches), (match) => fresh || nextLife(network, match) !== null)
-    return units.flatMap((unit) => {
-      const members = unit.flatMap((match) => {
+    const emissions: Array<Emission> = []
+    for (const unit of units) {
+      const members: Array<OpenedMatch> = []
+      for (const match of unit) {
         // Hits that a gate held may be outside the batch's range.
         const life = fresh && unit.length === 1 ? network.firstLife(match.cursor) : nextLife(network, match)
-        return life === null ? [] : [{ match, life }]
-      })
-      return members.length === 0 ? [] : [emissionOf(members, !late)]
-    })
+        if (life !== null) members.push({ match, life })
+      }
+      if (members.length > 0) emissions.push(emissionOf(members, !late))
+    }
+    return emissions
   }
 
   const insert = (

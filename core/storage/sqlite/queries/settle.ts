@@ -1,8 +1,15 @@
 import type { NetworkRow } from "../../network-row.ts"
-import type { SettleInput } from "../../storage.ts"
+import type { Outcome, SettleInput } from "../../storage.ts"
 import type { Group } from "../group.ts"
 import type { Native } from "../native.ts"
 import { sql } from "./sql.ts"
+
+/** Whether one statement can store both outcomes. */
+const continues = (last: Outcome, next: Outcome | undefined): boolean =>
+  next?.seq === last.seq + 1 &&
+  next.state === last.state &&
+  next.attempts === last.attempts &&
+  next.reason === last.reason
 
 export const makeSettle = (native: Native) => {
   const delivered = native.prepare(sql.delivered)
@@ -12,9 +19,13 @@ export const makeSettle = (native: Native) => {
   const tried = native.prepare(sql.tried)
 
   return (group: Group, network: NetworkRow, input: SettleInput, now: number): void => {
-    for (const { seq, state, attempts, reason } of input.outcomes) {
-      if (state === "delivered") delivered.run(attempts, reason, now, seq, network.id)
-      else dead.run(attempts, reason, now, group.take("died", 1), seq, network.id)
+    const { outcomes } = input
+    for (let i = 0; i < outcomes.length; i++) {
+      const { seq, state, attempts, reason } = outcomes[i]!
+      if (state === "delivered") {
+        while (continues(outcomes[i]!, outcomes[i + 1])) i++
+        delivered.run(attempts, reason, now, seq, outcomes[i]!.seq, network.id)
+      } else dead.run(attempts, reason, now, group.take("died", 1), seq, network.id)
     }
     for (const seq of input.offered) offered.run(seq, network.id)
     for (const { digest, seqs } of input.digests ?? []) {

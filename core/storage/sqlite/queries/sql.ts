@@ -78,8 +78,9 @@ export const sql = {
   effective: `UPDATE monitors SET effective_primary = ?, effective_secondary = ?
     WHERE id = ? AND network = ? AND match_revision = ?`,
 
+  /** The `+` makes SQLite search by `seq`, not through all undelivered rows of the network. */
   delivered: `UPDATE deliveries SET state = 'delivered', attempts = ?, reason = ?, settled_at = ?
-    WHERE seq = ? AND network = ? AND ${stillUndelivered}`,
+    WHERE seq BETWEEN ? AND ? AND +network = ? AND ${stillUndelivered}`,
   dead: `UPDATE deliveries SET state = 'dead', attempts = ?, reason = ?, settled_at = ?, died = ?,
     dead_monitor = (SELECT monitor FROM matches WHERE pk = match_pk), dead_kind = kind WHERE seq = ? AND network = ? AND ${stillUndelivered}`,
   tried: `UPDATE deliveries SET attempts = ? WHERE seq = ? AND network = ? AND settled_at IS NULL`,

@@ -69,18 +69,29 @@ const parseInPieces = (body: Buffer): unknown => {
 const lacksResult = (answer: unknown): answer is { result: unknown } =>
   typeof answer === "object" && answer !== null && "result" in answer && answer.result === PLACEHOLDER
 
+/** A part of the body as the text of a list. Adding the brackets to a string would copy it once more. */
+const inBrackets = (body: Buffer, from: number, to: number): string => {
+  const [before, after] = [body[from - 1]!, body[to]!]
+  body.write("[", from - 1)
+  body.write("]", to)
+  const text = body.toString("utf8", from - 1, to + 1)
+  body[from - 1] = before
+  body[to] = after
+  return text
+}
+
 /** The items of a list between its brackets. */
 const parseList = (body: Buffer, start: number, end: number): ReadonlyArray<unknown> | undefined => {
-  const pieces: Array<ReadonlyArray<unknown>> = []
+  const items: Array<unknown> = []
   for (let at = start; at < end;) {
     const cut = body.indexOf("},", at + PIECE)
     const to = cut === -1 || cut >= end ? end : cut + 1
-    const piece = parseText(`[${body.toString("utf8", at, to)}]`)
+    const piece = parseText(inBrackets(body, at, to))
     if (!Array.isArray(piece)) return undefined
-    pieces.push(piece)
+    for (const item of piece) items.push(item)
     at = to + 1
   }
-  return pieces.flat()
+  return items
 }
 
 /**

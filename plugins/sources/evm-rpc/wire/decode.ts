@@ -24,18 +24,20 @@ const WORD = 64
 
 /** Reads a value from the 64 hex digits of its word. */
 const wordReader = (type: string): ((word: string) => FieldValue) => {
-  if (type === "address") return (word) => `0x${hexOf(word.slice(24))}`
+  if (type === "address") return (word) => hexOf(word.slice(24))
   if (type === "bool") return (word) => word.charCodeAt(WORD - 1) === 49
   if (type.startsWith("uint")) return (word) => BigInt(`0x${word}`)
   if (type.startsWith("int")) return (word) => BigInt.asIntN(256, BigInt(`0x${word}`))
   const digits = 2 * Number(type.slice("bytes".length))
-  return (word) => `0x${hexOf(word.slice(0, digits))}`
+  return (word) => hexOf(word.slice(0, digits))
 }
 
-/** Lower-cases hex digits. Throws if a node sent other characters. */
+/** Hex digits in lower case, with `0x`. Throws if a node sent other characters. */
 const hexOf = (digits: string): string => {
-  if (!areDigits(digits)) throw new Error(`'${digits}' is not hex`)
-  return digits.toLowerCase()
+  // The result is one flat string, which is faster to check, hash and compare than a slice.
+  const hex = `0x${digits}`.toLowerCase()
+  if (!areDigits(hex, 2)) throw new Error(`'${digits}' is not hex`)
+  return hex
 }
 
 const ZEROS = "0".repeat(WORD - 1)
@@ -53,7 +55,7 @@ export const compileArguments = (encoded: Encoded): DecodeArguments =>
     : compileDynamic(encoded)
 
 const topicReader = (type: string, topic: number): Read => {
-  if (!isWord(type)) return (topics) => `0x${hexOf(topics[topic]!.slice(2))}`
+  if (!isWord(type)) return (topics) => hexOf(topics[topic]!.slice(2))
   const read = wordReader(type)
   return (topics) => read(topics[topic]!.slice(2))
 }
