@@ -105,14 +105,14 @@ export class Postgres {
     return `postgres://postgres:${POSTGRES_PASSWORD}@127.0.0.1:${this.port}/${database}`
   }
 
-  /** Starts it again after `stop`, on the same port with the same databases. */
-  async resume(): Promise<void> {
+  /** Starts it again after `stop`, on the same port with the same databases. `durable` turns `fsync` on. */
+  async resume({ durable = false } = {}): Promise<void> {
     const settings = {
       listen_addresses: "127.0.0.1",
       unix_socket_directories: this.#folder,
       port: this.port,
-      fsync: "off",
-      full_page_writes: "off",
+      fsync: durable,
+      full_page_writes: durable,
       max_connections: 200,
       lc_messages: "C",
     }
