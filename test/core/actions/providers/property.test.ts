@@ -58,6 +58,23 @@ const simulate = Effect.fnUntraced(
         (rows) => rows.length === 0,
       )
 
+    const unfinished = Effect.map(
+      host.sql(`select state, count(*) as count from blockwatcher_action_deliveries
+        where state in ('waiting', 'running', 'parked') group by state order by state`),
+      (rows) => JSON.stringify(rows),
+    )
+    /** Waits for as long as deliveries change their states, however slow the machine is. */
+    const workUntil = Effect.fnUntraced(function* (what: string, condition: Effect.Effect<boolean>) {
+      while (!(yield* condition)) {
+        const before = yield* unfinished
+        yield* Effect.sleep(isSoak ? 200 : 20)
+        yield* waitUntil(
+          `${what} (seed ${seed}, ${before})`,
+          Effect.flatMap(unfinished, (now) => (now === before ? condition : Effect.succeed(true))),
+        )
+      }
+    })
+
     const emit = Effect.fnUntraced(function* (order: Order) {
       orders.set(order.id, order)
       ledger.plan(
@@ -77,7 +94,7 @@ const simulate = Effect.fnUntraced(
       )
       const isIdle = noDeliveries("state in ('waiting', 'running') and action <> 'added'")
       // The first kill ends the phase. The other process is then stopped in the middle of its runs.
-      yield* waitUntil(
+      yield* workUntil(
         "a process is killed",
         Effect.map(isIdle, (idle) => idle || processes.some(({ isDead }) => isDead())),
       )
@@ -106,6 +123,25 @@ const simulate = Effect.fnUntraced(
       }
     })
 
+    const compareWithLedger = Effect.gen(function* () {
+      assert.deepStrictEqual((yield* host.actions.list({ state: "failed" })).deliveries, [])
+      const credits = new Map((yield* host.sql("select id, amount from credits")).map(({ id, amount }) => [id, amount]))
+      for (const order of orders.values()) {
+        const payments = ledger.payments(order.id)
+        const paid = payments.map(({ step }) => order.steps[step]!.payment)
+        assert.deepStrictEqual(paid, [...new Set(paid)], `paid twice; ${about(order)}`)
+        const receipts = payments
+          .map(({ receipt }) => receipt)
+          .toSorted()
+          .join()
+        assert.strictEqual(credits.get(order.id), receipts, `the books differ from the ledger; ${about(order)}`)
+        const steps = ledger.requests(order.id).map(({ step }) => step)
+        assert.deepStrictEqual(steps, steps.toSorted(), `sent after a later call; ${about(order)}`)
+        const skipped = order.steps.filter(({ payment }, step) => !paid.includes(payment) && !steps.includes(step))
+        assert.isEmpty(skipped, `left undone; ${about(order)}`)
+      }
+    })
+
     for (let round = 0; round < ROUNDS; round++) {
       for (const releases of PHASES) {
         yield* clock.use(runPhase(releases))
@@ -113,28 +149,13 @@ const simulate = Effect.fnUntraced(
         clock.jump(13 * HOUR_MS)
       }
       yield* Effect.flatMap(launch(2, Infinity), (process) =>
-        waitUntil(
+        workUntil(
           "every delivery has ended",
           Effect.andThen(Effect.orDie(operate(process)), noDeliveries("state not in ('succeeded', 'failed')")),
         ),
       ).pipe(Effect.scoped, clock.use)
-    }
-
-    assert.deepStrictEqual((yield* host.actions.list({ state: "failed" })).deliveries, [])
-    const credits = new Map((yield* host.sql("select id, amount from credits")).map(({ id, amount }) => [id, amount]))
-    for (const order of orders.values()) {
-      const payments = ledger.payments(order.id)
-      const paid = payments.map(({ step }) => order.steps[step]!.payment)
-      assert.deepStrictEqual(paid, [...new Set(paid)], `paid twice; ${about(order)}`)
-      const receipts = payments
-        .map(({ receipt }) => receipt)
-        .toSorted()
-        .join()
-      assert.strictEqual(credits.get(order.id), receipts, `the books differ from the ledger; ${about(order)}`)
-      const steps = ledger.requests(order.id).map(({ step }) => step)
-      assert.deepStrictEqual(steps, steps.toSorted(), `sent after a later call; ${about(order)}`)
-      const skipped = order.steps.filter(({ payment }, step) => !paid.includes(payment) && !steps.includes(step))
-      assert.isEmpty(skipped, `left undone; ${about(order)}`)
+      yield* compareWithLedger
+      if (isSoak) console.info(`seed ${seed}: ${orders.size} orders agree with the ledger`)
     }
   },
   Effect.provideService(References.MinimumLogLevel, "None"),
