@@ -19,7 +19,8 @@ it.live(
   "a server fires and resolves alerts on a real node, once each, however often it is killed",
   () =>
     Effect.gen(function* () {
-      const node = yield* anvil(["--timestamp", "1700000000", "--prune-history", "256"])
+      // Later forks add to the state with every block, which slows a long chain down.
+      const node = yield* anvil(["--timestamp", "1700000000", "--prune-history", "256", "--hardfork", "shanghai"])
       const receiver = yield* startReceiver()
       const cwd = yield* temporaryFolder
       const monitor = { network: "net", sinks: ["hook"] }
