@@ -67,7 +67,8 @@ export class Subscription {
     { self: this },
     function* () {
       while (true) {
-        if (this.#next === this.#log.end) yield* this.#news
+        const news = this.#news
+        if (this.#next === this.#log.end) yield* news
         yield* awaitSlice
         this.#news = (this.#checkpointsAfter === null ? this.#log.grown : this.#log.changed).next
         this.#join()

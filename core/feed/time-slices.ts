@@ -19,9 +19,10 @@ const WAKES = 64
 /** A sink that waits this briefly for its receiver is still busy, although the event loop is idle. */
 const SINK_BUSY_MS = 4
 
-/** Without spare time, readers that catch up still get this many steps per interval. */
+/** Readers that catch up wait out a burst of other work. If it lasts longer, they get a few steps per interval. */
+const BURST_MS = 100
 const CATCH_UP_STEPS = 4
-const CATCH_UP_INTERVAL_MS = 15
+const CATCH_UP_INTERVAL_MS = 30
 
 /**
  * Gives all readers together at most one time slice per turn of the event loop, first come, first served. SQLite and sockets with
@@ -74,8 +75,9 @@ export class TimeSlices {
   }
 
   #admitCatchingUp(): void {
-    if (!this.#isSpare() && performance.now() < this.#catchUpDueAt) return
-    this.#catchUpDueAt = performance.now() + CATCH_UP_INTERVAL_MS
+    const isSpare = this.#isSpare()
+    if (!isSpare && performance.now() < this.#catchUpDueAt) return
+    this.#catchUpDueAt = performance.now() + (isSpare ? BURST_MS : CATCH_UP_INTERVAL_MS)
     this.#waiting.push(...this.#catchingUp.splice(0, CATCH_UP_STEPS))
   }
 
