@@ -46,7 +46,7 @@ export class Actions extends Context.Service<
   Commands & {
     /** Stores an event, with a delivery for each action that subscribes to its type. */
     readonly emit: Emit
-    /** The state changes of deliveries that this process makes from now on. A slow reader misses the oldest. */
+    /** The state changes of deliveries that this process or its cluster makes from now on. A slow reader misses the oldest. */
     readonly changes: Stream.Stream<DeliveryChange>
   }
 >()("blockwatcher/Actions") {

@@ -22,7 +22,7 @@ export interface Supervisor {
   readonly source: () => RunningSource | null
   /** Describes the other process that runs the network, if any. */
   readonly heldBy: () => string | null
-  /** Whether it is being handed over to another server. */
+  /** Whether it is being handed over to another server, or left to one. */
   readonly isMoving: () => boolean
   /** Applies the current definitions of the network, its monitors and its sinks. */
   readonly refresh: Effect.Effect<void>
@@ -108,7 +108,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
     activity: () => condition.activity(readinessOf(catalog, sinks, network), clock.currentTimeMillisUnsafe()),
     source: () => condition.source,
     heldBy: () => condition.heldBy,
-    isMoving: () => condition.move !== null,
+    isMoving: () => condition.move !== null || condition.ending === "leave",
     refresh,
     withoutPipeline: <A, E>(change: Effect.Effect<A, E>, { drains } = { drains: false }) =>
       Effect.gen(function* () {

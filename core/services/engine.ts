@@ -33,6 +33,8 @@ export class Engine extends Context.Service<
   {
     readonly catalog: Catalog
     readonly sinks: SinkRegistry
+    /** Closes after the networks have drained. */
+    readonly scope: Scope.Scope
     readonly activity: (network: string) => NetworkActivity | undefined
     readonly journalDepth: (network: string) => number
     /**
@@ -357,6 +359,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   return Engine.of({
     catalog,
     sinks,
+    scope,
     activity: (network) => supervisors.get(network)?.activity(),
     journalDepth: journalDepthOf,
     exclusively,

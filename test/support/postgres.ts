@@ -17,7 +17,7 @@ export const POSTGRES_PASSWORD = "tell-no-one"
 const require = createRequire(import.meta.url)
 
 /** The driver, as far as it is used here. */
-const { Client } = require("pg") as {
+export const { Client } = require("pg") as {
   readonly Client: new (options: { readonly connectionString: string }) => {
     connect(): Promise<void>
     query(statement: string): Promise<{ readonly rows: ReadonlyArray<Record<string, unknown>> }>

@@ -1,6 +1,7 @@
-import { Context, Effect } from "effect"
+import { Context, Effect, Scope } from "effect"
 import { Actions } from "../../actions/actions.ts"
 import { DeadLetters } from "../dead-letters.ts"
+import { Engine } from "../engine.ts"
 import type { Health } from "../health.ts"
 import { forwardActions } from "./actions.ts"
 import { forwardDeadLetters } from "./dead-letters.ts"
@@ -19,7 +20,8 @@ export const forwardServices = Effect.fnUntraced(
       Context.add(DeadLetters, yield* forwardDeadLetters),
       Context.add(Actions, yield* forwardActions),
     )
-    yield* (yield* Peers).listen
+    // Other servers must get answers for as long as this one owns networks.
+    yield* Scope.provide((yield* Peers).listen, (yield* Engine).scope)
     return { services, health: (yield* Status).health(localHealth) }
   },
   Effect.provideServiceEffect(Owners, makeOwners),

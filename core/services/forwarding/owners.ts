@@ -22,14 +22,18 @@ export const makeOwners = Effect.gen(function* () {
   const engine = yield* Engine
   const peers = yield* Peers
 
-  const roleIn = (network: string): Effect.Effect<"owner" | "moving" | "claiming" | "standby"> =>
+  const roleIn = (network: string): Effect.Effect<"owner" | "moving" | "faulty" | "standby"> =>
     Effect.matchEffect(engine.supervisor(network), {
       // The network is unknown, not started or being deleted. The local service says so.
       onFailure: () => Effect.succeed("owner" as const),
       onSuccess: (supervisor) =>
         Effect.match(supervisor.tenure, {
           onSuccess: () => (supervisor.isMoving() ? "moving" : "owner"),
-          onFailure: ({ _tag }) => (_tag === "NotOwner" ? "standby" : "claiming"),
+          onFailure: ({ _tag }) => {
+            // A claim in progress is worth a wait. If a fault prevents it, the local service names the fault.
+            const { error, idle } = supervisor.activity()
+            return _tag === "NotOwner" || error === null || idle ? "standby" : "faulty"
+          },
         }),
     })
 

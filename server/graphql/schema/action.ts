@@ -108,9 +108,9 @@ builder.subscriptionField("actionDeliveryChanges", (t) =>
   t.field({
     type: ActionDeliveryChangeType,
     description:
-      "State changes that this process makes from now on. Not durable: changes by other runners on the same " +
-      "database are not included, and a slow reader loses the oldest. Use `actionDeliveries` for the stored " +
-      "state.",
+      "State changes that this process or its cluster makes from now on. Not durable: changes by other runners " +
+      "on the same database are not included, and a slow reader loses the oldest. Use `actionDeliveries` for the " +
+      "stored state.",
     args: {
       state: t.arg({ type: ActionDeliveryStateType, required: false, description: "Only changes to this state." }),
       action: t.arg.id({ required: false, description: "Only deliveries to this action." }),

@@ -52,10 +52,12 @@ const setUp = Effect.gen(function* () {
     const engine = Layer.mock(Engine, {
       catalog: new Catalog(),
       sinks: { all: () => [] } as unknown as SinkRegistry,
+      scope: yield* Effect.scope,
       journalDepth: () => 0,
       sync: Effect.void,
       activity: () => ({ ...activity, state: state.owner === address ? "RUNNING" : "STANDBY" }),
-      supervisor: () => Effect.succeed({ tenure, isMoving: () => state.isMoving } as unknown as Supervisor),
+      supervisor: () =>
+        Effect.succeed({ tenure, activity: () => activity, isMoving: () => state.isMoving } as unknown as Supervisor),
     })
     yield* peers.listen
     return yield* Effect.all({ owners: makeOwners, status: makeStatus }).pipe(
