@@ -1,6 +1,7 @@
-import { mkdtemp, rm } from "node:fs/promises"
+import { mkdtemp, rm, stat } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { Postgres } from "../test/support/postgres.ts"
 import type { Measured, Reported } from "./contender.ts"
 import type { ProcessesTask, ProcessSpeeds } from "./contenders/action-processes.ts"
 import type { ActionSpeeds, ActionsTask } from "./contenders/actions.ts"
@@ -14,16 +15,26 @@ import type { Stall, StalledTask } from "./contenders/stalled.ts"
 import type { IdleMonitorsTask } from "./contenders/idle-monitors.ts"
 import type { StatementsTask, StatementTimes } from "./contenders/statements.ts"
 import type { PostgresStatementsTask } from "./contenders/statements-postgres.ts"
-import { runContender, type ServedChain, serveChain } from "./processes.ts"
+import { compilePipeline, runContender, type ServedChain, serveChain } from "./processes.ts"
 import { reportFollowing, reportLive } from "./report-live.ts"
 import { type Round, report, reportActionProcesses, reportActions, reportLetters, reportStatements } from "./report.ts"
 
 /**
  * `npm run bench` compares the pipeline with its baselines. Each contender runs once per round in its own process,
  * against nodes in other processes. The report shows the medians. See docs/performance.md.
+ *
+ * `npm run bench -- 3 4 5` runs three rounds of lines 4 and 5 only.
  */
 
 const ROUNDS = Number(process.argv[2] ?? 5)
+const LINES = "1 2 3 3c 3e 4 4p 5 6 7a 7b 8a 8b 9 9p 10 11 11a 11b 12 13 14 15".split(" ")
+const chosen = process.argv.length > 3 ? process.argv.slice(3) : LINES
+if (!Number.isInteger(ROUNDS) || ROUNDS < 1 || chosen.some((line) => !LINES.includes(line))) {
+  console.error(`usage: npm run bench -- [ROUNDS [LINE...]]\nlines: ${LINES.join(" ")}`)
+  process.exit(1)
+}
+const isChosen = (...lines: ReadonlyArray<string>) => lines.some((line) => chosen.includes(line))
+
 const RANGE = 500
 /** The range size at which the request target is checked. */
 const WIDE_RANGE = 1000
@@ -35,6 +46,10 @@ const LATE_RANGE = 100
 const WARM_UP = { blocks: 3_000, logsPerBlock: 10 }
 
 const folder = await mkdtemp(join(tmpdir(), "blockwatcher-bench-"))
+// Node's type stripping holds memory that users of the package do not pay for.
+const compiled = compilePipeline(join(folder, "dist"))
+/** What `blockwatcher serve` sets for itself in bin/blockwatcher.js. */
+const SERVER_HEAP = ["--max-semi-space-size=32"]
 const [long, short, late, warmUp] = await Promise.all(
   [LONG, SHORT, LATE, WARM_UP].map(serveChain) as [
     Promise<ServedChain>,
@@ -55,6 +70,7 @@ const pipeline = async (
   matching: PipelineTask["matching"],
   warmUp?: ServedChain,
   range = RANGE,
+  execArgv = SERVER_HEAP,
 ) => {
   await chain.reset()
   const task: PipelineTask = {
@@ -64,7 +80,10 @@ const pipeline = async (
     matching,
     ...(warmUp === undefined ? {} : { warmUp: placeOf(warmUp) }),
   }
-  const measured = await runContender<Reported<Measured & { readonly delivered: number }>>("pipeline", task)
+  const measured = await runContender<Reported<Measured & { readonly delivered: number }>>("pipeline", task, {
+    file: compiled,
+    execArgv,
+  })
   return { ...measured, stats: await chain.stats() }
 }
 
@@ -144,24 +163,51 @@ const live = async (announced: boolean): Promise<LiveRun> => {
   }
 }
 
-const runRound = async (round: number): Promise<Round> => {
-  const database = (name: string) => join(folder, `${round}-${name}.db`)
-  return {
-    socket: await socket(long, RANGE, false),
-    parse: await socket(long, RANGE, true),
-    rare: await pipeline(long, database("rare"), "rarely", warmUp),
-    cold: await pipeline(long, database("cold"), "rarely"),
-    quiet: await pipeline(long, database("quiet"), "quiet"),
-    wide: await pipeline(long, database("wide"), "quiet", undefined, WIDE_RANGE),
-    all: await pipeline(short, database("all"), "all", warmUp),
-    inserts: await inserts(database("all"), database("inserts")),
-    oneByOne: await socket(late, LATE_RANGE, true),
-    ahead: await pipeline(late, database("ahead"), "rarely", warmUp, LATE_RANGE),
-    few: await idleMonitors(database("few"), 10, 60),
-    many: await idleMonitors(database("many"), 10_000, 1),
-    alone: await free(database("alone"), null),
-    beside: await free(database("beside"), short),
+/** Runs line 4 on a temporary server that syncs its commits. */
+const allOnPostgres = async () => {
+  const server = await Postgres.start()
+  try {
+    await server.stop()
+    await server.resume({ durable: true })
+    const run = await pipeline(short, await server.database("bench"), "all", warmUp)
+    const [stored] = await server.execute(
+      "bench",
+      "SELECT pg_total_relation_size('matches') + pg_total_relation_size('deliveries') AS bytes",
+    )
+    return { ...run, bytes: Number(stored!["bytes"]) }
+  } finally {
+    await server.close()
   }
+}
+
+const allOnSqlite = async (database: string) => ({
+  ...(await pipeline(short, database, "all", warmUp)),
+  bytes: (await stat(database)).size,
+})
+
+const runRound = async (number: number): Promise<Round> => {
+  const database = (name: string) => join(folder, `${number}-${name}.db`)
+  const round: Round = {}
+  if (isChosen("1")) round["1"] = await socket(long, RANGE, false)
+  if (isChosen("2")) round["2"] = await socket(long, RANGE, true)
+  if (isChosen("3")) round["3"] = await pipeline(long, database("rare"), "rarely", warmUp)
+  if (isChosen("3c")) round["3c"] = await pipeline(long, database("cold"), "rarely")
+  if (isChosen("3e")) round["3e"] = await pipeline(long, database("embedded"), "rarely", warmUp, RANGE, [])
+  // Line 5 copies the rows of line 4.
+  if (isChosen("4", "5")) round["4"] = await allOnSqlite(database("all"))
+  if (isChosen("5")) round["5"] = await inserts(database("all"), database("inserts"))
+  if (isChosen("4p")) round["4p"] = await allOnPostgres()
+  if (isChosen("6")) {
+    round.quiet = await pipeline(long, database("quiet"), "quiet")
+    round.wide = await pipeline(long, database("wide"), "quiet", undefined, WIDE_RANGE)
+  }
+  if (isChosen("7a")) round["7a"] = await socket(late, LATE_RANGE, true)
+  if (isChosen("7b")) round["7b"] = await pipeline(late, database("ahead"), "rarely", warmUp, LATE_RANGE)
+  if (isChosen("8a")) round["8a"] = await free(database("alone"), null)
+  if (isChosen("8b")) round["8b"] = await free(database("beside"), short)
+  if (isChosen("11a")) round["11a"] = await idleMonitors(database("few"), 10, 60)
+  if (isChosen("11b")) round["11b"] = await idleMonitors(database("many"), 10_000, 1)
+  return round
 }
 
 try {
@@ -171,19 +217,31 @@ try {
     rounds.push(await runRound(round))
   }
   console.log(report(rounds, LONG.blocks))
-  console.error(`statements at ${SIZES.join(" and ")} delivery rows`)
-  console.log(reportStatements("9   µs per statement, by delivery rows", (await statements()).statements, SIZES))
-  const onPostgres = (await statementsOnPostgres()).statements
-  console.log(reportStatements("9p  the same on PostgreSQL, many rows per statement", onPostgres, SIZES))
-  console.error(`dead letters: ${LETTERS.join(" and ")}`)
-  console.log(reportLetters((await letters()).times, LETTERS))
-  console.error("deliveries to actions")
-  console.log(reportActions(await actions()))
-  console.log(reportActionProcesses(await actionProcesses()))
-  console.error("a chain that grows")
-  console.log(reportLive(await live(true), await live(false), POLL_MS))
-  console.error("reorganisations, and chains at a steady pace")
-  console.log(reportFollowing(await runContender<Following>("following", { folder } satisfies FollowingTask)))
+  if (isChosen("9")) {
+    console.error(`statements at ${SIZES.join(" and ")} delivery rows`)
+    console.log(reportStatements("9   µs per statement, by delivery rows", (await statements()).statements, SIZES))
+  }
+  if (isChosen("9p")) {
+    const onPostgres = (await statementsOnPostgres()).statements
+    console.log(reportStatements("9p  the same on PostgreSQL, many rows per statement", onPostgres, SIZES))
+  }
+  if (isChosen("10")) {
+    console.error(`dead letters: ${LETTERS.join(" and ")}`)
+    console.log(reportLetters((await letters()).times, LETTERS))
+  }
+  if (isChosen("13")) {
+    console.error("deliveries to actions")
+    console.log(reportActions(await actions()))
+    console.log(reportActionProcesses(await actionProcesses()))
+  }
+  if (isChosen("11", "12")) {
+    console.error("a chain that grows")
+    console.log(reportLive(await live(true), await live(false), POLL_MS))
+  }
+  if (isChosen("14", "15")) {
+    console.error("reorganisations, and chains at a steady pace")
+    console.log(reportFollowing(await runContender<Following>("following", { folder } satisfies FollowingTask)))
+  }
 } finally {
   for (const chain of [long, short, late, warmUp]) chain.stop()
   await rm(folder, { recursive: true, force: true })

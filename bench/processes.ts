@@ -1,5 +1,7 @@
-import { type ChildProcess, fork } from "node:child_process"
+import { type ChildProcess, execFileSync, fork } from "node:child_process"
 import { once } from "node:events"
+import { symlinkSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
 import type { ChainStats, ServeTask } from "./chain.ts"
 import type { ChainSize } from "./generated-chain.ts"
 
@@ -11,8 +13,11 @@ export interface ServedChain extends ChainSize {
   readonly stop: () => void
 }
 
-const started = (file: string, task: object): ChildProcess =>
-  fork(new URL(file, import.meta.url), [JSON.stringify(task)], { stdio: ["ignore", "inherit", "inherit", "ipc"] })
+const started = (file: string, task: object, execArgv = process.execArgv): ChildProcess =>
+  fork(new URL(file, import.meta.url), [JSON.stringify(task)], {
+    execArgv,
+    stdio: ["ignore", "inherit", "inherit", "ipc"],
+  })
 
 /** The first message of a child; fails if it ends without one. */
 const message = async <A>(child: ChildProcess, name: string): Promise<A> => {
@@ -38,9 +43,25 @@ export const serveChain = async (size: ServeTask): Promise<ServedChain> => {
   }
 }
 
+/** Compiles the `pipeline` contender like the published package, and returns its file. */
+export const compilePipeline = (folder: string): string => {
+  const modules = join(import.meta.dirname, "../node_modules")
+  const project = join(import.meta.dirname, "tsconfig.build.json")
+  execFileSync(process.execPath, [join(modules, "typescript/bin/tsc"), "-p", project, "--outDir", folder])
+  symlinkSync(modules, join(folder, "node_modules"))
+  writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module" }))
+  return join(folder, "bench/contenders/pipeline.js")
+}
+
+/** Another file than the contender's source, or other options for Node. */
+export interface Launch {
+  readonly file?: string
+  readonly execArgv?: Array<string>
+}
+
 /** Runs a contender in a process of its own and waits until it has ended. */
-export const runContender = async <A>(name: string, task: object): Promise<A> => {
-  const child = started(`contenders/${name}.ts`, task)
+export const runContender = async <A>(name: string, task: object, { file, execArgv }: Launch = {}): Promise<A> => {
+  const child = started(file ?? `contenders/${name}.ts`, task, execArgv)
   const exited = once(child, "exit")
   const result = await message<A>(child, name)
   await exited

@@ -9,27 +9,52 @@ import type { Stall } from "./contenders/stalled.ts"
 type Run = Reported<Measured>
 type Watched = Run & { readonly stats: ChainStats; readonly delivered: number }
 
-/** What one round measured. */
-export interface Round {
-  readonly socket: Run
-  readonly parse: Run
-  readonly rare: Watched
-  readonly cold: Watched
-  readonly quiet: Watched
+/** `bytes` is the size of the stored rows and indexes. */
+type Stored = Watched & { readonly bytes: number }
+
+/** What one round measured, by line. Lines that were not chosen are missing. */
+export interface Round extends Partial<Record<Line, Run>> {
+  "3"?: Watched
+  "4"?: Stored
+  "4p"?: Stored
+  "8b"?: Run & { readonly stalled: Stall | null }
+  quiet?: Watched
   /** As `quiet`, in ranges of 1,000 blocks. */
-  readonly wide: Watched
-  readonly all: Watched
-  readonly inserts: Run
-  readonly oneByOne: Run
-  readonly ahead: Run
-  readonly few: Run
-  readonly many: Run
-  readonly alone: Run
-  readonly beside: Run & { readonly stalled: Stall | null }
+  wide?: Watched
 }
 
 type Rounds = ReadonlyArray<Round>
-type Pick = (round: Round) => Run
+type Line = (typeof LINES)[number][0]
+
+const LINES = [
+  ["1", "bytes off the socket"],
+  ["2", "the same, and JSON.parse"],
+  ["3", "pipeline, predicate rarely holds"],
+  ["3c", "the same in a process that just started"],
+  ["3e", "as 3, with Node's heap sizes, not the server's"],
+  ["4", "pipeline, every log is matched and delivered"],
+  ["5", "raw grouped inserts of the rows of 4"],
+  ["4p", "the same as 4, on PostgreSQL"],
+  ["7a", "one range at a time, from a slow node"],
+  ["7b", "pipeline over the same node"],
+  ["8a", "a network alone"],
+  ["8b", "the same next to a stalled network"],
+  ["11a", "10 monitors that match no log"],
+  ["11b", "10,000 monitors that match no log"],
+] as const
+
+/** Pairs of lines, with the lowest acceptable ratio of their speeds. */
+const RATIOS = [
+  ["3", "2", 0.6],
+  ["3c", "2", null],
+  ["4", "5", 0.6],
+  ["8b", "8a", 0.8],
+  ["7b", "7a", 4],
+  ["11b", "11a", 0.5],
+] as const
+
+/** The limit for a backfill's peak RSS, in millions of bytes. */
+const PEAK_MB = 250
 
 const NAME = 54
 const COLUMN = 12
@@ -47,27 +72,27 @@ export const row = (name: string, ...columns: ReadonlyArray<string>): string =>
   name.padEnd(NAME) + columns.map((column) => column.padStart(COLUMN)).join("")
 
 /** Logs per second. */
-const speed = (rounds: Rounds, pick: Pick): number =>
-  median(rounds.map((round) => (pick(round).logs * 1000) / pick(round).ms))
+const speed = (rounds: Rounds, line: Line): number =>
+  median(rounds.map((round) => (round[line]!.logs * 1000) / round[line]!.ms))
 
 /** CPU time per log, in µs. */
-const work = (rounds: Rounds, pick: Pick): number =>
-  median(rounds.map((round) => (pick(round).cpuMs * 1000) / pick(round).logs))
+const work = (rounds: Rounds, line: Line): number =>
+  median(rounds.map((round) => (round[line]!.cpuMs * 1000) / round[line]!.logs))
 
-const speedRow = (rounds: Rounds, name: string, pick: Pick): string =>
+const speedRow = (rounds: Rounds, name: string, line: Line): string =>
   row(
     name,
-    count(speed(rounds, pick)),
-    work(rounds, pick).toFixed(1),
-    mib(median(rounds.map((round) => pick(round).peakRss))),
+    count(speed(rounds, line)),
+    work(rounds, line).toFixed(1),
+    mib(median(rounds.map((round) => round[line]!.peakRss))),
   )
 
 /** Takes the median of per-round ratios, because the runs of one round see similar machine load. */
-const ratioRow = (rounds: Rounds, name: string, a: Pick, b: Pick, target: number | null): string => {
+const ratioRow = (rounds: Rounds, a: Line, b: Line, target: number | null): string => {
   const ratio = median(rounds.map((round) => speed([round], a) / speed([round], b)))
   const effort = median(rounds.map((round) => work([round], b) / work([round], a)))
   const verdict = target === null ? "" : `   at least ${target}: ${ratio >= target ? "met" : "missed"}`
-  return row(name, ratio.toFixed(2), effort.toFixed(2)) + verdict
+  return row(`${a} to ${b}`, ratio.toFixed(2), effort.toFixed(2)) + verdict
 }
 
 /** The target for HTTP requests per 1,000 blocks. */
@@ -80,83 +105,55 @@ const requestRow = (name: string, { stats }: Watched, blocks: number, most: numb
   return `${row(name, each(stats.http))}   ${calls.join(", ")}${verdict}`
 }
 
+/** A table, or nothing if it has no rows. */
+const table = (head: string, rows: ReadonlyArray<string | undefined>): ReadonlyArray<string> => {
+  const present = rows.filter((row) => row !== undefined)
+  return present.length === 0 ? [] : [[head, ...present].join("\n")]
+}
+
 /** Renders the medians of the rounds; `blocks` is the length of the long chain. */
 export const report = (rounds: Rounds, blocks: number): string => {
   const last = rounds.at(-1)!
-  const stalls = rounds.flatMap(({ beside }) => (beside.stalled === null ? [] : [beside.stalled]))
+  const stalls = rounds.flatMap((round) => round["8b"]?.stalled ?? [])
   const stall = (pick: (stall: Stall) => number) => median(stalls.map(pick))
+  const peakRow = (line: Line) => {
+    const mb = Math.ceil(median(rounds.map((round) => round[line]!.peakRss)) / 1e6)
+    return `${row(line, count(mb))}   ${atMost(mb, PEAK_MB)}`
+  }
   return [
-    row(`medians of ${rounds.length} rounds`, "logs/s", "CPU µs/log", "peak RSS"),
-    speedRow(rounds, "1   bytes off the socket", (round) => round.socket),
-    speedRow(rounds, "2   the same, and JSON.parse", (round) => round.parse),
-    speedRow(rounds, "3   pipeline, predicate rarely holds", (round) => round.rare),
-    speedRow(rounds, "3c  the same in a process that just started", (round) => round.cold),
-    speedRow(rounds, "4   pipeline, every log is matched and delivered", (round) => round.all),
-    speedRow(rounds, "5   raw grouped inserts of the rows of 4", (round) => round.inserts),
-    speedRow(rounds, "7a  one range at a time, from a slow node", (round) => round.oneByOne),
-    speedRow(rounds, "7b  pipeline over the same node", (round) => round.ahead),
-    speedRow(rounds, "8a  a network alone", (round) => round.alone),
-    speedRow(rounds, "8b  the same next to a stalled network", (round) => round.beside),
-    speedRow(rounds, "11a 10 monitors that match no log", (round) => round.few),
-    speedRow(rounds, "11b 10,000 monitors that match no log", (round) => round.many),
-    "",
-    row("ratios", "speed", "CPU"),
-    ratioRow(
-      rounds,
-      "3 to 2",
-      (round) => round.rare,
-      (round) => round.parse,
-      0.6,
+    table(
+      row(`medians of ${rounds.length} rounds`, "logs/s", "CPU µs/log", "peak RSS"),
+      LINES.map(([line, name]) => last[line] && speedRow(rounds, line.padEnd(4) + name, line)),
     ),
-    ratioRow(
-      rounds,
-      "3c to 2",
-      (round) => round.cold,
-      (round) => round.parse,
-      null,
+    table(
+      row("ratios", "speed", "CPU"),
+      RATIOS.map(([a, b, target]) => last[a] && last[b] && ratioRow(rounds, a, b, target)),
     ),
-    ratioRow(
-      rounds,
-      "4 to 5",
-      (round) => round.all,
-      (round) => round.inserts,
-      0.3,
+    table(
+      row("peak RSS of the runtime, with the server's heap sizes", "MB"),
+      (["3", "3c"] as const).map((line) => last[line] && peakRow(line)),
     ),
-    ratioRow(
-      rounds,
-      "8b to 8a",
-      (round) => round.beside,
-      (round) => round.alone,
-      0.8,
+    table(
+      row("stored per match and its delivery", "bytes"),
+      (["4", "4p"] as const).map((line) => last[line] && row(line, count(last[line].bytes / last[line].delivered))),
     ),
-    ratioRow(
-      rounds,
-      "7b to 7a",
-      (round) => round.ahead,
-      (round) => round.oneByOne,
-      4,
-    ),
-    ratioRow(
-      rounds,
-      "11b to 11a",
-      (round) => round.many,
-      (round) => round.few,
-      0.5,
-    ),
-    "",
-    `${row("6   requests per 1,000 blocks", "HTTP")}   calls by method`,
-    requestRow("    of 3", last.rare, blocks),
-    requestRow("    of quiet blocks", last.quiet, blocks),
-    requestRow("    of quiet blocks, in ranges of 1,000", last.wide, blocks, REQUESTS),
-    "",
-    row("8   while the other network is stalled", "RSS before", "RSS after", "in flight"),
-    row(
-      "",
-      mib(stall(({ rssAtStart }) => rssAtStart)),
-      mib(stall(({ rssAtEnd }) => rssAtEnd)),
-      count(stall(({ inFlight }) => inFlight)),
-    ),
-  ].join("\n")
+    table(`${row("6   requests per 1,000 blocks", "HTTP")}   calls by method`, [
+      last["3"] && requestRow("    of 3", last["3"], blocks),
+      last.quiet && requestRow("    of quiet blocks", last.quiet, blocks),
+      last.wide && requestRow("    of quiet blocks, in ranges of 1,000", last.wide, blocks, REQUESTS),
+    ]),
+    table(row("8   while the other network is stalled", "RSS before", "RSS after", "in flight"), [
+      last["8b"] &&
+        row(
+          "",
+          mib(stall(({ rssAtStart }) => rssAtStart)),
+          mib(stall(({ rssAtEnd }) => rssAtEnd)),
+          count(stall(({ inFlight }) => inFlight)),
+        ),
+    ]),
+  ]
+    .flat()
+    .join("\n\n")
 }
 
 interface Times {

@@ -1,5 +1,5 @@
 import { Context, Effect, Layer, References, Stream } from "effect"
-import { Blockwatcher, Feed, type HostSink, layerSqlite, Resources } from "../core/index.ts"
+import { Blockwatcher, Feed, type HostSink, layerPostgres, layerSqlite, Resources } from "../core/index.ts"
 import evmRpc from "../plugins/sources/evm-rpc/index.ts"
 import webhook from "../plugins/sinks/webhook/index.ts"
 import { CHAIN_ID, RARE, TOKEN } from "./generated-chain.ts"
@@ -42,22 +42,25 @@ export const idleMonitors = (network: string, sink: string, count: number, addre
     sinks: [sink],
   }))
 
-/** Starts a runtime on a database file. A network starts once it has a monitor and `startAfter` has completed. */
+/** Nothing is pruned. */
+export const KEEP_ALL = { journalDepth: 1_000_000 }
+
+/** Starts a runtime on a SQLite file or a PostgreSQL URL. A network starts once it has a monitor and `startAfter` has completed. */
 export const startRuntime = Effect.fnUntraced(function* (
-  path: string,
+  database: string,
   networks: ReadonlyArray<object>,
   sinks: ReadonlyArray<object | HostSink>,
   monitors: ReadonlyArray<object> = [],
   startAfter: Effect.Effect<void> = Effect.void,
+  retention: { readonly journalDepth?: number } = KEEP_ALL,
 ) {
   const runtime = yield* Layer.build(
     Blockwatcher.layer({
-      storage: layerSqlite({ path }),
+      storage: database.startsWith("postgres://") ? layerPostgres({ url: database }) : layerSqlite({ path: database }),
       plugins: [evmRpc, webhook],
       resources: { networks, sinks, monitors },
       startAfter,
-      // Nothing is pruned, because the `inserts` contender copies the rows afterwards.
-      settings: { drainTimeoutMs: 100, journalDepth: 1_000_000 },
+      settings: { drainTimeoutMs: 100, ...retention },
     }),
   ).pipe(Effect.provideService(References.MinimumLogLevel, "Error"))
   const resources = Context.get(runtime, Resources)

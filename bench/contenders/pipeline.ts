@@ -1,15 +1,16 @@
 import { Effect } from "effect"
 import { contend, startClock } from "../contender.ts"
 import type { ChainSize } from "../generated-chain.ts"
-import { monitor, network, RARELY, startRuntime } from "../runtime.ts"
+import { KEEP_ALL, monitor, network, RARELY, startRuntime } from "../runtime.ts"
 
 /**
- * Measures the whole path from the node to the stored checkpoint, on an SQLite file. The clock starts with
+ * Measures the whole path from the node to the stored checkpoint. The clock starts with
  * `putMonitor`, which starts the source, and stops when the checkpoint reaches the head.
  */
 export interface PipelineTask extends ChainSize {
   readonly url: string
   readonly range: number
+  /** A SQLite file or a PostgreSQL URL. */
   readonly database: string
   /** Which logs match. With `quiet` the monitor watches an address that has none. */
   readonly matching: "rarely" | "all" | "quiet"
@@ -32,7 +33,9 @@ const watch = Effect.fnUntraced(function* (task: PipelineTask) {
     network("made", url, range),
     ...(warmUp === undefined ? [] : [network("warm-up", warmUp.url, range)]),
   ]
-  const runtime = yield* startRuntime(database, networks, [{ id: "count", deliver }])
+  // The `inserts` contender copies the rows of `all` afterwards.
+  const retention = matching === "all" ? KEEP_ALL : {}
+  const runtime = yield* startRuntime(database, networks, [{ id: "count", deliver }], [], Effect.void, retention)
   if (warmUp !== undefined) {
     yield* runtime.putMonitor(monitorOf(matching, "warm-up"))
     yield* runtime.reached("warm-up", warmUp.blocks)

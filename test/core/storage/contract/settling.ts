@@ -38,6 +38,24 @@ export const settling = (test: Test): void => {
       assert.deepStrictEqual(yield* storage.openSlots("net"), [{ cursor: at(3), rows: 1 }])
     }))
 
+  test("deliveries between those that ended stay as they were minted", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      const matches = Array.from({ length: 75 }, (_, i) => ({
+        ...match(at(i + 1)),
+        payload: JSON.stringify({ text: `"\\ü😀${i}` }),
+      }))
+      const { rows } = yield* storage.mint(owner, batch(matches))
+      const left = rows.filter((_, i) => i % 4 === 2)
+      const outcomes = rows
+        .filter((row) => !left.includes(row))
+        .map(({ seq }) => ({ seq, state: "delivered" as const, attempts: 1, reason: null }))
+      yield* storage.settle(owner, { outcomes, offered: [] })
+      const shown = (some: typeof rows) =>
+        some.map(({ seq, matchId, cursor, payload }) => [seq, matchId, cursor, payload])
+      assert.deepStrictEqual(shown(yield* storage.owed("net", "log", all)), shown(left))
+    }))
+
   test("failed attempts at what stays owed are counted on; those at what has ended are not", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
