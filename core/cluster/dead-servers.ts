@@ -4,7 +4,7 @@
  * If the verdict is wrong all the same, that server has stopped sending: see `Presence`.
  */
 import { Effect, FiberMap, Metric } from "effect"
-import { describeHolder } from "../storage/holder.ts"
+import { describeHolder, isGone } from "../storage/holder.ts"
 import { serverOf } from "./holder.ts"
 import { revocations } from "./metrics.ts"
 import { Parts } from "./parts.ts"
@@ -27,30 +27,39 @@ export const makeDeadServerCheck = Effect.gen(function* () {
     return peer !== undefined && (peer.member === null ? peer.refuses : peer.member.holder !== holder)
   }
 
-  const check = Effect.fnUntraced(
-    function* (holder: string) {
-      const name = `server ${serverOf(holder)} (${describeHolder(holder)})`
-      for (let tries = 1; holders().has(holder) && hasLeftItsAddress(holder); tries++) {
-        const revoked = yield* leases.revoke(holder, () => hasLeftItsAddress(holder))
-        if (revoked > 0) {
-          self.announce()
-          yield* Metric.update(revocations, revoked)
-          yield* Effect.logWarning(`${name} is dead; its networks are taken over before their leases end`)
-        } else if (tries === WARN_AFTER) {
-          yield* Effect.logWarning(
-            `${name} runs networks, but its address does not lead to it; check its BLOCKWATCHER_CLUSTER_ADDRESS`,
-          )
-        }
-        yield* Effect.sleep(RETRY)
+  const onRevoked = Effect.fnUntraced(function* (holder: string, count: number) {
+    if (count === 0) return
+    self.announce()
+    yield* Metric.update(revocations, count)
+    yield* Effect.logWarning(`${describeHolder(holder)} is dead; its networks are taken over before their leases end`)
+  })
+
+  /** On the same host, the system tells. The leases are ended all the same, because the leader may be elsewhere. */
+  const revokeExited = (holder: string) => Effect.flatMap(leases.revoke(holder), (count) => onRevoked(holder, count))
+
+  const revokeAbsent = Effect.fnUntraced(function* (holder: string) {
+    for (let tries = 1; holders().has(holder) && hasLeftItsAddress(holder); tries++) {
+      yield* onRevoked(holder, yield* leases.revokeIfAbsent(holder, () => hasLeftItsAddress(holder)))
+      if (tries === WARN_AFTER) {
+        yield* Effect.logWarning(
+          `${describeHolder(holder)} runs networks, but its address ${serverOf(holder)} does not lead to it; check its BLOCKWATCHER_CLUSTER_ADDRESS`,
+        )
       }
-    },
-    Effect.catchCause((cause) => Effect.logWarning("could not check whether a server is dead; trying again", cause)),
-    Effect.withTracerEnabled(false),
-  )
+      yield* Effect.sleep(RETRY)
+    }
+  })
+
+  const start = <E>(key: string, check: Effect.Effect<void, E>) =>
+    check.pipe(
+      Effect.catchCause((cause) => Effect.logWarning("could not end the leases of a dead server; trying again", cause)),
+      Effect.withTracerEnabled(false),
+      FiberMap.run(checks, key, { onlyIfMissing: true }),
+    )
 
   return Effect.gen(function* () {
     for (const holder of holders()) {
-      if (hasLeftItsAddress(holder)) yield* FiberMap.run(checks, holder, check(holder), { onlyIfMissing: true })
+      if (isGone(holder)) yield* start(`exited ${holder}`, revokeExited(holder))
+      else if (hasLeftItsAddress(holder)) yield* start(`absent ${holder}`, revokeAbsent(holder))
     }
   })
 })

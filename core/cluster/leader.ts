@@ -7,6 +7,9 @@ import { type Placeable, plan, TOLERANCE } from "./plan.ts"
 
 const SETTLING_MS = 10_000
 
+/** Planned moves start one after another, so that a network does not wait while its new server starts many others. */
+const PACE = { eachMs: 50, allMs: 5_000 }
+
 /** How long a server is not given a network after a failed move to it. */
 const AVOID_MS = 3_000
 
@@ -70,11 +73,13 @@ export const makeLeader = Effect.gen(function* () {
     if (leaderOf(members)?.holder !== self.holder) return
     const networks = [...self.entries.values()].map(({ id, load }) => placeable(id, load, members))
     const moves = plan(networks, now < settlingUntil ? TOLERANCE.settling : TOLERANCE.steady)
+    const paceMs = Math.min(PACE.eachMs, PACE.allMs / moves.size)
+    let planned = 0
     for (const { id, server } of networks) {
       const to = moves.get(id)
       if (to === undefined) continue
       moving.set(id, to)
-      yield* Effect.forkIn(move(id, server, to), scope)
+      yield* Effect.forkIn(Effect.delay(move(id, server, to), server === null ? 0 : paceMs * planned++), scope)
     }
   })
 })

@@ -1,8 +1,7 @@
 import { Effect, Latch } from "effect"
 import type { SqlClient } from "effect/sql/SqlClient"
 import { elapsedMs, type Instant, instant, type Presence } from "../delivery/lease.ts"
-import { type LeaseRow, lockPresence, readLeases, revokeIfAbsent } from "../storage/cluster/leases.ts"
-import { isGone } from "../storage/holder.ts"
+import { type LeaseRow, lockPresence, readLeases, revoke, revokeIfAbsent } from "../storage/cluster/leases.ts"
 import type { ClusterStorage } from "../storage/operations/cluster.ts"
 import { reconnecting } from "./reconnecting.ts"
 import { Trigger } from "./trigger.ts"
@@ -28,10 +27,7 @@ export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage,
     nextRead = Latch.makeUnsafe()
     yield* Effect.addFinalizer(() => done.open)
     const confirmedAt = instant()
-    const all = yield* readLeases(sql)
-    const holders = new Set(all.map(({ holder }) => holder))
-    const gone = new Set(holders.values().filter((holder) => holder !== null && isGone(holder)))
-    rows = new Map(all.map((row) => [row.network, gone.has(row.holder) ? { ...row, holder: null } : row]))
+    rows = new Map((yield* readLeases(sql)).map((row) => [row.network, row]))
     current = { sql, confirmedAt }
     onRead()
   }, Effect.scoped)
@@ -70,8 +66,9 @@ export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage,
     /** Reads them again, unless the database does not answer. */
     refresh,
     refreshSoon: trigger.fire,
+    revoke: (holder: string) => Effect.flatMap(confirmed, (sql) => revoke(sql, holder)),
     /** Ends the leases of a holder that has no session, once it can no longer start an attempt. */
-    revoke: (holder: string, isStillDead: () => boolean) =>
+    revokeIfAbsent: (holder: string, isStillDead: () => boolean) =>
       Effect.flatMap(confirmed, (sql) =>
         revokeIfAbsent(sql, holder, Effect.map(Effect.sleep(PRESENCE_MS), isStillDead)),
       ),

@@ -1,4 +1,5 @@
 import { Clock, Effect, Latch } from "effect"
+import { Shutdown } from "../storage/shutdown.ts"
 import { serverOf } from "./holder.ts"
 import type { Leases } from "./leases.ts"
 import { IDLE_LOAD, nextLoad, type Work } from "./load.ts"
@@ -42,6 +43,9 @@ export const makeLocalServer = Effect.fnUntraced(function* (holder: string, leas
   const since = clock.currentTimeMillisUnsafe()
   const entries = new Map<string, Entry>()
   let draining = false
+  const shutdown = yield* Shutdown
+  // A stop begins with requests and actions, which may take a while.
+  const isDraining = () => draining || shutdown.limit(Infinity) < Infinity
   let measuredAt = since
   let lastJoin = since
 
@@ -55,7 +59,7 @@ export const makeLocalServer = Effect.fnUntraced(function* (holder: string, leas
     if (entry.invitations > 0 || owner === holder) return null
     if (owner !== null) return owner
     if (!leases.isPresent()) return UNDECIDED
-    const isSuitable = !draining && entry.local.fitness() === FITNESS.full
+    const isSuitable = !isDraining() && entry.local.fitness() === FITNESS.full
     // A new network starts where it is first known.
     if (isSuitable && !leases.rows().has(entry.id)) return null
     const unownedMs = entry.unownedSince === null ? 0 : clock.currentTimeMillisUnsafe() - entry.unownedSince
@@ -94,7 +98,7 @@ export const makeLocalServer = Effect.fnUntraced(function* (holder: string, leas
   const report = (): Report => ({
     holder,
     since,
-    draining,
+    draining: isDraining(),
     present: leases.isPresent(),
     networks: [...entries.values()].flatMap((entry) => {
       const { id, load, local, pinned } = entry
@@ -135,7 +139,7 @@ export const makeLocalServer = Effect.fnUntraced(function* (holder: string, leas
     announce,
     /** This server and those that answer it. */
     members: () => [memberOf(address, report()), ...peers.members()],
-    isDraining: () => draining,
+    isDraining,
     setDraining: (value: boolean) => {
       draining = value
       announce()

@@ -42,7 +42,8 @@ export const answerMoves = Effect.gen(function* () {
   const prepare = Effect.fnUntraced(function* ({ network, pin }: typeof Prepare.request.Type) {
     if (pin) yield* eventually(CLAIM_MS, () => self.entries.has(network))
     const entry = yield* entryOf(network)
-    if (self.isDraining()) return yield* Effect.fail(`${name} is drained; end that with drainServer, or restart it`)
+    if (self.isDraining())
+      return yield* Effect.fail(`${name} is drained or stopping; choose another server, or end its drain`)
     if (!leases.isPresent()) yield* leases.refresh
     if (!leases.isPresent()) return yield* Effect.fail(`${name} cannot reach the database`)
     const obstacle = entry.local.obstacle()

@@ -1,5 +1,5 @@
 import * as NodeSocket from "@effect/platform-node/NodeSocket"
-import { Deferred, Effect, Latch, type Redacted, Schedule, Schema } from "effect"
+import { Deferred, Effect, Latch, type Redacted, Schedule, Schema, Scope } from "effect"
 import { Rpc, RpcClient, RpcGroup, RpcSerialization, RpcServer } from "effect/rpc"
 import { Socket, SocketServer } from "effect/socket"
 import type { ClusterOperations } from "./cluster.ts"
@@ -70,7 +70,8 @@ const connect = Effect.fnUntraced(function* (address: string, secret: Redacted.R
 
 /** Requests between servers, over one connection per direction. Nothing is stored or sent twice. */
 export const makeTransport = Effect.fnUntraced(function* (self: string, at: HostPort, secret: () => Redacted.Redacted) {
-  const scope = yield* Effect.scope
+  // Forked now, so that connections close after the tasks that use them.
+  const scope = yield* Scope.fork(yield* Effect.scope)
   const handlers = new Map<string, (body: unknown) => Effect.Effect<unknown>>()
   const links = new Map<string, Link>()
 

@@ -20,21 +20,21 @@ export const readLeases = (sql: SqlClient) =>
 export const lockPresence = (sql: SqlClient, holder: string) =>
   Effect.mapError(sql`SELECT pg_advisory_lock_shared(hashtextextended(${holder}, 0))`, toStorageError)
 
-/**
- * Ends a holder's leases if it has no session and `confirm` agrees. It cannot become present meanwhile. Returns how many
- * leases were ended.
- */
-export const revokeIfAbsent = Effect.fnUntraced(
-  function* (sql: SqlClient, holder: string, confirm: Effect.Effect<boolean>) {
-    const locked = yield* sql`SELECT 1 WHERE pg_try_advisory_lock(hashtextextended(${holder}, 0))`
-    if (locked.length === 0) return 0
-    // If this fails, the session is lost, and the lock with it.
-    yield* Effect.addFinalizer(() => Effect.ignore(sql`SELECT pg_advisory_unlock(hashtextextended(${holder}, 0))`))
-    if (!(yield* confirm)) return 0
-    const revoked = yield* sql`UPDATE pipelines SET lease_until = 0 WHERE network IN (
-      SELECT network FROM pipelines WHERE lease_owner = ${holder} ORDER BY network FOR UPDATE) RETURNING 1`
-    return revoked.length
-  },
-  Effect.scoped,
-  Effect.mapError(toStorageError),
-)
+/** Ends a holder's leases, and returns their number. */
+export const revoke = (sql: SqlClient, holder: string) =>
+  sql`UPDATE pipelines SET lease_until = 0 WHERE network IN (
+      SELECT network FROM pipelines WHERE lease_owner = ${holder} AND lease_until > 0 ORDER BY network FOR UPDATE)
+    RETURNING 1`.pipe(Effect.mapBoth({ onSuccess: (rows) => rows.length, onFailure: toStorageError }))
+
+/** Like `revoke`, but only if the holder has no session and `confirm` agrees. It cannot become present meanwhile. */
+export const revokeIfAbsent = Effect.fnUntraced(function* (
+  sql: SqlClient,
+  holder: string,
+  confirm: Effect.Effect<boolean>,
+) {
+  const lock = sql`SELECT 1 WHERE pg_try_advisory_lock(hashtextextended(${holder}, 0))`
+  if ((yield* Effect.mapError(lock, toStorageError)).length === 0) return 0
+  // If this fails, the session is lost, and the lock with it.
+  yield* Effect.addFinalizer(() => Effect.ignore(sql`SELECT pg_advisory_unlock(hashtextextended(${holder}, 0))`))
+  return (yield* confirm) ? yield* revoke(sql, holder) : 0
+}, Effect.scoped)

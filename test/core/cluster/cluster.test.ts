@@ -4,6 +4,7 @@ import { HeldLease, instant } from "../../../core/delivery/lease.ts"
 import { layerPostgres, Storage } from "../../../core/index.ts"
 import { lockPresence, revokeIfAbsent } from "../../../core/storage/cluster/leases.ts"
 import { isForeign } from "../../../core/storage/backup/tables.ts"
+import { makeHolder } from "../../../core/storage/holder.ts"
 import { Postgres } from "../../support/postgres.ts"
 import { startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
@@ -89,7 +90,7 @@ describe.concurrent("a cluster", () => {
 
   it.live("takes networks over from a process outside it, even if its servers cannot talk to each other", () =>
     Effect.gen(function* () {
-      const { start, mine, spreadOver, delivered, violations } = yield* makeHarness(postgres, 2)
+      const { start, mine, spreadOver, delivered, violations, sql } = yield* makeHarness(postgres, 2)
       const outsider = yield* start({ secret: null })
       yield* spreadOver(outsider)
       const a = yield* start()
@@ -98,6 +99,14 @@ describe.concurrent("a cluster", () => {
       assert.notInclude([...a.log, ...b.log].join(), SECRET)
       assert.include(yield* refusal(a.cluster.moveNetwork("net-0", a.address)), "not in the cluster")
       yield* outsider.stop
+      mine(1)
+      yield* delivered
+
+      // The lease of a process on this host that has exited: this pid, but another start time.
+      const exited = makeHolder().split(" ").with(4, "1").join(" ")
+      yield* sql(
+        `update pipelines set epoch = epoch + 1, lease_owner = '${exited}', lease_until = lease_until + ${process.platform === "linux" ? 3_600_000 : 0}`,
+      )
       mine(1)
       yield* delivered
       assert.deepStrictEqual(violations, [])

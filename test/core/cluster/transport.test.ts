@@ -6,7 +6,7 @@ import { freePort } from "../../support/postgres.ts"
 import { makeWire } from "./wire.ts"
 
 const start = Effect.fnUntraced(
-  function* (secret = "the shared secret") {
+  function* (secret?: string) {
     const scope = yield* Scope.fork(yield* Effect.scope)
     const traffic: Array<Buffer> = []
     const port = yield* Effect.promise(freePort)
@@ -16,7 +16,7 @@ const start = Effect.fnUntraced(
     )
     const address = `127.0.0.1:${wire.port}`
     const transport = yield* Scope.provide(
-      makeTransport(address, { host: "127.0.0.1", port }, () => Redacted.make(secret)),
+      makeTransport(address, { host: "127.0.0.1", port }, () => Redacted.make(secret ?? "the shared secret")),
       scope,
     )
     yield* transport.handle("echo", Effect.succeed)

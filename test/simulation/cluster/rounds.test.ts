@@ -1,15 +1,15 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { makeHarness } from "../../core/cluster/harness.ts"
-import { postgres } from "../../support/postgres.ts"
+import { type Postgres, postgres } from "../../support/postgres.ts"
 import { choices, isSoak, seed } from "../../system/seed.ts"
 import { KINDS, playRounds } from "./rounds.ts"
 
 /** Leases run on the database's clock, so a soak run plays its 200 rounds in several clusters at once. */
-const SIZE = isSoak ? { clusters: 5, rounds: 40, longOutages: 0.3 } : { clusters: 1, rounds: 8, longOutages: 0 }
+const SIZE = isSoak ? { clusters: 4, rounds: 50, longOutages: 0.25 } : { clusters: 1, rounds: 8, longOutages: 0 }
 
-const simulate = Effect.fnUntraced(function* (stream: number) {
-  const harness = yield* makeHarness(yield* postgres, 4)
+const simulate = Effect.fnUntraced(function* (server: Postgres, stream: number) {
+  const harness = yield* makeHarness(server, 4)
   const random = choices(stream)
   const kinds = Array.from({ length: SIZE.rounds }, (_, i) => ({ kind: KINDS[i % KINDS.length]!, at: random.next() }))
     .toSorted((a, b) => a.at - b.at)
@@ -21,9 +21,11 @@ const simulate = Effect.fnUntraced(function* (stream: number) {
 it.live(
   `a cluster delivers the chain from one owner at a time through joins, leaves, kills, freezes and cuts (seed ${seed})`,
   () =>
-    Effect.all(
-      Array.from({ length: SIZE.clusters }, (_, stream) => simulate(stream)),
-      { concurrency: "unbounded" },
+    Effect.flatMap(postgres, (server) =>
+      Effect.all(
+        Array.from({ length: SIZE.clusters }, (_, stream) => simulate(server, stream)),
+        { concurrency: "unbounded" },
+      ),
     ),
   600_000,
 )
