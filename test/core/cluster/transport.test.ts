@@ -5,8 +5,10 @@ import { makeTransport } from "../../../core/cluster/transport.ts"
 import { freePort } from "../../support/postgres.ts"
 import { makeWire } from "./wire.ts"
 
+const SECRET = "the shared secret"
+
 const start = Effect.fnUntraced(
-  function* (secret?: string) {
+  function* (secret: string) {
     const scope = yield* Scope.fork(yield* Effect.scope)
     const traffic: Array<Buffer> = []
     const port = yield* Effect.promise(freePort)
@@ -16,20 +18,20 @@ const start = Effect.fnUntraced(
     )
     const address = `127.0.0.1:${wire.port}`
     const transport = yield* Scope.provide(
-      makeTransport(address, { host: "127.0.0.1", port }, () => Redacted.make(secret ?? "the shared secret")),
+      makeTransport(address, { host: "127.0.0.1", port }, () => Redacted.make(secret)),
       scope,
     )
     yield* transport.handle("echo", Effect.succeed)
     return { ...transport, address, wire, traffic, stop: Scope.close(scope, Exit.void) }
   },
-  Effect.retry({ times: 3 }),
+  (starting) => Effect.retry(starting, { times: 3 }),
 )
 
 // The test clock stands still, so no timeout can fire.
 describe("a request between servers", () => {
   it.effect("is encrypted, and is carried out only for a server with the same secret", () =>
     Effect.gen(function* () {
-      const [a, b, stranger] = yield* Effect.all([start(), start(), start("another secret")])
+      const [a, b, stranger] = yield* Effect.all([start(SECRET), start(SECRET), start("another secret")])
       const body = { text: "plain téxt\n".repeat(20_000) }
       assert.deepStrictEqual(yield* a.request(b.address, "echo", body), body)
       assert.notMatch(Buffer.concat(b.traffic).toString(), /plain t|shared secret/)
@@ -41,7 +43,7 @@ describe("a request between servers", () => {
 
   it.effect("tolerates another release: unknown fields are ignored, and an unknown topic counts as not sent", () =>
     Effect.gen(function* () {
-      const [a, b] = yield* Effect.all([start(), start()])
+      const [a, b] = yield* Effect.all([start(SECRET), start(SECRET)])
       const report = { holder: "b", since: 1, draining: false, present: true, networks: [] }
       yield* b.handle(GetReport.topic, () => Effect.succeed({ ...report, zone: "east" }))
       assert.deepStrictEqual(yield* a.ask(b.address, GetReport, {}), report)
@@ -51,7 +53,7 @@ describe("a request between servers", () => {
 
   it.effect("ends its handler when it is interrupted or cut off, and says that it may have been carried out", () =>
     Effect.gen(function* () {
-      const [a, b] = yield* Effect.all([start(), start()])
+      const [a, b] = yield* Effect.all([start(SECRET), start(SECRET)])
       const begin = Effect.gen(function* () {
         const [begun, ended] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
         yield* b.handle("wait", () => Effect.ensuring(Effect.andThen(begun.open, Effect.never), ended.open))
