@@ -58,6 +58,7 @@ describe("the group writer", () => {
       Effect.gen(function* () {
         const owner = yield* started(storage)
         const held = yield* lock(file("locked.db"))
+        assert.deepStrictEqual(held.pragma("busy_timeout"), [{ timeout: 0 }], "the driver itself must not wait")
         // The lock is given back from this very event loop: it would never be if the loop stood still.
         const fibers = yield* Effect.all([
           Effect.forkChild(storage.mint(owner, batch([match(at(1))]))),
