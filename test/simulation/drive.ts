@@ -24,6 +24,7 @@ type Change = (parts: Parts) => Effect.Effect<unknown, { readonly message: strin
 export class Driver {
   readonly #world: World
   readonly #random: Random
+  readonly #noticeMs: number
   life!: Life
   /** The predicates that the changing monitor had. */
   readonly versions: Array<number> = [CHANGING.above!]
@@ -31,6 +32,8 @@ export class Driver {
   constructor(world: World, random: Random) {
     this.#world = world
     this.#random = random
+    // Blocks take longer with rules, and a runtime that lags sees no reorganisation.
+    this.#noticeMs = PATIENCE_MS.notice * (world.rules === null ? 1 : 10)
   }
 
   readonly start = Effect.gen({ self: this }, function* () {
@@ -56,7 +59,7 @@ export class Driver {
       mine(world, this.#random, blocks)
       if (takesBack && i === 1 && !hasFired())
         happen(world, this.#random, { _tag: "Reorg", depth: 3, longer: 1, same: false })
-      yield* waitWhile(() => !hasFired() && world.minted < world.confirmed.number, PATIENCE_MS.notice)
+      yield* waitWhile(() => !hasFired() && world.minted < world.confirmed.number, this.#noticeMs)
     }
     yield* waitFor(
       Effect.suspend(() => (hasFired() ? Effect.succeed(true) : isQuiet(world, this.life))),
@@ -208,7 +211,7 @@ export class Driver {
       const fork = happen(world, this.#random, event)
       if (fork === null) continue
       const hash = world.confirmed.hash
-      if (event._tag === "Flip" && event.isSeen) yield* waitFor(this.#hasSeen(hash), PATIENCE_MS.notice)
+      if (event._tag === "Flip" && event.isSeen) yield* waitFor(this.#hasSeen(hash), this.#noticeMs)
       flipBack(world, this.#random, fork)
     }
   })
@@ -257,7 +260,7 @@ export class Driver {
     if (isGone) world.gone.add(sink)
     else yield* this.change("pause the sink", ({ resources }) => resources.pauseSink(sink))
     mine(world, this.#random, this.#random.between(1, 6))
-    yield* waitWhile(() => world.minted < world.confirmed.number, PATIENCE_MS.notice)
+    yield* waitWhile(() => world.minted < world.confirmed.number, this.#noticeMs)
     yield* this.#chain(meanwhile)
     world.gone.delete(sink)
     // This takes effect at once in memory, and is stored a little later.
@@ -311,7 +314,7 @@ export class Driver {
     }
     if (event.change !== "edit") {
       mine(this.#world, this.#random, this.#random.between(1, 5))
-      yield* waitWhile(() => this.#world.minted < this.#world.confirmed.number, PATIENCE_MS.notice)
+      yield* waitWhile(() => this.#world.minted < this.#world.confirmed.number, this.#noticeMs)
     }
     yield* this.change("put the monitor", ({ resources }) => resources.putMonitor(monitorDefinition(setup)))
   })

@@ -1,5 +1,6 @@
 import { Effect, Fiber } from "effect"
 import type { Random } from "../../../server/devnet/simulated/random.ts"
+import { mine } from "../chain-events.ts"
 import type { Driver } from "../drive.ts"
 import type { Parts } from "../life.ts"
 import { JOURNAL_DEPTH } from "../setup.ts"
@@ -13,6 +14,9 @@ import { ACCOUNTS } from "./traffic.ts"
 export type EditKind = "deposits" | "own" | "vaults" | "since" | "monitor"
 
 export const EDIT_KINDS: ReadonlyArray<EditKind> = ["deposits", "deposits", "own", "vaults", "since", "monitor"]
+
+/** How long a change waits for the source to read ahead, in real ms. A paused network never does. */
+const READ_AHEAD_MS = 500
 
 const drawEdit = (world: World, random: Random, kind: EditKind): Edit | null => {
   const { history, monitors } = world.rules!
@@ -46,9 +50,15 @@ export const edit = Effect.fnUntraced(function* (world: World, driver: Driver, r
   const rules = world.rules!
   const drawn = drawEdit(world, random, kind)
   if (drawn === null) return
+  if (kind !== "monitor" && random.chance(0.4)) {
+    rules.minting.closeUnsafe()
+    mine(world, random, random.between(2, 6))
+    yield* waitWhile(() => !rules.hasReadAhead && !driver.life.isOver, READ_AHEAD_MS)
+  }
   rules.requested = drawn
   // Detached, because a killed runtime never finishes its uninterruptible steps.
   yield* driver.change(`edit ${kind}`, (parts) => Effect.flatMap(Effect.forkDetach(request(parts, drawn)), Fiber.join))
   yield* waitWhile(() => rules.isCommitting, Infinity)
   rules.requested = null
+  rules.minting.openUnsafe()
 })

@@ -5,7 +5,7 @@ import type { Driver } from "../drive.ts"
 import { calm } from "../moods.ts"
 import { waitWhile } from "../waits.ts"
 import type { World } from "../world.ts"
-import { edit, type EditKind } from "./edits.ts"
+import { edit, EDIT_KINDS, type EditKind } from "./edits.ts"
 
 /** The durable steps that change samples, lists or gates, and what makes a runtime take each. */
 const CAUSES: Readonly<Record<string, EditKind | "reorganisation" | "time">> = {
@@ -39,14 +39,16 @@ export const killPoints = (seed: number): ReadonlyArray<string> =>
 export const killAt = Effect.fnUntraced(function* (world: World, driver: Driver, random: Random, point: string) {
   const { life } = driver
   const cause = CAUSES[point.split(":")[0]!]!
-  const reorganise = () => happen(world, random, { _tag: "Reorg", depth: random.between(2, 9), longer: 1, same: false })
+  const reorganise = () =>
+    happen(world, random, { _tag: "Reorg", depth: random.between(4, 15), longer: 1, same: false })
   world.log(`round: kill at ${point}`)
   world.moods = calm
   world.points.arm({ point, passing: 1 }, () => life.die())
   for (let attempt = 0; attempt < ATTEMPTS && !life.isOver; attempt++) {
     mine(world, random, random.between(1, 4))
+    if (cause !== "time")
+      yield* edit(world, driver, random, cause === "reorganisation" ? random.pick(EDIT_KINDS) : cause)
     if (cause === "reorganisation") reorganise()
-    else if (cause !== "time") yield* edit(world, driver, random, cause)
     yield* waitWhile(() => !life.isOver && world.minted < world.confirmed.number, PATIENCE_MS.read)
     yield* waitWhile(() => !life.isOver, cause === "time" ? PATIENCE_MS.time : PATIENCE_MS.follow)
   }
@@ -54,6 +56,7 @@ export const killAt = Effect.fnUntraced(function* (world: World, driver: Driver,
   if (!life.isOver) return world.violation(`the runtime never reached ${point}`)
   yield* life.bury
   if (random.chance(0.4)) reorganise()
+  if (world.rules!.readsRanges && random.chance(0.25)) mine(world, random, random.between(70, 130))
   yield* driver.start
 })
 

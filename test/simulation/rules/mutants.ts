@@ -102,6 +102,14 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
     }),
   },
   {
+    name: "blocks that were read ahead of a change are not read again",
+    ...killedAt("change:after", "putAnswers:after", "change:after", "change:after"),
+    shows: /^(coin-deposits|token-deposits|sweeps|strangers): lost/,
+    storage: ({ listMarks }) => ({
+      listMarks: (...args) => Effect.map(listMarks(...args), (all) => all.map((mark) => ({ ...mark, isOpen: false }))),
+    }),
+  },
+  {
     name: "the past of a value is not read",
     ...killedAt("lowerListMarks:before", "lowerListMarks:after"),
     shows: /^(coin-deposits|token-deposits|sweeps): lost/,

@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Latch } from "effect"
 import type { Cursor, Storage } from "../../../core/index.ts"
 import type { SourceRun } from "../../../core/plugin/source.ts"
 import type { Life } from "../life.ts"
@@ -19,8 +19,12 @@ const START: Cursor = { primary: 0, secondary: 2 ** 31 - 1 }
 export class Rules {
   readonly monitors: ReadonlyArray<RuleMonitor>
   readonly history: History
+  /** No monitor needs whole blocks, so the source catches up in ranges of logs. */
+  readonly readsRanges: boolean
   /** The edit that the operator has asked for. */
   requested: Edit | null = null
+  /** While it is closed, the source reads ahead of what is stored. */
+  readonly minting = Latch.makeUnsafe(true)
   /** Where the network has been since the current commit of a change began; null between commits. */
   #positions: Array<Cursor> | null = null
   /** The lowest block with which a run has begun in that time. */
@@ -31,9 +35,11 @@ export class Rules {
   constructor(world: World) {
     this.#world = world
     this.history = new History(world.chain, { ...LISTS, [EDITED.id]: [LIMITS[0]] })
+    this.readsRanges = world.seed % 12 === 3
     const hasTimes = world.providers?.lineup.gates ?? true
     this.monitors = RULE_MONITORS.filter(
       ({ selector, gate }) =>
+        !(this.readsRanges && "depth" in selector) &&
         !(world.hasLateFinds && selector.kind === "event") &&
         (hasTimes || (gate === undefined && typeof selector["every"] !== "string")),
     )
@@ -41,6 +47,10 @@ export class Rules {
 
   get isCommitting(): boolean {
     return this.#positions !== null
+  }
+
+  get hasReadAhead(): boolean {
+    return this.#emitted > this.#world.minted
   }
 
   watchRun<S>(run: SourceRun<S>, life: Life): SourceRun<S> {
@@ -74,7 +84,9 @@ export class Rules {
     return {
       ...storage,
       mint: (owner, input) =>
-        Effect.tap(storage.mint(owner, input), () => Effect.sync(() => this.#positions?.push(input.upTo))),
+        this.minting
+          .whenOpen(storage.mint(owner, input))
+          .pipe(Effect.tap(() => Effect.sync(() => this.#positions?.push(input.upTo)))),
       change: (changes) =>
         Effect.suspend(() => {
           const { lists = [], putMonitors = [] } = changes
