@@ -144,7 +144,10 @@ export const startLife = (world: World): Effect.Effect<Life> =>
     const storage = { ...real, ...world.mutant?.storage?.(real, life, world) }
     const build = Layer.build(
       Blockwatcher.layer({
-        storage: Layer.succeed(Storage, simulatedStorage(world.rules?.watchStorage(storage) ?? storage, life, world)),
+        storage: Layer.succeed(
+          Storage,
+          simulatedStorage(world.rules?.watchStorage(storage, life) ?? storage, life, world),
+        ),
         plugins: [mortal(evmRpc, life, world), simulatedSink(life, world)],
         ...(life.number > 1 ? {} : { resources: definitions(world) }),
         ...(world.hasLedger ? { actions: [keepLedger(world)], eventStore: ledgerStore } : {}),

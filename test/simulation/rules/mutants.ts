@@ -84,7 +84,7 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
     name: "the alert of a key that leaves its list stays open",
     ...killedAt("removeKeys:after", "setListVersion:after"),
     shows: /^each-(low|silent): not resolved/,
-    storage: () => ({ removeKeys: () => Effect.void }),
+    storage: () => ({ removeKeys: () => Effect.succeed(0) }),
   },
   {
     name: "the alerts of an edited monitor stay open",

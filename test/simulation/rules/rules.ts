@@ -80,13 +80,17 @@ export class Rules {
     }
   }
 
-  watchStorage(storage: Storage["Service"]): Storage["Service"] {
+  watchStorage(storage: Storage["Service"], life: Life): Storage["Service"] {
     return {
       ...storage,
       mint: (owner, input) =>
-        this.minting
-          .whenOpen(storage.mint(owner, input))
-          .pipe(Effect.tap(() => Effect.sync(() => this.#positions?.push(input.upTo)))),
+        this.minting.await.pipe(
+          // In case the change waits for this mint.
+          Effect.timeoutOption("20 seconds"),
+          Effect.andThen(life.proceeds),
+          Effect.flatMap(() => storage.mint(owner, input)),
+          Effect.tap(() => Effect.sync(() => this.#positions?.push(input.upTo))),
+        ),
       change: (changes) =>
         Effect.suspend(() => {
           const { lists = [], putMonitors = [] } = changes
