@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto"
-import { keccak256 } from "viem"
+import { keccak256 } from "viem/utils"
 
 /** The size of a generated chain. Blocks are numbered from 1, after an empty block 0. */
 export interface ChainSize {

@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { keccak256, stringToHex } from "viem"
+import { keccak256, stringToHex } from "viem/utils"
 import { ListReference } from "../../../../core/plugin/lists.ts"
 import { isWord, type NamedParameter } from "../wire/abi.ts"
 import { evmAddress } from "../wire/address.ts"

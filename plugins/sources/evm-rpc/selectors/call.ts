@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { toFunctionSelector, toFunctionSignature } from "viem"
+import { toFunctionSelector, toFunctionSignature } from "viem/utils"
 import type { RecordType } from "../../../../core/model/fields.ts"
 import type { Problem } from "../../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"

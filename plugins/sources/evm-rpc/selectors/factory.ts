@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { keccak256, stringToHex } from "viem"
+import { keccak256, stringToHex } from "viem/utils"
 import { type Problem, under } from "../../../../core/model/problem.ts"
 import { Addresses, readAddresses } from "./addresses.ts"
 import { ArgumentFilter } from "./arguments.ts"

@@ -1,4 +1,4 @@
-import { toEventSelector, toEventSignature } from "viem"
+import { toEventSelector, toEventSignature } from "viem/utils"
 import type { Problem } from "../../../../core/model/problem.ts"
 import { isListReference } from "../../../../core/plugin/lists.ts"
 import type { NamedParameter } from "../wire/abi.ts"

@@ -1,5 +1,4 @@
 import { Effect } from "effect"
-import { zeroAddress } from "viem"
 import type { Answers } from "../../../../core/plugin/answers.ts"
 import { readState } from "../reading/state/reader.ts"
 import { stateRequest, type Unread } from "../selectors/reads/request.ts"
@@ -7,6 +6,7 @@ import type { StateRoute } from "../routing/state-route.ts"
 import { waitAfter } from "../rpc/backoff.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { Row } from "../selectors/each.ts"
+import { ZERO_ADDRESS } from "../wire/values.ts"
 import { DueSample } from "./due-sample.ts"
 import type { Fork } from "./fork.ts"
 import { encodeSample, type SampleBlock, sampleKey } from "./sample.ts"
@@ -70,7 +70,7 @@ export class SampleReader {
       const [newest] = yield* this.#answers.before(sampleKey(id), end.number + 1)
       if (newest !== undefined && newest.primary >= from) return false
     }
-    const probe = stateRequest("balance", zeroAddress, "")
+    const probe = stateRequest("balance", ZERO_ADDRESS, "")
     return (yield* readState(this.#nodes, end, [probe])).unread.get(probe.key)?.isGone === true
   })
 

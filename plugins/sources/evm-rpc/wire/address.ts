@@ -1,4 +1,4 @@
-import { getAddress } from "viem"
+import { getAddress } from "viem/utils"
 import type { AddressFormat } from "../../../../core/model/fields.ts"
 
 const HEX_ADDRESS = /^0x[0-9a-fA-F]{40}$/

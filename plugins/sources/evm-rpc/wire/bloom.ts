@@ -1,4 +1,4 @@
-import { keccak256, toBytes } from "viem"
+import { keccak256, toBytes } from "viem/utils"
 
 /** The three bits that each value sets in a logs bloom, as byte offsets and masks. */
 export interface BloomBits {

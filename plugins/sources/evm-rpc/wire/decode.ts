@@ -1,4 +1,5 @@
-import { type AbiParameter, decodeAbiParameters } from "viem"
+import type { AbiParameter } from "viem"
+import { decodeAbiParameters } from "viem/utils"
 import { type Fields, type FieldValue, FORM } from "../../../../core/model/fields.ts"
 import { formName, isWord, itemType, type NamedParameter } from "./abi.ts"
 import { areDigits } from "./values.ts"

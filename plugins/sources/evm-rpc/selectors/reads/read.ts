@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { encodeAbiParameters } from "viem"
+import { encodeAbiParameters } from "viem/utils"
 import type { FieldType, RecordType } from "../../../../../core/model/fields.ts"
 import type { Problem } from "../../../../../core/model/problem.ts"
 import { Signature } from "../items.ts"

@@ -1,4 +1,5 @@
-import { type AbiParameter, toFunctionSelector } from "viem"
+import type { AbiParameter } from "viem"
+import { toFunctionSelector } from "viem/utils"
 import type { Problem } from "../../../../../core/model/problem.ts"
 import { entriesOf, looksLikeJson } from "../abi-entries.ts"
 import { readItems, type Signature } from "../items.ts"
