@@ -136,24 +136,17 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     catalog.networks.get(network)?.definition.journalDepth ?? settings.journalDepth
 
   /** Where the networks' monitors took effect and what was skipped for them, as their owners recorded it. */
-  const readEffectiveFrom = Effect.fnUntraced(
-    function* (isOf: (network: string) => boolean) {
-      const { monitors } = yield* storage.resources
-      for (const { definition, matchRevision, effectiveFrom, skipped = [] } of monitors) {
-        const entry = catalog.monitors.get(definition.id)
-        if (isOf(definition.network) && entry?.stored.matchRevision === matchRevision) {
-          entry.effectiveFrom = effectiveFrom
-          if (entry.active._tag === "Success") entry.active.success.compiled.skipped.ranges = skipped
-        }
-      }
-    },
-    Effect.catchTag("StorageError", (error) => {
-      // An unreadable definition must not stop unrelated networks, so keep the values in memory.
-      return error.retryable
-        ? Effect.fail(error)
-        : Effect.logError(`could not reload the monitors' effectiveFrom: ${error.message}`)
-    }),
-  )
+  const readEffectiveFrom = Effect.fnUntraced(function* (isOf: (network: string) => boolean) {
+    const networks = [...catalog.networks.keys()].filter(isOf)
+    if (networks.length === 0) return
+    for (const { id, matchRevision, effectiveFrom, skipped = [] } of yield* storage.monitorProgress(networks)) {
+      const entry = catalog.monitors.get(id)
+      // This process may have claimed the network during the read.
+      if (entry?.stored.matchRevision !== matchRevision || !isOf(entry.stored.definition.network)) continue
+      entry.effectiveFrom = effectiveFrom
+      if (entry.active._tag === "Success") entry.active.success.compiled.skipped.ranges = skipped
+    }
+  })
 
   const supervisors = makeSupervisors(catalog, scope, (network, own) =>
     makeSupervisor({
@@ -346,11 +339,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const follow = Effect.sleep(SYNC_EVERY).pipe(
     Effect.andThen(sync),
     // The owner records effectiveFrom without changing the version, so standbys must poll it.
-    Effect.andThen(
-      Effect.suspend(() =>
-        supervisors.networks().some(isHeldByOther) ? readEffectiveFrom(isHeldByOther) : Effect.void,
-      ),
-    ),
+    Effect.flatMap(() => readEffectiveFrom(isHeldByOther)),
     persistently("apply the changes of other processes"),
   )
   yield* Effect.forkIn(follow, scope)

@@ -9,7 +9,7 @@ import { CounterEntity } from "./entities/rows.ts"
 import { StaleResources, StorageError } from "./error.ts"
 import { dropHits, removeHits } from "./gate-rows.ts"
 import { changeLists, changesOnlyValues, hasStaleList, removeListMarks } from "./lists.ts"
-import type { ResourceChanges, ResourceKind, SeedRecord, Stored, StoredResources } from "./stored.ts"
+import type { MonitorProgress, ResourceChanges, ResourceKind, SeedRecord, Stored, StoredResources } from "./stored.ts"
 
 export interface Transactions<Manager extends EntityManager> {
   /** Reads from a consistent snapshot. */
@@ -103,24 +103,45 @@ const apply = async <Manager extends EntityManager>(
     if (before !== null && !(isSameRevision && definition.enabled)) {
       await endSeries(em, definition.id, definition.enabled ? "monitor_edited" : "monitor_disabled")
     }
-    // A batch may have stored `effectiveFrom` since the change was prepared. Ignore that value if the monitor was
-    // disabled, because it has missed events since.
+    // A batch or a rollback may have stored `effectiveFrom` since this process read it. Ignore that value if the monitor
+    // was disabled, because it has missed events since.
     const continued = isSameRevision && isEnabled(before.definition) ? before : null
-    const recorded = effectiveFrom === null && definition.enabled ? continued : null
+    const recorded = definition.enabled ? continued : null
     await em.upsert(MonitorEntity, {
       id: definition.id,
       network: definition.network,
       definition: JSON.stringify(definition),
       revision,
       matchRevision,
-      effectivePrimary: effectiveFrom?.primary ?? recorded?.effectivePrimary ?? null,
-      effectiveSecondary: effectiveFrom?.secondary ?? recorded?.effectiveSecondary ?? null,
+      effectivePrimary: recorded?.effectivePrimary ?? effectiveFrom?.primary ?? null,
+      effectiveSecondary: recorded?.effectiveSecondary ?? effectiveFrom?.secondary ?? null,
       skipped: continued?.skipped ?? null,
     })
   }
   await changeLists(em, changes)
   for (const seed of changes.seeds ?? []) await em.upsert(SeedEntity, { ...seed })
 }
+
+/** Outside an entity, PostgreSQL returns 64-bit integers as text. */
+interface ProgressRow {
+  readonly id: string
+  readonly matchRevision: string
+  readonly effectivePrimary?: number | string | null | undefined
+  readonly effectiveSecondary?: number | string | null | undefined
+  readonly skipped?: string | null | undefined
+}
+
+const PROGRESS = `SELECT id, match_revision AS "matchRevision", effective_primary AS "effectivePrimary",
+  effective_secondary AS "effectiveSecondary", skipped FROM monitors WHERE network IN (?)`
+
+const progressOf = (row: ProgressRow): Omit<MonitorProgress, "id"> => ({
+  matchRevision: row.matchRevision,
+  effectiveFrom:
+    row.effectivePrimary == null || row.effectiveSecondary == null
+      ? null
+      : { primary: Number(row.effectivePrimary), secondary: Number(row.effectiveSecondary) },
+  ...(row.skipped == null ? {} : { skipped: JSON.parse(row.skipped) }),
+})
 
 /** The resources, read and changed through MikroORM. */
 export const makeResources = <Manager extends EntityManager>(
@@ -139,15 +160,7 @@ export const makeResources = <Manager extends EntityManager>(
       version: stored.version,
       networks: stored.networks.flatMap((row) => decode("network", NetworkDefinition, row, problems)),
       monitors: stored.monitors.flatMap((row) =>
-        decode("monitor", MonitorDefinition, row, problems).map((monitor) => ({
-          ...monitor,
-          matchRevision: row.matchRevision,
-          effectiveFrom:
-            row.effectivePrimary == null || row.effectiveSecondary == null
-              ? null
-              : { primary: row.effectivePrimary, secondary: row.effectiveSecondary },
-          ...(row.skipped == null ? {} : { skipped: JSON.parse(row.skipped) }),
-        })),
+        decode("monitor", MonitorDefinition, row, problems).map((monitor) => ({ ...monitor, ...progressOf(row) })),
       ),
       sinks: stored.sinks.flatMap((row) =>
         decode("sink", SinkDefinition, row, problems).map((sink) => ({ ...sink, paused: row.paused ?? null })),
@@ -165,6 +178,11 @@ export const makeResources = <Manager extends EntityManager>(
   return {
     read,
     seeds,
+    monitorProgress: (networks: ReadonlyArray<string>): Effect.Effect<ReadonlyArray<MonitorProgress>, StorageError> =>
+      snapshot("monitorProgress", async (em) => {
+        const found = await em.getConnection().execute(PROGRESS, [networks], "all", em.getTransactionContext())
+        return (found as ReadonlyArray<ProgressRow>).map((row) => ({ id: row.id, ...progressOf(row) }))
+      }),
     change: (changes: ResourceChanges, now: number): Effect.Effect<number, StorageError | StaleResources> =>
       unit("change", async (em) => {
         const current = await rows.lockVersion(em)

@@ -21,6 +21,11 @@ export interface StoredMonitor extends Stored<MonitorDefinition> {
   readonly skipped?: ReadonlyArray<SkippedRange>
 }
 
+/** What the owner of a network records about a monitor. It does not change the version of the resources. */
+export interface MonitorProgress extends Pick<StoredMonitor, "matchRevision" | "effectiveFrom" | "skipped"> {
+  readonly id: string
+}
+
 export interface StoredSink extends Stored<SinkDefinition> {
   /** Why it is paused, for all networks; null while it is not. Stays when the definition changes. */
   readonly paused: string | null

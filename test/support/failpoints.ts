@@ -14,6 +14,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   orm: [],
   resources: [],
   resourcesVersion: [],
+  monitorProgress: [],
   change: ["change"],
   seeds: [],
   listEntries: [],

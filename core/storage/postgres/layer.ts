@@ -119,6 +119,7 @@ const make = Effect.fnUntraced(function* (
     resourcesVersion: read("resourcesVersion", (session) =>
       Effect.map(session.all<readonly [number]>(sql.counter, [RESOURCES]), ([row]) => row![0]),
     ),
+    monitorProgress: resources.monitorProgress,
     seeds: resources.seeds,
     ...makeListOperations(connection.unit, "FOR SHARE"),
     change: (changes) => at((now) => resources.change(changes, now)),

@@ -7,6 +7,18 @@ import { all, everything, started, type Test } from "./support.ts"
 
 /** The part of the contract about resources. */
 export const resources = (test: Test): void => {
+  test("a put with an outdated effectiveFrom keeps the one that the owner recorded", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      yield* storage.change({ putMonitors: [monitor("m"), monitor("elsewhere", { network: "other" })] })
+      const effective = [{ monitor: "m", matchRevision: "r1", from: at(4) }]
+      yield* storage.mint(owner, batch([], { upTo: at(5), effective }))
+      yield* storage.change({ putMonitors: [monitor("m", {}, { effectiveFrom: at(8) })] })
+      assert.deepStrictEqual(yield* storage.monitorProgress([owner.network, "unknown"]), [
+        { id: "m", matchRevision: "r1", effectiveFrom: at(4) },
+      ])
+    }))
+
   test("a change is stored whole and read back as it was put", () =>
     Effect.gen(function* () {
       const storage = yield* Storage
