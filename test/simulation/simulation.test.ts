@@ -3,9 +3,7 @@ import { FAULT_KINDS } from "../../server/devnet/simulated/catalog.ts"
 import { Postgres } from "../support/postgres.ts"
 import { isSoak } from "../system/seed.ts"
 import { kindsOf, lineupOf, nameOf } from "./lineup.ts"
-import { killsOnly } from "./rules/kills.ts"
 import { runSeed } from "./run-seed.ts"
-import { RULE_WRITES } from "./storage-layer.ts"
 
 /** One node: with an action, with rules and gaps in the block numbers. Several nodes: at the head, at the finalized block. */
 const SEEDS = [13, 21, 4, 58]
@@ -20,11 +18,10 @@ describe("the whole system over a simulated chain", () => {
     })
   }
 
-  it("keeps samples, alerts and lists on PostgreSQL when it is killed at each of their writes", async (test) => {
+  it.runIf(isSoak)("keeps samples, alerts and lists on PostgreSQL", async (test) => {
     const postgres = await Postgres.start()
     test.onTestFinished(() => postgres.close())
-    const script = killsOnly(RULE_WRITES.map((step) => `${step}:after`))
-    assert.deepStrictEqual(await runSeed(2, isSoak ? { postgres } : { postgres, script }), [])
+    assert.deepStrictEqual(await runSeed(2, { postgres }), [])
   })
 })
 

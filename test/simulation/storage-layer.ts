@@ -8,7 +8,7 @@ import type { World } from "./world.ts"
 type Service = Storage["Service"]
 
 /** The writes for samples, gates over time and lists. */
-export const RULE_WRITES = [
+const RULE_WRITES = [
   "putAnswers",
   "startSeries",
   "removeKeys",
