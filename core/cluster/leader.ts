@@ -43,7 +43,8 @@ export const makeLeader = Effect.gen(function* () {
     // Its owner is unreachable, stopping or outside the cluster.
     if (owner === undefined || report === undefined) return { id, load, server: holder, candidates: [] }
     const stays = avoided.has(`${owner.address} ${id}`) || (report.pinned && candidates.includes(owner.address))
-    return { id, load, server: owner.address, candidates: stays ? [] : candidates }
+    const reached = candidates.filter((address) => address === owner.address || owner.reaches.includes(address))
+    return { id, load, server: owner.address, candidates: stays ? [] : reached }
   }
 
   const move = Effect.fnUntraced(
@@ -67,12 +68,16 @@ export const makeLeader = Effect.gen(function* () {
   return Effect.gen(function* () {
     const now = yield* Clock.currentTimeMillis
     const members = self.members()
-    const current = members.map((one) => [one.holder, one.present, one.draining, one.networks.size]).join()
+    const current = members.map((one) => [one.holder, one.present, one.draining, one.networks.size, one.reaches]).join()
     if (current !== lineup) settlingUntil = now + SETTLING_MS
     lineup = current
     if (leaderOf(members)?.holder !== self.holder) return
     const networks = [...self.entries.values()].map(({ id, load }) => placeable(id, load, members))
-    const moves = plan(networks, now < settlingUntil ? TOLERANCE.settling : TOLERANCE.steady)
+    if (now >= settlingUntil) {
+      if (plan(networks, TOLERANCE.steady).size === 0) return
+      settlingUntil = now + SETTLING_MS
+    }
+    const moves = plan(networks, TOLERANCE.settling)
     const paceMs = Math.min(PACE.eachMs, PACE.allMs / moves.size)
     let planned = 0
     for (const { id, server } of networks) {

@@ -100,6 +100,7 @@ export const makeLocalServer = Effect.fnUntraced(function* (holder: string, leas
     since,
     draining: isDraining(),
     present: leases.isPresent(),
+    reaches: peers.members().map((member) => member.address),
     networks: [...entries.values()].flatMap((entry) => {
       const { id, load, local, pinned } = entry
       if (local.isEnding()) return []

@@ -26,6 +26,8 @@ const Report = Schema.Struct({
   draining: Schema.Boolean,
   /** Whether it has its database session. */
   present: Schema.Boolean,
+  /** The servers that answer it. */
+  reaches: Schema.Array(Schema.String),
   /** The networks that it runs or stands by for. */
   networks: Schema.Array(NetworkReport),
 })

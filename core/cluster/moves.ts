@@ -97,7 +97,10 @@ export const answerMoves = Effect.gen(function* () {
   )
 
   const drain = Effect.fnUntraced(function* ({ draining }: typeof Drain.request.Type) {
-    const owned = () => [...self.entries.values()].filter(({ local }) => local.isOwned()).map(({ id }) => id)
+    const owned = () =>
+      [...self.entries.values()]
+        .filter(({ id, local }) => local.isOwned() || leases.holderOf(id) === self.holder)
+        .map(({ id }) => id)
     if (!draining) {
       self.setDraining(false)
       return yield* Effect.logInfo("this server takes networks again")

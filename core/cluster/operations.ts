@@ -22,10 +22,14 @@ export const listServers = ({ self, peers, leases }: Parts["Service"]): Readonly
   return [server(self, self.isDraining(), true), ...others].toSorted((a, b) => (a.address < b.address ? -1 : 1))
 }
 
-const outside = (holder: string) => `it is run by ${describeHolder(holder)}, which is not in the cluster`
+const outside = (holder: string) =>
+  `it is run by ${describeHolder(holder)}, which ${serverOf(holder) === null ? "is not in the cluster" : "has the same cluster address as this server"}`
 
 export const makeOperations = (parts: Parts["Service"]): ClusterOperations => {
   const { self, peers, leases, transport } = parts
+
+  const routeTo = (holder: string) =>
+    holder !== self.holder && serverOf(holder) === self.address ? null : serverOf(holder)
 
   const findServer = (address: string) =>
     Effect.suspend(() => {
@@ -44,7 +48,7 @@ export const makeOperations = (parts: Parts["Service"]): ClusterOperations => {
     if (leases.holderOf(target.ownerOf) === null) yield* leases.refresh
     const holder = leases.holderOf(target.ownerOf)
     if (holder === null) return yield* unreachable("the network has no owner at the moment")
-    return serverOf(holder) ?? (yield* unreachable(outside(holder)))
+    return routeTo(holder) ?? (yield* unreachable(outside(holder)))
   })
 
   const tryMove = Effect.fnUntraced(function* (network: string, to: string) {
@@ -54,7 +58,7 @@ export const makeOperations = (parts: Parts["Service"]): ClusterOperations => {
     }
     const holder = leases.holderOf(network)
     if (holder === null) return BETWEEN_OWNERS
-    const owner = serverOf(holder)
+    const owner = routeTo(holder)
     return owner === null ? outside(holder) : yield* transport.ask(owner, Move, { network, to, pin: true })
   })
 

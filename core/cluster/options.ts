@@ -37,6 +37,6 @@ export const formatAddress = ({ host, port }: HostPort): string => `${host.inclu
 
 /** A recorded handshake allows guessing the secret offline, so it must not be a short password. */
 export const checkSecret = (secret: Redacted.Redacted): Result.Result<Redacted.Redacted, string> =>
-  Redacted.value(secret).length >= 32
+  Redacted.value(secret).trim().length >= 32
     ? Result.succeed(secret)
     : Result.fail("expected at least 32 characters; create them with `openssl rand -hex 32`")

@@ -15,7 +15,8 @@ const IDENTITY = "blockwatcher-cluster"
 // OpenSSL binds a pre-shared key to SHA-256.
 const PROTOCOL = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const
 
-const keyOf = (secret: Redacted.Redacted) => Buffer.from(hkdfSync("sha256", Redacted.value(secret), "", IDENTITY, 32))
+const keyOf = (secret: Redacted.Redacted) =>
+  Buffer.from(hkdfSync("sha256", Redacted.value(secret).trim(), "", IDENTITY, 32))
 
 export const listen = (at: HostPort, secret: () => Redacted.Redacted) =>
   NodeSocketServer.makeTls({

@@ -8,6 +8,8 @@ import { makeHolder } from "../../../core/storage/holder.ts"
 import { Postgres } from "../../support/postgres.ts"
 import { startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
+import { drawRounds, playRounds } from "../../simulation/cluster/rounds.ts"
+import { choices, isSoak, seed } from "../../system/seed.ts"
 import { makeHarness, SECRET, type TestServer } from "./harness.ts"
 
 let postgres: Postgres
@@ -158,6 +160,23 @@ describe.concurrent("a cluster", () => {
     assert.isTrue(lease.covers(1))
     for (session of [null, {}]) assert.isFalse(lease.covers(1))
   })
+
+  // Leases run in real time, so a soak run shares its 200 rounds among several clusters.
+  for (const stream of isSoak ? [1, 2, 3, 4] : [1]) {
+    it.live(
+      `delivers the chain from one owner at a time through rounds of faults (seed ${seed}, cluster ${stream})`,
+      () =>
+        Effect.gen(function* () {
+          const harness = yield* makeHarness(postgres, isSoak ? 4 : 2)
+          const random = choices(stream)
+          yield* isSoak
+            ? playRounds(harness, random, drawRounds(random, 50), 0.25)
+            : playRounds(harness, random, ["Freeze", "CutLinks", "CutDatabase", "Kill"], 0)
+          assert.deepStrictEqual(harness.violations, [])
+        }),
+      900_000,
+    )
+  }
 
   it.live("is refused on SQLite", () =>
     Effect.gen(function* () {

@@ -44,7 +44,7 @@ describe("a request between servers", () => {
   it.effect("tolerates another release: unknown fields are ignored, and an unknown topic counts as not sent", () =>
     Effect.gen(function* () {
       const [a, b] = yield* Effect.all([start(SECRET), start(SECRET)])
-      const report = { holder: "b", since: 1, draining: false, present: true, networks: [] }
+      const report = { holder: "b", since: 1, draining: false, present: true, reaches: [], networks: [] }
       yield* b.handle(GetReport.topic, () => Effect.succeed({ ...report, zone: "east" }))
       assert.deepStrictEqual(yield* a.ask(b.address, GetReport, {}), report)
       assert.isFalse((yield* Effect.flip(a.request(b.address, "newer", 1))).sent)

@@ -3,9 +3,15 @@ import type { Harness, TestServer } from "../../core/cluster/harness.ts"
 import { waitUntil } from "../../support/scripted-source.ts"
 import type { Choices } from "../../system/seed.ts"
 
-export const KINDS = ["Join", "Leave", "Kill", "Move", "Drain", "Freeze", "CutLinks", "CutDatabase"] as const
+const KINDS = ["Join", "Leave", "Kill", "Move", "Drain", "Freeze", "CutLinks", "CutDatabase"] as const
 
 export type Kind = (typeof KINDS)[number]
+
+/** All kinds equally often, in random order. */
+export const drawRounds = (random: Choices, count: number): ReadonlyArray<Kind> =>
+  Array.from({ length: count }, (_, i) => ({ kind: KINDS[i % KINDS.length]!, at: random.next() }))
+    .toSorted((a, b) => a.at - b.at)
+    .map(({ kind }) => kind)
 
 /**
  * Plays rounds of faults while the chain grows and reorganises. After each, the receiver must hold the chain.
