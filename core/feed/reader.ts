@@ -3,6 +3,7 @@ import { Storage } from "../storage/storage.ts"
 import { persistently } from "../delivery/repeat-forever.ts"
 import type { Announcements } from "./hub.ts"
 import type { LiveLog } from "./live-log.ts"
+import { PageSize, sizeOf } from "./page-size.ts"
 
 /** Reads new items into the live log after each announcement, once for all subscribers. Never ends. */
 export const runReader = (
@@ -24,16 +25,20 @@ const readNew = Effect.fnUntraced(function* (announcements: Announcements, log: 
   if (log.subscribers === 0) {
     log.skipTo(targets)
   } else {
-    let lagging = Array.from(targets).filter(([network, upTo]) => upTo > (log.read.get(network) ?? 0))
+    let lagging = Array.from(targets)
+      .filter(([network, upTo]) => upTo > (log.read.get(network) ?? 0))
+      .map(([network, upTo]) => ({ network, upTo, size: new PageSize(page, sizeOf) }))
     while (lagging.length > 0) {
       const further: typeof lagging = []
-      for (const [network, upTo] of lagging) {
+      for (const { network, upTo, size } of lagging) {
         const after = log.read.get(network) ?? 0
-        const items = yield* storage.feedPage({ network, kinds: ["match", "retracted"], after, upTo, limit: page })
-        const full = items.length === page
+        const { limit } = size
+        const items = yield* storage.feedPage({ network, kinds: ["match", "retracted"], after, upTo, limit })
+        const full = items.length === limit
+        size.adaptTo(items)
         log.append(network, items, full ? items.at(-1)!.position : upTo)
         if (!full) continue
-        further.push([network, upTo])
+        further.push({ network, upTo, size })
         yield* Effect.yieldNow
       }
       log.grown.notify()
