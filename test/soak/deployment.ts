@@ -15,6 +15,8 @@ import { DATABASES } from "./databases.ts"
 
 const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 
+const NODE_OPTIONS = ["--max-semi-space-size=32", "--expose-gc", "--import", import.meta.resolve("./report-heap.ts")]
+
 const listen = Effect.fnUntraced(function* (listener?: RequestListener) {
   const server = createServer(listener).listen(0, "127.0.0.1")
   yield* Effect.addFinalizer(() => Effect.sync(() => server.close().closeAllConnections()))
@@ -87,10 +89,11 @@ export const startDeployment = Effect.fnUntraced(function* (kind: keyof typeof D
   }
   const full = openSync("/dev/full", "w")
   const crashed = yield* Deferred.make<never, string>()
+  let retainedBytes = 0
   const start = () =>
-    spawn(process.execPath, [BIN, "serve"], { env, stdio: ["ignore", full, full] }).once("exit", (code, signal) =>
-      Deferred.doneUnsafe(crashed, Effect.fail(`the server exited: ${code ?? signal}`)),
-    )
+    spawn(process.execPath, [...NODE_OPTIONS, BIN, "serve"], { env, stdio: ["ignore", full, full, "ipc"] })
+      .on("message", (bytes: number) => (retainedBytes = bytes))
+      .once("exit", (code, signal) => Deferred.doneUnsafe(crashed, Effect.fail(`the server exited: ${code ?? signal}`)))
   let server = start()
   const kill = Effect.promise(async () => {
     if (server.removeAllListeners("exit").kill("SIGKILL")) await once(server, "exit")
@@ -103,6 +106,8 @@ export const startDeployment = Effect.fnUntraced(function* (kind: keyof typeof D
   return {
     url: `http://127.0.0.1:${port}/graphql`,
     pid: () => server.pid!,
+    /** What survived the last full garbage collection. */
+    retained: () => retainedBytes,
     crashed: Deferred.await(crashed),
     database,
     chain,

@@ -28,7 +28,7 @@ const PATIENCE = "5 minutes"
 const FEED = `subscription { feed(after: "0") { __typename position ... on MatchEmitted { match { id event } } } }`
 
 Effect.gen(function* () {
-  const { url, pid, crashed, database, chain, node, receiver, heartbeats, keys, mount, backUp, restore } =
+  const { url, pid, retained, crashed, database, chain, node, receiver, heartbeats, keys, mount, backUp, restore } =
     yield* startDeployment(kind)
   const counts = { reorganisations: 0, rotations: 0, reads: 0, backups: 0, scrapes: 0 }
   /** While the sink waits for a key that does not come, its network is not ready, so no heartbeat is expected. */
@@ -90,7 +90,7 @@ Effect.gen(function* () {
   })
 
   const sample = Effect.flatMap(database.bytes, (bytes) => {
-    samples.push(takeSample(pid(), bytes))
+    samples.push(takeSample(pid(), { ...bytes, retained: retained() }))
     const line = { ...samples.at(-1), requests: receiver.requests.length, heartbeats: heartbeats.length, ...counts }
     return Console.log(new Date().toISOString(), JSON.stringify(line))
   })
