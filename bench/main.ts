@@ -48,7 +48,7 @@ const WARM_UP = { blocks: 3_000, logsPerBlock: 10 }
 const folder = await mkdtemp(join(tmpdir(), "blockwatcher-bench-"))
 // Node's type stripping holds memory that users of the package do not pay for.
 const compiled = compilePipeline(join(folder, "dist"))
-/** What `blockwatcher serve` sets for itself in bin/blockwatcher.js. */
+/** As in `npm run serve`, the Dockerfile and the systemd unit. */
 const SERVER_HEAP = ["--max-semi-space-size=32"]
 const [long, short, late, warmUp] = await Promise.all(
   [LONG, SHORT, LATE, WARM_UP].map(serveChain) as [
