@@ -3,12 +3,12 @@ import type { Throttle } from "../model/policy.ts"
 import type { Match } from "../model/sink-event.ts"
 import { isRetraction, type Unit } from "./unit.ts"
 
-const hasReason = (payload: string): boolean =>
+const isResolvedByChange = (payload: string): boolean =>
   payload.includes('"reason"') && (JSON.parse(payload) as Match).alert?.reason !== undefined
 
 /** A change of a monitor resolves all its alerts at once. Like retractions, these matches only undo what was sent. */
-export const isThrottled = (unit: Unit): boolean =>
-  !isRetraction(unit) && !unit.items.some(({ row }) => hasReason(row.payload))
+export const throttleApplies = (unit: Unit): boolean =>
+  !isRetraction(unit) && !unit.items.some(({ row }) => isResolvedByChange(row.payload))
 
 /** Admitted deliveries that have not ended. The unused part is given back. */
 export interface Reservation {

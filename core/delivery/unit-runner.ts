@@ -11,7 +11,7 @@ import type { DeliveryServices } from "./services.ts"
 import type { Settlement, Settler } from "./settler.ts"
 import type { SinkHandle, SinkRuntime } from "./sink-handle.ts"
 import { secondsOf } from "./status.ts"
-import { isThrottled, type Reservation, throttledReason, ThrottleWindow } from "./throttle.ts"
+import { throttleApplies, type Reservation, throttledReason, ThrottleWindow } from "./throttle.ts"
 import { halvesOf, isRetraction, nameOf, offersOf, spansOf, toSent, type Unit, withoutLeft } from "./unit.ts"
 import { untilStored } from "./until-stored.ts"
 
@@ -227,7 +227,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     let end = next
     let matches = 0
     for (; end < units.length; end++) {
-      if (!isThrottled(units[end]!)) continue
+      if (!throttleApplies(units[end]!)) continue
       if (matches === left) break
       matches++
     }
@@ -246,7 +246,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       return yield* waitUnlessDraining(Number.isFinite(wait) ? Effect.raceFirst(Effect.sleep(wait), change) : change)
     }
     let end = run.next
-    while (end < run.units.length && isThrottled(run.units[end]!)) end++
+    while (end < run.units.length && throttleApplies(run.units[end]!)) end++
     metrics.count("throttled", end - run.next, { sink })
     yield* refuse(run, end, throttledReason(throttle))
     return true
@@ -273,7 +273,8 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       }
       if (result._tag === "Delivered" && !isRetraction(unit)) {
         resender.matchDelivered()
-        if (throttle !== null && isThrottled(unit)) window.spend(throttle, reservation, yield* Clock.currentTimeMillis)
+        if (throttle !== null && throttleApplies(unit))
+          window.spend(throttle, reservation, yield* Clock.currentTimeMillis)
       }
       const dead = result._tag === "Dead" ? result : null
       if (dead !== null && !dead.rejected && isRetraction(unit)) hasUnwrittenFailure = true

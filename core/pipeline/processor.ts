@@ -237,7 +237,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     }
   }
 
-  /** Returns the last write, so that the events can be collected while it runs. */
+  /** Returns the last write for the caller to run, so that the events can be garbage-collected meanwhile. */
   const processBatch = Effect.fnUntraced(function* (batch: SourceBatch) {
     const before = position ?? options.minted()
     if (before !== null && compareCursors(batch.upTo, before) < 0) {

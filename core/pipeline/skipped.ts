@@ -13,7 +13,7 @@ export const skippedText = ({ from, to, count, reason }: SkippedRange): string =
 
 const join = (a: SkippedRange, b: SkippedRange, reason: string): SkippedRange => {
   const [from, to] = [Math.min(a.from, b.from), Math.max(a.to, b.to)]
-  // The past of a list can skip the same blocks again.
+  // Reading a list's past can skip the same blocks again.
   return { from, to, count: Math.min(a.count + b.count, to - from + 1), reason }
 }
 
@@ -68,7 +68,7 @@ export const skippedOfMonitor = ({ id, matchRevision, skipped }: Monitor) => ({
   skipped: skipped.ranges,
 })
 
-/** Keeps what was skipped at the monitors and in storage. Call it before the batch is minted, so that no crash hides it. */
+/** Records skipped ranges in memory and in storage. Call it before the batch is minted, so that a crash cannot lose them. */
 export const makeSkippedReporter = Effect.gen(function* () {
   const storage = yield* Storage
   const { owner, status, metrics } = yield* OwnedNetwork

@@ -50,7 +50,7 @@ export interface SeedRecord {
 }
 
 /**
- * An atomic set of resource changes. An enabled monitor without `effectiveFrom` keeps the value that is stored for the
+ * An atomic set of resource changes. A monitor that stays enabled keeps the `effectiveFrom` that is stored for the
  * same `matchRevision`.
  */
 export interface ResourceChanges {

@@ -1,11 +1,11 @@
 import type { StoredAnswer } from "../../plugin/answers.ts"
-import type { StoredMonitor } from "../stored.ts"
+import type { MonitorProgress } from "../stored.ts"
 import type { Read, Write } from "./effects.ts"
 import type { Owner } from "./networks.ts"
 
 type Found = Read<ReadonlyArray<StoredAnswer>>
 
-export type SkippedOfMonitor = { readonly id: string } & Required<Pick<StoredMonitor, "matchRevision" | "skipped">>
+export type SkippedOfMonitor = Required<Pick<MonitorProgress, "id" | "matchRevision" | "skipped">>
 
 /** What sources read and cannot read again (`Answers` of the plugin contract), and what they could not read. */
 export interface AnswerOperations {

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { startOf } from "../../../../core/model/cursor.ts"
 import type { InterestSet, SourceEvent } from "../../../../core/plugin/source.ts"
-import { type EarlyReader, orLater, RETRIES } from "./first-seen.ts"
+import { type EarlyReader, orLater, RETRY_AGES } from "./first-seen.ts"
 import { nearBatch } from "../reading/batches.ts"
 import type { Chain } from "../reading/chain.ts"
 import { withDetails } from "../reading/details/complete.ts"
@@ -32,8 +32,8 @@ export const earlyReads = (
   /** The events that were left unread, by how many reads ago that was. */
   const unread: Array<Set<SourceEvent>> = []
 
-  /** Makes single attempts, so that the blocks that are confirmed do not wait. */
-  const noting = (events: Set<SourceEvent>): Chain => ({
+  /** Makes single attempts, so that confirmed blocks do not wait. */
+  const collectingUnread = (events: Set<SourceEvent>): Chain => ({
     ...chain,
     retrying: (_field, _drafts, attempt) =>
       Effect.map(attempt, (failed) => {
@@ -44,7 +44,7 @@ export const earlyReads = (
   const retry = Effect.fnUntraced(function* (events: Set<SourceEvent>) {
     const batch = { events: [...events].toSorted((a, b) => a.cursor.primary - b.cursor.primary) }
     events.clear()
-    yield* withDetails(noting(events), (yield* routing).details, batch)
+    yield* withDetails(collectingUnread(events), (yield* routing).details, batch)
   }, orLater)
 
   const copyChildren = () => {
@@ -68,10 +68,10 @@ export const earlyReads = (
       yield* routing
       copyChildren()
       const events = new Set<SourceEvent>()
-      yield* nearBatch(noting(events), headers, yield* routing, startOf(headers[0]!.number))
+      yield* nearBatch(collectingUnread(events), headers, yield* routing, startOf(headers[0]!.number))
       unread.unshift(events)
-      unread.splice(RETRIES.at(-1)! + 1)
-      const due = unread.filter(({ size }, age) => size > 0 && RETRIES.includes(age))
+      unread.splice(RETRY_AGES.at(-1)! + 1)
+      const due = unread.filter(({ size }, age) => size > 0 && RETRY_AGES.includes(age))
       yield* Effect.forEach(due, retry, { concurrency: "unbounded", discard: true })
     }),
   }

@@ -13,7 +13,7 @@ const REACH = 256
 const BUSY_POLL_MS = 1000
 
 /** What an early reader could not read is asked for again after this many further reads. */
-export const RETRIES = [1, 2, 4, 8, 16, 32]
+export const RETRY_AGES = [1, 2, 4, 8, 16, 32]
 
 /** Reads and stores what nodes may have dropped by the time that a block is emitted. */
 export interface EarlyReader {

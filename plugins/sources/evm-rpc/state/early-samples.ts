@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { type EarlyReader, RETRIES } from "../head/first-seen.ts"
+import { type EarlyReader, RETRY_AGES } from "../head/first-seen.ts"
 import type { Chain } from "../reading/chain.ts"
 import { Factories } from "../routing/factories.ts"
 import { compileLogs } from "../routing/log-routing.ts"
@@ -37,14 +37,17 @@ export class EarlySamples implements EarlyReader {
     const from = headers[0]!.number
     const fork = this.#sampler.forkOf(from, headers)
     const waiting = this.#unknown
-      .filter(({ age, block, route }) => age < RETRIES.at(-1)! && block.number < from && states.includes(route))
+      .filter(({ age, block, route }) => age < RETRY_AGES.at(-1)! && block.number < from && states.includes(route))
       .map((one) => ({ ...one, age: one.age + 1 }))
-    const wanted = waiting.filter(({ age }) => RETRIES.includes(age))
+    const wanted = waiting.filter(({ age }) => RETRY_AGES.includes(age))
     for (const route of states)
       for (const block of (yield* sampledBlocks(fork, from, route.watched.every)).headers)
         wanted.push({ route, block, members: this.#membersAt(route, block.number), age: 0 })
     const due = yield* this.#sampler.reader.read(fork, wanted)
-    this.#unknown = [...waiting.filter(({ age }) => !RETRIES.includes(age)), ...wanted.filter((_, i) => due[i]!.isOpen)]
+    this.#unknown = [
+      ...waiting.filter(({ age }) => !RETRY_AGES.includes(age)),
+      ...wanted.filter((_, i) => due[i]!.isOpen),
+    ]
   })
 
   readonly #findChildren = Effect.fnUntraced(function* (
