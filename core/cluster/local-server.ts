@@ -1,4 +1,5 @@
 import { Clock, Effect, Latch } from "effect"
+import { parseProgress } from "../storage/cluster/leases.ts"
 import { Shutdown } from "../storage/shutdown.ts"
 import { serverOf } from "./holder.ts"
 import type { Leases } from "./leases.ts"
@@ -90,6 +91,10 @@ export const makeLocalServer = Effect.fnUntraced(function* (holder: string, leas
         return leaveTo(entry)
       },
       changed: entry.changed.await,
+      progress: () => {
+        const row = leases.rows().get(id)
+        return row === undefined ? null : parseProgress(row)
+      },
       hasSuccessor: () => candidatesFor(id, peers.members()).length > 0,
       released: announce,
     }

@@ -1,5 +1,6 @@
 import { Context, type Effect, type Scope } from "effect"
 import type { Presence } from "../delivery/lease.ts"
+import type { StandbyProgress } from "../storage/cluster/leases.ts"
 import type { Work } from "./load.ts"
 
 /** How well a server can run a network. Servers exchange these numbers. */
@@ -34,6 +35,8 @@ export interface Advice {
   readonly leaveTo: () => string | null
   /** Waits until the advice or the network's stored progress differs from that at the last `leaveTo`. */
   readonly changed: Effect.Effect<void>
+  /** As read with the leases, which saves each standby a statement per checkpoint. Null if the network never ran. */
+  readonly progress: () => StandbyProgress | null
   /** Whether another server can take the network over. */
   readonly hasSuccessor: () => boolean
   /** Reports that this server's ownership has ended. */

@@ -19,7 +19,7 @@ const troubleOf = (exit: Exit.Exit<void, DeliveryError>, isSlow: boolean): Troub
 export const withSinkMetrics = Effect.fnUntraced(function* (
   sink: Sink,
   { id, module }: { readonly id: string; readonly module: string },
-): Effect.fn.Return<Sink, never, Scope.Scope> {
+): Effect.fn.Return<Sink & { readonly clearTrouble: () => void }, never, Scope.Scope> {
   const context = yield* Effect.context<never>()
   const clock = yield* Clock.Clock
   const setTrouble = yield* makeTrouble({ sink: id, module })
@@ -41,5 +41,11 @@ export const withSinkMetrics = Effect.fnUntraced(function* (
       })
     })
   // A plugin may return a class instance, whose getters and methods a spread leaves out.
-  return { ...sink, timeoutMs: sink.timeoutMs, deliver, ...(sink.reset && { reset: sink.reset.bind(sink) }) }
+  return {
+    ...sink,
+    timeoutMs: sink.timeoutMs,
+    deliver,
+    clearTrouble: () => setTrouble(null),
+    ...(sink.reset && { reset: sink.reset.bind(sink) }),
+  }
 })

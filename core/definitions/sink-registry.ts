@@ -57,7 +57,10 @@ const buildRuntime = Effect.fnUntraced(function* (
   const built = Effect.flatMap(makeInTime(plugin.make(config.success)), (sink) => withSinkMetrics(sink, definition))
   return yield* Effect.match(built, {
     onFailure: ({ reason }) => ({ runtime: null, error: reason }),
-    onSuccess: (sink) => ({ runtime: { sink, retry, throttle, aggregate, concurrency }, error: null }),
+    onSuccess: ({ clearTrouble, ...sink }) => ({
+      runtime: { sink, clearTrouble, retry, throttle, aggregate, concurrency },
+      error: null,
+    }),
   })
 })
 

@@ -13,6 +13,8 @@ export interface SinkRuntime {
   readonly concurrency: number
   /** Only if the sink has `file:` secrets. */
   readonly secret?: SinkSecret
+  /** Removes from the metrics what was wrong with the last attempt. */
+  readonly clearTrouble?: () => void
 }
 
 /**

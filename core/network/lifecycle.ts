@@ -40,6 +40,7 @@ import { untilStored } from "../delivery/until-stored.ts"
 import { FeedHub } from "../feed/hub.ts"
 import type { Cursor } from "../model/cursor.ts"
 import { makeReplays, type Replays } from "../replays/replays.ts"
+import type { StandbyProgress } from "../storage/cluster/leases.ts"
 import { describeHolder } from "../storage/holder.ts"
 import { Shutdown } from "../storage/shutdown.ts"
 import { type DeliveryRow, type Invalidation, type Owner, Storage } from "../storage/storage.ts"
@@ -142,10 +143,10 @@ export const makeLifecycle = Effect.gen(function* () {
   const waitIn = (state: WaitingState, until: Effect.Effect<unknown>) =>
     Effect.andThen(Effect.raceFirst(stayIn({ _tag: state }), until), emptyMailbox)
 
-  /** Loads the stored pause flag, feed position and checkpoint. */
-  const loadProgress = Effect.gen(function* () {
+  /** Loads the stored pause flag, feed position and checkpoint, unless they are `known`, and shows them. */
+  const loadProgress = Effect.fnUntraced(function* (known?: StandbyProgress | null) {
     const { pauseChanges } = condition
-    const stored = yield* storage.pipeline(network).pipe(untilStored(status))
+    const stored = known ?? (yield* storage.pipeline(network).pipe(untilStored(status)))
     if (stored === null) return
     if (condition.pauseChanges === pauseChanges) condition.paused = stored.paused
     // Subscribers must get an earlier owner's feed items before a checkpoint that covers them.
@@ -184,8 +185,9 @@ export const makeLifecycle = Effect.gen(function* () {
         yield* Effect.logInfo(`the network is run by ${holder}; this process stands by`)
       }
       condition.heldBy = holder
+      status.reset()
       status.head = null
-      yield* loadProgress
+      yield* loadProgress(other === null ? null : advice?.progress())
       if (condition.ending !== null) return null
       yield* waitIn("Standby", advice?.changed ?? Effect.sleep(STANDBY_MS))
     }
@@ -266,7 +268,7 @@ export const makeLifecycle = Effect.gen(function* () {
     condition.rollback = null
     yield* emptyMailbox
     if (condition.ending === "leave" || (condition.move !== null && condition.ending === null)) return false
-    yield* loadProgress
+    yield* loadProgress()
     const invalidation = yield* storage.invalidation(network).pipe(untilStored(status))
     if (invalidation !== null) yield* rollingBack(replays, invalidation)
     else if (condition.ending !== null) yield* finishing(replays)

@@ -144,6 +144,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       // This process may have claimed the network during the read.
       if (entry?.stored.matchRevision !== matchRevision || !isOf(entry.stored.definition.network)) continue
       entry.effectiveFrom = effectiveFrom
+      if (effectiveFrom !== null) entry.waitsFor = null
       if (entry.active._tag === "Success") entry.active.success.compiled.skipped.ranges = skipped
     }
   })
@@ -336,10 +337,23 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     Effect.flatMap(() => (catalog.lists.all.size > 0 ? syncLists : Effect.void)),
   )
 
+  /** A sink whose networks all run elsewhere makes no more attempts here, so its alert would never end. */
+  const clearTroubleOfMovedSinks = () => {
+    if (!supervisors.networks().some(isHeldByOther)) return
+    const here = new Set<string>()
+    const elsewhere = new Set<string>()
+    for (const { stored: monitor } of catalog.monitors.values()) {
+      const used = isHeldByOther(monitor.definition.network) ? elsewhere : here
+      for (const id of monitor.definition.sinks) used.add(id)
+    }
+    for (const id of elsewhere.difference(here)) sinks.handle(id).runtime?.clearTrouble?.()
+  }
+
   const follow = Effect.sleep(SYNC_EVERY).pipe(
     Effect.andThen(sync),
     // The owner records effectiveFrom without changing the version, so standbys must poll it.
     Effect.flatMap(() => readEffectiveFrom(isHeldByOther)),
+    Effect.map(clearTroubleOfMovedSinks),
     persistently("apply the changes of other processes"),
   )
   yield* Effect.forkIn(follow, scope)

@@ -267,7 +267,7 @@ export type NetworkTuple = readonly [
   invalidations: number,
 ]
 
-const cursorOf = (primary: number | null, secondary: number | null): Cursor | null =>
+export const cursorOf = (primary: number | null, secondary: number | null): Cursor | null =>
   primary === null || secondary === null ? null : { primary, secondary }
 
 /**

@@ -24,8 +24,13 @@ export const makeOwners = Effect.gen(function* () {
 
   const roleIn = (network: string): Effect.Effect<"owner" | "moving" | "faulty" | "standby"> =>
     Effect.matchEffect(engine.supervisor(network), {
-      // The network is unknown, not started or being deleted. The local service says so.
-      onFailure: () => Effect.succeed("owner" as const),
+      // This server may still be starting. If no other runs the network, the local service says why it does not.
+      onFailure: () =>
+        Effect.map(peers.others, (others) =>
+          engine.catalog.networks.has(network) && others.some(({ networks }) => networks.includes(network))
+            ? ("standby" as const)
+            : ("owner" as const),
+        ),
       onSuccess: (supervisor) =>
         Effect.match(supervisor.tenure, {
           onSuccess: () => (supervisor.isMoving() ? "moving" : "owner"),

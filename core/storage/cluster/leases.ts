@@ -1,20 +1,31 @@
 import { Effect } from "effect"
 import type { SqlClient } from "effect/sql/SqlClient"
+import { cursorOf } from "../network-row.ts"
+import type { NetworkProgress } from "../storage.ts"
 import { toStorageError } from "./session.ts"
+
+/** What a standby shows of a network. */
+export type StandbyProgress = Pick<NetworkProgress, "checkpoint" | "checkpointAt" | "feedPosition" | "paused">
 
 export interface LeaseRow {
   readonly network: string
   /** Null if the lease was released or has expired. */
   readonly holder: string | null
-  /** Changes whenever the checkpoint, the feed position or the pause flag does. */
+  /** For `parseProgress`. It is text, so that changes are cheap to detect. */
   readonly progress: string
 }
 
 export const readLeases = (sql: SqlClient) =>
   sql<LeaseRow>`SELECT network,
       CASE WHEN lease_until > extract(epoch FROM clock_timestamp()) * 1000 THEN lease_owner END AS holder,
-      concat_ws(' ', checkpoint_primary, checkpoint_secondary, feed_position, paused) AS progress
+      json_build_array(checkpoint_primary, checkpoint_secondary, checkpoint_at, feed_position, paused)::text AS progress
     FROM pipelines WHERE deleted = 0`.pipe(Effect.mapError(toStorageError), Effect.withTracerEnabled(false))
+
+export const parseProgress = ({ progress }: LeaseRow): StandbyProgress => {
+  type Columns = readonly [number | null, number | null, number, number, number]
+  const [primary, secondary, checkpointAt, feedPosition, paused] = JSON.parse(progress) as Columns
+  return { checkpoint: cursorOf(primary, secondary), checkpointAt, feedPosition, paused: paused === 1 }
+}
 
 /** Marks the holder as present until the session ends. The lock is shared, because its last session may linger. */
 export const lockPresence = (sql: SqlClient, holder: string) =>

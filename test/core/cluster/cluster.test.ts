@@ -1,7 +1,8 @@
 import { afterAll, assert, beforeAll, describe, it } from "@effect/vitest"
-import { Context, Effect, Layer } from "effect"
+import { Context, Effect, Latch, Layer } from "effect"
 import { HeldLease, instant } from "../../../core/delivery/lease.ts"
 import { layerPostgres, Storage } from "../../../core/index.ts"
+import { ThisProcessOnly } from "../../../core/services/this-process.ts"
 import { lockPresence, revokeIfAbsent } from "../../../core/storage/cluster/leases.ts"
 import { isForeign } from "../../../core/storage/backup/tables.ts"
 import { makeHolder } from "../../../core/storage/holder.ts"
@@ -67,6 +68,47 @@ describe.concurrent("a cluster", () => {
       assert.deepStrictEqual(violations, [])
       const tables = yield* sql("select tablename from pg_tables where schemaname = 'public'")
       assert.deepStrictEqual(tables.map(({ tablename }) => String(tablename)).filter(isForeign), [])
+    }),
+  )
+
+  it.live("forwards requests from a server that is starting, and leaves no alert on a network's previous owner", () =>
+    Effect.gen(function* () {
+      const { start, mine, feed, spreadOver } = yield* makeHarness(postgres, 1)
+      const stall: ScriptedFeed["run"] = () => (run) =>
+        run.interests.pipe(
+          Effect.flatMap((interests) => run.emit(feed.batch(1, 1, interests, run.resume.cursor))),
+          Effect.andThen(run.trouble("its node is down")),
+          Effect.andThen(Effect.never),
+        )
+      mine(1)
+      const plugins = [scriptedSource(Object.assign(new ScriptedFeed(), { run: stall }))]
+      const a = yield* start({ plugins, reachesReceiver: false })
+      const onA = Effect.gen(function* () {
+        const [network] = yield* Effect.provideService(a.resources.networks, ThisProcessOnly, true)
+        const hasSinkAlert = (yield* a.metrics).some(({ attributes }) => attributes?.["cause"]?.startsWith("sink_"))
+        return { ...network!, hasSinkAlert }
+      }).pipe(Effect.orDie)
+      yield* waitUntil(
+        "it has both alerts",
+        Effect.map(onA, ({ error, hasSinkAlert }) => error !== null && hasSinkAlert),
+      )
+
+      const started = yield* Latch.make()
+      const b = yield* start({ startAfter: started.await })
+      yield* lists(b, [a, b])
+      yield* b.resources.resumeNetwork("net-0")
+
+      yield* started.open
+      yield* patiently(a.cluster.drainServer(a.address, true))
+      yield* spreadOver(b)
+      mine(2)
+      yield* waitUntil(
+        "it follows the checkpoint without an alert",
+        Effect.map(
+          onA,
+          ({ checkpoint, error, hasSinkAlert }) => checkpoint?.cursor.primary === 3 && error === null && !hasSinkAlert,
+        ),
+      )
     }),
   )
 

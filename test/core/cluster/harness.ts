@@ -16,6 +16,9 @@ import { makeWire } from "./wire.ts"
 export const SECRET = "a secret of the tests, long enough to be accepted"
 
 interface StartOptions extends Pick<RuntimeOptions<never>, "plugins"> {
+  /** Its networks start after this. */
+  readonly startAfter?: Effect.Effect<void>
+  readonly reachesReceiver?: boolean
   /** Null starts it outside the cluster. */
   readonly secret?: string | null
 }
@@ -76,7 +79,8 @@ export const makeHarness = Effect.fnUntraced(function* (postgres: Postgres, size
     }
   }
 
-  const start = Effect.fnUntraced(function* ({ secret = SECRET, plugins = [scriptedSource(feed)] }: StartOptions = {}) {
+  const start = Effect.fnUntraced(function* (options: StartOptions = {}) {
+    const { secret = SECRET, plugins = [scriptedSource(feed)], reachesReceiver = true, ...rest } = options
     const scope = yield* Scope.fork(parent)
     let listenPort = 0
     const link = yield* Scope.provide(
@@ -92,6 +96,7 @@ export const makeHarness = Effect.fnUntraced(function* (postgres: Postgres, size
     const log: Array<string> = []
     let isKilled = false
     const deliver = (_: unknown, delivery: Delivery) => {
+      if (!reachesReceiver) return Effect.fail(new Error("the receiver is down"))
       if (!isKilled) receive(epochs, delivery)
       return Effect.sleep(2)
     }
@@ -106,6 +111,7 @@ export const makeHarness = Effect.fnUntraced(function* (postgres: Postgres, size
           Storage,
           Storage.useSync((storage) => watched(storage, epochs)),
         ).pipe(Layer.provide(layerPostgres({ url: url.replace(`:${postgres.port}/`, `:${database.port}/`) }))),
+        ...rest,
         plugins,
         resources: { sinks: [{ id: "receiver", timeoutMs, deliver }], ...(isSeeded ? {} : definitions) },
         cluster: secret === null ? undefined : { address, listen: `127.0.0.1:${listenPort}`, secret },
@@ -113,12 +119,13 @@ export const makeHarness = Effect.fnUntraced(function* (postgres: Postgres, size
       })
       return yield* Layer.buildWithScope(layer, scope)
     })
+    const registry = new Map()
     const logger = Logger.make(({ message }) => void log.push(String(message)))
     const runtime = yield* build.pipe(
       Effect.retry({ while: ({ message }) => message.includes("EADDRINUSE") }),
       Effect.annotateLogs({ server: address }),
       Effect.provide(Logger.layer([logger], { mergeWithExisting: true })),
-      Effect.provideService(Metric.MetricRegistry, new Map()),
+      Effect.provideService(Metric.MetricRegistry, registry),
     )
     isSeeded = true
     const stop = Scope.close(scope, Exit.void)
@@ -128,6 +135,7 @@ export const makeHarness = Effect.fnUntraced(function* (postgres: Postgres, size
       database,
       cluster: Context.get(runtime, Cluster),
       resources: Context.get(runtime, Resources),
+      metrics: Effect.provideService(Metric.snapshot, Metric.MetricRegistry, registry),
       log,
       logs: (text: string) => waitUntil(`it logs "${text}"`, () => log.some((line) => line.includes(text))),
       /** The networks that it claimed last. */
