@@ -116,10 +116,14 @@ const runUntilOver = Effect.fnUntraced(function* (
   running: InRunner,
   restore: Restore,
 ): Effect.fn.Return<RunOutcome, StoreFailed> {
-  let result = yield* runOnce(job, action, subscribed, payload, running, restore)
+  const run = (current: Job) =>
+    Effect.map(runOnce(current, action, subscribed, payload, running, restore), (result) => {
+      if ("again" in result) running.metrics.ended(action.name, "conflict")
+      return result
+    })
+  let result = yield* run(job)
   for (let reruns = 0; ; reruns++) {
     if ("over" in result) return result.over
-    running.metrics.ended(action.name, "conflict")
     if (reruns === RERUNS) {
       return yield* endRetried(
         job,
@@ -138,7 +142,7 @@ const runUntilOver = Effect.fnUntraced(function* (
       continue
     }
     if (next.value.handled) return yield* endSucceeded(job, running, "repeated")
-    result = yield* runOnce(next.value, action, subscribed, payload, running, restore)
+    result = yield* run(next.value)
   }
 })
 
