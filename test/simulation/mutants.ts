@@ -234,7 +234,7 @@ const neverResent: Mutant = {
 
 const lateDropped: Mutant = {
   name: "a late find is dropped",
-  firstSeed: 77,
+  firstSeed: 101,
   shows: /lost: .*, which a node left out/,
   needsProviders: true,
   storage: ({ mintLate }) => ({ mintLate: (owner, input) => mintLate(owner, { ...input, matches: [] }) }),
