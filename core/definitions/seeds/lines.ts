@@ -22,7 +22,7 @@ const EMPTY_CELLS = /^[\s,;]+|[\s,;]+$/g
 
 const LINE = /([^\r\n]*)(?:\r*\n|\r|$)/g
 
-const HEX = /^0x[0-9a-f]+$/i
+const NUMBER = /^(?:0x[0-9a-f]+|-?\d+)$/i
 
 const readLine = (written: string): string | Pick<Problem, "message"> => {
   const line = written.replaceAll(INVISIBLE, "")
@@ -40,25 +40,27 @@ const readLine = (written: string): string | Pick<Problem, "message"> => {
 }
 
 /** Words that are not a mistyped value either. */
-const isHeading = (value: string): boolean => /^\p{L}/u.test(value) && !/[0-9a-f]{8}|\.\w/i.test(value)
+const isHeading = (value: string): boolean => /^\p{L}/u.test(value) && !/[0-9a-f]{8}|\.\w|^.\d+$/i.test(value)
 
 /** Parses a text file with one value per line, as people type it and as spreadsheets save one column. */
 export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.Return<ParsedLines> {
   const values: Array<string> = []
   const lines: Array<number> = []
   const errors: Array<string> = []
-  let notHex = 0
+  let words = 0
   yield* inTurns(text.matchAll(LINE), ([, line = ""], i) => {
-    const isPlain = HEX.test(line)
+    const isPlain = NUMBER.test(line)
     const read = isPlain ? line : readLine(line)
     if (read === "") return
     if (typeof read === "string") {
       values.push(read)
       lines.push(i + 1)
-      if (!isPlain && !HEX.test(read)) notHex++
+      if (!isPlain && !NUMBER.test(read)) words++
     } else if (errors.length < MAX_ERRORS) errors.push(`${read.message} (line ${i + 1})`)
   })
-  const headings = notHex < values.length && values.slice(0, notHex).every(isHeading) ? notHex : 0
+  // A name can consist of digits, so appending one must not turn the names above it into headings.
+  const areNumbers = 2 * words <= values.length || /^0x/i.test(values[words] ?? "")
+  const headings = areNumbers && values.slice(0, words).every(isHeading) ? words : 0
   const warnings = lines.splice(0, headings).map((line) => `line ${line} is skipped as a heading; start it with #`)
   values.splice(0, headings)
   return { values, lines, errors, warnings }

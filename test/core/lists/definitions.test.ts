@@ -112,6 +112,18 @@ describe("a text file of values", () => {
     assert.match(parse(`${A}\n${line}`).errors.join(), new RegExp(`${why}.*\\(line 2\\)`))
   })
 
+  it("skips a heading above integers, with a warning", () => {
+    assert.deepInclude(parse('Token id\n7\n"-8"\n0x9'), {
+      values: ["7", "-8", "0x9"],
+      lines: [2, 3, 4],
+      warnings: ["line 1 is skipped as a heading; start it with #"],
+    })
+  })
+
+  it.each(["l23 456", "alice bob 888", "alice 888 bob"])("has no heading in the lines %s", (words) => {
+    assert.deepStrictEqual(parse(words.replaceAll(" ", "\n")).values, words.split(" "))
+  })
+
   it("does not take a mistyped first address for a heading", () => {
     assert.lengthOf(parse(`O${A.slice(1)}\n${B}`).values, 2)
   })
