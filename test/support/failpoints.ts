@@ -32,6 +32,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   mint: ["mint"],
   mintLate: ["mintLate"],
   alertSeries: [],
+  endedSeries: [],
   startSeries: ["startSeries"],
   removeKeys: ["removeKeys"],
   setListVersion: ["setListVersion"],

@@ -13,6 +13,7 @@ import type { BlockTimes } from "./block-times.ts"
 import { type Changes, Fold, type OpenSeries } from "./fold.ts"
 import { keyListsOf } from "./key-lists.ts"
 import { followLists, startClocks } from "./keys.ts"
+import { withoutOutdated } from "./outdated.ts"
 import { isHit, isObservation, pieces } from "./pieces.ts"
 
 type Monitors = ReadonlyMap<string, CompiledMonitor>
@@ -149,7 +150,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       onFound?: (matches: number) => void,
     ) {
       yield* openSeries(all, (monitor) => monitors.effectiveFrom(monitor) !== null)
-      const found = yield* canonical(observations, anchors)
+      const found = yield* withoutOutdated(open, yield* canonical(observations, anchors))
       for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
         const [from, to] = [items[0]!.cursor.primary, items.at(-1)!.cursor.primary]
         const payloads = yield* storage.payloads(network, from, to).pipe(untilStored(status))

@@ -39,8 +39,8 @@ export class Fold {
   #stored: ReadonlyMap<string, KeyState> = new Map()
   /** The newest rows of the keys that `load` was called for. */
   #current = new Map<string, KeyState>()
-  /** The id of the alert of each stored match that the observations may repeat. */
-  #minted: ReadonlyMap<string, string | undefined> = new Map()
+  /** The ids of the stored matches that the observations may repeat. */
+  #minted: ReadonlySet<string> = new Set()
   readonly #put = new Map<string, KeyState>()
   readonly #remove: Array<KeyState> = []
   readonly #matches: Array<NewMatch> = []
@@ -52,7 +52,7 @@ export class Fold {
 
   /** Sets the stored states of the keys that are observed next, and for late observations the matches around them. */
   load(states: ReadonlyArray<KeyState>, matches: ReadonlyArray<Match> = []): void {
-    this.#minted = new Map(matches.map(({ id, alert }) => [id, alert?.id]))
+    this.#minted = new Set(matches.map(({ id }) => id))
     this.#stored = new Map(states.map((state) => [nameOfKey(state), state]))
     this.#current = new Map(this.#stored)
   }
@@ -150,22 +150,15 @@ export class Fold {
       const sinks = [...new Set([...this.#sinksOf(series), ...told.filter(this.#sinks.hasSink)])]
       const [id, cursor] = isAfter(last.cursor, observation.cursor)
         ? [idOf("resolved", alert.id), last.cursor]
-        : [this.#usableId(shown.id, alert.id), observation.cursor]
+        : [this.#usableId(shown.id), observation.cursor]
       this.#emit(series, id, cursor, { alert: { ...alert, status: "resolved" }, event: shown.event, time, sinks })
     }
     return { ...EMPTY, since: signal === "restart" ? time : null }
   }
 
-  /**
-   * Storage drops a match whose id it has. That is right if a late event only repeats what an ended series has sent. If
-   * the id was sent for something else, or a change has resolved its alert since, the match needs another.
-   *
-   * @param resolves the alert that the match resolves, if any
-   */
-  #usableId(id: string, resolves?: string): string {
-    if (!this.#minted.has(id)) return id
-    const isRepeat = this.#minted.get(id) === (resolves ?? id) && !this.#minted.has(idOf("resolved", id))
-    return isRepeat ? id : this.#usableId(idOf("again", id), resolves)
+  /** Storage drops a match whose id it has. The key would then change its state without its sinks being told. */
+  #usableId(id: string): string {
+    return this.#minted.has(id) ? this.#usableId(idOf("again", id)) : id
   }
 
   #fire(

@@ -1,7 +1,7 @@
 import type { AlertOperations } from "../operations/alerts.ts"
 import type { Read, Write } from "../operations/effects.ts"
 import type { Owner } from "../operations/networks.ts"
-import { removeKeys, startSeries, unfinishedSeries } from "./series.ts"
+import { endedSeries, removeKeys, startSeries, unfinishedSeries } from "./series.ts"
 import { type Queries, query } from "./sql.ts"
 import { newestStates, statesByStatus } from "./states.ts"
 
@@ -11,6 +11,7 @@ export const alertOperations = (
   write: <A>(operation: string, owner: Owner, queries: () => Queries<A>) => Write<A>,
 ): AlertOperations => ({
   alertSeries: (network) => read("alertSeries", () => unfinishedSeries(network)),
+  endedSeries: (network) => read("endedSeries", () => endedSeries(network)),
   startSeries: (owner, series) => write("startSeries", owner, () => startSeries(owner.network, series)),
   removeKeys: (owner, series, keys, to) =>
     write("removeKeys", owner, () => removeKeys(owner.network, series, keys, to)),

@@ -29,6 +29,10 @@ export function* unfinishedSeries(network: string): Queries<ReadonlyArray<Series
   return (yield* readSeries(network)).filter(({ endReason, isFiring }) => endReason === null || isFiring)
 }
 
+export function* endedSeries(network: string): Queries<ReadonlyArray<Series>> {
+  return (yield* readSeries(network)).filter(({ endReason }) => endReason !== null)
+}
+
 function* addSeries(network: string, series: NewSeries, endReason: Series["endReason"]): Queries<Series> {
   const { monitor, revision, expectsKeys } = series
   const id = ((yield* readSeries(network)).at(-1)?.id ?? 0) + 1

@@ -64,6 +64,8 @@ export interface StateChanges {
 export interface AlertOperations {
   /** The series that have not ended, and those that have ended while alerts are still firing. */
   readonly alertSeries: (network: string) => Read<ReadonlyArray<Series>>
+  /** The series that have ended. Their rows stay until their end leaves the journal. */
+  readonly endedSeries: (network: string) => Read<ReadonlyArray<Series>>
   /** Returns the monitor's series, which is created if necessary; null unless it is enabled with this revision. */
   readonly startSeries: (owner: Owner, series: NewSeries) => Write<Series | null>
   /** Moves keys to a series that has ended, and returns it. It is a new one unless `to` is given. */

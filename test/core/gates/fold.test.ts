@@ -49,6 +49,34 @@ describe.each(DATABASES)("gates on $name", ({ runs, storage: layer }) => {
     }).pipe(Effect.provide(layer)),
   )
 
+  it.live("send the next alert, and no old one, whichever part of the past a restored monitor rechecks", () =>
+    Effect.gen(function* () {
+      const storage = yield* Storage
+      const absence = { type: "absence", window: "10s", by: "key" }
+      const monitors = [edge, { gate: absence }, { gate: { ...absence, opens: "value < 10" } }]
+      const { chain, definitions, read, late, matches, putMonitors } = yield* makeStepper("net", monitors)
+      // Each key names the blocks that are rechecked for it.
+      const keys = ["1", "2", "3", "12", "23", "123"]
+      const readings = (value: number) => keys.map((key) => ({ key, value }))
+      chain.add(1, readings(1))
+      chain.add(2, readings(1))
+      chain.add(9, readings(50))
+      yield* read()
+      yield* storage.change({ deleteMonitors: definitions.map(({ id }) => id) })
+      yield* putMonitors
+      const before = (yield* matches).length
+      for (const block of chain.blocks)
+        for (const reading of block.readings) if (reading.key.includes(`${block.primary}`)) yield* late(reading)
+      chain.add(15)
+      chain.add(16, readings(1))
+      yield* read()
+      assert.deepStrictEqual(
+        (yield* matches).slice(before).map((match) => `${match.monitor} ${match.alert!.key}: ${brief(match)}`),
+        keys.map((key) => `net-0 ${key}: 5 firing`),
+      )
+    }).pipe(Effect.provide(layer)),
+  )
+
   it.live("resolve the alerts of a deleted monitor, also one that a reorganisation reopens, then prune its rows", () =>
     Effect.gen(function* () {
       const storage = yield* Storage
@@ -178,9 +206,9 @@ describe("a gate", () => {
   )
 
   it.live.each([
-    { from: "the start", first: 0, added: ["4 firing"] },
-    { from: "within an earlier alert", first: 1, added: ["2 firing", "3 resolved", "4 firing"] },
-  ])("fires again if a deleted monitor is restored and rechecked from $from", ({ first, added }) =>
+    { from: "the start", first: 0 },
+    { from: "within an earlier alert", first: 1 },
+  ])("fires again if a deleted monitor is restored and rechecked from $from", ({ first }) =>
     Effect.gen(function* () {
       const storage = yield* Storage
       const { chain, read, late, matches, putMonitors } = yield* makeStepper("net", [edge])
@@ -194,8 +222,25 @@ describe("a gate", () => {
       yield* read()
       const all = yield* matches
       const before = ["1 firing", "3 resolved", "4 firing", "4 monitor_deleted"]
-      assert.deepStrictEqual(all.map(brief), [...before, ...added, "5 resolved"])
+      assert.deepStrictEqual(all.map(brief), [...before, "4 firing", "5 resolved"])
       assert.strictEqual(all.at(-1)!.alert!.id, all.at(-2)!.id)
+    }).pipe(Effect.provide(sqlite)),
+  )
+
+  it.live("does not fire silently if a late event repeats an alert whose key was pruned", () =>
+    Effect.gen(function* () {
+      const { chain, read, late, prune, matches } = yield* makeStepper("net", [edge])
+      const low = { key: "a", value: 1 }
+      for (const readings of [[low], [{ key: "a", value: 50 }], [], [], []]) chain.add(1, readings)
+      yield* read()
+      yield* prune(1)
+      yield* late(low)
+      chain.add(2, [{ ...low }])
+      yield* read()
+      assert.deepStrictEqual(
+        (yield* matches).map(({ alert }) => alert!.status),
+        ["firing", "resolved", "firing"],
+      )
     }).pipe(Effect.provide(sqlite)),
   )
 

@@ -1,0 +1,38 @@
+import { Effect, Iterable } from "effect"
+import { OwnedNetwork } from "../../delivery/owned-network.ts"
+import { untilStored } from "../../delivery/until-stored.ts"
+import { type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
+import { Storage } from "../../storage/storage.ts"
+import { MINT } from "../chunks.ts"
+import type { Observation } from "../matcher.ts"
+import type { Pass } from "./batch.ts"
+
+/**
+ * Leaves out the late observations from before the last change of their key in an ended series of the same revision.
+ * A restored monitor, or a key that is back in its list, has no rows that show this. It would reopen an old breach, and
+ * the observation that ended it may not be read again.
+ */
+export const withoutOutdated = Effect.fnUntraced(function* (open: Pass["open"], late: ReadonlyArray<Observation>) {
+  if (late.length === 0) return late
+  const storage = yield* Storage
+  const { network, status } = yield* OwnedNetwork
+  const ended = yield* storage.endedSeries(network).pipe(untilStored(status))
+  const outdated = new Set<Observation>()
+  for (const [monitor, observations] of Map.groupBy(late, (one) => one.monitor)) {
+    const { revision } = open.get(monitor)!
+    const earlier = ended.filter((series) => series.monitor === monitor && series.revision === revision)
+    const keys = [...new Set(observations.map(({ key }) => key))]
+    const wanted = Iterable.flatMap(earlier, ({ id }) => keys.map((key) => ({ series: id, key })))
+    const changedAt = new Map<string, Cursor>()
+    for (const chunk of Iterable.chunksOf(wanted, MINT)) {
+      for (const { key, cursor, seen } of yield* storage.keyStates(network, chunk).pipe(untilStored(status))) {
+        // The row of a firing absence is after its last observation.
+        const at = minCursor(cursor, seen)
+        if (!changedAt.has(key) || isAfter(at, changedAt.get(key)!)) changedAt.set(key, at)
+      }
+      yield* Effect.yieldNow
+    }
+    for (const one of observations) if (isAfter(changedAt.get(one.key) ?? one.cursor, one.cursor)) outdated.add(one)
+  }
+  return late.filter((one) => !outdated.has(one))
+})
