@@ -14,7 +14,8 @@ export const withoutRepeats = Effect.fnUntraced(function* (
 ) {
   if (fingerprint === undefined || matches.length === 0) return matches
   const storage = yield* Storage
-  const payloads = yield* storage.payloads(network, matches[0]!.cursor.primary, matches.at(-1)!.cursor.primary)
+  const [from, to] = [matches[0]!.cursor.primary, matches.at(-1)!.cursor.primary]
+  const payloads = yield* storage.payloads(network, from, to, [...new Set(matches.map(({ monitor }) => monitor))])
   const read = (payload: string) => {
     const { id, monitor, event } = JSON.parse(payload) as Match
     return { id, key: `${monitor} ${fingerprint(event)}` }

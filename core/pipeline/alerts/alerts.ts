@@ -85,7 +85,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
         series = yield* start.pipe(untilStored(status))
       }
       if (series?.revision === revision)
-        next.set(monitor, { ...series, gate, keyLists: keyListsOf(compiled), oldestSince: -Infinity })
+        next.set(monitor, { ...series, gate, keyLists: keyListsOf(compiled), testedVersion: 0, oldestSince: -Infinity })
     }
     open = next
   })
@@ -153,7 +153,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
       const found = yield* withoutOutdated(open, yield* canonical(observations, anchors))
       for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
         const [from, to] = [items[0]!.cursor.primary, items.at(-1)!.cursor.primary]
-        const payloads = yield* storage.payloads(network, from, to).pipe(untilStored(status))
+        const observed = [...new Set(items.map(({ monitor }) => monitor))]
+        const payloads = yield* storage.payloads(network, from, to, observed).pipe(untilStored(status))
         fold.load(
           yield* readStates(open, items),
           payloads.map((payload) => JSON.parse(payload)),

@@ -14,6 +14,8 @@ export interface OpenSeries extends Series {
   readonly gate: CompiledGate
   readonly keyLists: KeyLists | null
   listVersion: number
+  /** The version of the lists that the active keys were tested with. Not stored: a rollback makes keys active again. */
+  testedVersion: number
   /** No waiting key has an earlier `since`. It saves asking the database for every block. */
   oldestSince: number
 }

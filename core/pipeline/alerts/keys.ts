@@ -54,8 +54,8 @@ export const startClocks = Effect.fnUntraced(function* (pass: Pass, series: Open
  * @param pass null between batches; keys that joined then wait for the next batch, which tells the time
  */
 export const followLists = Effect.fnUntraced(function* (series: OpenSeries, pass: Pass | null) {
-  const { keyLists, listVersion } = series
-  if (keyLists === null || keyLists.version() <= listVersion) return false
+  const { keyLists, listVersion, testedVersion } = series
+  if (keyLists === null || keyLists.version() <= Math.min(listVersion, testedVersion)) return false
   const version = keyLists.version()
   const storage = yield* Storage
   const { network, owner, status } = yield* OwnedNetwork
@@ -70,7 +70,7 @@ export const followLists = Effect.fnUntraced(function* (series: OpenSeries, pass
     yield* remove([...(yield* storedAmong(series, left))])
     if (pass !== null && series.expectsKeys) yield* join(pass, series, joined)
   }
-  for (let from = keyLists.dropsEvents(listVersion) ? "" : undefined; from !== undefined;) {
+  for (let from = keyLists.dropsEvents(testedVersion) ? "" : undefined; from !== undefined;) {
     const states: ReadonlyArray<KeyState> = yield* storage
       .activeKeys(network, series.id, from, MINT + 1)
       .pipe(untilStored(status))
@@ -78,7 +78,8 @@ export const followLists = Effect.fnUntraced(function* (series: OpenSeries, pass
     yield* remove(dropped.map(({ key }) => key))
     from = states[MINT]?.key
   }
-  if (pass !== null || !series.expectsKeys) {
+  series.testedVersion = version
+  if (version > listVersion && (pass !== null || !series.expectsKeys)) {
     yield* storage.setListVersion(owner, series.id, version).pipe(untilStored(status))
     series.listVersion = version
   }

@@ -89,5 +89,10 @@ export interface MintOperations {
   /** Mints the late matches whose hash equals the stored anchor. They do not move `minted` or delay the checkpoint. */
   readonly mintLate: (owner: Owner, input: LateMintInput) => Write<Minted>
   /** The payloads of the canonical matches and gate hits in a range of primaries. May contain duplicates. */
-  readonly payloads: (network: string, from: number, to: number) => Read<ReadonlyArray<string>>
+  readonly payloads: (
+    network: string,
+    from: number,
+    to: number,
+    onlyMonitors?: ReadonlyArray<string>,
+  ) => Read<ReadonlyArray<string>>
 }

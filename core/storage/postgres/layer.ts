@@ -166,7 +166,7 @@ const make = Effect.fnUntraced(function* (
     oldestOwed: (network, sink) => read("oldestOwed", (session) => readOldestUndelivered(session, network, sink)),
     countOwed: (network, sink, page) => read("countOwed", (session) => countOwed(session, network, sink, page)),
     debts: (by) => read("debts", (session) => readBacklogs(session, by)),
-    payloads: (network, from, to) => read("payloads", (session) => readPayloads(session, network, from, to)),
+    payloads: (...input) => read("payloads", (session) => readPayloads(session, ...input)),
     anchors: (network, atOrBefore, limit) =>
       read("anchors", (session) => readAnchors(session, network, atOrBefore, limit)),
     records: (network, page) => read("records", (session) => readRecords(session, network, page)),

@@ -123,7 +123,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     oldestOwed: (network, sink) => run("oldestOwed", () => reads.oldestOwed(network, sink)),
     countOwed: (network, sink, page) => run("countOwed", () => reads.countOwed(network, sink, page)),
     debts: (by) => run("debts", () => reads.backlogs(by)),
-    payloads: (network, from, to) => run("payloads", () => reads.payloads(network, from, to)),
+    payloads: (...input) => run("payloads", () => reads.payloads(...input)),
     anchors: (network, atOrBefore, limit) => run("anchors", () => reads.anchors(network, atOrBefore, limit)),
     records: (network, page) => run("records", () => reads.records(network, page)),
     answers: (network, keys, from, to) => run("answers", () => answers.between(network, keys, from, to)),

@@ -37,6 +37,30 @@ describe("the alerts of a monitor with a list", () => {
     }),
   )
 
+  it.live("end if a reorganisation reopens them after their member was removed", () =>
+    Effect.gen(function* () {
+      const { chain, start, storage } = yield* makeWorld({
+        chain: new SimulatedChain().mine(1, send(1, OPEN)).mine(1, send(1, CLOSE)),
+        monitors: [
+          { ...payments, id: "edge", predicate: `args.value == ${OPEN}`, gate: { type: "edge" } },
+          { ...payments, id: "open", gate: { ...unanswered, by: "args.from" } },
+        ],
+      })
+      const { changeList, caughtUp } = yield* start()
+      yield* caughtUp
+      yield* changeList("deposits", { remove: addresses(1) })
+      chain.mine(1)
+      yield* caughtUp
+      chain.reorg(2, { length: 10 })
+      yield* caughtUp
+      const matches = (yield* storage.payloads("net", 0, 100)).map((text) => JSON.parse(text) as Match)
+      assert.sameMembers(
+        matches.map(({ monitor, alert }) => `${monitor} ${alert!.reason ?? alert!.status}`),
+        ["edge firing", "edge key_removed"],
+      )
+    }),
+  )
+
   it.live("do not fire for an opening that `since` finds, if it was closed in time", () =>
     Effect.gen(function* () {
       const chain = new SimulatedChain()

@@ -86,8 +86,11 @@ export const readPayloads = (
   network: string,
   from: number,
   to: number,
+  monitors?: ReadonlyArray<string>,
 ): Reading<ReadonlyArray<string>> =>
-  Effect.map(session.all<readonly [string]>(sql.payloads, [network, from, to]), (found) => found.flat())
+  Effect.map(session.all<readonly [string]>(sql.payloads, [network, from, to, monitors ?? null]), (found) =>
+    found.flat(),
+  )
 
 export const readAnchors = (
   session: Session,

@@ -249,7 +249,9 @@ export const sql = {
   nextOwedSink: `SELECT d.sink FROM deliveries d ${matchOf}
     WHERE d.network = $1 AND d.sink > $2 AND ${undelivered} ORDER BY d.sink LIMIT 1`,
   payloads: `SELECT payload FROM matches WHERE network = $1 AND primary_pos BETWEEN $2 AND $3 AND ended = 0
-    UNION ALL SELECT payload FROM gate_hits WHERE network = $1 AND primary_pos BETWEEN $2 AND $3`,
+      AND coalesce(monitor = ANY($4::text[]), true)
+    UNION ALL SELECT payload FROM gate_hits WHERE network = $1 AND primary_pos BETWEEN $2 AND $3
+      AND coalesce(monitor = ANY($4::text[]), true)`,
   anchors: `SELECT primary_pos, hash FROM anchors WHERE network = $1 AND primary_pos <= $2
     ORDER BY primary_pos DESC LIMIT $3`,
   records: `SELECT record_key, value, primary_pos, secondary_pos FROM source_records

@@ -74,8 +74,11 @@ export const makeRowReads = (native: Native) => {
       }
     },
 
-    payloads: (network: string, from: number, to: number): ReadonlyArray<string> =>
-      payloads.all(network, from, to, network, from, to).flat(),
+    payloads: (network: string, from: number, to: number, monitors?: ReadonlyArray<string>): ReadonlyArray<string> => {
+      const only = monitors === undefined ? null : JSON.stringify(monitors)
+      const values = [network, from, to, only, only]
+      return payloads.all(...values, ...values).flat()
+    },
 
     anchors: (network: string, atOrBefore: number, limit: number): ReadonlyArray<Anchor> =>
       anchors.all(network, atOrBefore, limit).map(([primary, hash]) => ({ primary, hash })),

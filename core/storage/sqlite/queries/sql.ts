@@ -179,7 +179,9 @@ export const sql = {
   nextOwedSink: `SELECT d.sink FROM deliveries d INDEXED BY deliveries_owed ${matchOf}
     WHERE d.network = ? AND d.sink > ? AND ${undelivered} ORDER BY d.sink LIMIT 1`,
   payloads: `SELECT payload FROM matches WHERE network = ? AND primary_pos BETWEEN ? AND ? AND ended = 0
-    UNION ALL SELECT payload FROM gate_hits WHERE network = ? AND primary_pos BETWEEN ? AND ?`,
+      AND (? IS NULL OR monitor IN (SELECT value FROM json_each(?)))
+    UNION ALL SELECT payload FROM gate_hits WHERE network = ? AND primary_pos BETWEEN ? AND ?
+      AND (? IS NULL OR monitor IN (SELECT value FROM json_each(?)))`,
   anchors: `SELECT primary_pos, hash FROM anchors WHERE network = ? AND primary_pos <= ?
     ORDER BY primary_pos DESC LIMIT ?`,
   records: `SELECT record_key, value, primary_pos, secondary_pos FROM source_records

@@ -12,6 +12,8 @@ export const minting = (test: Test): void => {
       yield* storage.mint(owner, batch(matches))
       yield* rollBack(owner, at(3))
       assert.sameMembers([...(yield* storage.payloads("net", 2, 4))], [matches[1]!.payload, matches[2]!.payload])
+      assert.lengthOf(yield* storage.payloads("net", 2, 4, ["other", matches[1]!.monitor]), 2)
+      assert.isEmpty(yield* storage.payloads("net", 2, 4, ["other"]))
     }))
 
   test("a match gets a feed item and a row a sink, the first of an idle worker offered", () =>
