@@ -8,7 +8,13 @@ import { type Placeable, plan, TOLERANCE } from "./plan.ts"
 const SETTLING_MS = 10_000
 
 /** Planned moves start one after another, so that a network does not wait while its new server starts many others. */
-const PACE = { eachMs: 50, allMs: 5_000 }
+const PACE_MS = 50
+
+/**
+ * No planned move starts while this many networks are on their way to its target. A server that is sent more than it can
+ * claim in time loses its reservations, and the networks go back and forth.
+ */
+const MAX_INCOMING = 8
 
 /** How long a server is not given a network after a failed move to it. */
 const AVOID_MS = 3_000
@@ -56,6 +62,7 @@ export const makeLeader = Effect.gen(function* () {
         Effect.tap(leases.refresh),
         Effect.ensuring(Effect.sync(() => moving.delete(network))),
       )
+      leases.refreshSoon()
       if (refusal === null) return
       avoided.add(`${to} ${network}`)
       yield* Effect.logDebug(`network ${network} was not moved to server ${to}: ${refusal}`)
@@ -78,13 +85,20 @@ export const makeLeader = Effect.gen(function* () {
       settlingUntil = now + SETTLING_MS
     }
     const moves = plan(networks, TOLERANCE.settling)
-    const paceMs = Math.min(PACE.eachMs, PACE.allMs / moves.size)
+    const incoming = new Map<string, number>()
+    const count = (to: string) => incoming.set(to, (incoming.get(to) ?? 0) + 1)
+    for (const to of moving.values()) count(to)
     let planned = 0
     for (const { id, server } of networks) {
       const to = moves.get(id)
       if (to === undefined) continue
+      if (server !== null && (incoming.get(to) ?? 0) >= MAX_INCOMING) {
+        settlingUntil = now + SETTLING_MS
+        continue
+      }
+      count(to)
       moving.set(id, to)
-      yield* Effect.forkIn(Effect.delay(move(id, server, to), server === null ? 0 : paceMs * planned++), scope)
+      yield* Effect.forkIn(Effect.delay(move(id, server, to), server === null ? 0 : PACE_MS * planned++), scope)
     }
   })
 })

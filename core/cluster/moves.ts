@@ -114,8 +114,8 @@ export const answerMoves = Effect.gen(function* () {
     self.setDraining(true)
     yield* Effect.logInfo("draining this server: its networks move to the others")
     const isOver = () => !self.isDraining() || (owned().length === 0 && leaving.size === 0)
-    while (!(yield* eventually(DRAIN_STALL_MS, isOver))) {
-      if (leaving.size > 0) continue
+    for (let before = owned().length; !(yield* eventually(DRAIN_STALL_MS, isOver)); before = owned().length) {
+      if (leaving.size > 0 || owned().length < before) continue
       return yield* Effect.fail(`it still runs ${owned().join(", ")}, and moves them as soon as it can`)
     }
   }, refusalOf)
