@@ -136,7 +136,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     catalog.networks.get(network)?.definition.journalDepth ?? settings.journalDepth
 
   /** Where the networks' monitors took effect and what was skipped for them, as their owners recorded it. */
-  const readEffectiveFrom = Effect.fnUntraced(function* (isOf: (network: string) => boolean) {
+  const loadMonitorProgress = Effect.fnUntraced(function* (isOf: (network: string) => boolean) {
     const networks = [...catalog.networks.keys()].filter(isOf)
     if (networks.length === 0) return
     for (const { id, matchRevision, effectiveFrom, skipped = [] } of yield* storage.monitorProgress(networks)) {
@@ -157,7 +157,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       sinks,
       drainTimeoutMs: settings.drainTimeoutMs,
       journalDepth: () => journalDepthOf(network),
-      reloadMonitors: readEffectiveFrom((id) => id === network),
+      reloadMonitors: loadMonitorProgress((id) => id === network),
       sync: Effect.suspend((): Effect.Effect<void, Conflict | StorageError> => sync),
       onGone: (sink, reason) => pauses.gone(sink, reason),
       retention: () =>
@@ -352,7 +352,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const follow = Effect.sleep(SYNC_EVERY).pipe(
     Effect.andThen(sync),
     // The owner records effectiveFrom without changing the version, so standbys must poll it.
-    Effect.flatMap(() => readEffectiveFrom(isHeldByOther)),
+    Effect.flatMap(() => loadMonitorProgress(isHeldByOther)),
     Effect.map(clearTroubleOfMovedSinks),
     persistently("apply the changes of other processes"),
   )
