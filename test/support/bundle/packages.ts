@@ -15,6 +15,7 @@ const LEFT_OUT = [
   "better-sqlite3",
   "minijinja-js",
   "@graphql-yoga/render-graphiql",
+  "undici",
   "jsonc-parser",
   "pg",
   "pg-cursor",
