@@ -11,7 +11,7 @@ import { makeAlerts } from "./alerts/alerts.ts"
 import { BlockTimes } from "./alerts/block-times.ts"
 import type { Changes } from "./alerts/fold.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
-import { chunks, PLAIN_MINT } from "./chunks.ts"
+import { chunks } from "./chunks.ts"
 import { noteDecoding } from "./decoding-status.ts"
 import { makeFailureReporter, reportUndecodable } from "./failures.ts"
 import { groupByCursor } from "./group-matches.ts"
@@ -267,7 +267,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       last = yield* alerts.batch({ batch, before: before ?? batch.upTo, mint: mintPart }, monitors, hasBegun, matched)
       yield* reportUndecodable(metrics, matched)
     } else {
-      for (const { matches, upTo } of chunks(matched.matches, PLAIN_MINT)) {
+      for (const { matches, upTo } of chunks(matched.matches)) {
         if (upTo === null) last = { matches }
         else yield* mintPart(upTo, { matches })
       }
