@@ -95,9 +95,10 @@ describe("a devnet", () => {
 
   it.live("takes a free port when 8545 is taken", () =>
     Effect.gen(function* () {
-      yield* hold(8545)
+      const { listening } = yield* hold(8545)
       const devnet = yield* startDevnet
-      assert.notStrictEqual(new URL(devnet.url).port, "8545")
+      // Another holder may have let go in the meantime.
+      if (listening) assert.notStrictEqual(new URL(devnet.url).port, "8545")
       assert.strictEqual(new URL(devnet.wsUrl).port, new URL(devnet.url).port)
       const logs = yield* tokenLogs(devnet.url)
       assert.isAtLeast(logs.length, 5)
