@@ -124,7 +124,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       const { batch, before } = input
       yield* openSeries(all, hasBegun)
       blocks.next(batch, before.primary)
-      const pass: Pass = { ...input, fold, blocks, open }
+      const pass: Pass = { ...input, fold, blocks, open, removeUnlisted: (series) => followLists(series, null) }
       const hasTime = batch.times?.at(-1)?.time != null
       for (const series of open.values()) {
         if (series.gate.gate.type === "absence" && !hasTime) {

@@ -4,7 +4,7 @@ import { untilStored } from "../../delivery/until-stored.ts"
 import { firstBlockAfter } from "../../model/block-time.ts"
 import { compareCursors, type Cursor, endOf, nextOf } from "../../model/cursor.ts"
 import type { SourceBatch } from "../../plugin/source.ts"
-import { Storage } from "../../storage/storage.ts"
+import { type KeyState, Storage } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
 import type { MatchReport } from "../matcher.ts"
 import type { BlockTimes } from "./block-times.ts"
@@ -20,6 +20,8 @@ export interface Pass {
   readonly blocks: BlockTimes
   /** By monitor. */
   readonly open: ReadonlyMap<string, OpenSeries>
+  /** Removes the keys that have left their lists, and returns whether there were any. */
+  readonly removeUnlisted: (series: OpenSeries) => Effect.Effect<boolean, NetworkFault, Storage | OwnedNetwork>
   /** Stores a part of the batch. */
   readonly mint: (upTo: Cursor, changes: Changes) => Effect.Effect<void, NetworkFault>
 }
@@ -31,6 +33,9 @@ export const readStates = Effect.fnUntraced(function* (open: Pass["open"], items
   const keys = items.filter(isObservation).map(({ monitor, key }) => ({ series: open.get(monitor)!.id, key }))
   return keys.length === 0 ? [] : yield* storage.keyStates(network, keys).pipe(untilStored(status))
 })
+
+const isUnlisted = ({ keyLists }: OpenSeries, { key, opened }: KeyState): boolean =>
+  keyLists !== null && (!keyLists.hasKey(key) || (opened !== null && !keyLists.hasEvent(opened)))
 
 const deadlineOf = ({ oldestSince, gate }: OpenSeries): number => oldestSince + gate.windowMs
 
@@ -59,6 +64,8 @@ export const foldBatch = Effect.fnUntraced(function* (pass: Pass, { matches, obs
       if (deadline >= time || absences.some((other) => deadlineOf(other) < deadline)) continue
       const block = yield* firstBlockAfter(blocks.at, deadline, { from, to })
       if (block === null) break
+      // A list may have changed during this batch. The hits of a removed key are ignored, so it only seems silent.
+      if (waiting.some((state) => isUnlisted(series, state)) && (yield* pass.removeUnlisted(series))) continue
       from = block.primary
       for (const state of waiting)
         if (state.since! + series.gate.windowMs < block.time) fold.expire(series, state, block)

@@ -4,6 +4,7 @@ import type { Match } from "../../../core/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { waitUntil } from "../../support/scripted-source.ts"
+import { Gate } from "../engine/faults/support.ts"
 import { addresses, makeWorld, pay, payments, timeOf } from "./world.ts"
 
 const [OPEN, CLOSE] = [1, 2]
@@ -58,6 +59,27 @@ describe("the alerts of a monitor with a list", () => {
         matches.map(({ monitor, alert }) => `${monitor} ${alert!.reason ?? alert!.status}`),
         ["edge firing", "edge key_removed"],
       )
+    }),
+  )
+
+  it.live("do not fire for a key that leaves its list in the middle of a batch", () =>
+    Effect.gen(function* () {
+      const { start, storage } = yield* makeWorld({
+        chain: new SimulatedChain().mine(200, pay(1)),
+        lists: { deposits: addresses(1, 2) },
+        monitors: [{ ...payments, gate: { type: "absence", window: "1m", by: "args.to", keys: { list: "deposits" } } }],
+      })
+      const reading = new Gate("closed")
+      const { waitingKeys } = storage
+      const held: typeof waitingKeys = (...args) => Effect.andThen(reading.pass, waitingKeys(...args))
+      Object.assign(storage, { waitingKeys: held })
+      const { changeList, caughtUp } = yield* start()
+      yield* reading.reached
+      yield* changeList("deposits", { remove: addresses(1) })
+      yield* reading.open
+      yield* caughtUp
+      const keys = (yield* storage.payloads("net", 0, 200)).map((text) => (JSON.parse(text) as Match).alert!.key)
+      assert.deepStrictEqual(keys, addresses(2))
     }),
   )
 
