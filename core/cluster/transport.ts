@@ -1,5 +1,5 @@
 import * as NodeSocket from "@effect/platform-node/NodeSocket"
-import { Deferred, Effect, Latch, type Redacted, Schedule, Schema, Scope } from "effect"
+import { Cause, Deferred, Effect, Latch, type Redacted, Schedule, Schema, Scope } from "effect"
 import { Rpc, RpcClient, RpcGroup, RpcSerialization, RpcServer } from "effect/rpc"
 import { Socket, SocketServer } from "effect/socket"
 import type { ClusterOperations } from "./cluster.ts"
@@ -55,15 +55,15 @@ const connect = Effect.fnUntraced(function* (address: string, secret: Redacted.R
   const client = yield* RpcClient.make(Envelope, { disableTracing: true }).pipe(
     Effect.provideService(RpcClient.Protocol, protocol),
   )
-  const lost = noAnswer(address, "the connection was lost")
+  const lost = (cause?: unknown) => noAnswer(address, "the connection was lost", cause)
   const send: Send = (request) =>
     client.Request(request).pipe(
-      Effect.catchTag("RpcClientError", () => lost),
+      Effect.catchTag("RpcClientError", lost),
       Effect.result,
       // A server that stops interrupts its handlers. That must not interrupt the caller.
-      Effect.catchCause(() => lost),
+      Effect.catchCause((cause) => lost(Cause.squash(cause))),
       Effect.flatMap(Effect.fromResult),
-      Effect.raceFirst(Effect.andThen(closed.await, lost)),
+      Effect.raceFirst(Effect.andThen(closed.await, lost())),
     )
   return send
 }, Effect.provide(serialization))
