@@ -120,7 +120,9 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     { matches, states }: Changes,
     span: Tracer.Span | null,
   ) {
-    const sinks = [...new Set([...new Set(matches.map((match) => match.sinks))].flat())].filter(isSent)
+    // The matches of a monitor share one array of sinks.
+    const sinkLists = new Set(matches.map((match) => match.sinks))
+    const sinks = [...new Set([...sinkLists].flat())].filter(isSent)
     for (let turn = 0; turn < TURNS && sinks.some((sink) => options.room(sink) === 0); turn++) yield* Effect.yieldNow
     const offer = new Map(sinks.map((sink) => [sink, options.room(sink) ?? 0]))
     const durable = new Set(sinks.filter((sink) => sinkHandle(sink).isDurable))
