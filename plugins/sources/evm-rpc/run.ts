@@ -53,7 +53,7 @@ export const runChain = Effect.fnUntraced(function* (
       failures = 0
       if (step._tag === "Invalidated" || step._tag === "Completed") return step
       yield* report(step.error)
-      if (step._tag === "Idle") yield* follower.wait
+      if (step._tag === "Idle") yield* Effect.raceFirst(follower.wait, watch.due)
     }
   }).pipe(Effect.provideService(OnSlowFailover, report))
   return yield* Effect.raceAllFirst([follow, follower.audit?.compare ?? Effect.never, follower.agreement.watch])

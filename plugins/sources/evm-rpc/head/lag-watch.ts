@@ -4,11 +4,14 @@ import type { Chain } from "../reading/chain.ts"
 import { isUsable, type Nodes, type RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { HeadPace } from "./pace.ts"
+import { HALT_MS, regularBlockMs } from "./regular-blocks.ts"
 
 /** Poll intervals between checks of the other nodes while the head moves. The polled node may be lagging. */
 const CHECK_POLLS = 60
 /** The same while the polled node lacks an announced block. */
 const CHECK_POLLS_OVERDUE = 5
+/** The first head of a run is as old as its timestamp says, up to this. Test chains have arbitrary times. */
+const CREDIBLE_AGE_MS = 600_000
 
 /** Detects a head that has stalled, or that lags the other nodes. */
 export interface LagWatch {
@@ -20,6 +23,23 @@ export interface LagWatch {
   readonly polled: (by: RpcNode, latest: Header, isOverdue: boolean) => Effect.Effect<boolean>
   /** Describes a stalled head; null while the head moves. */
   readonly error: Effect.Effect<string | null>
+  /** Completes when a poll must find out whether the chain has halted. The wait between polls can be too long for that. */
+  readonly due: Effect.Effect<void>
+}
+
+/** The highest head so far. */
+interface Newest {
+  readonly head: number
+  readonly by: RpcNode
+  /** When it came, in ms. */
+  readonly at: number
+  /** Once it is `HALT_MS` old: the block time before it, or null if the blocks were not regular. */
+  regularMs?: number | null
+}
+
+const arrivalOf = ({ timestamp }: Header, now: number): number => {
+  const age = now - (timestamp ?? 0) * 1000
+  return age > 0 && age <= CREDIBLE_AGE_MS ? now - age : now
 }
 
 const seconds = (ms: number): string => (ms < 10_000 ? `${(ms / 1000).toFixed(1)} s` : `${Math.round(ms / 1000)} s`)
@@ -36,7 +56,7 @@ export const makeLagWatch = Effect.fnUntraced(function* (
   let checkedAt = started
   /** How long the head must be stalled before the other nodes are asked again. */
   let checkAfterMs = 0
-  let newest: { readonly head: number; readonly by: RpcNode } | null = null
+  let newest: Newest | null = null
   let isReported = false
 
   yield* exposeAge(() => pace.stillFor(clock.currentTimeMillisUnsafe()))
@@ -70,17 +90,29 @@ export const makeLagWatch = Effect.fnUntraced(function* (
     return false
   })
 
+  /** Reads headers only for an overdue block, so a chain that moves costs no requests. A failure is retried by the next poll. */
+  const checkHalt = Effect.fnUntraced(function* (still: Newest, by: RpcNode, latest: Header) {
+    const read = (numbers: ReadonlyArray<number>) =>
+      Effect.map(
+        nodes.on(by, () => chain.headersOn(by, numbers)),
+        ({ headers }) => headers,
+      )
+    still.regularMs = pace.isStalled(clock.currentTimeMillisUnsafe()) ? null : yield* regularBlockMs(read, latest)
+  })
+
   const polled: LagWatch["polled"] = Effect.fnUntraced(function* (by, latest, isOverdue) {
     const now = clock.currentTimeMillisUnsafe()
     const head = latest.number
     const isHigher = pace.polled(head, now)
     by.trouble.lags(pace.isLagging(head))
-    // Only a poll shows that the chain is silent: without polls, the head also stands still.
-    setTrouble(pace.isSilent(now) && !pace.isLagging(head) ? "chain_silent" : null)
     if (isHigher || newest === null) {
-      newest = { head, by }
+      newest = { head, by, at: newest === null ? arrivalOf(latest, now) : now }
       checkAfterMs = pace.suspiciousMs
     }
+    if (newest.regularMs === undefined && now - newest.at >= HALT_MS)
+      yield* Effect.ignore(checkHalt(newest, by, latest))
+    // Only a poll shows that the chain is silent: without polls, the head also stands still.
+    setTrouble((pace.isSilent(now) || newest.regularMs != null) && !pace.isLagging(head) ? "chain_silent" : null)
     if (isHigher && isReported) {
       isReported = false
       yield* Effect.logInfo(`new blocks are arriving again; the newest at ${by.client.label} is ${head}`)
@@ -98,18 +130,24 @@ export const makeLagWatch = Effect.fnUntraced(function* (
   })
 
   const error = Effect.suspend(() => {
-    if (newest === null || pace.stillFor(clock.currentTimeMillisUnsafe()) < pace.errorAfterMs)
+    if (newest === null || (newest.regularMs == null && !pace.isStalled(clock.currentTimeMillisUnsafe())))
       return Effect.succeed(null)
-    const usual = pace.msPerBlock === null ? "" : `, while one usually comes every ${seconds(pace.msPerBlock)}`
+    const blockMs = newest.regularMs ?? pace.msPerBlock
+    const usual = blockMs === null ? "" : `, while one usually comes every ${seconds(blockMs)}`
     const reason =
-      `no node has had a new block since ${new Date(pace.movedAt).toISOString()}${usual}; the newest is ` +
+      `no node has had a new block since ${new Date(newest.at).toISOString()}${usual}; the newest is ` +
       `${newest.head}, at ${newest.by.client.label}`
     if (isReported) return Effect.succeed(reason)
     isReported = true
     return Effect.as(Effect.logWarning(reason), reason)
   })
 
-  return { pace, polled, error }
+  const due = Effect.suspend(() => {
+    const ms = newest === null ? 0 : newest.at + HALT_MS - clock.currentTimeMillisUnsafe()
+    return ms > 0 ? Effect.sleep(ms) : Effect.never
+  })
+
+  return { pace, polled, error, due }
 })
 
 /** Registers a gauge for the time since the last new block, computed when it is read. */

@@ -63,10 +63,6 @@ export class HeadPace {
     return this.#msPerBlock
   }
 
-  get movedAt(): number {
-    return this.#movedAt
-  }
-
   stillFor(now: number): number {
     return now - this.#movedAt
   }
@@ -78,9 +74,9 @@ export class HeadPace {
       : Math.max(FEWEST_POLLS * this.#pollMs, STILL_BLOCKS * this.#msPerBlock)
   }
 
-  /** The time without a new block after which an error is reported. */
-  get errorAfterMs(): number {
-    return this.#msPerBlock === null ? ERROR_UNKNOWN_PACE_MS : Math.max(ERROR_MS, ERROR_BLOCKS * this.#msPerBlock)
+  /** Whether the time without a new block is an error, however irregular the chain is. */
+  isStalled(now: number): boolean {
+    return this.isSilent(now) && this.stillFor(now) >= ERROR_MS
   }
 
   isSilent(now: number): boolean {

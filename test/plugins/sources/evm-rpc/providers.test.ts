@@ -154,6 +154,19 @@ describe("the head of several nodes", () => {
       yield* until("it is over", () => driven.upTo === 15 && driven.trouble === null)
     }),
   )
+
+  live(
+    "that never moves after a start is told within two minutes if its blocks were regular",
+    Effect.gen(function* () {
+      const { clock, forward } = yield* movableClock
+      const node = yield* simulatedNode(new SimulatedChain().mine(10))
+      const source = yield* makeSource({ ...quick, url: node.url })
+      const { driven } = yield* drive(source).pipe(Effect.provideService(Clock.Clock, clock))
+      yield* until("the head is reached", () => driven.upTo === 10)
+      forward(105_000)
+      yield* until("it is told", () => driven.trouble?.includes("usually comes every 12 s") === true)
+    }),
+  )
 })
 
 describe("what one of several nodes asks for or lacks", () => {

@@ -1,0 +1,52 @@
+import { Effect } from "effect"
+import type { RpcFailure } from "../rpc/errors.ts"
+import type { Header } from "../wire/header.ts"
+
+/**
+ * The time without a block after which a regular chain has halted. It leaves room for four missed slots of 20 s, and for
+ * the requests that find it out within two minutes.
+ */
+export const HALT_MS = 105_000
+
+/** On slower chains, a few missed slots take that long. */
+const SLOWEST_MS = 21_000
+
+const INTERVALS = 16
+
+/** Fast chains are measured over several blocks at a time: timestamps are whole seconds, and a burst shows no habit. */
+const INTERVAL_MS = 10_000
+const MAX_STRIDE = 100
+
+/** The least history that can show a habit. */
+const FEWEST_INTERVALS = 4
+const SHORTEST_SPAN_MS = 60_000
+
+/** Blocks are regular if this fraction of the intervals is within `TOLERANCE` of their median. */
+const REGULAR_PART = 2 / 3
+const TOLERANCE = 1 / 3
+
+type ReadHeaders = (numbers: ReadonlyArray<number>) => Effect.Effect<ReadonlyArray<Header | null>, RpcFailure>
+
+/** The times between every `stride`-th block before the head. Block 0 is left out, because its time is arbitrary. */
+const intervalsOf = Effect.fnUntraced(function* (read: ReadHeaders, head: Header, stride: number) {
+  const length = Math.max(0, Math.min(INTERVALS, Math.floor((head.number - 1) / stride)))
+  const headers = yield* read(Array.from({ length }, (_, i) => head.number - (i + 1) * stride))
+  const times = [head, ...headers].flatMap((header) => (header?.timestamp == null ? [] : [header.timestamp * 1000]))
+  return times.slice(1).map((time, i) => times[i]! - time)
+})
+
+const sumOf = (intervals: ReadonlyArray<number>): number => intervals.reduce((sum, ms) => sum + ms, 0)
+
+/** The block time in ms, if the blocks before the head came so regularly that `HALT_MS` without one means a halt. */
+export const regularBlockMs = Effect.fnUntraced(function* (read: ReadHeaders, head: Header) {
+  const newest = yield* intervalsOf(read, head, 1)
+  if (newest.length < FEWEST_INTERVALS) return null
+  const wanted = Math.ceil((INTERVAL_MS * newest.length) / Math.max(1, sumOf(newest)))
+  const stride = Math.min(MAX_STRIDE, wanted)
+  const intervals = stride === 1 ? newest : yield* intervalsOf(read, head, stride)
+  if (intervals.length < FEWEST_INTERVALS || sumOf(intervals) < SHORTEST_SPAN_MS) return null
+  const median = intervals.toSorted((a, b) => a - b)[intervals.length >> 1]!
+  const usual = intervals.filter((ms) => Math.abs(ms - median) <= TOLERANCE * median)
+  const isRegular = usual.length >= REGULAR_PART * intervals.length && Math.max(...intervals) < HALT_MS
+  return isRegular && median / stride <= SLOWEST_MS ? median / stride : null
+})
