@@ -23,6 +23,8 @@ export class List {
   revision = 0
   /** Its newest entry that removed a value. */
   lastRemoval = 0
+  /** Its newest entry with a value that it never had before. */
+  lastNewValue = 0
   /** The newest entry of each value, negated for a removal. */
   readonly #newest = new Column(Int32Array)
   /** The entries before that, newest first. Most values have none. */
@@ -40,6 +42,7 @@ export class List {
       if (newest !== 0 && newest !== seq) this.#earlier.set(index, this.history(index))
       this.#newest.set(index, adds ? seq : -seq)
       if (!adds) this.lastRemoval = seq
+      if (newest === 0) this.lastNewValue = seq
       this.#pages[Math.floor(index / PAGE)] = seq
       if (kind === "seed" || kind === "unseed") this.#seeded.set(index, Number(adds))
     }
@@ -53,6 +56,11 @@ export class List {
   /** Whether the seed file had the value when it was last applied. */
   isSeeded(index: number): boolean {
     return index !== -1 && this.#seeded.get(index) === 1
+  }
+
+  /** Whether the value was a member right after an entry. */
+  wasMemberAfter(index: number, seq: number): boolean {
+    return index !== -1 && (this.history(index).find((entry) => Math.abs(entry) <= seq) ?? 0) > 0
   }
 
   /** Whether the primary lies between an addition of the value and the next removal. */

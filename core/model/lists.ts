@@ -8,6 +8,11 @@ export interface ListUse {
    * scans blocks again that were read without a new member.
    */
   readonly field?: ReadonlyArray<string>
+  /**
+   * Set if the source must search the past of a value that is new to the list before it finds the value's events. The
+   * runtime scans the blocks since the change when a batch's `searching` no longer names the list.
+   */
+  readonly isSearched?: boolean
   /** Returns what was expected if a value cannot be used here, and otherwise null. Such values are refused. */
   readonly check?: (value: string) => string | null
   /** Converts a value to the text of the field, if the two can differ. */

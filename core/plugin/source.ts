@@ -73,6 +73,11 @@ export interface SourceBatch {
    * first. An interest takes effect with the first batch that no longer lists it.
    */
   readonly pending?: ReadonlyMap<string, string>
+  /**
+   * Required for lists with `isSearched`: those with a value whose search has not ended, each with its progress. A
+   * search has ended once `scan` finds the value's events with the records of this batch and the earlier ones.
+   */
+  readonly searching?: ReadonlyMap<string, string>
   /** Whether the selectors decode their events. Pass the same array again until it or the interests change. */
   readonly decoding?: ReadonlyArray<Decoding>
   /** What the batch leaves out for good. Report each primary once, with the batch that passes it. */

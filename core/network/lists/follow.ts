@@ -13,6 +13,7 @@ import { SupervisedNetwork } from "../supervised-network.ts"
 import { readPast } from "./past.ts"
 import { affectedBy, type Entries, readAgain } from "./read-again.ts"
 import { Revisions } from "./revisions.ts"
+import { Searches } from "./searches.ts"
 
 /** Reads fail while the chain reorganises, so only this many failures in a row are reported. */
 const SILENT_FAILURES = 3
@@ -30,24 +31,45 @@ const rollBackMarks = Effect.fnUntraced(function* (marks: NetworkMarks, next: nu
   for (const mark of marks.past.values()) mark.readFrom = Math.min(mark.readFrom, next)
 })
 
+/** The chosen ones among the numbers, split wherever another lies between them. */
+const runsOf = (all: ReadonlyArray<number>, chosen: ReadonlySet<number>) => {
+  const runs: Array<Array<number>> = []
+  for (const [i, seq] of all.entries()) {
+    if (!chosen.has(seq)) continue
+    if (chosen.has(all[i - 1]!)) runs.at(-1)!.push(seq)
+    else runs.push([seq])
+  }
+  return runs
+}
+
 /** Reads again what was emitted without the open marks, and closes those that the source has caught up with. */
-const readOvertaken = Effect.fnUntraced(function* (running: RunningSource, marks: NetworkMarks, revisions: Revisions) {
+const readOvertaken = Effect.fnUntraced(function* (
+  running: RunningSource,
+  marks: NetworkMarks,
+  revisions: Revisions,
+  searches: Searches,
+) {
   const { network, owner, status } = yield* OwnedNetwork
   const { module } = (yield* SupervisedNetwork).catalog.networks.get(network)!.definition
   running.pipeline.resolveEndedAlerts()
-  const open = [...marks.open.values()].map((mark) => ({ mark, to: revisions.lastWithout(mark.seq) }))
-  const closed = [...marks.open.keys()].filter((seq) => seq <= revisions.emitted)
+  const open = searches
+    .ready(marks.open)
+    .map((mark) => ({ mark, to: Math.max(revisions.lastWithout(mark.seq), searches.endOf(mark)) }))
+  const closed = new Set(open.map(({ mark }) => mark.seq).filter((seq) => seq <= revisions.emitted))
   const due = open.filter(({ mark, to }) => mark.next <= to)
   if (due.length > 0 && (yield* Plugins).source(module)?.resumable === true) {
     const from = due.reduce((first, { mark }) => Math.min(first, mark.next), Infinity)
     const entries = due.map(({ mark }) => mark)
-    yield* readAgain(running, entries, { from, to: due.at(-1)!.to })
+    yield* readAgain(running, entries, { from, to: due.reduce((last, { to }) => Math.max(last, to), from) })
   }
   for (const { mark, to } of due) mark.next = to + 1
-  if (closed.length === 0) return
-  yield* (yield* Storage).closeListMarks(owner, closed[0]!, closed.at(-1)!).pipe(untilStored(status))
-  for (const seq of closed) marks.open.delete(seq)
-  revisions.forgetBefore(closed.at(-1)!)
+  if (closed.size === 0) return
+  for (const seqs of runsOf([...marks.open.keys()], closed)) {
+    yield* (yield* Storage).closeListMarks(owner, seqs[0]!, seqs.at(-1)!).pipe(untilStored(status))
+    for (const seq of seqs) marks.open.delete(seq)
+  }
+  const [firstOpen = Infinity] = marks.open.keys()
+  revisions.forgetBefore(Math.min([...closed].at(-1)!, firstOpen - 1))
 })
 
 /** Runs `work` whenever it is due. Failures of the source are retried without end, and shown at the monitors. */
@@ -91,13 +113,14 @@ export const withLists = Effect.fnUntraced(function* <A, E, R>(
   run: SourceRun<unknown>,
   use: (run: SourceRun<unknown>) => Effect.Effect<A, E, R>,
 ) {
-  const { owner, status } = yield* OwnedNetwork
+  const { network, owner, status } = yield* OwnedNetwork
   const { catalog, interests } = yield* SupervisedNetwork
   const sync = catalog.lists.sync.pipe(untilStored(status), Effect.provideService(Storage, yield* Storage))
   if (catalog.lists.all.size > 0) yield* sync
   const marks = yield* catalog.lists.loadMarks(owner).pipe(untilStored(status))
   yield* rollBackMarks(marks, nextOf(run.resume.cursor))
   const revisions = new Revisions(run.resume.cursor)
+  const searches = new Searches(catalog, network, marks)
 
   const current = Effect.sync(() => {
     if (revisions.published !== marks.revision) revisions.publish(interests.raise(), marks.revision)
@@ -112,12 +135,13 @@ export const withLists = Effect.fnUntraced(function* <A, E, R>(
         if (interests.useLists && batch.events.length > 0) yield* orAbort(sync)
         yield* run.emit(batch)
         revisions.onEmitted(batch)
+        searches.onEmitted(batch, revisions.of(batch.interests))
         if (marks.open.size > 0) marks.due.open.openUnsafe()
       }),
     }),
   )
-  const pastRound = Effect.flatMap(readPast(running, marks), () =>
-    marks.past.values().some(({ isLocated }) => isLocated)
+  const pastRound = Effect.flatMap(readPast(running, marks, searches), () =>
+    searches.ready(marks.past).some(({ isLocated }) => isLocated)
       ? Effect.asVoid(marks.due.past.open)
       : Effect.sleep(PAST_PAUSE),
   )
@@ -127,7 +151,7 @@ export const withLists = Effect.fnUntraced(function* <A, E, R>(
       "the blocks around a change of a list",
       marks.due.open,
       marks.open,
-      readOvertaken(running, marks, revisions),
+      readOvertaken(running, marks, revisions, searches),
     ),
     whenDue("the blocks back to a list's 'since'", marks.due.past, marks.past, pastRound),
   ])

@@ -9,6 +9,7 @@ import type { SourceEvent } from "../../plugin/source.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { RunningSource } from "../running-source.ts"
 import { type Affected, affectedBy, readAgain } from "./read-again.ts"
+import type { Searches } from "./searches.ts"
 
 /** Primaries that are read before the progress is stored. */
 const STEP = 1000
@@ -17,8 +18,12 @@ const hasAlerts = ({ active: { compiled } }: Affected): boolean =>
   compiled.gate !== null && isAlertGate(compiled.gate.gate)
 
 /** Finds the first primary at or after the `since` of new marks. From then on, their values count there. */
-const locate = Effect.fnUntraced(function* ({ source: { blockAt } }: RunningSource, marks: NetworkMarks) {
-  const fresh = [...marks.past.values()].filter(({ isLocated }) => !isLocated).toSorted((a, b) => b.since - a.since)
+const locate = Effect.fnUntraced(function* (
+  { source: { blockAt } }: RunningSource,
+  marks: NetworkMarks,
+  ready: ReadonlyArray<PastMark>,
+) {
+  const fresh = ready.filter(({ isLocated }) => !isLocated).toSorted((a, b) => b.since - a.since)
   const affected = yield* affectedBy(fresh)
   for (const mark of fresh) mark.hasAlerts = affected.some(hasAlerts)
   const first = Math.min(...affected.map(({ from }) => from))
@@ -93,13 +98,14 @@ const readStep = Effect.fnUntraced(function* (
  * Reads one step of the past of every mark with `since`. Marks that are near each other share a read. A long past, or
  * one that cannot be read, does not hold up the others.
  */
-export const readPast = Effect.fnUntraced(function* (running: RunningSource, marks: NetworkMarks) {
+export const readPast = Effect.fnUntraced(function* (running: RunningSource, marks: NetworkMarks, searches: Searches) {
   const failures: Array<SourceError> = []
   const note = (error: SourceError) => Effect.sync(() => void failures.push(error))
   const onFailure = { SourceUnavailable: note, SourceRefused: note }
   yield* running.pipeline.settled
-  yield* Effect.catchTags(locate(running, marks), onFailure)
-  let left = [...marks.past.values()].filter(({ isLocated }) => isLocated).toSorted((a, b) => b.readFrom - a.readFrom)
+  const ready = searches.ready(marks.past)
+  yield* Effect.catchTags(locate(running, marks, ready), onFailure)
+  let left = ready.filter(({ isLocated }) => isLocated).toSorted((a, b) => b.readFrom - a.readFrom)
   while (left.length > 0) {
     const floor = left[0]!.readFrom - STEP
     const { hasFailed } = left[0]!

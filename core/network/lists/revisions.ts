@@ -25,6 +25,11 @@ export class Revisions {
     this.#versions.push({ version, revision })
   }
 
+  /** The revision that a version of the interests was published with. */
+  of(interests: number): number {
+    return this.#versions.findLast(({ version }) => version <= interests)?.revision ?? 0
+  }
+
   onEmitted({ interests, upTo }: SourceBatch): void {
     const last = this.#batches.at(-1)!
     // A batch that only stores records may have a newer version than the ranges that were read ahead.

@@ -270,6 +270,8 @@ export class Follower {
       records: [...records, ...(batch.records ?? [])],
       forget,
       pending: this.#sampler.withPending(this.#past.explain(batch.pending)),
+      // A search has ended only when all its records are stored.
+      ...(how === "all" && { searching: this.#past.searching }),
     }
     return Effect.map(this.#run.emit(whole), () => {
       for (const anchor of batch.resume) this.#known.put(anchor)

@@ -98,6 +98,8 @@ const scanOnce = (
     const past = new FactoryPast(chain, nodes, factories, first, config.requests_per_second)
     past.settle(before)
     for (const factory of factories.unknown) {
+      // The run is searching for it, and its blocks are read again afterwards.
+      if (range.records !== undefined && factory.list !== null) continue
       while (!factories.of(factory).followed)
         yield* past.readOf(factory, before, { deepEnd, hashOf: () => undefined }).pipe(
           Effect.retry({

@@ -4,7 +4,7 @@ import { graphql } from "graphql"
 import { parseLines } from "../../../core/definitions/seeds/lines.ts"
 import { schema } from "../../../server/graphql/schema.ts"
 import { CREATED } from "../../support/factory.ts"
-import { addresses, DEPOSITS, makeWorld, monitor, TRANSFERS } from "./world.ts"
+import { addresses, makeWorld, monitor, TRANSFERS } from "./world.ts"
 
 const [A, B, C, D] = addresses(0xa, 0xb, 0xc, 0xd) as [string, string, string, string]
 const MISTYPED = "0x5FbDB2315678afecb367f032d93F642f64180aa4"
@@ -33,8 +33,8 @@ describe("lists", () => {
       yield* refuses(put({}, 'args.to in list("none")'), /predicate: there is no list "none"/)
       yield* refuses(put({}, 'size(list("names")) > 0'), /follows in/)
       yield* refuses(put({}, 'args in list("names")'), /args is a record/)
-      const factory = { address: DEPOSITS, event: CREATED, param: "pool" }
-      yield* refuses(put({ address: { factory } }), /a factory cannot use a list/)
+      const factory = { address: { list: "names" }, event: CREATED, param: "pool" }
+      yield* refuses(put({ address: { factory } }), /selector\.address\.factory\.address: list "names" holds/)
     }),
   )
 

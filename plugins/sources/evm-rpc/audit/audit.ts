@@ -8,6 +8,7 @@ import type { Chain } from "../reading/chain.ts"
 import { withDetails } from "../reading/details/complete.ts"
 import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
 import { timestampsOf } from "../reading/logs/reads.ts"
+import { withFactories } from "../routing/listed-factory.ts"
 import { toEvents } from "../routing/log-events.ts"
 import type { Routing } from "../routing/routing.ts"
 import { waitAfter } from "../rpc/backoff.ts"
@@ -195,8 +196,9 @@ export class Audit {
     const timestamps = new Map(compared.flatMap((one) => [...one.timestamps]))
     const hashes = new Map(missed.map(({ block, blockHash }) => [block, blockHash]))
     for (const { anchor } of made) hashes.set(anchor.primary, anchor.hash)
+    const events = toEvents(missed, routing.logs, (block) => timestamps.get(block) ?? null, piece.after)
     const late = yield* withDetails(this.#chain, routing.details, {
-      events: toEvents(missed, routing.logs, (block) => timestamps.get(block) ?? null, piece.after),
+      events: withFactories(routing.listed, events),
       resume: [...hashes].map(([primary, hash]) => ({ primary, hash })),
       interests: routing.version,
       // An earlier run may have emitted them with the indexes of another node.

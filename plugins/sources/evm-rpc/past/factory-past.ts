@@ -4,6 +4,7 @@ import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Anchor } from "../../../../core/plugin/source.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { Factories } from "../routing/factories.ts"
+import { MAX_FILTER_ENTRIES } from "../routing/log-filter.ts"
 import { waitAfter } from "../rpc/backoff.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
@@ -52,7 +53,19 @@ export class FactoryPast {
   /** The progress of the scan, as shown to the user; null when it is done. */
   get error(): string | null {
     const [factory] = this.#factories.unknown
-    if (factory === undefined) return null
+    return factory === undefined ? null : this.#progressOf(factory)
+  }
+
+  /** The lists that have a factory whose past is not known, with the progress of its scan. */
+  get searching(): ReadonlyMap<string, string> {
+    const progress = new Map<string, string>()
+    for (const factory of this.#factories.unknown)
+      for (const list of this.#factories.listsOf(factory))
+        if (!progress.has(list)) progress.set(list, this.#progressOf(factory))
+    return progress
+  }
+
+  #progressOf(factory: WatchedFactory): string {
     const { scanned } = this.#factories.of(factory)
     const at = scanned === null ? "" : `, read up to ${scanned}`
     const failure = this.#failures.get(factory.key)
@@ -93,15 +106,17 @@ export class FactoryPast {
     if (factory === undefined) return null
     const { key } = factory
     const { scanned } = this.#factories.of(factory)
+    const group = this.#groupOf(factory)
     const result = yield* Effect.result(this.readOf(factory, cursor, reach))
     if (Result.isSuccess(result)) {
-      this.#failures.delete(key)
+      for (const one of group) this.#failures.delete(one.key)
       return result.success
     }
     const { failure } = result
     if (failure._tag === "SourceRefused") return yield* failure
     const count = (this.#failures.get(key)?.count ?? 0) + 1
-    this.#failures.set(key, { reason: failure.reason, count, again: now + waitAfter(count, failure.retryAfterMs) })
+    const again = now + waitAfter(count, failure.retryAfterMs)
+    for (const one of group) this.#failures.set(one.key, { reason: failure.reason, count, again })
     return this.#factories.of(factory).scanned === scanned ? null : []
   })
 
@@ -121,10 +136,22 @@ export class FactoryPast {
       blocks: range.blocks * RANGES,
       perSecond: this.#perSecond,
     }
-    const anchors = yield* readPast(this.#chain, this.#nodes, this.#factories, factory, extent)
+    const anchors = yield* readPast(this.#chain, this.#nodes, this.#factories, this.#groupOf(factory), extent)
     this.settle(cursor)
     return anchors
   })
+
+  /** The factories of a list share their requests while their scans are equally far. */
+  #groupOf(factory: WatchedFactory): ReadonlyArray<WatchedFactory> {
+    if (factory.list === null) return [factory]
+    const { key, list, start } = factory
+    const { scanned } = this.#factories.of(factory)
+    const others = this.#factories.unknown.filter(
+      (one) =>
+        one.key !== key && one.list === list && one.start === start && this.#factories.of(one).scanned === scanned,
+    )
+    return [factory, ...others].slice(0, MAX_FILTER_ENTRIES)
+  }
 
   #startOf({ start }: WatchedFactory): number {
     return start ?? nextOf(this.#networkStart)

@@ -7,7 +7,7 @@ import { chainChanged } from "../reading/block-reads.ts"
 import type { Chain } from "../reading/chain.ts"
 import { NEAR_BATCH } from "../reading/near-blocks.ts"
 import { RangesAhead } from "../reading/ranges-ahead.ts"
-import { addressIn, undecodableCreations } from "../routing/creations.ts"
+import { announcedBy, undecodableCreations } from "../routing/creations.ts"
 import type { Factories } from "../routing/factories.ts"
 import { Routing } from "../routing/routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
@@ -32,29 +32,37 @@ export interface Extent {
 }
 
 /**
- * Reads the next piece of a factory's past and adds the children that it finds. Returns the hashes of the blocks that a
- * reorganisation may reach. Children found before a failure are kept.
+ * Reads the next piece of the past of factories whose scans are equally far, and adds the children that it finds. Returns
+ * the hashes of the blocks that a reorganisation may reach. Children found before a failure are kept.
  */
 export const readPast = Effect.fnUntraced(function* (
   chain: Chain,
   nodes: Nodes,
   factories: Factories,
-  factory: WatchedFactory,
+  group: ReadonlyArray<WatchedFactory>,
   extent: Extent,
 ): Effect.fn.Return<ReadonlyArray<Anchor>, RpcFailure | SourceRefused, Scope.Scope> {
-  const children = factories.of(factory)
-  const { key, addresses, event } = factory
-  const routing = new Routing(0, [{ id: key, watched: { kind: "event", addresses, factory: null, events: [event] } }])
-  const from = Math.max(extent.start, (children.scanned ?? -1) + 1)
+  const byKey = new Map(group.map((factory) => [factory.key, { factory, children: factories.of(factory) }]))
+  const routing = new Routing(
+    0,
+    group.map(({ key, addresses, event }) => ({
+      id: key,
+      watched: { kind: "event", addresses, factory: null, events: [event] },
+    })),
+  )
+  const from = Math.max(extent.start, (factories.of(group[0]!).scanned ?? -1) + 1)
   if (from > extent.end) return []
   const take = ({ events, upTo }: SourceBatch) => {
     let undecodable = 0
     for (const event of events) {
-      const address = addressIn(() => (event.fields()["args"] as Readonly<Record<string, unknown>>)[factory.param])
-      if (address === null) undecodable++
-      else factories.addPast(children, { address, transaction: null, ...positionOf(event.cursor) })
+      for (const key of event.interests) {
+        const { factory, children } = byKey.get(key)!
+        const announced = announcedBy(factory, () => event.fields())
+        if (announced === null) undecodable++
+        else factories.addPast(children, { ...announced, transaction: null, ...positionOf(event.cursor) })
+      }
     }
-    factories.scannedTo(children, upTo.primary)
+    for (const { children } of byKey.values()) factories.scannedTo(children, upTo.primary)
     return undecodable === 0 ? Effect.void : Metric.update(undecodableCreations, undecodable)
   }
   if (from > extent.deepEnd) {

@@ -1,6 +1,7 @@
 import { Effect, type Tracer } from "effect"
 import { compareCursors, type Cursor, endOf } from "../../../../core/model/cursor.ts"
 import type { Anchor, SourceBatch, SourceEvent } from "../../../../core/plugin/source.ts"
+import { withFactories } from "../routing/listed-factory.ts"
 import { toEvents } from "../routing/log-events.ts"
 import type { Routing } from "../routing/routing.ts"
 import { unbounded } from "../rpc/allowance.ts"
@@ -22,7 +23,7 @@ import { withTransfersAndInnerCalls } from "./traces/events.ts"
 /** A batch with its logs. `by` is the node that returned them, or null if no single node did. */
 export interface ReadBatch {
   readonly batch: SourceBatch
-  /** Also has the events that `withDetails` dropped because they cannot match. */
+  /** Also has the events that were dropped because they cannot match. */
   readonly selected: SourceBatch["events"]
   readonly logs: ReadonlyArray<Log>
   readonly by: RpcNode | null
@@ -58,7 +59,7 @@ export const deepBatch = Effect.fnUntraced(function* (
     decoding: routing.signatures.check(logs),
   })
   const read: ReadBatch = {
-    batch: yield* withDetails(chain, routing.details, batch, blocks),
+    batch: yield* completed(chain, routing, batch, blocks),
     selected: batch.events,
     logs,
     by,
@@ -67,6 +68,9 @@ export const deepBatch = Effect.fnUntraced(function* (
   }
   return read
 })
+
+const completed = (chain: Chain, { details, listed }: Routing, batch: SourceBatch, blocks: ReadonlyArray<Block>) =>
+  withDetails(chain, details, { ...batch, events: withFactories(listed, batch.events) }, blocks)
 
 /** The known hashes of the blocks from `first` on, always including that of `end`. */
 const hashesFrom = (
@@ -135,5 +139,5 @@ const readNear = Effect.fnUntraced(function* (
     pending: routing.pending,
     decoding: routing.signatures.check(logs),
   })
-  return { batch: yield* withDetails(chain, routing.details, batch, blocks), selected: batch.events, logs, by, routing }
+  return { batch: yield* completed(chain, routing, batch, blocks), selected: batch.events, logs, by, routing }
 })

@@ -1,9 +1,10 @@
 import { Metric } from "effect"
+import type { Fields } from "../../../../core/model/fields.ts"
 import type { SourceRecord } from "../../../../core/plugin/source.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
-import { type Child, type Children, type Factories, recordOf } from "./factories.ts"
+import { type Child, type Children, type Factories, nameOf, NO_ANNOUNCEMENT, recordOf } from "./factories.ts"
 import type { ListedEvent } from "./log-bucket.ts"
 import { LogMatcher, makeShapes } from "./log-matcher.ts"
 
@@ -30,13 +31,13 @@ export class Creations {
   readonly listed: ReadonlyArray<ListedEvent>
   readonly #factories: Factories
   readonly #matcher: LogMatcher
-  readonly #made = new Map<string, { readonly children: Children; readonly param: string }>()
+  readonly #made = new Map<string, { readonly children: Children; readonly factory: WatchedFactory }>()
 
   constructor(used: ReadonlyArray<WatchedFactory>, factories: Factories) {
     this.listed = listCreations(used)
     this.#factories = factories
     this.#matcher = new LogMatcher(this.listed)
-    for (const factory of used) this.#made.set(factory.key, { children: factories.of(factory), param: factory.param })
+    for (const factory of used) this.#made.set(factory.key, { children: factories.of(factory), factory })
   }
 
   /** Adds the children that these ordered logs announce. Returns the records of the new ones. */
@@ -72,13 +73,16 @@ export class Creations {
       }
       for (const { shape, interests } of this.#matcher.routes(topic0, log)) {
         for (const key of interests) {
-          const { children, param } = this.#made.get(key)!
-          const address = addressIn(() => shape.decode(log.topics, log.data)[param])
+          const { children, factory } = this.#made.get(key)!
+          const announced = announcedBy(factory, () => ({
+            address: log.address,
+            args: shape.decode(log.topics, log.data),
+          }))
           const { block, index } = log
           const transaction = transactionOf(log)?.index ?? null
-          const child = address === null ? null : { address, block, index, transaction }
-          if (child !== null && !aligned.has(key + child.address)) {
-            aligned.add(key + child.address)
+          const child = announced === null ? null : { ...announced, block, index, transaction }
+          if (child !== null && !aligned.has(key + nameOf(child))) {
+            aligned.add(key + nameOf(child))
             this.#factories.align(children, child)
           }
           yield { children, child }
@@ -88,11 +92,19 @@ export class Creations {
   }
 }
 
-/** Null if the address does not decode or is zero. */
-export const addressIn = (read: () => unknown): string | null => {
+/** The contract that the fields of a factory's log announce; null if they do not decode, or its address is zero. */
+export const announcedBy = (
+  { param, lists, event }: WatchedFactory,
+  read: () => Fields,
+): Pick<Child, "address" | "announcement"> | null => {
   try {
-    const address = read()
-    return typeof address === "string" && address !== ZERO_ADDRESS ? address : null
+    const fields = read()
+    const args = fields["args"] as Fields
+    const address = args[param]
+    if (typeof address !== "string" || address === ZERO_ADDRESS) return null
+    if (lists.length === 0) return { address, announcement: NO_ANNOUNCEMENT }
+    const values = [fields["address"], ...event.lists.map(({ field }) => args[field![1]!])]
+    return { address, announcement: values.map(String) }
   } catch {
     return null
   }

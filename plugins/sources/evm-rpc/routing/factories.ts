@@ -2,10 +2,13 @@ import { type Cursor, endOf, isAfter } from "../../../../core/model/cursor.ts"
 import type { RecordId, SourceRecord } from "../../../../core/plugin/source.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { cursorOfLog, isBefore, type LogPosition, positionOf } from "../wire/log-position.ts"
+import { addTo } from "./multimap.ts"
 
 /** A contract that a factory created, with the position of its creation log. */
 export interface Child extends LogPosition {
   readonly address: string
+  /** Empty, unless its factory has lists: then the address that announced it, and the arguments that they test. */
+  readonly announcement: ReadonlyArray<string>
   /**
    * The index of the log's transaction. Null if it has none, or if an earlier run read the log. That run also emitted
    * the block's transactions, because their cursors come before those of logs.
@@ -26,6 +29,10 @@ export interface Origin extends Child {
  */
 export const existsAt = (origin: Child, block: number, transaction: number): boolean =>
   origin.block < block || (origin.block === block && (origin.transaction ?? 0) <= transaction)
+
+/** The value of a child's record. A contract that is announced with other listed values is another child. */
+export const nameOf = ({ address, announcement }: Child): string =>
+  announcement.length === 0 ? address : [address, ...announcement].join(" ")
 
 /** The origins of each child, by its address. */
 export type Origins = ReadonlyMap<string, ReadonlyArray<Origin>>
@@ -50,7 +57,9 @@ export class Children {
   }
 }
 
-/** Record values that mark a factory's state. All other values are addresses of children. */
+export const NO_ANNOUNCEMENT: Child["announcement"] = []
+
+/** Record values that mark a factory's state. All other values are names of children. */
 const FOLLOWED = "followed"
 const SCANNED = "scanned"
 
@@ -65,6 +74,7 @@ export class Factories {
   readonly #known = new Map<string, Children>()
   readonly #origins = new Map<string, ReadonlyArray<Origin>>()
   #used: ReadonlyMap<string, WatchedFactory> = new Map()
+  #lists: ReadonlyMap<string, ReadonlyArray<string>> = new Map()
   #records: Array<SourceRecord> = []
   #forget: Array<RecordId> = []
 
@@ -74,18 +84,25 @@ export class Factories {
       const children = this.#of(key)
       if (value === FOLLOWED) children.followed = true
       else if (value === SCANNED) children.scanned = cursor.primary
-      else this.#insert(children, { address: value, transaction: null, ...positionOf(cursor) })
+      else {
+        const [address, ...rest] = value.split(" ")
+        const announcement = rest.length === 0 ? NO_ANNOUNCEMENT : rest
+        this.#insert(children, { address: address!, announcement, transaction: null, ...positionOf(cursor) })
+      }
     }
   }
 
   /** Sets the factories that the current interests name, and stops following all others. */
   use(factories: Iterable<WatchedFactory>): void {
     const used = new Map<string, WatchedFactory>()
+    const lists = new Map<string, Array<string>>()
     for (const factory of factories) {
       this.#of(factory.key)
       used.set(factory.key, factory)
+      if (factory.list !== null) addTo(lists, factory.key, factory.list)
     }
     this.#used = used
+    this.#lists = lists
     for (const [key, children] of this.#known) {
       if (used.has(key)) continue
       this.#records = this.#records.filter((record) => record.key !== key)
@@ -101,6 +118,15 @@ export class Factories {
     return this.#known.get(key)!
   }
 
+  /** The lists through which interests name a factory in use. */
+  listsOf({ key }: WatchedFactory): ReadonlyArray<string> {
+    return this.#lists.get(key) ?? []
+  }
+
+  originsOf(address: string): ReadonlyArray<Origin> {
+    return this.#origins.get(address) ?? []
+  }
+
   /** The children of each factory in use. */
   get used(): ReadonlyArray<Children> {
     return [...this.#used.values()].map((factory) => this.of(factory))
@@ -113,10 +139,10 @@ export class Factories {
 
   /** Adds a child, or moves a known one to an earlier position. Returns false if nothing changed. */
   add(children: Children, child: Child): boolean {
-    const known = this.#origins.get(child.address)?.find(({ by }) => by === children)
+    const known = this.#originOf(children, child)
     if (known !== undefined) {
       if (!isBefore(child, known)) return false
-      this.#remove(children, child.address)
+      this.#remove(children, child)
     }
     this.#insert(children, child)
     return true
@@ -127,7 +153,7 @@ export class Factories {
    * number differently, and records do not keep the transaction.
    */
   align(children: Children, child: Child): void {
-    const known = this.#origins.get(child.address)?.find(({ by }) => by === children)
+    const known = this.#originOf(children, child)
     if (known?.block !== child.block || child.index < known.index) return
     known.index = child.index
     known.transaction = child.transaction
@@ -194,6 +220,10 @@ export class Factories {
     return children
   }
 
+  #originOf(children: Children, child: Child): Origin | undefined {
+    return this.#origins.get(child.address)?.find((one) => one.by === children && nameOf(one) === nameOf(child))
+  }
+
   #insert(children: Children, child: Child): void {
     const { list } = children
     const last = list.findLastIndex((one) => !isBefore(child, one))
@@ -203,18 +233,20 @@ export class Factories {
   }
 
   #pop(children: Children): string {
-    const { address } = children.list.at(-1)!
-    this.#remove(children, address)
-    return address
+    const child = children.list.at(-1)!
+    this.#remove(children, child)
+    return nameOf(child)
   }
 
-  #remove(children: Children, address: string): void {
+  #remove(children: Children, child: Child): void {
+    const { address } = child
     children.list.splice(
-      children.list.findLastIndex((child) => child.address === address),
+      children.list.findLastIndex((one) => one.address === address && nameOf(one) === nameOf(child)),
       1,
     )
     children.changes++
-    const others = this.#origins.get(address)!.filter(({ by }) => by !== children)
+    const origin = this.#originOf(children, child)
+    const others = this.originsOf(address).filter((one) => one !== origin)
     if (others.length === 0) this.#origins.delete(address)
     else this.#origins.set(address, others)
   }
@@ -222,6 +254,6 @@ export class Factories {
 
 export const recordOf = ({ key }: Children, child: Child): SourceRecord => ({
   key,
-  value: child.address,
+  value: nameOf(child),
   cursor: cursorOfLog(child),
 })

@@ -1,9 +1,10 @@
 import { Effect } from "effect"
 import type { Interest, InterestSet } from "../../../../core/plugin/source.ts"
-import type { WatchedFactory } from "../selectors/factory.ts"
+import type { WatchedContracts, WatchedFactory } from "../selectors/factory.ts"
 import { readSelector, type Selector, type Watched } from "../selectors/selector.ts"
 import { compileDetails, type Details } from "./details.ts"
 import { Factories } from "./factories.ts"
+import { type ListedFactories, ListedFactory } from "./listed-factory.ts"
 import { compileLogs, type LogRouting } from "./log-routing.ts"
 import { SignatureCheck } from "./signature-check.ts"
 import { StateRoute } from "./state-route.ts"
@@ -31,7 +32,11 @@ export class Routing {
   readonly states: ReadonlyArray<StateRoute>
   /** The interests in blocks. */
   readonly blocks: ReadonlyArray<string>
-  /** Interests that are left out until the past of their factory is known, with what they wait for. */
+  readonly listed: ListedFactories
+  /**
+   * Interests that are left out until the past of their factory is known, with what they wait for. Of a list of
+   * factories, only the unknown ones are left out.
+   */
   readonly pending: ReadonlyMap<string, string>
 
   constructor(
@@ -47,23 +52,36 @@ export class Routing {
         (one): one is WatchedInterest & { readonly watched: Extract<Watched, { kind: Kind }> } =>
           one.watched.kind === kind,
       )
-    const [events, calls] = [ofKind("event"), ofKind("call")]
-    const made = [...events, ...calls, ...ofKind("state")].flatMap(({ id, watched: { factory } }) =>
-      factory === null ? [] : [{ id, factory }],
+    const [events, calls, states] = [ofKind("event"), ofKind("call"), ofKind("state")]
+    const ofContracts = [...events, ...calls, ...states]
+    this.listed = new Map(
+      ofContracts.flatMap(({ id, watched, lists }) =>
+        watched.factory?.lists.length ? [[id, new ListedFactory(watched, lists!, factories)]] : [],
+      ),
+    )
+    const partsOf = (id: string, factory: WatchedFactory | null) =>
+      factory === null ? [] : (this.listed.get(id)?.parts ?? [factory])
+    const made = ofContracts.flatMap(({ id, watched }) =>
+      partsOf(id, watched.factory).map((factory) => ({ id, factory })),
     )
     factories.use(made.map(({ factory }) => factory))
-    this.pending = new Map(
-      made.flatMap(({ id, factory }) => (factories.of(factory).followed ? [] : [[id, waitsFor(factory)]])),
-    )
-    const isReady = ({ id }: WatchedInterest) => !this.pending.has(id)
-    const followed = made.filter(({ id }) => !this.pending.has(id)).map(({ factory }) => factory)
-    this.logs = compileLogs(events.filter(isReady), followed, factories)
-    this.signatures = new SignatureCheck([...events, ...calls].filter(isReady), factories)
-    const readyCalls = calls.filter(isReady).map(({ id, watched }) => ({
+    const isFollowed = (factory: WatchedFactory) => factories.of(factory).followed
+    this.pending = new Map(made.flatMap(({ id, factory }) => (isFollowed(factory) ? [] : [[id, waitsFor(factory)]])))
+    /** An interest with a factory, once for each of its parts that is followed. */
+    const ready = <W extends WatchedContracts>({ id, watched }: { readonly id: string; readonly watched: W }) =>
+      watched.factory === null
+        ? [{ id, watched }]
+        : partsOf(id, watched.factory)
+            .filter(isFollowed)
+            .map((factory) => ({ id, watched: { ...watched, factory } }))
+    const readyEvents = events.flatMap(ready)
+    this.logs = compileLogs(readyEvents, made.map(({ factory }) => factory).filter(isFollowed), factories)
+    const readyCalls = calls.flatMap(ready).map(({ id, watched }) => ({
       id,
       watched,
       children: watched.factory === null ? null : factories.of(watched.factory),
     }))
+    this.signatures = new SignatureCheck([...readyEvents, ...readyCalls], factories)
     const transfers = ofKind("native_transfer")
     this.transfers = transfers.length === 0 ? null : new TransferRouting(transfers)
     this.traces = TraceRouting.of(readyCalls, transfers)
@@ -73,9 +91,12 @@ export class Routing {
       this.transfers?.needsReceipt,
       this.traces !== null,
     )
-    this.states = ofKind("state")
-      .filter(isReady)
-      .map((one) => new StateRoute(one, factories))
+    this.states = states
+      .filter(({ id }) => this.listed.has(id) || !this.pending.has(id))
+      .map((one) => {
+        const followed = partsOf(one.id, one.watched.factory).filter(isFollowed)
+        return new StateRoute(one, factories, followed, this.listed.get(one.id) ?? null)
+      })
     this.blocks = ofKind("block").map(({ id }) => id)
   }
 
@@ -117,8 +138,10 @@ export const routingOf = (
       compiled?.version === set.version ||
       (set.interests.length === last.length && set.interests.every((interest, i) => interest === last[i]))
     last = set.interests
+    const hasNewFactory =
+      compiled?.version !== set.version && compiled?.listed.values().some(({ hasGrown }) => hasGrown)
     // A factory whose past became known makes interests of the same version ready.
-    if (compiled !== undefined && isSame && factories.unknown.length === unknown)
+    if (compiled !== undefined && isSame && !hasNewFactory && factories.unknown.length === unknown)
       compiled = compiled.refreshed(set.version)
     else compiled = Routing.of(set, factories)
     unknown = factories.unknown.length

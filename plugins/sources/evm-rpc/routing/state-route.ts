@@ -1,8 +1,11 @@
+import type { Fields } from "../../../../core/model/fields.ts"
 import type { Interest } from "../../../../core/plugin/source.ts"
 import type { StateRequest } from "../selectors/reads/request.ts"
 import { MAX_MEMBERS, type Row } from "../selectors/each.ts"
+import type { WatchedFactory } from "../selectors/factory.ts"
 import { requestsOf, type WatchedState } from "../selectors/state.ts"
 import type { Children, Factories } from "./factories.ts"
+import type { ListedFactory } from "./listed-factory.ts"
 
 type StateInterest = Omit<Interest<unknown>, "selector"> & { readonly watched: WatchedState }
 
@@ -11,27 +14,52 @@ export class StateRoute {
   readonly id: string
   readonly watched: WatchedState
   readonly mayMatch: StateInterest["mayMatch"]
+  /** The factories whose children are its members. */
+  readonly followed: ReadonlyArray<WatchedFactory>
   readonly #lists: StateInterest["lists"]
-  readonly #children: Children | null
+  readonly #children: ReadonlyArray<Children>
+  readonly #listed: ListedFactory | null
   /** Encoding the requests again would cost more than the rest of a sample. */
   readonly #requests = new Map<string, ReadonlyArray<StateRequest> | string>()
 
-  constructor({ id, watched, mayMatch, lists }: StateInterest, factories: Factories) {
+  constructor(
+    { id, watched, mayMatch, lists }: StateInterest,
+    factories: Factories,
+    followed: ReadonlyArray<WatchedFactory>,
+    listed: ListedFactory | null,
+  ) {
     this.id = id
     this.watched = watched
     this.mayMatch = mayMatch
     this.#lists = lists
-    this.#children = watched.factory === null ? null : factories.of(watched.factory)
+    this.followed = followed
+    this.#children = followed.map((factory) => factories.of(factory))
+    this.#listed = listed
   }
 
-  /** Oldest first. */
-  membersAt(block: number): ReadonlyArray<Row> {
-    const { list, rows } = this.watched
+  /**
+   * Oldest first, factory by factory.
+   *
+   * @param announced further children of its factories
+   */
+  membersAt(block: number, announced?: Factories): ReadonlyArray<Row> {
+    const { list, factory, rows } = this.watched
     if (list !== null)
       return this.#lists!({ list })
         .members(block)
         .map((key) => ({ key }))
-    return this.#children?.list.flatMap((child) => (child.block <= block ? [{ key: child.address }] : [])) ?? rows
+    if (factory === null) return rows
+    const more = announced === undefined ? [] : this.followed.map((one) => announced.of(one))
+    const keys = new Set<string>()
+    for (const children of [...this.#children, ...more])
+      for (const child of children.list)
+        if (child.block <= block && (this.#listed?.holds(child, block) ?? true)) keys.add(child.address)
+    return Array.from(keys, (key) => ({ key }))
+  }
+
+  /** The field `factory` of a member's sample, if the factory has lists. */
+  originOf(key: string, block: number): Fields | null {
+    return this.#listed && { factory: this.#listed.fieldOf(key, block) }
   }
 
   /** The member's request for each read, or why one of its values does not fit. */

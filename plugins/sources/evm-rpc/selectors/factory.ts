@@ -1,6 +1,9 @@
 import { Schema } from "effect"
 import { keccak256, stringToHex } from "viem/utils"
 import { type Problem, under } from "../../../../core/model/problem.ts"
+import type { ListUse } from "../../../../core/plugin/lists.ts"
+import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import { recordOf } from "../wire/abi.ts"
 import { Addresses, readAddresses } from "./addresses.ts"
 import { ArgumentFilter } from "./arguments.ts"
 import { readItems, Signature } from "./items.ts"
@@ -32,14 +35,18 @@ export type Contracts = typeof Contracts.Type
 export interface WatchedFactory {
   /** The same for all selectors that name the same contracts. */
   readonly key: string
+  /** Empty if `list` names them. */
   readonly addresses: ReadonlyArray<string>
+  readonly list: string | null
+  /** All its lists, each for a part of the field `factory` of events. */
+  readonly lists: ReadonlyArray<ListUse>
   readonly event: WatchedEvent
   /** The argument that holds the child's address. */
   readonly param: string
   readonly start: number | null
 }
 
-const keyOf = ({ addresses, event, param, start }: Omit<WatchedFactory, "key">): string => {
+const keyOf = ({ addresses, lists, event, param, start }: Omit<WatchedFactory, "key">): string => {
   const parts = [
     addresses.toSorted(),
     event.signature,
@@ -47,6 +54,8 @@ const keyOf = ({ addresses, event, param, start }: Omit<WatchedFactory, "key">):
     event.filter.map((values) => values?.toSorted() ?? null),
     event.parameters.findIndex(({ name }) => name === param),
     start,
+    // The records of its children hold the values that lists test.
+    ...(lists.length === 0 ? [] : [event.lists.map(({ position }) => position)]),
   ]
   return `factory ${keccak256(stringToHex(JSON.stringify(parts)))}`
 }
@@ -71,16 +80,41 @@ export const readFactory = (path: string, factory: Factory, problems: Array<Prob
     else if (type !== "address")
       wrong.push({ path: "param", message: `'${param}' is of type ${type}, not address; ${those}` })
   }
-  for (const { path } of [...addressList("address", factory.address), ...(event?.lists ?? [])])
-    wrong.push({
-      path,
-      message:
-        "a factory cannot use a list, because each change would need a new search of its past; write the values here",
-    })
   problems.push(...under(path, wrong))
   if (event === null || wrong.length > 0) return null
-  const read = { addresses, event, param, start }
+  const ofAddress = addressList("address", factory.address).map((use) => ({ ...use, isSearched: true }))
+  const lists = [...ofAddress, ...event.lists].map((use) => ({
+    ...use,
+    path: `${path}.${use.path}`,
+    field: ["factory", ...use.field!],
+  }))
+  const read = { addresses, list: ofAddress[0]?.list ?? null, lists, event, param, start }
   return { key: keyOf(read), ...read }
+}
+
+/** The factory at one address of its list. */
+export const factoryAt = (factory: WatchedFactory, address: string): WatchedFactory => {
+  const part = { ...factory, addresses: [address] }
+  return { ...part, key: keyOf(part) }
+}
+
+/** The arguments of the announcement that a list tests, in the order of their topics. */
+export const listedArguments = ({ event }: WatchedFactory) =>
+  event.lists.map((use) => {
+    const name = use.field![1]!
+    return { name, type: recordOf(event.parameters).fields[name]!, use }
+  })
+
+/** Adds the lists of a factory to a description, and the field that they test. */
+export const describeFactory = (factory: WatchedFactory | null, rest: SelectorDescription): SelectorDescription => {
+  if (factory === null || factory.lists.length === 0) return rest
+  const args = Object.fromEntries(listedArguments(factory).map(({ name, type }) => [name, type]))
+  const fields = { address: { kind: "address" }, args: { kind: "record", fields: args } } as const
+  return {
+    ...rest,
+    fields: { ...rest.fields, fields: { ...rest.fields.fields, factory: { kind: "record", fields } } },
+    lists: [...(rest.lists ?? []), ...factory.lists],
+  }
 }
 
 /** The parsed `address` of a selector. */

@@ -5,6 +5,7 @@ import { blockDescription, BlockSelector, type WatchedBlocks } from "./block.ts"
 import { CallSelector, describeCalls, readCalls, type WatchedCalls } from "./call.ts"
 import { describeDetails, includeKey, readsKey } from "./details.ts"
 import { describeEvents, EventSelector, readEvents, type WatchedEvents } from "./event.ts"
+import { describeFactory } from "./factory.ts"
 import { describeLists } from "./lists.ts"
 import { NativeTransferSelector, readTransfers, transferDescription, type WatchedTransfers } from "./native-transfer.ts"
 import { describeState, readStateSelector, StateSelector, type WatchedState } from "./state.ts"
@@ -75,8 +76,7 @@ export const describeSelector = (
   selector: Selector,
 ): SelectorDescription | { readonly problems: ReadonlyArray<Problem> } => {
   const watched = readSelector(selector)
-  return describeDetails(
-    selector,
-    "problems" in watched ? watched : { ...describe(watched), ...describeLists(watched) },
-  )
+  if ("problems" in watched) return describeDetails(selector, watched)
+  const factory = "factory" in watched ? watched.factory : null
+  return describeDetails(selector, describeFactory(factory, { ...describe(watched), ...describeLists(watched) }))
 }

@@ -118,9 +118,11 @@ export class DueSample {
           block,
         })
         const [now, before] = [members.get(key)!, previous?.members.get(key)]
+        const origin = this.route.originOf(key, block.number)
         const fields = () => ({
           kind: "state",
           key,
+          ...origin,
           ...decode(now),
           previous: before === undefined ? null : decode(before),
         })

@@ -5,7 +5,6 @@ import { Factories } from "../routing/factories.ts"
 import { compileLogs } from "../routing/log-routing.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { StateRoute } from "../routing/state-route.ts"
-import type { Row } from "../selectors/each.ts"
 import type { Header } from "../wire/header.ts"
 import type { Wanted } from "./sample-reader.ts"
 import { sampledBlocks } from "./sampled-blocks.ts"
@@ -42,7 +41,7 @@ export class EarlySamples implements EarlyReader {
     const wanted = waiting.filter(({ age }) => RETRY_AGES.includes(age))
     for (const route of states)
       for (const block of (yield* sampledBlocks(fork, from, route.watched.every)).headers)
-        wanted.push({ route, block, members: this.#membersAt(route, block.number), age: 0 })
+        wanted.push({ route, block, members: route.membersAt(block.number, this.#announced), age: 0 })
     const due = yield* this.#sampler.reader.read(fork, wanted)
     this.#unknown = [
       ...waiting.filter(({ age }) => !RETRY_AGES.includes(age)),
@@ -55,7 +54,7 @@ export class EarlySamples implements EarlyReader {
     headers: ReadonlyArray<Header>,
     states: ReadonlyArray<StateRoute>,
   ) {
-    const factories = states.flatMap(({ watched }) => watched.factory ?? [])
+    const factories = states.flatMap(({ followed }) => followed)
     if (factories.length === 0) return
     this.#announced.use(factories)
     // Frees the children of factories that are no longer used.
@@ -63,13 +62,4 @@ export class EarlySamples implements EarlyReader {
     const routing = compileLogs([], factories, this.#announced)
     routing.creations!.discover((yield* this.#chain.logsOf(headers, routing, null)).logs)
   })
-
-  #membersAt(route: StateRoute, block: number): ReadonlyArray<Row> {
-    const members = route.membersAt(block)
-    const { factory } = route.watched
-    if (factory === null) return members
-    const keys = new Set(members.map(({ key }) => key))
-    for (const child of this.#announced.of(factory).list) if (child.block <= block) keys.add(child.address)
-    return Array.from(keys, (key) => ({ key }))
-  }
 }
