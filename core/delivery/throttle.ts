@@ -3,7 +3,7 @@ import type { Throttle } from "../model/policy.ts"
 import type { Match } from "../model/sink-event.ts"
 import { isRetraction, type Unit } from "./unit.ts"
 
-const isResolvedByChange = (payload: string): boolean =>
+export const isResolvedByChange = (payload: string): boolean =>
   payload.includes('"reason"') && (JSON.parse(payload) as Match).alert?.reason !== undefined
 
 /** A change of a monitor resolves all its alerts at once. Like retractions, these matches only undo what was sent. */

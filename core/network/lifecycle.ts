@@ -6,8 +6,8 @@
  *   Standby      another process holds the lease      a successful claim, Stop            STANDBY
  *   RollingBack  retract, then move the cursors back  completion, Change, Rewind, Stop*   INVALIDATING
  *   Finishing    send retractions before a deletion   completion, Change, Rewind, Stop*
- *   Paused       only retractions and replays go out  a resume, Requeued, Change,         PAUSED
- *                                                     Rewind, Stop
+ *   Paused       only retractions, replays and the    a resume, Requeued, ended alerts,   PAUSED
+ *                ends of alerts go out                Change, Rewind, Stop
  *   Running      the pipeline is open; the source     a reorganisation, a pause, Change,  STARTING, RUNNING,
  *                runs whenever the network is ready   Rewind, Stop                        FAILED, DRAINING
  *   Recovering   wait after a fault                   the delay, any command              STARTING
@@ -39,12 +39,14 @@ import { makeResenders, Resenders } from "../delivery/resend/resenders.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import { FeedHub } from "../feed/hub.ts"
 import type { Cursor } from "../model/cursor.ts"
+import { resolveWithoutPipeline } from "../pipeline/alerts/ended.ts"
 import { makeReplays, type Replays } from "../replays/replays.ts"
 import type { StandbyProgress } from "../storage/cluster/leases.ts"
 import { describeHolder } from "../storage/holder.ts"
 import { Shutdown } from "../storage/shutdown.ts"
 import { type DeliveryRow, type Invalidation, type Owner, Storage } from "../storage/storage.ts"
 import { watchBacklogs } from "./backlog.ts"
+import { catalogMonitors } from "./catalog-monitors.ts"
 import { makeLocalNetwork } from "./cluster/local-network.ts"
 import type { Command } from "./mailbox.ts"
 import { messageOf } from "./message-of.ts"
@@ -116,11 +118,17 @@ export const makeLifecycle = Effect.gen(function* () {
   const self = placement?.holder ?? supervised.holder
   const advice = placement && (yield* placement.register(network, yield* makeLocalNetwork(() => tenure !== null)))
 
+  const hasEndedAlerts = storage.alertSeries(network).pipe(
+    untilStored(status),
+    Effect.map((series) => series.some(({ endReason }) => endReason !== null)),
+  )
+
   /** Receives commands until one ends the state, and returns that one. */
   const stayIn = Effect.fnUntraced(function* (state: State) {
     while (true) {
       const command = yield* mailbox.receive
       if (endsState(state, command, condition)) return command
+      if (state._tag === "Paused" && command._tag === "Refresh" && (yield* hasEndedAlerts)) return command
       if (state._tag !== "Running") continue
       if (command._tag === "Refresh") yield* state.run.refresh
       if (command._tag === "SourceEnded") yield* state.run.onSourceEnded
@@ -223,7 +231,9 @@ export const makeLifecycle = Effect.gen(function* () {
     replays.resume()
     status.head = null
     yield* (yield* SourceCache).clear
-    yield* (yield* Resenders).during(retractIn("Paused", yield* makeRetractions("pause")))
+    const { run, stop } = yield* makeRetractions("pause")
+    const resolving = resolveWithoutPipeline(catalogMonitors(supervised.catalog, sinks, network, supervised.interests))
+    yield* (yield* Resenders).during(retractIn("Paused", { run: Effect.andThen(resolving, run), stop }))
   })
 
   const running = Effect.fnUntraced(function* (replays: Replays) {

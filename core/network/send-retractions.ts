@@ -6,6 +6,7 @@ import type { DeliveryServices } from "../delivery/services.ts"
 import { makeSettler, type Settler } from "../delivery/settler.ts"
 import type { SinkHandle } from "../delivery/sink-handle.ts"
 import { makeSinkWorker } from "../delivery/sink-worker.ts"
+import { isResolvedByChange } from "../delivery/throttle.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { activeSpan } from "../plugin/tracing.ts"
@@ -18,7 +19,8 @@ const PAGE = 256
  * Why retractions are sent without a pipeline.
  *
  * - `rollback`: the network waits for them, except for those in a durable buffer, which the next pipeline sends.
- * - `pause`: they get the sink's normal retries, and nothing waits for them.
+ * - `pause`: they get the sink's normal retries, and nothing waits for them. The matches by which a change resolves alerts
+ *   go out too, unless the sink has other matches: the firing ones may be among those.
  * - `deletion`: the network's rows are about to be removed. Every sink gets as many attempts as in a rollback.
  */
 export type RetractionMode = "rollback" | "pause" | "deletion"
@@ -57,22 +59,34 @@ export const makeRetractions = Effect.fnUntraced(function* (
   let span: Tracer.AnySpan | null = null
   const toItem = (row: DeliveryRow): WorkItem => ({ row, slot: null, span })
 
-  const workerFor = (sink: string, settler: Settler, policy: AttemptPolicy, isDurable: boolean) =>
+  const workerFor = (sink: string, settler: Settler, policy: AttemptPolicy, isDurable: boolean, sendsAll = false) =>
     makeSinkWorker({
       sink,
       isDurable,
       settler,
       draining,
       policy,
-      kind: "retracted",
+      ...(sendsAll ? {} : { kind: "retracted" }),
       readsBacklog: mode === "pause",
       refusal: (handle) => refusalOf(mode, sink, handle),
       toItem,
       beforePull: Effect.void,
     })
 
+  /** Whether a sink's backlog resolves alerts, and has no match that must rest in a pause. */
+  const onlyUndoes = Effect.fnUntraced(function* (sink: string) {
+    for (let afterSeq = 0; ;) {
+      const page = { kind: "match", afterSeq, limit: PAGE } as const
+      const rows = yield* storage.owed(network, sink, page).pipe(untilStored(status))
+      if (rows.length === 0) return afterSeq > 0
+      if (!rows.every(({ payload }) => isResolvedByChange(payload))) return false
+      afterSeq = rows.at(-1)!.seq
+      yield* Effect.yieldNow
+    }
+  })
+
   const sendWhilePaused = Effect.fnUntraced(function* (sink: string, settler: Settler) {
-    const worker = yield* workerFor(sink, settler, byDefinition, sinkHandle(sink).isDurable)
+    const worker = yield* workerFor(sink, settler, byDefinition, sinkHandle(sink).isDurable, yield* onlyUndoes(sink))
     yield* Effect.raceFirst(worker.run, Effect.andThen(Effect.andThen(draining.begun, worker.end), Effect.never))
   })
 

@@ -31,7 +31,7 @@ export interface Deletions {
   ) => Effect.Effect<void, Exclude<Fault, StaleResources> | NotFound>
 }
 
-/** The alerts of one monitor nearly always have the same sinks. */
+/** With this many alerts to resolve, any sink may be among those of the rest. */
 const ALERTS_CHECKED = 1000
 
 const unfinished = (id: string) =>
@@ -65,11 +65,12 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
   const { catalog, sinks, supervisors, change, exclusively, withLock } = options
   const { refresh, withoutPipeline, ownedHere } = supervisors
 
-  /** Whether alerts of changed monitors wait for their resolving matches, as they do while a network is paused. */
+  /** Whether alerts of changed monitors still wait for the owner to write their resolving matches. */
   const hasAlertsToResolve = Effect.fnUntraced(function* (by: { readonly network?: string; readonly sink?: string }) {
     for (const network of by.network === undefined ? catalog.networks.keys() : [by.network]) {
       for (const { id, endReason } of yield* storage.alertSeries(network)) {
         const states = endReason === null ? [] : yield* storage.firingKeys(network, id, ALERTS_CHECKED)
+        if (states.length === ALERTS_CHECKED) return true
         if (states.some(({ firing }) => firing!.sinks.some((sink) => sink === (by.sink ?? sink)))) return true
       }
     }

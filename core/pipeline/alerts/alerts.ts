@@ -4,12 +4,12 @@ import { untilStored } from "../../delivery/until-stored.ts"
 import { compareCursors } from "../../model/cursor.ts"
 import { expectsKeys, isAlertGate } from "../../model/gate.ts"
 import type { Anchor } from "../../plugin/source.ts"
-import { type LateMintInput, type Series, Storage } from "../../storage/storage.ts"
-import { MINT } from "../chunks.ts"
+import { type LateMintInput, Storage } from "../../storage/storage.ts"
 import type { CompiledMonitor, MatchReport, Observation } from "../matcher.ts"
 import { NetworkMonitors } from "../monitors.ts"
 import { foldBatch, type Pass, readStates } from "./batch.ts"
 import type { BlockTimes } from "./block-times.ts"
+import { resolveEndedSeries } from "./ended.ts"
 import { type Changes, Fold, type OpenSeries } from "./fold.ts"
 import { keyListsOf } from "./key-lists.ts"
 import { followLists, startClocks } from "./keys.ts"
@@ -48,20 +48,9 @@ export const makeAlerts = Effect.fnUntraced(function* (
     return gated.get(all)!
   }
 
-  const resolveAll = Effect.fnUntraced(function* (series: Series) {
-    while (true) {
-      const firing = yield* storage.firingKeys(network, series.id, MINT).pipe(untilStored(status))
-      if (firing.length === 0) return
-      for (const state of firing) fold.close(series, state)
-      const { matches, states } = fold.take()
-      yield* mintLate({ anchors: [], matches: [], alerts: { matches, states: { ...states!, afterEnd: true } } })
-    }
-  })
-
   /** Resolves the alerts of the series that have ended, and returns the other series by monitor. */
   const resolveEnded = Effect.gen(function* () {
-    const all = yield* storage.alertSeries(network).pipe(untilStored(status))
-    for (const series of all) if (series.endReason !== null) yield* resolveAll(series)
+    const all = yield* resolveEndedSeries(fold, mintLate)
     isUsed = all.length > 0
     return new Map(all.flatMap((series) => (series.endReason === null ? [[series.monitor, series]] : [])))
   })
@@ -90,6 +79,10 @@ export const makeAlerts = Effect.fnUntraced(function* (
     open = next
   })
 
+  const followAllLists = Effect.gen(function* () {
+    for (const series of open.values()) if (yield* followLists(series, "between batches")) yield* resolveEnded
+  })
+
   /** Keeps the observations whose block has the stored hash, as a late mint does with matches. */
   const canonical = Effect.fnUntraced(function* (
     observations: ReadonlyArray<Observation>,
@@ -111,7 +104,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
     /** Resolves the alerts of changed monitors and removed keys between batches. */
     resolveEnded: Effect.gen(function* () {
       yield* openSeries(monitors.interests.peek(monitors.interests.current.version), () => false)
-      for (const series of open.values()) if (yield* followLists(series, null)) yield* resolveEnded
+      yield* followAllLists
     }).pipe(Effect.provideContext(services)),
 
     /** Mints a batch in pieces, and returns the changes of the last one, which the caller mints. */
@@ -124,7 +117,13 @@ export const makeAlerts = Effect.fnUntraced(function* (
       const { batch, before } = input
       yield* openSeries(all, hasBegun)
       blocks.next(batch, before.primary)
-      const pass: Pass = { ...input, fold, blocks, open, removeUnlisted: (series) => followLists(series, null) }
+      const pass: Pass = {
+        ...input,
+        fold,
+        blocks,
+        open,
+        removeUnlisted: (series) => followLists(series, "during a fold"),
+      }
       const hasTime = batch.times?.at(-1)?.time != null
       for (const series of open.values()) {
         if (series.gate.gate.type === "absence" && !hasTime) {
@@ -150,6 +149,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
       onFound?: (matches: number) => void,
     ) {
       yield* openSeries(all, (monitor) => monitors.effectiveFrom(monitor) !== null)
+      // A key that is back in its list must be forgotten before it is observed again.
+      yield* followAllLists
       const found = yield* withoutOutdated(open, yield* canonical(observations, anchors))
       for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
         const [from, to] = [items[0]!.cursor.primary, items.at(-1)!.cursor.primary]

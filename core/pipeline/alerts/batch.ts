@@ -4,11 +4,12 @@ import { untilStored } from "../../delivery/until-stored.ts"
 import { firstBlockAfter } from "../../model/block-time.ts"
 import { compareCursors, type Cursor, endOf, nextOf } from "../../model/cursor.ts"
 import type { SourceBatch } from "../../plugin/source.ts"
-import { type KeyState, Storage } from "../../storage/storage.ts"
+import { Storage } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
 import type { MatchReport } from "../matcher.ts"
 import type { BlockTimes } from "./block-times.ts"
 import type { Changes, Fold, OpenSeries } from "./fold.ts"
+import { isUnlisted } from "./key-lists.ts"
 import { isObservation, type Item, justBefore, pieces } from "./pieces.ts"
 
 /** A batch on its way through the gates. */
@@ -33,9 +34,6 @@ export const readStates = Effect.fnUntraced(function* (open: Pass["open"], items
   const keys = items.filter(isObservation).map(({ monitor, key }) => ({ series: open.get(monitor)!.id, key }))
   return keys.length === 0 ? [] : yield* storage.keyStates(network, keys).pipe(untilStored(status))
 })
-
-const isUnlisted = ({ keyLists }: OpenSeries, { key, opened }: KeyState): boolean =>
-  keyLists !== null && (!keyLists.hasKey(key) || (opened !== null && !keyLists.hasEvent(opened)))
 
 const deadlineOf = ({ oldestSince, gate }: OpenSeries): number => oldestSince + gate.windowMs
 

@@ -3,6 +3,7 @@ import type { JsonObject } from "../../model/fields.ts"
 import { observesMisses } from "../../model/gate.ts"
 import { type ListUse, normalValue } from "../../model/lists.ts"
 import { LONGEST_KEY } from "../../predicate/key.ts"
+import type { KeyState } from "../../storage/storage.ts"
 import type { CompiledMonitor } from "../matcher.ts"
 
 /** The lists that limit the keys of a gate. */
@@ -11,11 +12,26 @@ export interface KeyLists {
   readonly hasKey: (key: string) => boolean
   /** Tests the selector's other lists. Once they drop a firing or opening event, its counterpart may never come. */
   readonly hasEvent: (event: JsonObject) => boolean
+  /** Whether a key has left after a version, even if it is back. */
+  readonly hasLeft: (key: string, version: number) => boolean
+  /** The same for the values of an event in the other lists. */
+  readonly hasEventLeft: (event: JsonObject, version: number) => boolean
   readonly version: () => number
   /** The keys that may have joined or left after a version. */
   readonly changedKeys: (version: number) => Iterable<string>
   /** Whether `hasEvent` may have become false for an event after a version. */
   readonly dropsEvents: (version: number) => boolean
+}
+
+/** Whether a key must be forgotten because of a change of the lists that its series has not applied. */
+export const isUnlisted = (
+  { keyLists, listVersion }: { readonly keyLists: KeyLists | null; readonly listVersion: number },
+  { key, opened, firing }: KeyState,
+): boolean => {
+  if (keyLists === null) return false
+  if (!keyLists.hasKey(key) || keyLists.hasLeft(key, listVersion)) return true
+  const event = opened ?? firing?.event
+  return event !== undefined && (!keyLists.hasEvent(event) || keyLists.hasEventLeft(event, listVersion))
 }
 
 /** Gates use the current members in every primary, so that a reorganisation does not fire a removed key again. */
@@ -40,11 +56,20 @@ export const keyListsOf = ({ gate: compiled, lists }: CompiledMonitor): KeyLists
   // A plugin may show a member in a form that its list does not know. That must not suppress an alert.
   const wasRemoved = (use: ListUse, text: string) =>
     !has(use, text) && someValue(lists.get(use), text, use.encode, (index) => index !== -1)
+  const leftAfter = (use: ListUse, text: string, version: number) => {
+    const list = lists.get(use)
+    const some = (test: (index: number) => boolean) => someValue(list, text, use.encode, test)
+    // Another spelling of the value may have stayed.
+    const isLeaving = (entry: number) => -entry > version && !some((index) => list.wasMemberAfter(index, -entry))
+    return list.lastRemoval > version && some((index) => index !== -1 && list.history(index).some(isLeaving))
+  }
   return {
     // A selector's list does not know hashed keys, but has filtered their events already.
     hasKey: (key) =>
       ofKeys === undefined || has(ofKeys, key) || (key.length > LONGEST_KEY && ofKeys.path !== "gate.keys"),
     hasEvent: (event) => !others.some((use) => wasRemoved(use, normalValue(textAt(event, use)))),
+    hasLeft: (key, version) => ofKeys !== undefined && leftAfter(ofKeys, key, version),
+    hasEventLeft: (event, version) => others.some((use) => leftAfter(use, normalValue(textAt(event, use)), version)),
     version: () => Math.max(...all.map((use) => lists.get(use).revision)),
     changedKeys: (version) => {
       if (ofKeys === undefined) return []

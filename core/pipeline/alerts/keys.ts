@@ -6,15 +6,15 @@ import { type KeyState, Storage } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
 import type { Pass } from "./batch.ts"
 import type { OpenSeries } from "./fold.ts"
+import { isUnlisted } from "./key-lists.ts"
 
-/** Those of the keys that have a row. */
-const storedAmong = Effect.fnUntraced(function* (series: OpenSeries, keys: ReadonlyArray<string>) {
-  if (keys.length === 0) return new Set<string>()
+/** The states of those keys that have a row. */
+const statesOf = Effect.fnUntraced(function* (series: OpenSeries, keys: ReadonlyArray<string>) {
+  if (keys.length === 0) return []
   const storage = yield* Storage
   const { network, status } = yield* OwnedNetwork
   const wanted = keys.map((key) => ({ series: series.id, key }))
-  const states = yield* storage.keyStates(network, wanted).pipe(untilStored(status))
-  return new Set(states.map(({ key }) => key))
+  return yield* storage.keyStates(network, wanted).pipe(untilStored(status))
 })
 
 /** Starts clocks at the time before a batch. */
@@ -30,7 +30,7 @@ const start = Effect.fnUntraced(function* (
 })
 
 const join = Effect.fnUntraced(function* (pass: Pass, series: OpenSeries, keys: ReadonlyArray<string>) {
-  const stored = yield* storedAmong(series, keys)
+  const stored = new Set((yield* statesOf(series, keys)).map(({ key }) => key))
   const rows = keys.flatMap((key) => (stored.has(key) ? [] : [{ key, cursor: pass.before }]))
   yield* start(pass, series, rows)
 })
@@ -51,33 +51,43 @@ export const startClocks = Effect.fnUntraced(function* (pass: Pass, series: Open
 /**
  * Applies the changes of a series' lists. Returns whether keys were removed.
  *
- * @param pass null between batches; keys that joined then wait for the next batch, which tells the time
+ * @param when the batch that is about to be folded. Otherwise keys that joined wait for the next one, which tells the
+ * time. During a fold, the rest of it may store a removed key again, so the change is applied once more afterwards.
  */
-export const followLists = Effect.fnUntraced(function* (series: OpenSeries, pass: Pass | null) {
+export const followLists = Effect.fnUntraced(function* (
+  series: OpenSeries,
+  when: Pass | "between batches" | "during a fold",
+) {
+  const pass = typeof when === "string" ? null : when
   const { keyLists, listVersion, testedVersion } = series
   if (keyLists === null || keyLists.version() <= Math.min(listVersion, testedVersion)) return false
   const version = keyLists.version()
   const storage = yield* Storage
   const { network, owner, status } = yield* OwnedNetwork
   let ended: number | null = null
-  const remove = Effect.fnUntraced(function* (keys: ReadonlyArray<string>) {
+  const removeUnlisted = Effect.fnUntraced(function* (states: ReadonlyArray<KeyState>) {
+    const keys = states.filter((state) => isUnlisted(series, state)).map(({ key }) => key)
     if (keys.length > 0) ended = yield* storage.removeKeys(owner, series, keys, ended).pipe(untilStored(status))
     yield* Effect.yieldNow
   })
 
   for (const keys of Iterable.chunksOf(keyLists.changedKeys(listVersion), MINT)) {
-    const { joined = [], left = [] } = Object.groupBy(keys, (key) => (keyLists.hasKey(key) ? "joined" : "left"))
-    yield* remove([...(yield* storedAmong(series, left))])
-    if (pass !== null && series.expectsKeys) yield* join(pass, series, joined)
+    yield* removeUnlisted(
+      yield* statesOf(
+        series,
+        keys.filter((key) => keyLists.hasLeft(key, listVersion)),
+      ),
+    )
+    if (pass !== null && series.expectsKeys) yield* join(pass, series, keys.filter(keyLists.hasKey))
   }
   for (let from = keyLists.dropsEvents(testedVersion) ? "" : undefined; from !== undefined;) {
     const states: ReadonlyArray<KeyState> = yield* storage
       .activeKeys(network, series.id, from, MINT + 1)
       .pipe(untilStored(status))
-    const dropped = states.filter(({ opened, firing }) => !keyLists.hasEvent(opened ?? firing!.event))
-    yield* remove(dropped.map(({ key }) => key))
+    yield* removeUnlisted(states)
     from = states[MINT]?.key
   }
+  if (when === "during a fold") return ended !== null
   series.testedVersion = version
   if (version > listVersion && (pass !== null || !series.expectsKeys)) {
     yield* storage.setListVersion(owner, series.id, version).pipe(untilStored(status))

@@ -30,11 +30,7 @@ const drawEdit = (world: World, random: Random, kind: EditKind): Edit | null => 
     const since = world.chain.at(Math.max(0, world.chain.head.number - back))!.timestamp + random.between(-1, 1)
     return { subject: "deposits", add: [random.pick(ACCOUNTS)], remove: [], since }
   }
-  // A gate does not notice a key that leaves and returns between two batches.
-  const isLeaving = (value: string) =>
-    kind === "vaults" &&
-    history.periods(kind).some((it) => it.value === value && it.end !== null && world.minted <= it.end.highest)
-  const values = random.shuffle(ACCOUNTS.filter((value) => !isLeaving(value))).slice(0, random.between(1, 2))
+  const values = random.shuffle(ACCOUNTS).slice(0, random.between(1, 2))
   const members = history.members(kind)
   const { add = [], remove = [] } = Object.groupBy(values, (value) => (members.includes(value) ? "remove" : "add"))
   return { subject: kind, add, remove }

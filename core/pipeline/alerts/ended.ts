@@ -1,0 +1,39 @@
+import { Effect } from "effect"
+import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
+import { untilStored } from "../../delivery/until-stored.ts"
+import { type LateMintInput, Storage } from "../../storage/storage.ts"
+import { MINT } from "../chunks.ts"
+import type { NetworkMonitors } from "../monitors.ts"
+import { Fold } from "./fold.ts"
+
+/** Resolves the alerts of the series that have ended. Returns them, and the series that have not. */
+export const resolveEndedSeries = Effect.fnUntraced(function* (
+  fold: Fold,
+  mintLate: (input: LateMintInput) => Effect.Effect<void, NetworkFault>,
+) {
+  const storage = yield* Storage
+  const { network, status } = yield* OwnedNetwork
+  const all = yield* storage.alertSeries(network).pipe(untilStored(status))
+  for (const series of all.filter(({ endReason }) => endReason !== null)) {
+    while (true) {
+      const firing = yield* storage.firingKeys(network, series.id, MINT).pipe(untilStored(status))
+      if (firing.length === 0) break
+      for (const state of firing) fold.close(series, state)
+      const { matches, states } = fold.take()
+      yield* mintLate({ anchors: [], matches: [], alerts: { matches, states: { ...states!, afterEnd: true } } })
+    }
+  }
+  return all
+})
+
+/** The same for a network without a pipeline. It only stores the matches. */
+export const resolveWithoutPipeline = Effect.fnUntraced(function* (monitors: NetworkMonitors["Service"]) {
+  const storage = yield* Storage
+  const { network, owner, status, onShown } = yield* OwnedNetwork
+  yield* resolveEndedSeries(new Fold(network, monitors), (input) =>
+    storage.mintLate(owner, input).pipe(
+      untilStored(status),
+      Effect.flatMap(({ shown, feedPosition }) => (shown > 0 ? onShown(feedPosition) : Effect.void)),
+    ),
+  )
+})
