@@ -6,6 +6,7 @@ import type { Connection } from "./connection.ts"
 import { classify } from "./error.ts"
 import type { NetworkRow } from "../network-row.ts"
 import { type Group, makeGroups } from "./group.ts"
+import { makeWalThread } from "./wal-thread.ts"
 
 const GROUP_MS = 5
 
@@ -36,6 +37,7 @@ export const makeWriter = Effect.fn("Storage.writer")(function* (
 ): Effect.fn.Return<Writer, never, Scope.Scope> {
   const { native } = connection
   const groups = makeGroups(native)
+  const onCommit = yield* makeWalThread(native)
   const begin = native.prepare("BEGIN IMMEDIATE")
   const commit = native.prepare("COMMIT")
   const rollback = native.prepare("ROLLBACK")
@@ -54,6 +56,7 @@ export const makeWriter = Effect.fn("Storage.writer")(function* (
       }
       group.flush()
       commit.run()
+      onCommit()
       if (group.wroteEvents) onEvents()
       return { exits }
     } catch (cause) {
