@@ -1,5 +1,6 @@
 import { Effect, Option, type Tracer } from "effect"
-import { Headers, HttpTraceContext } from "effect/http"
+import * as Headers from "effect/http/Headers"
+import * as HttpTraceContext from "effect/http/HttpTraceContext"
 import { traceparentOf } from "../../plugin/tracing.ts"
 
 /** The current trace context, or null. The event's context is propagated even if no spans are exported. */
