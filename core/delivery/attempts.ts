@@ -1,4 +1,4 @@
-import { Cause, Clock, Effect, Exit, Fiber, Option, Random, type Tracer } from "effect"
+import { Cause, Clock, Effect, Exit, Fiber, Random, type Tracer } from "effect"
 import type { Retry } from "../model/policy.ts"
 import type { ResetEvent, SinkEvent } from "../model/sink-event.ts"
 import { type DeliveryError, Transient } from "../plugin/error.ts"
@@ -62,31 +62,40 @@ let lastAttemptAt = -Infinity
 /** The real time since an attempt in this process began. Work that can wait leaves the event loop to a busy sink. */
 export const msSinceLastAttempt = (): number => performance.now() - lastAttemptAt
 
+const failureIn = (exit: Exit.Exit<void, DeliveryError>): DeliveryError | null =>
+  Exit.isSuccess(exit) ? null : failureOf(exit.cause)
+
+const awaitAttempt = (fiber: Fiber.Fiber<void, DeliveryError>, timeoutMs: number) => {
+  const abandon = Effect.sync(() => fiber.interruptUnsafe())
+  return Fiber.await(fiber).pipe(
+    Effect.map(failureIn),
+    Effect.timeoutOrElse({
+      duration: timeoutMs,
+      orElse: () => Effect.map(abandon, () => new Transient({ reason: `no outcome within ${timeoutMs} ms` })),
+    }),
+    Effect.onInterrupt(() => abandon),
+  )
+}
+
 /**
  * Makes one attempt with a timeout, and returns null on success. The attempt runs in a detached fiber, so that an
  * uninterruptible sink cannot block its worker.
  */
-const attemptOnce = Effect.fnUntraced(function* <Event>(
+const attemptOnce = <Event>(
   sink: Target<Event>,
   event: Event,
   delivery: Delivery,
-): Effect.fn.Return<DeliveryError | null> {
-  lastAttemptAt = performance.now()
-  const fiber = yield* Effect.forkDetach(
-    Effect.suspend(() => sink.deliver(event, delivery)),
-    { startImmediately: true },
-  )
-  const abandon = Effect.sync(() => fiber.interruptUnsafe())
-  // A sink in the host program has often finished by now and needs no timer.
-  const done = fiber.pollUnsafe()
-  const exit =
-    done === undefined
-      ? yield* Effect.timeoutOption(Fiber.await(fiber), sink.timeoutMs).pipe(Effect.onInterrupt(() => abandon))
-      : Option.some(done)
-  if (Option.isSome(exit)) return Exit.isSuccess(exit.value) ? null : failureOf(exit.value.cause)
-  yield* abandon
-  return new Transient({ reason: `no outcome within ${sink.timeoutMs} ms` })
-})
+): Effect.Effect<DeliveryError | null> => {
+  const attempt = Effect.suspend(() => {
+    lastAttemptAt = performance.now()
+    return sink.deliver(event, delivery)
+  })
+  return Effect.flatMap(Effect.forkDetach(attempt, { startImmediately: true }), (fiber) => {
+    // A sink in the host program has often finished by now and needs no timer.
+    const exit = fiber.pollUnsafe()
+    return exit === undefined ? awaitAttempt(fiber, sink.timeoutMs) : Effect.succeed(failureIn(exit))
+  })
+}
 
 export interface DeliveryTrace {
   readonly network: string
@@ -153,7 +162,7 @@ const REFUSED_RETRY_MS = 5_000
 export const deliverWithRetry = Effect.fnUntraced(function* <E>(
   sink: Sink,
   event: SinkEvent,
-  delivery: Omit<Delivery, "attempt">,
+  { id, body, nonce }: Omit<Delivery, "attempt">,
   { trace, retry, earlier, lease, draining, before, onRetry, secret }: Attempts<E>,
 ): Effect.fn.Return<DeliveryResult, E> {
   let made = 0
@@ -169,7 +178,7 @@ export const deliverWithRetry = Effect.fnUntraced(function* <E>(
         if (!lease.covers(sink.timeoutMs)) return { _tag: "GivenUp", attempts: made }
       }
       made++
-      failure = yield* attemptOnceInSpan(sink, event, { attempt: earlier + made, ...delivery }, trace)
+      failure = yield* attemptOnceInSpan(sink, event, { attempt: earlier + made, id, body, nonce }, trace)
     }
     if (failure === null) return { _tag: "Delivered", attempts: made }
     const reason = reasonOf(failure)

@@ -70,7 +70,7 @@ type Dead = DeliveryResult & { readonly _tag: "Dead" }
 const SINK_DOWN: Dead = { _tag: "Dead", attempts: 0, reason: "transient: sink down", rejected: false, failure: null }
 
 /** Attempts that earlier runs made at a unit. */
-const earlierOf = ({ items }: Unit): number => Math.max(...items.map(({ row }) => row.attempts))
+const earlierOf = ({ items }: Unit): number => items.reduce((most, { row }) => Math.max(most, row.attempts), 0)
 
 export const makeUnitRunner = Effect.fnUntraced(function* (
   options: UnitRunnerOptions,

@@ -134,8 +134,12 @@ export const toSent = ({ items }: Unit): Sent => {
       },
     }
   }
-  const id = deliveryId(row.matchId, row.life, "match")
-  return { event: { type: "match", ...matchOf(row) }, delivery: { id, body: matchBody(row.payload), nonce: null } }
+  const { matchId: id, life, monitor, network, payload, event } = row
+  return {
+    // A literal is several times faster than a spread.
+    event: event === undefined ? { type: "match", ...matchOf(row) } : { type: "match", id, monitor, network, event },
+    delivery: { id: deliveryId(id, life, "match"), body: matchBody(payload), nonce: null },
+  }
 }
 
 /** Describes a unit for the log. */

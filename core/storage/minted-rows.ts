@@ -119,8 +119,8 @@ export const rowsOf = (
           attempts: 0,
           slot: holds,
           payload: match.payload,
-          ...(match.event === undefined ? {} : { event: match.event }),
-          ...(match.time === null ? {} : { time: match.time }),
+          event: match.event,
+          time: match.time ?? undefined,
         })
       }
     }

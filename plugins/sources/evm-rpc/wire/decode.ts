@@ -89,7 +89,7 @@ const compileWords = ({ signature, parameters, firstTopic }: Encoded): DecodeArg
 }
 
 /**
- * A class that decodes each value on access, without caching: most are read at most once. Instances have no members
+ * A class that decodes each value on access, because most are never read. Instances have no members
  * other than the arguments, so an argument of another event is absent whatever its name.
  */
 const lazyRecord = <From>(
@@ -114,11 +114,17 @@ const lazyRecord = <From>(
       Object.defineProperty(prototype, FORM, { value: form })
       for (const [i, { name }] of parameters.entries()) {
         const read = reads[i]!
+        // A match reads each value several times in a row: for its predicate, its id and its JSON.
+        let last: Arguments | null = null
+        let value: FieldValue = null
         Object.defineProperty(prototype, name, {
           enumerable: true,
           configurable: true,
           get(this: Arguments): FieldValue {
-            return read(this.#from, this.#data)
+            if (this !== last) value = read(this.#from, this.#data)
+            // oxlint-disable-next-line typescript/no-this-alias
+            last = this
+            return value
           },
         })
       }
