@@ -33,7 +33,7 @@ export interface Settler {
 }
 
 /** The approximate number of outcomes per transaction, which keeps it to a few ms. A large digest takes longer. */
-const GROUP = 256
+const GROUP = 512
 
 /** @param onWritten called after each commit, with the slots that waited for it */
 export const makeSettler = Effect.fnUntraced(function* (

@@ -10,12 +10,13 @@ export const MINT = 100
  */
 export function* chunks<M extends { readonly cursor: Cursor }>(
   matches: ReadonlyArray<M>,
+  size = MINT,
 ): Iterable<{ readonly matches: ReadonlyArray<M>; readonly upTo: Cursor | null }> {
   for (let start = 0; start < matches.length;) {
-    const next = matches[start + MINT]?.cursor
+    const next = matches[start + size]?.cursor
     if (next === undefined) return yield { matches: matches.slice(start), upTo: null }
-    const whole = matches.slice(start, start + MINT).findLast(({ cursor }) => cursor.primary < next.primary)
-    const upTo = whole === undefined ? matches[start + MINT - 1]!.cursor : endOf(whole.cursor.primary)
+    const whole = matches.slice(start, start + size).findLast(({ cursor }) => cursor.primary < next.primary)
+    const upTo = whole === undefined ? matches[start + size - 1]!.cursor : endOf(whole.cursor.primary)
     let end = start
     while (end < matches.length && compareCursors(matches[end]!.cursor, upTo) <= 0) end++
     yield { matches: matches.slice(start, end), upTo: end === matches.length ? null : upTo }

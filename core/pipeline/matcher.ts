@@ -139,11 +139,20 @@ const evaluate = (
 
 const PLAIN: Verdict = {}
 
+export const emptyReport = (): MatchReport => ({
+  matches: [],
+  observations: [],
+  undecodable: [],
+  failures: [],
+  sampled: new Set(),
+})
+
 /**
  * Matches events against the monitors of one version. An event that does not decode is skipped and reported. A failing
  * predicate or gate key never counts as false: the event is minted with the failure, unless it is a sample.
  *
  * @param after events at or before this cursor were already processed and are skipped
+ * @param report is added to, and returned
  */
 export const matchEvents = (
   network: string,
@@ -151,8 +160,8 @@ export const matchEvents = (
   sinksOf: SinksOf,
   events: ReadonlyArray<SourceEvent>,
   after: Cursor | null,
+  report = emptyReport(),
 ): MatchReport => {
-  const report: MatchReport = { matches: [], observations: [], undecodable: [], failures: [], sampled: new Set() }
   // Events are ordered, so only a prefix is skipped.
   const first = after === null ? 0 : events.findIndex(({ cursor }) => isAfter(cursor, after))
   if (first === -1) return report

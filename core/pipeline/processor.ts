@@ -15,7 +15,8 @@ import { chunks } from "./chunks.ts"
 import { noteDecoding } from "./decoding-status.ts"
 import { makeFailureReporter, reportUndecodable } from "./failures.ts"
 import { groupByCursor } from "./group-matches.ts"
-import { type CompiledMonitor, matchEvents } from "./matcher.ts"
+import { LARGE_BATCH, matchInSteps } from "./match-steps.ts"
+import { type CompiledMonitor, emptyReport, matchEvents } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { type Effective, type Progress, splitAt } from "./progress.ts"
 import { checkRecords, isAmong } from "./records.ts"
@@ -41,7 +42,12 @@ export interface Processor {
 type OnFound = ((matches: number) => void) | undefined
 
 type Message =
-  | { readonly _tag: "Batch"; readonly batch: SourceBatch; readonly span: Tracer.AnySpan | null }
+  | {
+      readonly _tag: "Batch"
+      readonly batch: SourceBatch
+      readonly span: Tracer.AnySpan | null
+      readonly matched: Latch.Latch
+    }
   | {
       readonly _tag: "Late"
       readonly batch: LateBatch
@@ -53,12 +59,6 @@ type Message =
 
 /** Batches that may wait to be matched. Beyond this, `emit` waits. */
 const CAPACITY = 2
-
-/**
- * With this many events, `emit` waits until matching begins. Otherwise the source would parse further batches, and all
- * would live long enough to reach the old generation of the heap.
- */
-const LARGE_BATCH = 2_000
 
 /**
  * How often to yield to busy workers before a mint. Rows for an idle worker are minted as offered, which saves a write.
@@ -92,7 +92,6 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   const report = yield* makeFailureReporter
   const skipped = yield* makeSkippedReporter
   const queue = yield* Queue.bounded<Message, Cause.Done>(CAPACITY)
-  const taken = Latch.makeUnsafe(false)
   let pending: Pending | null = null
   /** The end of the last matched batch, written or not; null before the first. */
   let position: Cursor | null = null
@@ -257,22 +256,26 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     noteDecoding(monitors, batch)
     if (position === null && before !== null) yield* skipped.resume(monitors, nextOf(before))
     if (batch.skipped !== undefined) yield* skipped.note(monitors, batch.skipped)
-    const matched = matchEvents(network, monitors, sinksOf, batch.events, before)
-    yield* report(matched)
     pending = extend(batch, monitors.values(), before ?? batch.upTo, yield* Clock.currentTimeMillis)
     position = batch.upTo
     let last: Changes = { matches: [] }
     if (alerts.isUsed(monitors)) {
+      const matched = matchEvents(network, monitors, sinksOf, batch.events, before)
+      yield* report(matched)
       const { effective } = pending
       const hasBegun = (monitor: CompiledMonitor) =>
         effectiveFrom(monitor) !== null || effective.some((each) => each.monitor === monitor)
       last = yield* alerts.batch({ batch, before: before ?? batch.upTo, mint: mintPart }, monitors, hasBegun, matched)
       yield* reportUndecodable(metrics, matched)
     } else {
-      for (const { matches, upTo } of chunks(matched.matches)) {
+      const matched = emptyReport()
+      const match = (events: ReadonlyArray<SourceEvent>) =>
+        matchEvents(network, monitors, sinksOf, events, before, matched).matches.splice(0)
+      for (const { matches, upTo } of matchInSteps(batch.events, match)) {
         if (upTo === null) last = { matches }
         else yield* mintPart(upTo, { matches })
       }
+      yield* report(matched)
     }
     if (last.matches.length === 0 && last.states === undefined) {
       // At the head, no further batch is due soon, so write at once.
@@ -350,31 +353,29 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   })
 
   const handle = (message: Message): Effect.Effect<void, NetworkFault, Storage> => {
-    if (Queue.sizeUnsafe(queue) === 0) taken.openUnsafe()
     if (message._tag === "Resolve") return alerts.resolveEnded
     if (message._tag === "Settle")
       return Effect.andThen(flush, Effect.asVoid(Deferred.succeed(message.done, undefined)))
     const process = () =>
       message._tag === "Batch"
-        ? Effect.flatten(processBatch(message.batch))
+        ? Effect.flatten(Effect.tap(processBatch(message.batch), message.matched.open))
         : processLate(message.batch, message.onFound)
     return inSpan("match", () => matching(message), process)
   }
   const step = Effect.flatMap(next, Option.match({ onNone: () => flush, onSome: handle }))
   const accept = (message: Message) => Effect.asVoid(Queue.offer(queue, message))
-  const untilTaken = Effect.suspend(() => {
+  const emit = Effect.fnUntraced(function* (batch: SourceBatch) {
+    const matched = Latch.makeUnsafe(false)
+    const isAccepted = yield* Queue.offer(queue, { _tag: "Batch", batch, span: yield* activeSpan, matched })
+    if (!isAccepted || batch.events.length < LARGE_BATCH) return
     // Match in this turn of the event loop: V8 collects between turns, and would copy the events.
     Queue.flushUnsafe(queue)
-    if (Queue.sizeUnsafe(queue) === 0) return Effect.void
-    taken.closeUnsafe()
-    return taken.await
+    // Otherwise the source would parse further batches, and all would reach the old generation of the heap.
+    yield* matched.await
   })
 
   return {
-    emit: (batch) =>
-      Effect.flatMap(activeSpan, (span) => accept({ _tag: "Batch", batch, span })).pipe(
-        Effect.andThen(batch.events.length < LARGE_BATCH ? Effect.void : untilTaken),
-      ),
+    emit,
     late: (batch, onFound) => Effect.flatMap(activeSpan, (span) => accept({ _tag: "Late", batch, onFound, span })),
     useSource: (source) => {
       blocks.source = source
