@@ -33,12 +33,12 @@ export const singleCall = ({ kind, address, data }: StateRequest, block: BlockPa
   return { method: "eth_call", params: [{ to: address, data }, block], resultOfError: executionError }
 }
 
-/** More counts as a revert, like too much gas. As a failure, it would let any contract delay a network. */
+/** More counts as a revert. As a failure, it would let any contract delay a network. */
 const MAX_ANSWER_BYTES = 2 ** 20
 
 /** Reads the result of `singleCall`. Balances and slots become one word. Throws `MalformedAnswer`. */
 export const singleAnswer = ({ kind, address }: StateRequest, result: unknown): string | null => {
-  if (result === REVERTED || result === OUT_OF_GAS) return null
+  if (result === REVERTED) return null
   if (typeof result === "string" && result.startsWith("0x") && areDigits(result, 2)) {
     if (result.length > 2 + 2 * MAX_ANSWER_BYTES) return null
     if (kind === "view" || kind === "call") {

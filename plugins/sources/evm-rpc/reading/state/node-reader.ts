@@ -113,8 +113,8 @@ class Attempt {
   #readSingle(request: StateRequest, answer: Answer): Effect.Effect<string | null, RpcFailure> {
     const { client } = this.#node
     return Effect.flatMap(Effect.fromResult(answer), (result) =>
-      // The shared call showed that this node has less gas than a read may use.
-      result === OUT_OF_GAS && this.#alone.has(request)
+      // The limit is the node's own, so another node may have a value.
+      result === OUT_OF_GAS
         ? client.failure(
             "refused",
             `a call of ${request.address} needs more gas than the node allows; add a node with a higher limit to urls`,
