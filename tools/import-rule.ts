@@ -37,6 +37,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
       "reading",
       "head",
       "state",
+      "deferred",
       "forks",
       "past",
       "audit",

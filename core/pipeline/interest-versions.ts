@@ -10,12 +10,19 @@ export interface ActiveMonitor {
   readonly mayMatch?: Interest<unknown>["mayMatch"]
 }
 
-/** `mayMatch` is not enumerable, so that plugins can still compare and clone interests as data. */
+/** Only the id, the selector and the lists are enumerable, so that plugins can still compare and clone interests as data. */
 export const interestOf = (
   { compiled, selector, mayMatch = () => true }: ActiveMonitor,
   lists = compiled.lists?.views,
 ): Interest<unknown> =>
-  Object.defineProperty({ id: compiled.id, selector, ...(lists && { lists }) }, "mayMatch", { value: mayMatch })
+  Object.defineProperties(
+    { id: compiled.id, selector, ...(lists && { lists }) },
+    {
+      mayMatch: { value: mayMatch },
+      revision: { value: compiled.matchRevision },
+      mustBeOnTime: { value: compiled.gate?.gate.type === "absence" },
+    },
+  )
 
 /**
  * The versions of a network's interests. A batch is matched by the monitors of the version that it was fetched for, so

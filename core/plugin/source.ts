@@ -130,6 +130,10 @@ export interface Interest<Selector> {
    * means absent. If it returns false, the source can drop the event. The runtime always sets it.
    */
   readonly mayMatch?: (fields: Fields) => boolean
+  /** Changes with the monitor's selector, predicate or gate. `late` ignores the events from before such a change. */
+  readonly revision?: string
+  /** True if an event that is held back and emitted late can cause a false alert, as with the gate `absence`. */
+  readonly mustBeOnTime?: boolean
   /** Set if the description of the selector names lists. */
   readonly lists?: ListViews
 }

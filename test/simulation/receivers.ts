@@ -32,6 +32,8 @@ export interface Known {
   readonly areOnOneFork: (hash: string, other: string) => boolean
   /** Whether a match of the log may come late. */
   readonly mayBeLate: (place: LogPlace) => boolean
+  /** Whether the source put off the match's reads. It then keeps its order only within its monitor. */
+  readonly wasDeferred: (member: Member) => boolean
   readonly mayBeTakenBack: (place: LogPlace) => boolean
   readonly heard: (place: LogPlace) => void
 }
@@ -93,6 +95,7 @@ export class Receiver {
   readonly #lives = new Map<string, { readonly life: number; readonly ended: boolean }>()
   /** The newest first-time delivery since the last retraction. */
   #newest: Member | null = null
+  readonly #newestOfMonitor = new Map<string, Member>()
   readonly #world: Known
   readonly #violation: (text: string) => void
 
@@ -105,6 +108,7 @@ export class Receiver {
   /** Resets the order check after a retraction attempt or a change of runtime. */
   beginOrder(): void {
     this.#newest = null
+    this.#newestOfMonitor.clear()
   }
 
   accept(told: Told): void {
@@ -162,13 +166,17 @@ export class Receiver {
     // An emission that a late hit completes arrives when that hit is found.
     if (inOrder.length === 0 || (isGated && inOrder.length < members.length)) return
     const last = inOrder.at(-1)!
-    const newest = this.#newest
-    if (this.setup.isOrdered && newest !== null && comesBefore(last, newest)) {
+    const wasDeferred = this.#world.wasDeferred(last)
+    const newest = [this.#newestOfMonitor.get(last.monitor), wasDeferred ? null : this.#newest].find(
+      (earlier) => earlier != null && comesBefore(last, earlier),
+    )
+    if (this.setup.isOrdered && newest != null) {
       this.#violation(
         `${id} of ${last.monitor} ${last.block}:${last.index} came behind ${newest.monitor} ${newest.block}:${newest.index}`,
       )
     }
-    this.#newest = last
+    this.#newestOfMonitor.set(last.monitor, last)
+    if (!wasDeferred) this.#newest = last
   }
 
   /** A canonical match is retracted only together with an orphaned member of its emission. */

@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { DEFERRED } from "../../plugins/sources/evm-rpc/deferred/stored.ts"
 import { steadyClock } from "./clock.ts"
 import { ledgerDebts } from "./ledger.ts"
 import type { Life } from "./life.ts"
@@ -77,6 +78,8 @@ export const unrest = (world: World, life: Life): Effect.Effect<string | null> =
     const [newest] = yield* storage.anchors(NETWORK, head.number, 1)
     if (newest?.hash !== head.hash) return `the newest block is ${newest?.hash}, not ${head.hash}`
     if ((yield* storage.invalidation(NETWORK)) !== null) return "it takes something back"
+    const records = world.rules === null ? [] : yield* storage.records(NETWORK, { after: null, limit: 10_000 })
+    if (records.some(({ key }) => key === DEFERRED)) return "reads are deferred"
     const { owed } = yield* storage.debts({ network: NETWORK })
     if (owed > 0) return `it owes ${owed} deliveries`
     if (world.hasLedger) {

@@ -132,6 +132,10 @@ export class World {
     return followsChange || (this.providers?.mayBeLate(hash, index) ?? false)
   }
 
+  wasDeferred({ monitor, hash }: Member): boolean {
+    return this.rules?.deferred.has(`${monitor} ${hash}`) ?? false
+  }
+
   /** Whether a log may never be found. */
   mayBeMissing({ hash, index }: LogPlace): boolean {
     return this.providers?.mayBeMissing(hash, index) ?? false
@@ -210,7 +214,7 @@ export class World {
     for (const member of members) {
       const { id: match, block, index, monitor } = member
       const isGated = this.gated.has(monitor) || this.rules?.monitors.some((it) => it.id === monitor && it.gate)
-      if (isGated || this.isLetter(id, match) || this.mayBeLate(member)) continue
+      if (isGated || this.isLetter(id, match) || this.mayBeLate(member) || this.wasDeferred(member)) continue
       const place = { primary: block, secondary: FIRST_LOG + member.logIndex }
       if (!isAtOrBefore(place, checkpoint)) continue
       this.violation(`${id}: ${monitor} ${block}:${index} is sent, behind the checkpoint ${JSON.stringify(checkpoint)}`)

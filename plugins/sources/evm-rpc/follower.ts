@@ -1,10 +1,12 @@
 import { Effect } from "effect"
 import { compareCursors, type Cursor, endOf, minCursor, nextOf, startOf } from "../../../core/model/cursor.ts"
 import type { SourceRefused } from "../../../core/plugin/error.ts"
-import type { RecordId, SourceBatch, SourceOutcome, SourceRun } from "../../../core/plugin/source.ts"
+import type { RecordId, SourceBatch, SourceOutcome, SourceRecord, SourceRun } from "../../../core/plugin/source.ts"
 import { within } from "../../../core/plugin/tracing.ts"
 import { Audit } from "./audit/audit.ts"
 import type { Config } from "./config.ts"
+import { Deferrals } from "./deferred/deferrals.ts"
+import { DEFERRED } from "./deferred/stored.ts"
 import { Agreement } from "./forks/agreement.ts"
 import { ForkDetector } from "./forks/detector.ts"
 import { HashWindow } from "./forks/hash-window.ts"
@@ -17,10 +19,12 @@ import { HeadPoller, type Poll } from "./head/poller.ts"
 import { proveHead } from "./head/proven-head.ts"
 import { Standstill } from "./head/standstill.ts"
 import { FactoryPast } from "./past/factory-past.ts"
+import type { Aside } from "./reading/aside.ts"
 import { deepBatch, nearBatch, type ReadBatch } from "./reading/batches.ts"
 import { changed } from "./reading/block-reads.ts"
 import type { Chain, Reading } from "./reading/chain.ts"
 import { prefetchedLogs } from "./reading/head-read.ts"
+import type { Hurry } from "./reading/hurry.ts"
 import { NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./reading/near-blocks.ts"
 import { RangesAhead, type ReadRange } from "./reading/ranges-ahead.ts"
 import { earlyTraces, untilLateTrace } from "./reading/traces/reads.ts"
@@ -55,6 +59,7 @@ interface FollowerParts {
   readonly announcements: HeadAnnouncements
   readonly watch: LagWatch
   readonly ahead: RangesAhead
+  readonly aside: Aside
   readonly run: SourceRun<Selector>
 }
 
@@ -78,6 +83,7 @@ export class Follower {
   readonly #standstill: Standstill
   readonly #ahead: RangesAhead
   readonly agreement: Agreement
+  readonly deferrals: Deferrals
   readonly audit: Audit | null
   #cursor: Cursor
   #verified = false
@@ -89,13 +95,13 @@ export class Follower {
   /** Whether every confirmed block was read, and the node has them all. */
   #isSettled = false
 
-  constructor({ chain, nodes, config, announcements, watch, ahead, run }: FollowerParts) {
+  constructor({ chain, nodes, config, announcements, watch, ahead, aside, run }: FollowerParts) {
     this.#chain = chain
     this.#nodes = nodes
     this.#config = config
     this.#announcements = announcements
     this.#run = run
-    this.#factories = new Factories(run.resume.records.filter(({ key }) => key !== KNOWN_TAGS))
+    this.#factories = new Factories(run.resume.records.filter(({ key }) => key !== KNOWN_TAGS && key !== DEFERRED))
     const start = run.resume.start ?? startOf(0)
     this.#past = new FactoryPast(chain, nodes, this.#factories, start, config.requests_per_second)
     this.#routing = routingOf(run.interests, this.#factories)
@@ -106,8 +112,8 @@ export class Follower {
     this.#sampler = new Sampler(chain)
     this.#firstSeen = new FirstSeen(chain, config.poll_interval_ms, [
       earlyTraces(chain),
-      new EarlySamples(chain, this.#sampler),
-      earlyReads(chain, run.interests, this.#factories),
+      new EarlySamples(chain, this.#sampler, aside),
+      earlyReads(chain, run.interests, this.#factories, aside),
     ])
     this.agreement = new Agreement(chain, nodes, this.#known, watch.pace, config.poll_interval_ms)
     this.#forks = new ForkDetector({
@@ -121,7 +127,8 @@ export class Follower {
     this.#standstill = new Standstill(config, run, this.#known)
     this.#watch = watch
     this.#ahead = ahead
-    this.audit = config.audit === undefined ? null : new Audit(chain, config, run, this.#routing)
+    this.deferrals = new Deferrals(chain, run, this.#routing, this.#sampler, aside)
+    this.audit = config.audit === undefined ? null : new Audit(chain, config, run, this.#routing, this.deferrals)
     this.#cursor = run.resume.cursor
   }
 
@@ -158,14 +165,19 @@ export class Follower {
     this.#lastSeen = latest
     this.#sampler.track(yield* this.#routing)
     this.#past.settle(this.#cursor)
+    this.deferrals.dropOutdated(yield* this.#routing)
+    // Not in a backfill: the ranges that were read ahead may have an older version of the interests.
+    if (this.deferrals.hasFinished && !this.#isDeep) yield* this.#emitRecords([])
     if (!this.#past.isKnown && this.#isAtStart) return yield* this.#readPast(latest, null)
     const deepEnd = Math.min(target, latest.number - nearBlocks(this.#config))
     const read: Reading<Step> =
       this.#next > target
         ? this.#waiting
-        : this.#next <= deepEnd && poll.prefetched.logs === null
-          ? this.#readDeep(deepEnd)
-          : this.#readNear(poll, prove)
+        : this.#next > this.deferrals.limit
+          ? this.#waitingForReads
+          : this.#next <= deepEnd && poll.prefetched.logs === null
+            ? this.#readDeep(deepEnd)
+            : this.#readNear(poll, prove)
     const taken = yield* this.#firstSeen
       .around({ latest, next: this.#next, target }, yield* this.#routing, read)
       .pipe(
@@ -209,10 +221,18 @@ export class Follower {
     return Effect.map(this.#watch.error, (stall) => ({ _tag: "Idle", error: this.#confirmations.error ?? stall }))
   }
 
+  /** The reads never end if their block is orphaned. */
+  get #waitingForReads(): Reading<Step> {
+    return Effect.map(this.#forks.check, (invalidated) => invalidated ?? { _tag: "Idle", error: this.deferrals.error })
+  }
+
   /** Stores a fact about the chain. Its cursor is the network's start, so that no reorganisation removes it. */
-  readonly #record = Effect.fnUntraced(function* (this: Follower, id: RecordId) {
+  #record(id: RecordId): Effect.Effect<void> {
+    return this.#emitRecords([{ ...id, cursor: minCursor(this.#run.resume.start ?? startOf(0), this.#cursor) }])
+  }
+
+  readonly #emitRecords = Effect.fnUntraced(function* (this: Follower, records: ReadonlyArray<SourceRecord>) {
     const { version, pending } = yield* this.#routing
-    const records = [{ ...id, cursor: minCursor(this.#run.resume.start ?? startOf(0), this.#cursor) }]
     yield* this.#emit({ events: [], upTo: this.#cursor, resume: [], interests: version, pending, records }, "all")
   })
 
@@ -252,23 +272,23 @@ export class Follower {
   }
 
   /** Emits a batch with its samples. `headers` are those of its last blocks. */
-  #emitRead(read: ReadBatch, headers: ReadonlyArray<Header>): Reading<void> {
+  #emitRead(read: ReadBatch, headers: ReadonlyArray<Header>, hurry: Hurry): Reading<void> {
     const [from, after] = [this.#next, this.#cursor]
-    const sampled = this.#sampler.addTo(read, after, headers)
-    const emitted = within(
-      read.span,
-      Effect.flatMap(sampled, (batch) => this.#emit(batch, "all")),
+    const emitted = Effect.flatMap(this.#sampler.addTo(read, after, headers, hurry), (batch) =>
+      this.deferrals.emit(batch, hurry, read.routing, (whole) => this.#emit(whole, "all")),
     )
-    return Effect.flatMap(emitted, () => this.audit?.add(read, from, after) ?? Effect.void)
+    return Effect.flatMap(within(read.span, emitted), () => this.audit?.add(read, from, after) ?? Effect.void)
   }
 
-  /** Emits a batch together with the waiting records of factories. */
+  /** Emits a batch together with the waiting records of factories and deferrals. */
   #emit(batch: SourceBatch, how: "all" | "some"): Effect.Effect<void> {
     const { records, forget } = this.#factories.drain(how)
+    const finished = this.deferrals.drain()
     const whole = {
       ...batch,
       records: [...records, ...(batch.records ?? [])],
-      forget,
+      forget: [...forget, ...finished.forget],
+      skipped: [...finished.skipped, ...(batch.skipped ?? [])],
       pending: this.#sampler.withPending(this.#past.explain(batch.pending)),
       // A search has ended only when all its records are stored.
       ...(how === "all" && { searching: this.#past.searching }),
@@ -295,9 +315,10 @@ export class Follower {
   #emitRange(read: ReadRange): Effect.Effect<null, RpcFailure | SourceRefused> {
     const keptFrom = this.#highest - this.#run.resume.depth
     const { end } = read.contents
-    const batch = deepBatch(this.#chain, read, this.#next, this.#cursor, keptFrom)
+    const hurry = this.deferrals.hurry({ from: this.#next, to: end.number }, read.routing, false)
+    const batch = deepBatch(hurry.applyTo(this.#chain), read, this.#next, this.#cursor, keptFrom)
     return Effect.as(
-      Effect.flatMap(batch, (read) => this.#emitRead(read, [end])),
+      Effect.flatMap(batch, (read) => this.#emitRead(read, [end], hurry)),
       null,
     )
   }
@@ -316,9 +337,9 @@ export class Follower {
       this.#isDeep = true
     }
     this.#factories.forgetAfter(this.#cursor)
-    for (let i = 0; i < ROUND_RANGES && this.#next <= deepEnd; i++) {
+    for (let i = 0; i < ROUND_RANGES && this.#next <= Math.min(deepEnd, this.deferrals.limit); i++) {
       if (this.audit !== null) yield* this.audit.room
-      const invalidated = yield* this.#emitNextRange(this.#sampler.limit(this.#next, deepEnd))
+      const invalidated = yield* this.#emitNextRange(this.#limit(deepEnd))
       if (invalidated !== null) return invalidated
     }
     return advanced
@@ -330,7 +351,7 @@ export class Follower {
     prove: Effect.Effect<void, RpcFailure>,
   ) {
     const from = this.#next
-    const to = this.#sampler.limit(from, Math.min(poll.last, from + NEAR_BATCH - 1))
+    const to = this.#limit(Math.min(poll.last, from + NEAR_BATCH - 1))
     const confirmed = yield* this.#poller.headers(poll, from, to)
     const first = confirmed[0]!
     const isOther = (this.#known.hashOf(first.number) ?? first.hash) !== first.hash
@@ -341,15 +362,23 @@ export class Follower {
       yield* prove
       return idle
     }
+    yield* this.deferrals.rejoin
     this.#factories.forgetAfter(this.#cursor)
     const routing = yield* this.#routing
     const headers = yield* untilLateTrace(this.#chain, confirmed, routing)
     const known = prefetchedLogs(poll.prefetched, headers, routing)
     this.#isDeep = false
     this.#unlinkedPolls = 0
-    yield* this.#emitRead(yield* nearBatch(this.#chain, headers, routing, this.#cursor, known), headers)
+    const hurry = this.deferrals.hurry({ from, to }, routing, true)
+    const read = yield* nearBatch(hurry.applyTo(this.#chain), headers, routing, this.#cursor, known)
+    yield* this.#emitRead(read, headers, hurry)
     return this.#next <= poll.last ? advanced : idle
   })
+
+  /** The last block of the next batch, at most `to`. */
+  #limit(to: number): number {
+    return this.#sampler.limit(this.#next, Math.min(to, this.deferrals.limit))
+  }
 
   /** True unless the block before this one was emitted with a hash other than `parentHash`. */
   #linksToEmitted(block: number, parentHash: string): boolean {

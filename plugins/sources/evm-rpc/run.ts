@@ -1,10 +1,11 @@
-import { Effect, Result, type Scope } from "effect"
+import { Effect, FiberSet, Result, type Scope } from "effect"
 import type { SourceRefused } from "../../../core/plugin/error.ts"
 import type { SourceOutcome, SourceRun } from "../../../core/plugin/source.ts"
 import type { Config } from "./config.ts"
 import { Follower } from "./follower.ts"
 import type { HeadAnnouncements } from "./head/announcements.ts"
 import { makeLagWatch } from "./head/lag-watch.ts"
+import { Aside } from "./reading/aside.ts"
 import type { Chain } from "./reading/chain.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
 import { waitAfter } from "./rpc/backoff.ts"
@@ -26,7 +27,10 @@ export const runChain = Effect.fnUntraced(function* (
   announcements.runBegins()
   const watch = yield* makeLagWatch(chain, nodes, config.poll_interval_ms)
   const ahead = new RangesAhead(chain, nodes, yield* Effect.scope, config.requests_per_second)
-  const follower = new Follower({ chain, nodes, config, announcements, watch, ahead, run })
+  const fibers = yield* FiberSet.make<void, never>()
+  const aside = new Aside(fibers, config.requests_per_second)
+  const follower = new Follower({ chain, nodes, config, announcements, watch, ahead, aside, run })
+  yield* follower.deferrals.resume
   let reported: string | null = null
   const report = (own: string | null) =>
     Effect.suspend(() => {
@@ -56,5 +60,10 @@ export const runChain = Effect.fnUntraced(function* (
       if (step._tag === "Idle") yield* Effect.raceFirst(follower.wait, watch.due)
     }
   }).pipe(Effect.provideService(OnSlowFailover, report))
-  return yield* Effect.raceAllFirst([follow, follower.audit?.compare ?? Effect.never, follower.agreement.watch])
+  return yield* Effect.raceAllFirst([
+    follow,
+    follower.audit?.compare ?? Effect.never,
+    follower.agreement.watch,
+    Effect.andThen(FiberSet.join(fibers), Effect.never),
+  ])
 })

@@ -1,6 +1,7 @@
 import { Effect, Latch } from "effect"
 import type { Cursor, Storage } from "../../../core/index.ts"
 import type { SourceRun } from "../../../core/plugin/source.ts"
+import { deferralOf, DEFERRED } from "../../../plugins/sources/evm-rpc/deferred/stored.ts"
 import type { Life } from "../life.ts"
 import { NETWORK } from "../setup.ts"
 import type { World } from "../world.ts"
@@ -21,6 +22,8 @@ export class Rules {
   readonly history: History
   /** No monitor needs whole blocks, so the source catches up in ranges of logs. */
   readonly readsRanges: boolean
+  /** The monitor and the block hash of each deferral. */
+  readonly deferred = new Set<string>()
   /** The edit that the operator has asked for. */
   requested: Edit | null = null
   /** While it is closed, the source reads ahead of what is stored. */
@@ -55,7 +58,17 @@ export class Rules {
 
   watchRun<S>(run: SourceRun<S>, life: Life): SourceRun<S> {
     const world = this.#world
-    if (world.owner !== life) return run
+    const emit: typeof run.emit = (batch) =>
+      Effect.suspend(() => {
+        for (const { interest, cursor, hash } of (batch.records ?? [])
+          .filter(({ key }) => key === DEFERRED)
+          .map(deferralOf)) {
+          world.log(`${interest} is deferred at ${cursor.primary}`)
+          this.deferred.add(`${interest} ${hash}`)
+        }
+        return run.emit(batch)
+      })
+    if (world.owner !== life) return { ...run, emit }
     const { cursor } = run.resume
     world.log(`a run begins after ${cursor.primary}:${cursor.secondary}`)
     this.#positions?.push(cursor)
@@ -75,7 +88,7 @@ export class Rules {
           this.#emitted = Math.max(this.#emitted, batch.upTo.primary)
           for (const { interest, from, to, reason } of batch.skipped ?? [])
             world.log(`${interest} skips ${from} to ${to}: ${reason}`)
-          return run.emit(batch)
+          return emit(batch)
         }),
     }
   }

@@ -3,6 +3,7 @@ import type { Cursor } from "../../../../core/model/cursor.ts"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Anchor, SourceRecord, SourceRun } from "../../../../core/plugin/source.ts"
 import type { Config } from "../config.ts"
+import type { Deferrals } from "../deferred/deferrals.ts"
 import type { ReadBatch } from "../reading/batches.ts"
 import type { Chain } from "../reading/chain.ts"
 import { withDetails } from "../reading/details/complete.ts"
@@ -60,6 +61,7 @@ export class Audit {
   readonly #config: Config
   readonly #run: SourceRun<Selector>
   readonly #routing: Effect.Effect<Routing>
+  readonly #deferrals: Deferrals
   readonly #queue = new AuditQueue()
   readonly #arrived = Latch.makeUnsafe(false)
   readonly #room = Latch.makeUnsafe(true)
@@ -69,12 +71,19 @@ export class Audit {
   #failures = 0
   #error: string | null = null
 
-  constructor(chain: Chain, config: Config, run: SourceRun<Selector>, routing: Effect.Effect<Routing>) {
+  constructor(
+    chain: Chain,
+    config: Config,
+    run: SourceRun<Selector>,
+    routing: Effect.Effect<Routing>,
+    deferrals: Deferrals,
+  ) {
     this.#chain = chain
     this.#nodes = chain.nodes
     this.#config = config
     this.#run = run
     this.#routing = routing
+    this.#deferrals = deferrals
     const before = emittedByEarlierRun(run.resume.anchors)
     if (before !== null) this.#queue.add(before)
   }
@@ -197,6 +206,8 @@ export class Audit {
     const hashes = new Map(missed.map(({ block, blockHash }) => [block, blockHash]))
     for (const { anchor } of made) hashes.set(anchor.primary, anchor.hash)
     const events = toEvents(missed, routing.logs, (block) => timestamps.get(block) ?? null, piece.after)
+    // A gate ignores what is older than an event that it has seen.
+    yield* this.#deferrals.passed(due.to)
     const late = yield* withDetails(this.#chain, routing.details, {
       events: withFactories(routing.listed, events),
       resume: [...hashes].map(([primary, hash]) => ({ primary, hash })),

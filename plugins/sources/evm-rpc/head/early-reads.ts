@@ -2,9 +2,12 @@ import { Effect } from "effect"
 import { startOf } from "../../../../core/model/cursor.ts"
 import type { InterestSet, SourceEvent } from "../../../../core/plugin/source.ts"
 import { type EarlyReader, orLater, RETRY_AGES } from "./first-seen.ts"
+import type { Aside } from "../reading/aside.ts"
 import { nearBatch } from "../reading/batches.ts"
-import type { Chain } from "../reading/chain.ts"
+import type { Chain, Reading } from "../reading/chain.ts"
 import { withDetails } from "../reading/details/complete.ts"
+import { eventOf } from "../reading/details/draft.ts"
+import { Hurry } from "../reading/hurry.ts"
 import { type Children, Factories } from "../routing/factories.ts"
 import { routingOf } from "../routing/routing.ts"
 import type { Selector } from "../selectors/selector.ts"
@@ -18,6 +21,7 @@ export const earlyReads = (
   chain: Chain,
   interests: Effect.Effect<InterestSet<Selector>>,
   emitted: Factories,
+  aside: Aside,
 ): EarlyReader => {
   // A copy, because the run must discover each child itself in order to record it.
   const factories = new Factories()
@@ -32,19 +36,33 @@ export const earlyReads = (
   /** The events that were left unread, by how many reads ago that was. */
   const unread: Array<Set<SourceEvent>> = []
 
-  /** Makes single attempts, so that confirmed blocks do not wait. */
+  /** Makes single attempts. */
   const collectingUnread = (events: Set<SourceEvent>): Chain => ({
     ...chain,
-    retrying: (_field, _drafts, attempt) =>
-      Effect.map(attempt, (failed) => {
+    retrying: (_field, drafts, attempt) =>
+      Effect.map(attempt(drafts), (failed) => {
         for (const [{ event }, { isGone }] of failed) if (!isGone) events.add(event)
       }),
+  })
+
+  /** Confirmed blocks must not wait: what fails or hangs is read aside, and added to `events` if it fails there. */
+  const hurried = Effect.fnUntraced(function* (events: Set<SourceEvent>, read: (chain: Chain) => Reading<unknown>) {
+    const once = collectingUnread(events)
+    const hurry = new Hurry(
+      (id) => aside.has(id),
+      () => true,
+    )
+    const { details } = yield* routing
+    yield* read(hurry.applyTo(once))
+    for (const drafts of Map.groupBy(hurry.drafts, ({ interest, block }) => `${interest.id} ${block.hash}`).values())
+      yield* aside.readEarly(drafts[0]!.interest.id, withDetails(once, details, { events: drafts.map(eventOf) }))
   })
 
   const retry = Effect.fnUntraced(function* (events: Set<SourceEvent>) {
     const batch = { events: [...events].toSorted((a, b) => a.cursor.primary - b.cursor.primary) }
     events.clear()
-    yield* withDetails(collectingUnread(events), (yield* routing).details, batch)
+    const { details } = yield* routing
+    yield* hurried(events, (chain) => withDetails(chain, details, batch))
   }, orLater)
 
   const copyChildren = () => {
@@ -68,7 +86,8 @@ export const earlyReads = (
       yield* routing
       copyChildren()
       const events = new Set<SourceEvent>()
-      yield* nearBatch(collectingUnread(events), headers, yield* routing, startOf(headers[0]!.number))
+      const current = yield* routing
+      yield* hurried(events, (chain) => nearBatch(chain, headers, current, startOf(headers[0]!.number)))
       unread.unshift(events)
       unread.splice(RETRY_AGES.at(-1)! + 1)
       const due = unread.filter(({ size }, age) => size > 0 && RETRY_AGES.includes(age))

@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Semaphore } from "effect"
 import { type Answers, noAnswers } from "../../../../core/plugin/answers.ts"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
@@ -8,6 +8,7 @@ import { type Nodes, noteHead, type RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { blockByNumber, latestHeader } from "./block-reads.ts"
 import { type Block, blocksOfHeaders } from "./blocks.ts"
+import type { Draft } from "./details/draft.ts"
 import { makeRetrying, type Retrying } from "./details/retries.ts"
 import { Tokens } from "./details/tokens.ts"
 import { heightReader, isBlock } from "./gaps.ts"
@@ -27,6 +28,10 @@ export interface Chain {
   readonly answers: Answers
   readonly nodes: Nodes
   readonly retrying: Retrying
+  /** Takes an event out of its batch, if its details are to be fetched later. */
+  readonly defers: (draft: Draft) => boolean
+  /** Held while answers are added to a stored row. */
+  readonly storing: Semaphore.Semaphore
   readonly tokens: Tokens
   readonly tracer: Tracer
   /** The newest block and those of `tags`, and in the same request what is `expected` to be read next. */
@@ -116,6 +121,8 @@ export const makeChain = (nodes: Nodes): Chain => {
     answers: noAnswers,
     nodes,
     retrying: makeRetrying(nodes),
+    defers: () => false,
+    storing: Semaphore.makeUnsafe(1),
     tokens: new Tokens(nodes),
     tracer: new Tracer(nodes),
     tagged,

@@ -22,6 +22,7 @@ interface WatchedInterest extends Omit<Interest<Selector>, "selector"> {
 /** The interests of one version, compiled. */
 export class Routing {
   readonly version: number
+  readonly interests: ReadonlyMap<string, Interest<Selector>>
   readonly logs: LogRouting
   readonly signatures: SignatureCheck
   readonly transactions: TransactionRouting
@@ -43,10 +44,11 @@ export class Routing {
     version: number,
     read: ReadonlyArray<WatchedInterest>,
     factories: Factories = new Factories(),
-    details: Details = new Map(),
+    interests: ReadonlyArray<Interest<Selector>> = [],
   ) {
     this.version = version
-    this.details = details
+    this.interests = new Map(interests.map((interest) => [interest.id, interest]))
+    this.details = compileDetails(interests)
     const ofKind = <Kind extends Watched["kind"]>(kind: Kind) =>
       read.filter(
         (one): one is WatchedInterest & { readonly watched: Extract<Watched, { kind: Kind }> } =>
@@ -106,7 +108,7 @@ export class Routing {
       const watched = { ...readSelector(selector), views: lists }
       return "problems" in watched ? [] : [{ id, watched, ...(mayMatch && { mayMatch }), ...(lists && { lists }) }]
     })
-    return new Routing(version, read, factories, compileDetails(interests))
+    return new Routing(version, read, factories, interests)
   }
 
   get need(): BlockNeed {

@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import type { Cursor } from "../../../../core/model/cursor.ts"
 import type { StoredAnswer } from "../../../../core/plugin/answers.ts"
 import type { SourceEvent } from "../../../../core/plugin/source.ts"
 import type { StateAnswers, StateRequest, Unread } from "../selectors/reads/request.ts"
@@ -8,8 +9,11 @@ import { MAX_MEMBERS, type Row } from "../selectors/each.ts"
 import { decodeSample, type MemberAnswers, type Sample, type SampleBlock } from "./sample.ts"
 import { usualDistance } from "./sampled-blocks.ts"
 
-/** The cursor's `secondary` of a sample: after everything that happened in its block. */
-const SAMPLE_POSITION = 2 ** 30
+/** A sample comes after everything that happened in its block. */
+export const sampleCursor = ({ number }: Pick<SampleBlock, "number">): Cursor => ({
+  primary: number,
+  secondary: 2 ** 30,
+})
 
 /** Members that are prepared in one turn of the event loop. */
 const AT_ONCE = 250
@@ -102,7 +106,7 @@ export class DueSample {
     const { block, members } = this.sample
     const { id, watched } = this.route
     const shared = {
-      cursor: { primary: block.number, secondary: SAMPLE_POSITION },
+      cursor: sampleCursor(block),
       index: 0,
       interests: [id],
       time: timeOf(block),

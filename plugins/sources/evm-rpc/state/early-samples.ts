@@ -1,14 +1,22 @@
 import { Effect } from "effect"
 import { type EarlyReader, RETRY_AGES } from "../head/first-seen.ts"
+import type { Aside } from "../reading/aside.ts"
 import type { Chain } from "../reading/chain.ts"
+import { Hurry } from "../reading/hurry.ts"
 import { Factories } from "../routing/factories.ts"
 import { compileLogs } from "../routing/log-routing.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import type { Header } from "../wire/header.ts"
+import type { Fork } from "./fork.ts"
 import type { Wanted } from "./sample-reader.ts"
 import { sampledBlocks } from "./sampled-blocks.ts"
 import type { Sampler } from "./sampler.ts"
+
+interface Early extends Wanted {
+  /** How many reads ago its block was first seen. */
+  readonly age: number
+}
 
 /** Reads and stores samples when their blocks are first seen. */
 export class EarlySamples implements EarlyReader {
@@ -16,9 +24,11 @@ export class EarlySamples implements EarlyReader {
   readonly #sampler: Sampler
   /** The children that factories announced in the blocks seen here. Those of orphaned blocks are read, but never emitted. */
   readonly #announced = new Factories()
-  #unknown: ReadonlyArray<Wanted & { readonly age: number }> = []
+  readonly #aside: Aside
+  readonly #unknown = new Set<Early>()
 
-  constructor(chain: Chain, sampler: Sampler) {
+  constructor(chain: Chain, sampler: Sampler, aside: Aside) {
+    this.#aside = aside
     this.#chain = chain
     this.#sampler = sampler
   }
@@ -35,19 +45,31 @@ export class EarlySamples implements EarlyReader {
     yield* this.#findChildren(headers, states)
     const from = headers[0]!.number
     const fork = this.#sampler.forkOf(from, headers)
-    const waiting = this.#unknown
+    const unknown = [...this.#unknown]
+    const waiting = unknown
       .filter(({ age, block, route }) => age < RETRY_AGES.at(-1)! && block.number < from && states.includes(route))
       .map((one) => ({ ...one, age: one.age + 1 }))
     const wanted = waiting.filter(({ age }) => RETRY_AGES.includes(age))
     for (const route of states)
       for (const block of (yield* sampledBlocks(fork, from, route.watched.every)).headers)
         wanted.push({ route, block, members: route.membersAt(block.number, this.#announced), age: 0 })
-    const due = yield* this.#sampler.reader.read(fork, wanted)
-    this.#unknown = [
-      ...waiting.filter(({ age }) => !RETRY_AGES.includes(age)),
-      ...wanted.filter((_, i) => due[i]!.isOpen),
-    ]
+    const hurry = new Hurry(
+      (id) => this.#aside.has(id),
+      () => true,
+    )
+    const present = new Set((yield* this.#sampler.reader.read(fork, wanted, hurry)).map(({ route }) => route))
+    for (const one of unknown) this.#unknown.delete(one)
+    for (const one of waiting) if (!RETRY_AGES.includes(one.age)) this.#unknown.add(one)
+    for (const one of wanted)
+      if (!present.has(one.route)) yield* this.#aside.readEarly(one.route.id, this.#readAside(fork, one))
   })
+
+  #readAside(fork: Fork, one: Early): Effect.Effect<void> {
+    return this.#sampler.reader.read(fork, [one]).pipe(
+      Effect.match({ onSuccess: ([due]) => due!.isOpen, onFailure: () => true }),
+      Effect.map((isOpen) => void (isOpen && this.#unknown.add(one))),
+    )
+  }
 
   readonly #findChildren = Effect.fnUntraced(function* (
     this: EarlySamples,

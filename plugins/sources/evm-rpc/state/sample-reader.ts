@@ -1,7 +1,9 @@
 import { Effect } from "effect"
 import type { Answers } from "../../../../core/plugin/answers.ts"
+import { PATIENCE_MS } from "../reading/aside.ts"
+import type { Hurry } from "../reading/hurry.ts"
 import { readState } from "../reading/state/reader.ts"
-import { stateRequest, type Unread } from "../selectors/reads/request.ts"
+import { type StateAnswers, stateRequest, type Unread } from "../selectors/reads/request.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import { waitAfter } from "../rpc/backoff.ts"
 import type { Nodes } from "../rpc/nodes.ts"
@@ -26,11 +28,26 @@ export interface Wanted {
   readonly members: ReadonlyArray<Row>
 }
 
+const SLOW: Unread = { isGone: false, isTemporary: true, reason: "no answer in time" }
+
+/** A `readState` that gives up on a slow request, and then sends no more. */
+const impatient = (): typeof readState => {
+  let isSlow = false
+  return (nodes, block, requests) => {
+    const unread = Effect.sync((): StateAnswers => {
+      isSlow = true
+      return { answers: new Map(), unread: new Map(requests.map(({ key }) => [key, SLOW])) }
+    })
+    if (isSlow) return unread
+    return Effect.timeoutOrElse(readState(nodes, block, requests), { duration: PATIENCE_MS, orElse: () => unread })
+  }
+}
+
 /** Takes samples from the stored answers, and asks the nodes for the rest: once per block for all interests. */
 export class SampleReader {
   readonly #nodes: Nodes
   readonly #answers: Answers
-  /** Why the last sample of an interest was unknown. Its next ones get one attempt, so that it delays no other. */
+  /** Why the last sample of an interest was unknown. Its next ones get one attempt, so that it keeps up. */
   readonly #failing = new WeakMap<StateRoute, string>()
 
   constructor(nodes: Nodes, answers: Answers) {
@@ -38,11 +55,19 @@ export class SampleReader {
     this.#answers = answers
   }
 
-  /** Returns the samples in the given order. Fails only if the blocks themselves cannot be read. */
-  readonly read = Effect.fnUntraced(function* (this: SampleReader, fork: Fork, wanted: ReadonlyArray<Wanted>) {
-    const due = yield* this.#load(wanted)
+  /**
+   * Returns the samples in the given order, except those of the monitors that leave `hurry`. Fails only if the blocks
+   * themselves cannot be read.
+   */
+  readonly read = Effect.fnUntraced(function* (
+    this: SampleReader,
+    fork: Fork,
+    wanted: ReadonlyArray<Wanted>,
+    hurry?: Hurry,
+  ) {
+    const due = yield* hurry === undefined ? this.#load(wanted) : this.#attemptOnce(fork, wanted, hurry)
     for (let failures = 0; due.some(({ isOpen }) => isOpen);) {
-      failures = (yield* this.#attempt(due)) ? 1 : failures + 1
+      failures = (yield* this.#attempt(due, readState)) ? 1 : failures + 1
       if (due.every(({ isComplete }) => isComplete)) break
       // An outage or a reorganisation must not cost a sample: the caller reads these blocks again.
       yield* fork.verify
@@ -74,6 +99,21 @@ export class SampleReader {
     return (yield* readState(this.#nodes, end, [probe])).unread.get(probe.key)?.isGone === true
   })
 
+  readonly #attemptOnce = Effect.fnUntraced(function* (
+    this: SampleReader,
+    fork: Fork,
+    wanted: ReadonlyArray<Wanted>,
+    hurry: Hurry,
+  ) {
+    const due = yield* this.#load(wanted.filter(({ route }) => !hurry.hasLeft(route.id)))
+    const short = due.filter(({ route }) => hurry.mayLeave(route.id))
+    yield* this.#attempt(short, impatient())
+    // The state of an orphaned block looks gone too.
+    if (short.some(({ unread }) => unread?.isGone === true)) yield* fork.verify
+    for (const { isOpen, route } of short) if (isOpen) hurry.leave(route.id)
+    return due.filter(({ route }) => !hurry.hasLeft(route.id))
+  })
+
   readonly #load = Effect.fnUntraced(function* (this: SampleReader, wanted: ReadonlyArray<Wanted>) {
     if (wanted.length === 0) return []
     const numbers = wanted.map(({ block }) => block.number).toSorted((a, b) => a - b)
@@ -87,7 +127,11 @@ export class SampleReader {
   })
 
   /** Asks for each open block once, newest first, and stores the answers. Returns whether there were any. */
-  readonly #attempt = Effect.fnUntraced(function* (this: SampleReader, due: ReadonlyArray<DueSample>) {
+  readonly #attempt = Effect.fnUntraced(function* (
+    this: SampleReader,
+    due: ReadonlyArray<DueSample>,
+    read: typeof readState,
+  ) {
     const open = due.filter(({ isOpen }) => isOpen).toSorted((a, b) => b.sample.block.number - a.sample.block.number)
     const [nodes, answers] = [this.#nodes, this.#answers]
     const failed = new Map<StateRoute, ReadonlyArray<Unread>>()
@@ -95,7 +139,7 @@ export class SampleReader {
     const readBlock = Effect.fnUntraced(function* (samples: ReadonlyArray<DueSample>) {
       for (const one of samples) one.unread = failed.get(one.route)?.[FAILED_BLOCKS - 1] ?? null
       const asked = samples.filter(({ unread }) => unread === null)
-      const state = yield* readState(
+      const state = yield* read(
         nodes,
         samples[0]!.sample.block,
         asked.flatMap(({ requests }) => requests),

@@ -4,10 +4,11 @@ import type { Skipped, SourceBatch } from "../../../../core/plugin/source.ts"
 import type { ReadBatch } from "../reading/batches.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { isBlock } from "../reading/gaps.ts"
+import type { Hurry } from "../reading/hurry.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import type { Header } from "../wire/header.ts"
-import type { DueSample } from "./due-sample.ts"
+import { type DueSample, sampleCursor } from "./due-sample.ts"
 import { Fork } from "./fork.ts"
 import { SampleReader, type Wanted } from "./sample-reader.ts"
 import { encodeSample, type Sample } from "./sample.ts"
@@ -90,11 +91,31 @@ export class Sampler {
    *
    * @param headers the last blocks of the batch, at least one
    */
-  addTo(read: ReadBatch, after: Cursor, headers: ReadonlyArray<Header>): Reading<SourceBatch> {
+  addTo(read: ReadBatch, after: Cursor, headers: ReadonlyArray<Header>, hurry?: Hurry): Reading<SourceBatch> {
     this.track(read.routing)
     if (read.routing.states.length === 0) return Effect.succeed(read.batch)
-    return this.#sample(read, after, this.forkOf(nextOf(after), headers))
+    return this.#sample(read, after, this.forkOf(nextOf(after), headers), hurry)
   }
+
+  /**
+   * Reads a sample that left its batch. The returned step gives it its `previous`, so it must run after those of the
+   * monitor's earlier samples.
+   *
+   * @param reach within this many blocks follows the monitor's next late sample, if there is one
+   */
+  readonly readLate = Effect.fnUntraced(function* (this: Sampler, route: StateRoute, block: Header, reach: number) {
+    const { answers } = this.#chain
+    const fork = new Fork(this.#chain, [block])
+    const due = yield* this.reader.read(fork, [{ route, block, members: route.membersAt(block.number) }])
+    return Effect.gen({ self: this }, function* () {
+      const progress = this.#progress.get(route.id) ?? { isPending: false, addedAt: -1 }
+      if (progress.last === undefined) progress.last = yield* sampleBefore(answers, fork, route.id, block.number)
+      const { events, last, changed } = continueSeries(progress.last, due, block.number + reach)
+      progress.last = last
+      yield* answers.put(changed.map(encodeSample))
+      return { events, skipped: due.flatMap(skippedOf) }
+    })
+  })
 
   /** Notes which interests were added or removed. Those of the first call may have been in effect before. */
   track({ states }: Routing): void {
@@ -111,23 +132,32 @@ export class Sampler {
     { batch, routing }: ReadBatch,
     after: Cursor,
     fork: Fork,
+    hurry: Hurry | undefined,
   ) {
     const from = nextOf(after)
     const { answers } = this.#chain
+    // Deferred samples come first in their series.
     for (const [id, progress] of this.#progress)
-      if (progress.last === undefined) progress.last = yield* sampleBefore(answers, fork, id, from)
+      if (hurry?.hasLeft(id) !== true && progress.last === undefined)
+        progress.last = yield* sampleBefore(answers, fork, id, from)
     const plan = yield* this.#plan(routing.states, fork, from)
-    const due = yield* this.reader.read(fork, plan.wanted)
+    const due = yield* this.reader.read(fork, plan.wanted, hurry)
+    const byRoute = Map.groupBy(due, ({ route }) => route)
+    for (const { route, block } of plan.wanted) {
+      if (byRoute.has(route) || !isAfter(sampleCursor(block), after)) continue
+      hurry?.samples.push({ interest: route.id, block })
+      // The runtime ignores the late samples of a monitor that was not in effect.
+      this.#progress.get(route.id)!.isPending = false
+    }
     const skipped = [...plan.skipped, ...due.flatMap(skippedOf)].filter(({ interest, to, reason }) => {
       const { isPending, addedAt } = this.#progress.get(interest)!
       return to >= from && !(reason === GONE && isPending && to <= addedAt)
     })
-    const byRoute = Map.groupBy(due, ({ route }) => route)
     const series = routing.states.map((route) => {
       const progress = this.#progress.get(route.id)!
       const own = byRoute.get(route) ?? []
       const continued = continueSeries(progress.last ?? null, own, fork.end.number)
-      progress.last = continued.last
+      if (progress.last !== undefined) progress.last = continued.last
       if (continued.events.length > 0 || own.some(({ isComplete }) => isComplete)) progress.isPending = false
       return continued
     })

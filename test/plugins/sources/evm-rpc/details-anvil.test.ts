@@ -218,8 +218,9 @@ describe("contracts on a real node", { concurrent: false }, () => {
       const { reach, matches } = yield* watchFrom(start, ids.map(documented))
       yield* reach(yield* nextMinute(call(VAULT, "withdraw", 499), call(VAULT, "setAssets", 1000), price(2039)))
       yield* fund(10n ** 17n)
-      yield* nextMinute(call(VAULT, "withdraw", 500), call(PROXY, "upgradeTo", UNUSUAL), price(2041))
-      yield* nextMinute(price(1959))
+      // While anvil mines, it may answer for its newest block with the state of the next.
+      yield* reach(yield* nextMinute(call(VAULT, "withdraw", 500), call(PROXY, "upgradeTo", UNUSUAL), price(2041)))
+      yield* reach(yield* nextMinute(price(1959)))
       yield* reach(yield* nextMinute({ to: WALLET, value: 10n ** 18n }, price(2000)))
       const [once, alerted] = [["match 2"], ["firing 2", "resolved 4"]]
       assert.deepStrictEqual(

@@ -2,6 +2,7 @@ import { Context, Effect } from "effect"
 import { DeadLetters, type HostSink } from "../../../../core/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
+import { waitUntil } from "../../../support/scripted-source.ts"
 import { quick } from "./driver.ts"
 
 export const monitor = (id: string, selector: object, predicate?: string) => ({
@@ -13,7 +14,11 @@ export const monitor = (id: string, selector: object, predicate?: string) => ({
 })
 
 /** A runtime with the network `mainnet` and the sink `alerts`. */
-export const watch = Effect.fnUntraced(function* (config: object, monitors: ReadonlyArray<any>) {
+export const watch = Effect.fnUntraced(function* (
+  config: object,
+  monitors: ReadonlyArray<any>,
+  { path = ":memory:", journalDepth = 1024 } = {},
+) {
   const standing = new Map<string, any>()
   const retracted: Array<any> = []
   const deliver: HostSink["deliver"] = (event) =>
@@ -23,20 +28,27 @@ export const watch = Effect.fnUntraced(function* (config: object, monitors: Read
       retracted.push(standing.get(event.match_id))
       standing.delete(event.match_id)
     })
-  const networks = [{ id: "mainnet", module: "evm-rpc", config: { ...quick, start: 1, ...config } }]
+  const networks = [{ id: "mainnet", module: "evm-rpc", journalDepth, config: { ...quick, start: 1, ...config } }]
   const runtime = yield* startRuntime({
+    path,
     plugins: [evmRpc],
     resources: { networks, monitors, sinks: [{ id: "alerts", deliver }] },
   })
   const matches = (id: string) => [...standing.values()].filter((match) => match.monitor === id)
+  const deadReasons = Context.get(runtime, DeadLetters)
+    .list({ network: "mainnet", first: 100, after: null })
+    .pipe(Effect.map(({ items }) => items.map(({ node }) => node.reason)))
   return {
     resources: resourcesOf(runtime),
     retracted,
     matches,
     events: (id: string) => matches(id).map(({ event }) => event),
     reach: (block: number) => waitForCheckpoint(runtime, "mainnet", block),
-    deadReasons: Context.get(runtime, DeadLetters)
-      .list({ network: "mainnet", first: 100, after: null })
-      .pipe(Effect.map(({ items }) => items.map(({ node }) => node.reason))),
+    deadReasons,
+    untilDead: (count: number) =>
+      waitUntil(
+        `there are ${count} dead letters`,
+        Effect.map(Effect.orDie(deadReasons), ({ length }) => length === count),
+      ),
   }
 })

@@ -24,7 +24,6 @@ import { lacksMethod } from "../../../../server/devnet/simulated/faults/transpor
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { CREATED, created, FACTORY } from "../../../support/factory.ts"
-import { waitUntil } from "../../../support/scripted-source.ts"
 import { monitor, watch } from "./details-support.ts"
 import { jsonOf, makeSource, quick, scan, until, watching } from "./driver.ts"
 import { live } from "./live.ts"
@@ -181,14 +180,15 @@ describe("reads and include", () => {
       node.fault = (method) =>
         method === "eth_call" && failures-- > 0 ? { error: { code: -32603, message: "internal error" } } : undefined
       chain.mine(1, one)
-      const { reach, events, deadReasons } = yield* watch({ url: node.url }, [
+      const { reach, events, deadReasons, untilDead } = yield* watch({ url: node.url }, [
         monitor("reads", withRead),
         monitor("plain", transfers),
       ])
-      yield* reach(1)
+      yield* until("the event is read", () => events("reads").length === 1)
       failures = Infinity
       chain.mine(1, one)
       yield* reach(2)
+      yield* untilDead(1)
       assert.deepStrictEqual([events("reads").length, events("plain").length], [1, 2])
       assert.match((yield* deadReasons).join(), /^permanent: reads: no node answered for block 2 .*internal error/)
     }),
@@ -199,18 +199,15 @@ describe("reads and include", () => {
     Effect.gen(function* () {
       const { chain, node } = yield* setUp
       node.misbehave(lacksMethod("eth_call"))
-      const { reach, deadReasons, resources } = yield* watch({ url: node.url }, [])
+      const { reach, untilDead, resources } = yield* watch({ url: node.url }, [])
       yield* resources.putList({ id: "wallets", values: [addressOf(9)] })
       yield* resources.putMonitor(monitor("reads", { ...withRead, args: { to: { list: "wallets" } } }))
       yield* reach(chain.mine(1, one).head.number)
       yield* resources.changeList("wallets", { add: [addressOf(3)], since: new Date(0) })
-      yield* waitUntil(
-        "the past is read",
-        Effect.map(Effect.orDie(deadReasons), ({ length }) => length === 1),
-      )
+      yield* untilDead(1)
       const before = node.count("eth_call")
       yield* reach(chain.mine(5, one).head.number)
-      assert.lengthOf(yield* deadReasons, 6)
+      yield* untilDead(6)
       assert.isAtMost(node.count("eth_call") - before, 10)
     }),
   )
@@ -246,9 +243,8 @@ describe("reads and include", () => {
         return fails ? { error: { code: -32603, message: "internal error" } } : undefined
       }
       chain.mine(1, one)
-      const { reach, events } = yield* watch({ url: node.url }, [monitor("reads", withRead)])
-      yield* reach(1)
-      assert.lengthOf(events("reads"), 1)
+      const { events } = yield* watch({ url: node.url }, [monitor("reads", withRead)])
+      yield* until("the event is read", () => events("reads").length === 1)
     }),
   )
 

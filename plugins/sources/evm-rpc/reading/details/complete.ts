@@ -36,18 +36,19 @@ const complete = Effect.fnUntraced(function* (
   blocks: ReadonlyArray<Block>,
 ) {
   const parts = events.flatMap((event) => split(event, details))
-  let drafts = parts.filter(isDraft)
+  const stays = (draft: Draft) => mayMatch(draft) && !chain.defers(draft)
+  let drafts = parts.filter(isDraft).filter((draft) => !chain.defers(draft))
   // Each step may spare the next its requests. Tokens are mostly cached, and reads can refer to all other fields.
   const ofTokens = including(drafts, "token")
-  if (ofTokens.length > 0) yield* chain.retrying("token", ofTokens, addTokens(chain, ofTokens))
-  drafts = drafts.filter(mayMatch)
+  if (ofTokens.length > 0) yield* chain.retrying("token", ofTokens, (some) => addTokens(chain, some))
+  drafts = drafts.filter(stays)
   yield* addTransactions(chain, including(drafts, "transaction"), blocks)
-  drafts = drafts.filter(mayMatch)
+  drafts = drafts.filter(stays)
   yield* addReads(
     chain,
     drafts.filter(({ interest }) => interest.reads !== null),
   )
-  const kept = new Set(drafts.filter(mayMatch))
+  const kept = new Set(drafts.filter(stays))
   return parts.flatMap((part) => (!isDraft(part) ? [part] : kept.has(part) ? [eventOf(part)] : []))
 })
 

@@ -1,6 +1,5 @@
 import { Effect } from "effect"
 import type { FieldValue } from "../../../../../core/model/fields.ts"
-import type { StoredAnswer } from "../../../../../core/plugin/answers.ts"
 import type { Chain } from "../chain.ts"
 import { readState } from "../state/reader.ts"
 import type { Unread } from "../../selectors/reads/request.ts"
@@ -18,26 +17,29 @@ const bind = (draft: Draft) =>
     return { read, request: "problem" in request ? null : request }
   })
 
+/** The stored answers of the drafts' blocks, by block hash. */
+const load = Effect.fnUntraced(function* ({ answers }: Chain, drafts: ReadonlyArray<Draft>) {
+  const rows = yield* answers.get([KEY], drafts[0]!.block.number, drafts.at(-1)!.block.number)
+  const stored = new Map(rows.map(({ hash, value }) => [hash, value]))
+  return (hash: string) => new Map<string, string | null>(JSON.parse(stored.get(hash) ?? "[]"))
+})
+
 /** Sets `reads` in events, which are in order. Nodes are asked only for what is not stored. */
 export const addReads = Effect.fnUntraced(function* (chain: Chain, drafts: ReadonlyArray<Draft>) {
   if (drafts.length === 0) return
-  const rows = yield* chain.answers.get([KEY], drafts[0]!.block.number, drafts.at(-1)!.block.number)
-  const stored = new Map(rows.map(({ hash, value }) => [hash, value]))
-  const changed = new Map<string, StoredAnswer>()
+  const stored = yield* load(chain, drafts)
+  const changed = new Map<string, { readonly primary: number; readonly known: Map<string, string | null> }>()
 
   const readBlock = Effect.fnUntraced(function* (ofBlock: ReadonlyArray<Draft>) {
     const { block } = ofBlock[0]!
-    const known = new Map<string, string | null>(
-      JSON.parse(changed.get(block.hash)?.value ?? stored.get(block.hash) ?? "[]"),
-    )
+    const known = changed.get(block.hash)?.known ?? stored(block.hash)
     const bound = ofBlock.map(bind)
     const requests = bound
       .flat()
       .flatMap(({ request }) => (request === null || known.has(request.key) ? [] : [request]))
     const { answers, unread } = yield* readState(chain.nodes, block, requests)
     for (const [key, answer] of answers) known.set(key, answer)
-    if (answers.size > 0)
-      changed.set(block.hash, { primary: block.number, hash: block.hash, key: KEY, value: JSON.stringify([...known]) })
+    if (answers.size > 0) changed.set(block.hash, { primary: block.number, known })
     const failed = new Map<Draft, Unread>()
     for (const [i, draft] of ofBlock.entries()) {
       const values: Record<string, FieldValue> = Object.create(null)
@@ -51,12 +53,20 @@ export const addReads = Effect.fnUntraced(function* (chain: Chain, drafts: Reado
   })
 
   const result = yield* Effect.result(
-    Effect.forEach(byBlock(drafts), (ofBlock) => chain.retrying("reads", ofBlock, readBlock(ofBlock)), {
+    Effect.forEach(byBlock(drafts), (ofBlock) => chain.retrying("reads", ofBlock, readBlock), {
       concurrency: BLOCKS_AT_ONCE,
       discard: true,
     }),
   )
+  // The reads of another monitor may have added to a row meanwhile.
+  const store = Effect.flatMap(load(chain, drafts), (current) =>
+    chain.answers.put(
+      Array.from(changed, ([hash, { primary, known }]) => {
+        return { primary, hash, key: KEY, value: JSON.stringify([...new Map([...current(hash), ...known])]) }
+      }),
+    ),
+  )
   // Also after a failure: the nodes may have dropped these blocks by the next attempt.
-  if (changed.size > 0) yield* chain.answers.put([...changed.values()])
+  if (changed.size > 0) yield* chain.storing.withPermit(store)
   yield* Effect.fromResult(result)
 })

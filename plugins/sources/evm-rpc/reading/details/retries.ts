@@ -22,7 +22,7 @@ const NO_RETRIES_MS = 60_000
 export type Retrying = (
   field: "token" | "reads",
   drafts: ReadonlyArray<Draft>,
-  attempt: Effect.Effect<ReadonlyMap<Draft, Unread>, RpcFailure | SourceRefused>,
+  attempt: (drafts: ReadonlyArray<Draft>) => Effect.Effect<ReadonlyMap<Draft, Unread>, RpcFailure | SourceRefused>,
 ) => Effect.Effect<void, RpcFailure | SourceRefused>
 
 const explain = ({ number }: BlockId, { isGone, reason }: Unread): string =>
@@ -30,32 +30,34 @@ const explain = ({ number }: BlockId, { isGone, reason }: Unread): string =>
     ? `no node has the state of block ${number} any more (${reason}); add an archive node to urls`
     : `no node answered for block ${number} (${reason}); add a node that serves these calls to urls`
 
-/** An outage or a reorganisation must not cause a dead letter: this fails, and the batch is read again. */
-const checkServed = (nodes: Nodes, { number, hash }: BlockId) =>
+/** Fails if the nodes are down or have another block of that number. */
+export const servedHeader = (nodes: Nodes, { number, hash }: BlockId) =>
   nodes.use(
     Effect.fnUntraced(function* (node) {
       const header = yield* headerOrNull(node, blockByNumber(number), () => false)
       if (header?.hash !== hash) return yield* lacks(node, number)
+      return header
     }),
     { from: number },
   )
 
 /**
  * Marks the events that stay unread, which become dead letters. Their monitors then get single attempts until their
- * reads work again, so that they delay no others.
+ * reads work again, so that they keep up with the chain.
  */
 export const makeRetrying = (nodes: Nodes): Retrying => {
   const failingSince = { token: new Map<string, number>(), reads: new Map<string, number>() }
   return Effect.fnUntraced(function* (field, drafts, attempt) {
     const failing = failingSince[field]
-    let unread = yield* attempt
+    let unread = yield* attempt(drafts)
     for (let attempts = 1; unread.values().some(({ isGone }) => !isGone); attempts++) {
-      yield* checkServed(nodes, drafts.at(-1)!.block)
+      // An outage or a reorganisation must not cause a dead letter: the caller reads the block again.
+      yield* servedHeader(nodes, drafts.at(-1)!.block)
       const open = [...unread].filter(([{ interest }]) => !failing.has(interest.id))
       const isTemporary = open.some(([, why]) => why.isTemporary)
       if (open.length === 0 || attempts >= (isTemporary ? ATTEMPTS : ATTEMPTS_IF_REFUSED)) break
       yield* Effect.sleep(waitAfter(attempts))
-      unread = yield* attempt
+      unread = yield* attempt(drafts)
     }
     const now = yield* Clock.currentTimeMillis
     const failed = new Set<string>()

@@ -1,0 +1,240 @@
+import { Clock, Effect, Latch, Result } from "effect"
+import { compareCursors } from "../../../../core/model/cursor.ts"
+import type { RecordId, Skipped, SourceBatch, SourceRun } from "../../../../core/plugin/source.ts"
+import { type Aside, PATIENCE_MS, SLOW_MS } from "../reading/aside.ts"
+import type { Chain, Reading } from "../reading/chain.ts"
+import { withDetails } from "../reading/details/complete.ts"
+import { eventOf } from "../reading/details/draft.ts"
+import { servedHeader } from "../reading/details/retries.ts"
+import { Hurry } from "../reading/hurry.ts"
+import type { Range } from "../reading/range-reads.ts"
+import type { BlockId } from "../reading/state/node-reader.ts"
+import type { Routing } from "../routing/routing.ts"
+import { waitAfter } from "../rpc/backoff.ts"
+import type { Selector } from "../selectors/selector.ts"
+import { sampleCursor } from "../state/due-sample.ts"
+import type { Sampler } from "../state/sampler.ts"
+import { decodeEvents, type Deferral, deferralOf, DEFERRED, encodeEvents, eventsKey, recordOf } from "./stored.ts"
+
+/** With this many deferred events and samples, the network waits. */
+const CAPACITY = 10_000
+
+const LOST =
+  "the monitor or journal_depth changed while they waited for their reads; rewind the network to read them again"
+
+interface Entry extends Deferral {
+  /** Opens when it is emitted or dropped. */
+  readonly done: Latch.Latch
+}
+
+type Found = Pick<SourceBatch, "events" | "skipped">
+
+const blockOf = ({ cursor, hash }: Deferral): BlockId => ({ number: cursor.primary, hash })
+
+const revisionIn = (routing: Routing, interest: string) => routing.interests.get(interest)?.revision ?? null
+
+const isCurrent = ({ interest, revision }: Deferral, routing: Routing): boolean =>
+  routing.interests.has(interest) && revisionIn(routing, interest) === revision
+
+const lost = ({ interest, cursor: { primary } }: Deferral): Found => ({
+  events: [],
+  skipped: [{ interest, from: primary, to: primary, count: 1, reason: LOST }],
+})
+
+const untilDone = (entries: ReadonlyArray<Entry>) =>
+  Effect.forEach(entries, ({ done }) => done.await, { discard: true })
+
+const ready = (found: Found): Reading<Found> => Effect.succeed(found)
+
+/** The follower reports an outage, and ends the run if the block is orphaned. */
+const untilRead = Effect.fnUntraced(function* <A>(read: Reading<A>) {
+  for (let failures = 1; ; failures++) {
+    const result = yield* Effect.result(read)
+    if (Result.isSuccess(result)) return result.success
+    const { failure } = result
+    yield* Effect.sleep(waitAfter(failures, failure._tag === "RpcFailure" ? failure.retryAfterMs : 0))
+  }
+})
+
+/**
+ * The events and samples that left their batch because their reads failed or hung. They are read next to the network,
+ * with the usual retries, and emitted late: in order for each monitor.
+ *
+ * The record of a deferral commits with the batch that passes it, and a rollback deletes it. It is forgotten with a
+ * batch that follows its late events, so a crash can only repeat them, and storage recognises that.
+ */
+export class Deferrals {
+  readonly #chain: Chain
+  readonly #run: SourceRun<Selector>
+  readonly #routing: Effect.Effect<Routing>
+  readonly #sampler: Sampler
+  readonly #aside: Aside
+  /** By interest, oldest first. None is empty. */
+  readonly #queues = new Map<string, Array<Entry>>()
+  readonly #forget: Array<RecordId> = []
+  readonly #skipped: Array<Skipped> = []
+  /** The interests that finished a deferral since the last batch near the head. */
+  readonly #advanced = new Set<string>()
+  #nextRejoin = 0
+  #size = 0
+
+  constructor(chain: Chain, run: SourceRun<Selector>, routing: Effect.Effect<Routing>, sampler: Sampler, aside: Aside) {
+    this.#chain = chain
+    this.#run = run
+    this.#routing = routing
+    this.#sampler = sampler
+    this.#aside = aside
+  }
+
+  /** Continues with what earlier runs deferred. */
+  get resume(): Effect.Effect<void> {
+    const stored = this.#run.resume.records.filter(({ key }) => key === DEFERRED).map(deferralOf)
+    return this.#start(stored.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))
+  }
+
+  /**
+   * The last block that may be emitted now. A deferred block must stay in the journal, which holds its events, its hash
+   * and the state of its gate.
+   */
+  get limit(): number {
+    if (this.#size >= CAPACITY) return -1
+    return (this.#oldest?.cursor.primary ?? Number.POSITIVE_INFINITY) + this.#run.resume.depth
+  }
+
+  /** Why the network waits at its `limit`. */
+  get error(): string | null {
+    const oldest = this.#oldest
+    if (oldest === undefined) return null
+    return (
+      `waits for the reads of monitor "${oldest.interest}" in block ${oldest.cursor.primary}; ` +
+      "add a node that answers them to urls, or disable the monitor"
+    )
+  }
+
+  /** Whether `drain` has anything. */
+  get hasFinished(): boolean {
+    return this.#forget.length > 0
+  }
+
+  /** Takes what the next batch must report about finished deferrals. */
+  drain(): { readonly forget: ReadonlyArray<RecordId>; readonly skipped: ReadonlyArray<Skipped> } {
+    return { forget: this.#forget.splice(0), skipped: this.#skipped.splice(0) }
+  }
+
+  /** Drops the deferrals of monitors that were edited or removed. The runtime would ignore their events. */
+  dropOutdated(routing: Routing): void {
+    for (const queue of this.#queues.values())
+      for (const entry of queue.filter((one) => !isCurrent(one, routing))) this.#finish(entry, lost(entry))
+  }
+
+  /** Completes when what is deferred up to this block is emitted. */
+  passed(block: number): Effect.Effect<void> {
+    return untilDone([...this.#queues.values()].flat().filter(({ cursor }) => cursor.primary <= block))
+  }
+
+  /**
+   * Waits briefly, and rarely, for the monitors whose reads work again. On a fast chain they would always have a block
+   * deferred, and so never return to shared requests.
+   */
+  readonly rejoin: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
+    const newest = [...this.#advanced].flatMap((id) =>
+      this.#aside.isSlow(id) ? [] : (this.#queues.get(id)?.at(-1) ?? []),
+    )
+    this.#advanced.clear()
+    const now = yield* Clock.currentTimeMillis
+    if (newest.length === 0 || now < this.#nextRejoin) return
+    this.#nextRejoin = now + SLOW_MS
+    yield* Effect.timeoutOption(untilDone(newest), PATIENCE_MS)
+  })
+
+  /** Decides which monitors may leave the batch of these blocks. A backfill waits for those that are not aside yet. */
+  hurry({ from, to }: Range, routing: Routing, isNear: boolean): Hurry {
+    const fits = this.#run.answers !== undefined && to <= from + this.#run.resume.depth
+    const mayBeLate = (id: string) => fits && routing.interests.get(id)?.mustBeOnTime !== true
+    return new Hurry(
+      (id) => mayBeLate(id) && (this.#queues.has(id) || this.#aside.has(id)),
+      (id) => isNear && mayBeLate(id),
+    )
+  }
+
+  /** Emits a batch with the records of what left it, and then starts those reads. */
+  emit(batch: SourceBatch, hurry: Hurry, routing: Routing, emit: (batch: SourceBatch) => Effect.Effect<void>) {
+    if (hurry.drafts.length + hurry.samples.length === 0) return emit(batch)
+    const of = (interest: string, { hash }: BlockId) => ({ interest, revision: revisionIn(routing, interest), hash })
+    const groups = Map.groupBy(hurry.drafts, ({ interest, block }) => `${interest.id} ${block.number}`)
+    const events = Array.from(groups.values(), (drafts) => {
+      const { interest, block, event } = drafts[0]!
+      const deferral: Deferral = { ...of(interest.id, block), cursor: event.cursor, size: drafts.length }
+      return { deferral, answer: encodeEvents(deferral, drafts.map(eventOf)) }
+    })
+    const deferrals = [
+      ...events.map(({ deferral }) => deferral),
+      ...hurry.samples.map(({ interest, block }) => ({ ...of(interest, block), cursor: sampleCursor(block), size: 1 })),
+    ]
+    return this.#chain.answers.put(events.map(({ answer }) => answer)).pipe(
+      Effect.andThen(() => emit({ ...batch, records: [...(batch.records ?? []), ...deferrals.map(recordOf)] })),
+      Effect.andThen(() => this.#start(deferrals)),
+    )
+  }
+
+  get #oldest(): Entry | undefined {
+    let oldest: Entry | undefined
+    for (const [first] of this.#queues.values())
+      if (oldest === undefined || first!.cursor.primary < oldest.cursor.primary) oldest = first
+    return oldest
+  }
+
+  readonly #start = Effect.fnUntraced(function* (this: Deferrals, deferrals: ReadonlyArray<Deferral>) {
+    for (const deferral of deferrals) {
+      const entry = { ...deferral, done: Latch.makeUnsafe(false) }
+      const queue = this.#queues.get(entry.interest) ?? []
+      const before = queue.at(-1)?.done.await ?? Effect.void
+      queue.push(entry)
+      this.#queues.set(entry.interest, queue)
+      this.#size += entry.size
+      yield* this.#aside.fork(Effect.raceFirst(this.#deliver(entry, before), entry.done.await))
+    }
+  })
+
+  /** Reads at once, because nodes drop old state, but emits only after the monitor's earlier blocks. */
+  readonly #deliver = Effect.fnUntraced(function* (this: Deferrals, entry: Entry, before: Effect.Effect<void>) {
+    const read = Effect.flatMap(this.#routing, (routing) => this.#read(entry, routing))
+    const complete = yield* untilRead(this.#aside.read(entry.interest, read))
+    // The follower may not have seen a reorganisation yet.
+    yield* untilRead(servedHeader(this.#chain.nodes, blockOf(entry)))
+    yield* before
+    const found = yield* untilRead(complete)
+    const routing = yield* this.#routing
+    if (!isCurrent(entry, routing)) return this.#finish(entry, lost(entry))
+    const resume = [{ primary: entry.cursor.primary, hash: entry.hash }]
+    if (found.events.length > 0) yield* this.#run.late({ events: found.events, resume, interests: routing.version })
+    this.#finish(entry, found)
+  })
+
+  /** Returns the last step, which must run in order. */
+  readonly #read = Effect.fnUntraced(function* (this: Deferrals, entry: Entry, routing: Routing) {
+    const chain = this.#chain
+    const block = blockOf(entry)
+    if (!isCurrent(entry, routing)) return ready(lost(entry))
+    const route = routing.states.find(({ id }) => id === entry.interest)
+    if (route !== undefined)
+      return yield* this.#sampler.readLate(route, yield* servedHeader(chain.nodes, block), this.#run.resume.depth)
+    const rows = yield* chain.answers.get([eventsKey(entry)], block.number, block.number)
+    const stored = rows.find(({ hash }) => hash === block.hash)
+    if (stored === undefined) return ready(lost(entry))
+    return ready(yield* withDetails(chain, routing.details, { events: decodeEvents(entry, stored) }))
+  })
+
+  #finish(entry: Entry, { skipped = [] }: Found): void {
+    const queue = this.#queues.get(entry.interest) ?? []
+    const at = queue.indexOf(entry)
+    if (at === -1) return
+    queue.splice(at, 1)
+    if (queue.length === 0) this.#queues.delete(entry.interest)
+    this.#size -= entry.size
+    this.#advanced.add(entry.interest)
+    this.#forget.push(recordOf(entry))
+    this.#skipped.push(...skipped)
+    entry.done.openUnsafe()
+  }
+}
