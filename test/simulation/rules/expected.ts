@@ -58,12 +58,15 @@ export const folded = (
 /**
  * The matches of a gate for as long as a key or a version of its monitor existed. The gate may have begun with any
  * block that was being read at the change, so a match is required if every such beginning gives it.
+ *
+ * @param monitor its gate ignores what was still deferred when the key left
  */
-export const during = ({ start, end }: Period, foldFrom: (first: number) => ReadonlyArray<Expected>) => {
+export const during = ({ start, end }: Period, foldFrom: (first: number) => ReadonlyArray<Expected>, monitor = "") => {
+  const optionalFrom = Math.min(end?.lowest ?? Infinity, end?.deferredFrom?.[monitor] ?? Infinity)
   const folds = Array.from({ length: start.highest + 1 - start.lowest }, (_, i) => foldFrom(start.lowest + i))
   const possible = folds.flat().filter(({ block }) => end === null || block <= end.emitted)
   return Array.from(Map.groupBy(possible, ({ text }) => text).values(), (equal): Expected => {
     const match = equal[0]!
-    return { ...match, isOptional: equal.length < folds.length || (end !== null && match.block >= end.lowest) }
+    return { ...match, isOptional: equal.length < folds.length || match.block >= optionalFrom }
   })
 }

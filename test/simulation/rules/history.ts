@@ -21,6 +21,8 @@ export interface Change extends Edit {
   readonly emitted: number
   /** The first block that cannot have been read without the change. A new run lowers it. */
   highest: number
+  /** The oldest deferred block of each monitor that had one. */
+  readonly deferredFrom?: Readonly<Record<string, number>>
   /** How many blocks had been mined, on all forks. */
   readonly mined: number
 }

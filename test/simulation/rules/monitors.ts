@@ -178,7 +178,7 @@ export const RULE_MONITORS: ReadonlyArray<RuleMonitor> = [
     expected(chain, history) {
       return history.periods("vaults").flatMap((period) => {
         const seen = balances(everyBlocks(chain, 6), period.value).map((it) => ({ ...it, holds: it.x < 70 }))
-        return during(period, (first) => folded(chain, this.gate!, seen, [], first))
+        return during(period, (first) => folded(chain, this.gate!, seen, [], first), this.id)
       })
     },
   },

@@ -1,6 +1,6 @@
 import { Effect, Latch } from "effect"
 import type { Cursor, Storage } from "../../../core/index.ts"
-import type { SourceRun } from "../../../core/plugin/source.ts"
+import type { SourceRecord, SourceRun } from "../../../core/plugin/source.ts"
 import { deferralOf, DEFERRED } from "../../../plugins/sources/evm-rpc/deferred/stored.ts"
 import type { Life } from "../life.ts"
 import { NETWORK } from "../setup.ts"
@@ -13,6 +13,9 @@ export const hasRules = (seed: number): boolean => [2, 3, 9, 11].includes(seed %
 
 /** The first block that is not completely before a cursor. */
 const nextBlock = ({ primary, secondary }: Cursor): number => primary + Number(secondary === 2 ** 31 - 1)
+
+const deferralsIn = (records: ReadonlyArray<SourceRecord> = []) =>
+  records.filter(({ key }) => key === DEFERRED).map(deferralOf)
 
 const START: Cursor = { primary: 0, secondary: 2 ** 31 - 1 }
 
@@ -60,9 +63,7 @@ export class Rules {
     const world = this.#world
     const emit: typeof run.emit = (batch) =>
       Effect.suspend(() => {
-        for (const { interest, cursor, hash } of (batch.records ?? [])
-          .filter(({ key }) => key === DEFERRED)
-          .map(deferralOf)) {
+        for (const { interest, cursor, hash } of deferralsIn(batch.records)) {
           world.log(`${interest} is deferred at ${cursor.primary}`)
           this.deferred.add(`${interest} ${hash}`)
         }
@@ -120,10 +121,17 @@ export class Rules {
     const positions: Array<Cursor> = (this.#positions = [])
     this.#resumed = Infinity
     const notePosition = Effect.map(storage.pipeline(NETWORK), (row) => positions.push(row?.minted ?? START))
+    const deferredFrom: Record<string, number> = {}
+    const noteDeferrals = Effect.map(storage.records(NETWORK, { after: null, limit: 10_000 }), (records) => {
+      for (const { interest, cursor } of deferralsIn(records))
+        deferredFrom[interest] = Math.min(deferredFrom[interest] ?? Infinity, cursor.primary)
+    })
     return Effect.gen({ self: this }, function* () {
       const revision = (yield* storage.listEntries(0, 10_000)).at(-1)!.seq
       yield* notePosition
+      yield* noteDeferrals
       const result = yield* commit
+      yield* noteDeferrals
       const [mark] = yield* storage.listMarks(NETWORK, revision, revision + 1)
       yield* notePosition
       const earliest = Math.min(...positions.map(nextBlock))
@@ -134,7 +142,14 @@ export class Rules {
           `a change counts from ${addsFrom} and ${removesFrom}, but minted is ${JSON.stringify(positions)}`,
         )
       const from = Math.max(earliest, addsFrom, removesFrom - 1)
-      const change = { ...edit, from, lowest: Math.min(from, this.#resumed), removesFrom, emitted: this.#emitted }
+      const change = {
+        ...edit,
+        from,
+        lowest: Math.min(from, this.#resumed),
+        removesFrom,
+        emitted: this.#emitted,
+        deferredFrom,
+      }
       this.history.add({ ...change, highest: world.chain.head.number + 1 })
       world.log(`committed: ${JSON.stringify(change)}`)
       return result
