@@ -12,6 +12,12 @@ const seconds = (ms: number) => `${(ms / 1_000).toFixed(2)} s`
 const print = (what: string, result: string) => console.log(`${what.padEnd(26)}${result}`)
 const ask = <A>({ url }: BenchServer, query: string) => Effect.promise(() => graphqlData<A>(url, query))
 
+/** When a server stopped a network to move it, by its log. It logs that just before. */
+const movedAt = ({ output }: BenchServer, network: string) => {
+  const lines = output.stdout.matchAll(/^timestamp=(\S+) .*"moving the network .* network=(\S+)$/gm)
+  return Date.parse([...lines].findLast((line) => line[2] === network)![1]!)
+}
+
 const main = Effect.gen(function* () {
   const { streams, counts, chain, start, mine } = yield* makeWorld
 
@@ -21,7 +27,7 @@ const main = Effect.gen(function* () {
   })
 
   /** Waits until the servers own equal shares, give or take one. */
-  const spread = Effect.fnUntraced(function* (servers: ReadonlyArray<BenchServer>, since = performance.now()) {
+  const spread = Effect.fnUntraced(function* (servers: ReadonlyArray<BenchServer>, since = Date.now()) {
     let shares: ReadonlyArray<number> = []
     const isEven = Effect.map(
       ask<{ servers: Array<{ address: string; networks: Array<string> }> }>(
@@ -34,19 +40,22 @@ const main = Effect.gen(function* () {
       },
     )
     yield* waitUntil("the networks are spread", isEven)
-    return `${shares.join(" + ")} after ${seconds(performance.now() - since)}`
+    return `${shares.join(" + ")} after ${seconds(Date.now() - since)}`
   })
 
-  /** The time from `act` until other servers deliver all the networks that `server` had, or one of them. */
+  /**
+   * The time from `act` until other servers deliver all the networks that `server` had, or one of them. Each is held up
+   * from the start of `act`, unless it `runsUntilMoved`.
+   */
   const heldUp = Effect.fnUntraced(function* (
     server: BenchServer,
     act: (network: string) => Effect.Effect<unknown>,
-    most = Infinity,
+    { most = Infinity, runsUntilMoved = false } = {},
   ) {
     yield* Effect.andThen(Effect.andThen(Effect.sleep(500), catchUp), Effect.sleep(500))
     const affected = streams.filter((stream) => stream.server === server.address).slice(0, most)
     for (const { takeOvers } of affected) takeOvers.length = 0
-    const since = performance.now()
+    const since = Date.now()
     // The next owner must find a new block at once, or the result would include the wait for one.
     const needsBlock = () =>
       affected.some(({ block, takeOvers }) => takeOvers.length === 0 && block === chain.head.number)
@@ -58,11 +67,20 @@ const main = Effect.gen(function* () {
     yield* act(affected[0]!.network)
     yield* waitUntil("they deliver again", () => affected.every(({ takeOvers }) => takeOvers.length > 0))
     const last = Math.max(...affected.map(({ takeOvers }) => takeOvers[0]!))
-    return { since, text: `${affected.length} delivering again after ${seconds(last - since)}` }
+    const pauses = affected.map(
+      ({ network, takeOvers }) => takeOvers[0]! - (runsUntilMoved ? movedAt(server, network) : since),
+    )
+    const each = `each held up for ${seconds(Math.min(...pauses))} to ${seconds(Math.max(...pauses))}`
+    return { since, text: `${affected.length} delivering again after ${seconds(last - since)}, ${each}` }
   }, Effect.scoped)
 
-  const lose = Effect.fnUntraced(function* (what: string, server: BenchServer, act: Effect.Effect<unknown>) {
-    const { since, text } = yield* heldUp(server, () => act)
+  const lose = Effect.fnUntraced(function* (
+    what: string,
+    server: BenchServer,
+    act: Effect.Effect<unknown>,
+    runsUntilMoved = false,
+  ) {
+    const { since, text } = yield* heldUp(server, () => act, { runsUntilMoved })
     print(
       what,
       `${text}; ${yield* spread(
@@ -98,10 +116,10 @@ const main = Effect.gen(function* () {
     print("idle", `${Math.round(counts.statements / 5)} statements a second in all`)
     const [from, to] = [servers[0]!, servers[1]!]
     const move = (id: string) => ask(to, `mutation { moveNetwork(id: "${id}", to: "${to.address}") { id } }`)
-    print("moveNetwork", (yield* heldUp(from, move, 1)).text)
+    print("moveNetwork", (yield* heldUp(from, move, { most: 1, runsUntilMoved: true })).text)
     const drain = (on: boolean) =>
       ask(to, `mutation { drainServer(address: "${from.address}", draining: ${on}) { load } }`)
-    yield* lose("drainServer", from, drain(true))
+    yield* lose("drainServer", from, drain(true), true)
     yield* drain(false)
     yield* replace("SIGTERM", "stop")
   }

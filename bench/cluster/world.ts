@@ -20,7 +20,7 @@ interface Stream {
   readonly network: string
   block: number
   server: string
-  /** When each server that took it over delivered first. */
+  /** When each server that took it over delivered first, in ms since 1970. */
   readonly takeOvers: Array<number>
 }
 
@@ -43,7 +43,7 @@ export const makeWorld = Effect.gen(function* () {
     const stream = streams.find(({ network }) => network === match?.network)
     if (stream === undefined) return
     const server = String(request.headers["x-server"])
-    if (server !== stream.server) stream.takeOvers.push(performance.now())
+    if (server !== stream.server) stream.takeOvers.push(Date.now())
     const block = Number(match.event.args.value)
     counts[block <= stream.block ? "repeated" : block === stream.block + 1 ? "delivered" : "skipped"]++
     Object.assign(stream, { server, block: Math.max(block, stream.block) })
