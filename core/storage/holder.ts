@@ -33,11 +33,15 @@ const read = (path: string): string | null => {
   }
 }
 
-const boot = (): string | null => read("/proc/sys/kernel/random/boot_id")?.trim() ?? null
+let bootId: string | undefined
+let pidNamespace: string | undefined
+
+// Both are kept, because they cannot change and a cluster checks its holders after every read of the leases.
+const boot = (): string | null => (bootId ??= read("/proc/sys/kernel/random/boot_id")?.trim()) ?? null
 
 const namespace = (): string | null => {
   try {
-    return readlinkSync("/proc/self/ns/pid")
+    return (pidNamespace ??= readlinkSync("/proc/self/ns/pid"))
   } catch {
     return null
   }

@@ -122,26 +122,30 @@ const apply = async <Manager extends EntityManager>(
   for (const seed of changes.seeds ?? []) await em.upsert(SeedEntity, { ...seed })
 }
 
-/** Outside an entity, PostgreSQL returns 64-bit integers as text. */
 interface ProgressRow {
-  readonly id: string
   readonly matchRevision: string
-  readonly effectivePrimary?: number | string | null | undefined
-  readonly effectiveSecondary?: number | string | null | undefined
+  readonly effectivePrimary?: number | null | undefined
+  readonly effectiveSecondary?: number | null | undefined
   readonly skipped?: string | null | undefined
 }
-
-const PROGRESS = `SELECT id, match_revision AS "matchRevision", effective_primary AS "effectivePrimary",
-  effective_secondary AS "effectiveSecondary", skipped FROM monitors WHERE network IN (?)`
 
 const progressOf = (row: ProgressRow): Omit<MonitorProgress, "id"> => ({
   matchRevision: row.matchRevision,
   effectiveFrom:
     row.effectivePrimary == null || row.effectiveSecondary == null
       ? null
-      : { primary: Number(row.effectivePrimary), secondary: Number(row.effectiveSecondary) },
+      : { primary: row.effectivePrimary, secondary: row.effectiveSecondary },
   ...(row.skipped == null ? {} : { skipped: JSON.parse(row.skipped) }),
 })
+
+export const PROGRESS_COLUMNS = "id, match_revision, effective_primary, effective_secondary, skipped"
+
+export type ProgressTuple = readonly [string, string, number | null, number | null, string | null]
+
+export const toMonitorProgress = (tuple: ProgressTuple): MonitorProgress => {
+  const [id, matchRevision, effectivePrimary, effectiveSecondary, skipped] = tuple
+  return { id, ...progressOf({ matchRevision, effectivePrimary, effectiveSecondary, skipped }) }
+}
 
 /** The resources, read and changed through MikroORM. */
 export const makeResources = <Manager extends EntityManager>(
@@ -178,11 +182,6 @@ export const makeResources = <Manager extends EntityManager>(
   return {
     read,
     seeds,
-    monitorProgress: (networks: ReadonlyArray<string>): Effect.Effect<ReadonlyArray<MonitorProgress>, StorageError> =>
-      snapshot("monitorProgress", async (em) => {
-        const found = await em.getConnection().execute(PROGRESS, [networks], "all", em.getTransactionContext())
-        return (found as ReadonlyArray<ProgressRow>).map((row) => ({ id: row.id, ...progressOf(row) }))
-      }),
     change: (changes: ResourceChanges, now: number): Effect.Effect<number, StorageError | StaleResources> =>
       unit("change", async (em) => {
         const current = await rows.lockVersion(em)

@@ -42,6 +42,7 @@ import {
   readPayloads,
   readBacklogs,
   readMatchState,
+  readMonitorProgress,
   readOldestUndelivered,
   readOpenSlots,
   readUndelivered,
@@ -119,7 +120,7 @@ const make = Effect.fnUntraced(function* (
     resourcesVersion: read("resourcesVersion", (session) =>
       Effect.map(session.all<readonly [number]>(sql.counter, [RESOURCES]), ([row]) => row![0]),
     ),
-    monitorProgress: resources.monitorProgress,
+    monitorProgress: (networks) => read("monitorProgress", (session) => readMonitorProgress(session, networks)),
     seeds: resources.seeds,
     ...makeListOperations(connection.unit, "FOR SHARE"),
     change: (changes) => at((now) => resources.change(changes, now)),

@@ -72,7 +72,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     orm: (options) => openOrm(connection, path, options),
     resources: resources.read,
     resourcesVersion: run("resourcesVersion", () => counter.get(RESOURCES)![0]),
-    monitorProgress: resources.monitorProgress,
+    monitorProgress: (networks) => run("monitorProgress", () => reads.monitorProgress(networks)),
     seeds: resources.seeds,
     ...makeListOperations(connection.unit, ""),
     change: (changes) => at((now) => resources.change(changes, now)),

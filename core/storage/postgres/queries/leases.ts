@@ -16,7 +16,7 @@ export const claim = Effect.fnUntraced(function* (
   generation: number,
 ): Effect.fn.Return<Exit.Exit<Owner, Held>, QueryFailed> {
   const { session, network } = group
-  const exists = (yield* session.all(sql.exists, [network.id])).length > 0
+  const exists = !network.deleted || (yield* session.all(sql.exists, [network.id])).length > 0
   const claimed = network.claim(lease, yield* clockOf(group), exists, generation)
   if (Result.isFailure(claimed)) return Exit.fail(claimed.failure)
   yield* group.forgetNumbers

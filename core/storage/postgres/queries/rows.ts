@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import type { Anchor, RecordId, SourceRecord } from "../../../plugin/source.ts"
 import { NetworkRow, type NetworkTuple } from "../../network-row.ts"
 import { countedEvents, type MatchState } from "../../events.ts"
+import { PROGRESS_COLUMNS, type ProgressTuple, toMonitorProgress } from "../../resources.ts"
 import type { DeliveryRow, NetworkProgress } from "../../storage.ts"
 import { type DeliveryTuple, toDeliveryRow } from "../../tuples/delivery.ts"
 import { type RecordTuple, toRecord } from "../../tuples/record.ts"
@@ -15,6 +16,11 @@ export const readProgress = (session: Session, network: string): Reading<Network
   Effect.map(session.all<NetworkTuple>(sql.network, [network]), ([tuple]) =>
     tuple === undefined ? null : new NetworkRow(network, tuple).progress,
   )
+
+const MONITOR_PROGRESS = `SELECT ${PROGRESS_COLUMNS} FROM monitors WHERE network = ANY($1::text[])`
+
+export const readMonitorProgress = (session: Session, networks: ReadonlyArray<string>) =>
+  Effect.map(session.all<ProgressTuple>(MONITOR_PROGRESS, [networks]), (found) => found.map(toMonitorProgress))
 
 export const readUndelivered = (
   session: Session,

@@ -1,5 +1,6 @@
 import type { Anchor, RecordId } from "../../../plugin/source.ts"
 import { countedEvents, type MatchState } from "../../events.ts"
+import { PROGRESS_COLUMNS, type ProgressTuple, toMonitorProgress } from "../../resources.ts"
 import type { DeliveryRow, NetworkProgress } from "../../storage.ts"
 import { NetworkRow, type NetworkTuple } from "../../network-row.ts"
 import { type DeliveryTuple, toDeliveryRow } from "../../tuples/delivery.ts"
@@ -7,9 +8,12 @@ import { type RecordTuple, toRecord } from "../../tuples/record.ts"
 import { type Native, rows, type Value } from "../native.ts"
 import { deadLetterCountSql, openActionsSql, owedCountSql, sql } from "./sql.ts"
 
+const MONITOR_PROGRESS = `SELECT ${PROGRESS_COLUMNS} FROM monitors WHERE network IN (SELECT value FROM json_each(?))`
+
 /** Prepares the reads of a network's progress, backlog and source state. */
 export const makeRowReads = (native: Native) => {
   const progress = rows<NetworkTuple>(native, sql.network)
+  const monitorProgress = rows<ProgressTuple>(native, MONITOR_PROGRESS)
   const owed = rows<DeliveryTuple>(native, sql.owed)
   const owedOfKind = rows<DeliveryTuple>(native, sql.owedOfKind)
   const openSlots = rows<readonly [primary: number, secondary: number, rows: number]>(native, sql.openSlots)
@@ -29,6 +33,9 @@ export const makeRowReads = (native: Native) => {
       const tuple = progress.get(network)
       return tuple === undefined ? null : new NetworkRow(network, tuple).progress
     },
+
+    monitorProgress: (networks: ReadonlyArray<string>) =>
+      monitorProgress.all(JSON.stringify(networks)).map(toMonitorProgress),
 
     owed: (
       network: string,
