@@ -143,10 +143,8 @@ export const makePipeline = Effect.fnUntraced(function* (
   const processor = yield* makeProcessor({
     tracker,
     checkpoints,
-    room: (sink) => {
-      const worker = workers.get(sink)
-      return worker === undefined ? 0 : worker.room()
-    },
+    // A sink gets its worker with its first rows, so there is none to wait for before that.
+    room: (sink) => workers.get(sink)?.room() ?? null,
     dispatch,
     minted: () => minted,
     onMinted: (cursor) => {
