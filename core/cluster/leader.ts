@@ -1,9 +1,11 @@
 import { Clock, Effect } from "effect"
+import { isGone } from "../storage/holder.ts"
 import { candidatesFor } from "./local-server.ts"
 import { Claim, Move } from "./messages.ts"
 import { Parts } from "./parts.ts"
 import type { Member } from "./peers.ts"
 import { type Placeable, plan, TOLERANCE } from "./plan.ts"
+import { Trigger } from "./trigger.ts"
 
 const SETTLING_MS = 10_000
 
@@ -32,39 +34,45 @@ const leaderOf = (members: ReadonlyArray<Member>): Member | undefined =>
 export const makeLeader = Effect.gen(function* () {
   const { self, leases, transport } = yield* Parts
   const scope = yield* Effect.scope
-  /** The targets of the moves in progress. */
-  const moving = new Map<string, string>()
-  const avoided = new Set<string>()
+  /** The moves in progress. `hurry` starts one that still waits for its turn. */
+  const moving = new Map<string, { readonly to: string; readonly hurry: Trigger }>()
+  /** Failed moves and claims, as `SERVER NETWORK`. A move may have failed because of its owner, so it rules out no claim. */
+  const failed = { moves: new Set<string>(), claims: new Set<string>() }
   let lineup = ""
   let settlingUntil = 0
 
   const placeable = (id: string, load: number, members: ReadonlyArray<Member>): Placeable => {
-    const target = moving.get(id)
+    const target = moving.get(id)?.to
     if (target !== undefined) return { id, load, server: target, candidates: [] }
     const holder = leases.holderOf(id)
-    const candidates = candidatesFor(id, members).filter((address) => !avoided.has(`${address} ${id}`))
+    const isAvoided = (address: string) =>
+      failed.claims.has(`${address} ${id}`) || (holder !== null && failed.moves.has(`${address} ${id}`))
+    const candidates = candidatesFor(id, members).filter((address) => !isAvoided(address))
     if (holder === null) return { id, load, server: null, candidates }
     const owner = members.find((member) => member.present && member.holder === holder)
     const report = owner?.networks.get(id)
     // Its owner is unreachable, stopping or outside the cluster.
     if (owner === undefined || report === undefined) return { id, load, server: holder, candidates: [] }
-    const stays = avoided.has(`${owner.address} ${id}`) || (report.pinned && candidates.includes(owner.address))
+    const stays = isAvoided(owner.address) || (report.pinned && candidates.includes(owner.address))
     const reached = candidates.filter((address) => address === owner.address || owner.reaches.includes(address))
     return { id, load, server: owner.address, candidates: stays ? [] : reached }
   }
 
   const move = Effect.fnUntraced(
     function* (network: string, from: string | null, to: string) {
-      const request =
-        from === null ? transport.ask(to, Claim, { network }) : transport.ask(from, Move, { network, to, pin: false })
+      const isClaim = from === null || leases.holderOf(network) === null
+      const request = isClaim
+        ? transport.ask(to, Claim, { network })
+        : transport.ask(from, Move, { network, to, pin: false })
       const refusal = yield* request.pipe(
         Effect.catch((error) => Effect.succeed(error.message)),
-        Effect.tap(leases.refresh),
+        Effect.tap((answer) => (answer === null ? leases.refreshed : leases.refresh)),
         Effect.ensuring(Effect.sync(() => moving.delete(network))),
       )
-      leases.refreshSoon()
       if (refusal === null) return
+      const avoided = isClaim ? failed.claims : failed.moves
       avoided.add(`${to} ${network}`)
+      leases.refreshSoon()
       yield* Effect.logDebug(`network ${network} was not moved to server ${to}: ${refusal}`)
       yield* Effect.sleep(AVOID_MS)
       avoided.delete(`${to} ${network}`)
@@ -74,7 +82,10 @@ export const makeLeader = Effect.gen(function* () {
 
   return Effect.gen(function* () {
     const now = yield* Clock.currentTimeMillis
-    const members = self.members()
+    // Its owner has stopped or crashed since the move was planned.
+    for (const [id, { hurry }] of moving) if (leases.holderOf(id) === null) hurry.fire()
+    // A crash on this host can be known before the connection breaks.
+    const members = self.members().filter(({ holder }) => !isGone(holder))
     const current = members.map((one) => [one.holder, one.present, one.draining, one.networks.size, one.reaches]).join()
     if (current !== lineup) settlingUntil = now + SETTLING_MS
     lineup = current
@@ -87,7 +98,7 @@ export const makeLeader = Effect.gen(function* () {
     const moves = plan(networks, TOLERANCE.settling)
     const incoming = new Map<string, number>()
     const count = (to: string) => incoming.set(to, (incoming.get(to) ?? 0) + 1)
-    for (const to of moving.values()) count(to)
+    for (const { to } of moving.values()) count(to)
     let planned = 0
     for (const { id, server } of networks) {
       const to = moves.get(id)
@@ -97,8 +108,10 @@ export const makeLeader = Effect.gen(function* () {
         continue
       }
       count(to)
-      moving.set(id, to)
-      yield* Effect.forkIn(Effect.delay(move(id, server, to), server === null ? 0 : PACE_MS * planned++), scope)
+      const hurry = new Trigger()
+      moving.set(id, { to, hurry })
+      const itsTurn = server === null ? Effect.void : hurry.wait(PACE_MS * planned++)
+      yield* Effect.forkIn(Effect.andThen(itsTurn, move(id, server, to)), scope)
     }
   })
 })

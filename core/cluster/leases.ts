@@ -12,7 +12,9 @@ const READ_EVERY_MS = 400
  * A server starts attempts only for this long after its session last answered, and others wait this long before they end
  * its leases. Every release must use the same value.
  */
-const PRESENCE_MS = 2_000
+export const PRESENCE_MS = 2_000
+
+const untilRead = (done: Latch.Latch) => Effect.asVoid(Effect.timeoutOption(done.await, PRESENCE_MS))
 
 /** Keeps the database session that shows this server to be alive, and reads all leases over it. */
 export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage, self: string, onRead: () => void) {
@@ -49,7 +51,7 @@ export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage,
   const refresh = Effect.suspend(() => {
     const done = nextRead
     trigger.fire()
-    return Effect.asVoid(Effect.timeoutOption(done.await, PRESENCE_MS))
+    return untilRead(done)
   })
   const session = () => (current !== null && elapsedMs(current.confirmedAt) < PRESENCE_MS ? current.sql : null)
   const confirmed: Effect.Effect<SqlClient> = Effect.suspend(() => {
@@ -65,6 +67,8 @@ export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage,
     holderOf: (network: string) => rows.get(network)?.holder ?? null,
     /** Reads them again, unless the database does not answer. */
     refresh,
+    /** Like `refresh`, but waits for the next regular read. A read for each claim would slow a take-over down. */
+    refreshed: Effect.suspend(() => untilRead(nextRead)),
     refreshSoon: trigger.fire,
     revoke: (holder: string) => Effect.flatMap(confirmed, (sql) => revoke(sql, holder)),
     /** Ends the leases of a holder that has no session, once it can no longer start an attempt. */

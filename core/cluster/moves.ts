@@ -62,10 +62,11 @@ export const answerMoves = Effect.gen(function* () {
         () => Effect.sync(() => entry.invitations--),
       )
       yield* entry.changed.open
-      yield* leases.refresh
       const isTaken = () => leases.isPresent() && ![null, self.holder].includes(leases.holderOf(network))
-      yield* eventually(CLAIM_MS, () => entry.local.isOwned() || entry.local.isEnding() || isTaken())
-      self.announce()
+      yield* Effect.raceFirst(
+        eventually(CLAIM_MS, () => entry.local.isOwned() || entry.local.isEnding()),
+        Effect.andThen(leases.refreshed, eventually(CLAIM_MS, isTaken)),
+      )
       if (!entry.local.isOwned()) return yield* Effect.fail(`${name} could not claim it; try again`)
     },
     Effect.scoped,

@@ -1,6 +1,6 @@
 /* TLS 1.3 with a pre-shared key: both sides prove that they know the secret without sending it. */
 import { hkdfSync } from "node:crypto"
-import { connect, type TLSSocket } from "node:tls"
+import { connect, createSecureContext, type TLSSocket } from "node:tls"
 import * as NodeSocketServer from "@effect/platform-node/NodeSocketServer"
 import { Effect, Redacted, Result, type Scope } from "effect"
 import { codeOf } from "../storage/error.ts"
@@ -14,6 +14,9 @@ const IDENTITY = "blockwatcher-cluster"
 
 // OpenSSL binds a pre-shared key to SHA-256.
 const PROTOCOL = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const
+
+/** Shared, because making one takes milliseconds, and a server that is gone is dialled four times a second. */
+const secureContext = createSecureContext(PROTOCOL)
 
 const keyOf = (secret: Redacted.Redacted) =>
   Buffer.from(hkdfSync("sha256", Redacted.value(secret).trim(), "", IDENTITY, 32))
@@ -60,7 +63,7 @@ export const dial = Effect.fnUntraced(function* (
     Effect.sync(() =>
       connect({
         ...at.success,
-        ...PROTOCOL,
+        secureContext,
         pskCallback: () => ({ identity: IDENTITY, psk: keyOf(secret) }),
         // Only called if the server shows a certificate instead of using the key.
         checkServerIdentity: () => new Error("another program answers at its address"),
