@@ -17,7 +17,7 @@ import { listServers, makeOperations } from "./operations.ts"
 import { checkSecret, type ClusterOptions, parseAddress, parseListen, refusedOption } from "./options.ts"
 import { Parts } from "./parts.ts"
 import { makePeers } from "./peers.ts"
-import { Placement } from "./placement.ts"
+import { Placement } from "./advice.ts"
 import { makeTransport } from "./transport.ts"
 import { Trigger } from "./trigger.ts"
 

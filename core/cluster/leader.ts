@@ -4,7 +4,7 @@ import { candidatesFor } from "./local-server.ts"
 import { Claim, Move } from "./messages.ts"
 import { Parts } from "./parts.ts"
 import type { Member } from "./peers.ts"
-import { type Placeable, plan, TOLERANCE } from "./plan.ts"
+import { type Placeable, plan, TOLERANCE } from "./assign-networks.ts"
 import { Trigger } from "./trigger.ts"
 
 const SETTLING_MS = 10_000

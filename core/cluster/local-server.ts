@@ -6,7 +6,7 @@ import type { Leases } from "./leases.ts"
 import { IDLE_LOAD, nextLoad, type Work } from "./load.ts"
 import type { Report } from "./messages.ts"
 import { type Member, memberOf, type Peers } from "./peers.ts"
-import { FITNESS, type LocalNetwork, type PlacementOperations } from "./placement.ts"
+import { FITNESS, type LocalNetwork, type PlacementOperations } from "./advice.ts"
 
 /** How long a network without an owner is left to the leader's choice. A server that should not run it waits longer. */
 const GRACE_MS = { suitable: 1_000, unsuitable: 3_000 }

@@ -30,7 +30,7 @@
  * a state can be left at any point and entered again, even by another process.
  */
 import { Cause, Clock, Effect, Exit, Fiber, Option, Semaphore } from "effect"
-import { Placement } from "../cluster/placement.ts"
+import { Placement } from "../cluster/advice.ts"
 import { beforeAll } from "../delivery/draining.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import type { HeldLease } from "../delivery/lease.ts"

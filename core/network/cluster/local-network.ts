@@ -1,5 +1,5 @@
 import { Clock, Effect, Latch } from "effect"
-import { FITNESS, type LocalNetwork } from "../../cluster/placement.ts"
+import { FITNESS, type LocalNetwork } from "../../cluster/advice.ts"
 import { type Readiness, readinessOf } from "../readiness.ts"
 import { SupervisedNetwork } from "../supervised-network.ts"
 

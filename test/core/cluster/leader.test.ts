@@ -5,7 +5,7 @@ import { makeLeader } from "../../../core/cluster/leader.ts"
 import { Claim, type Move } from "../../../core/cluster/messages.ts"
 import { Parts } from "../../../core/cluster/parts.ts"
 import { memberOf } from "../../../core/cluster/peers.ts"
-import { FITNESS } from "../../../core/cluster/placement.ts"
+import { FITNESS } from "../../../core/cluster/advice.ts"
 import { makeHolder } from "../../../core/storage/holder.ts"
 
 /**

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { IDLE_LOAD, nextLoad } from "../../../core/cluster/load.ts"
-import { type Placeable, plan, TOLERANCE } from "../../../core/cluster/plan.ts"
+import { type Placeable, plan, TOLERANCE } from "../../../core/cluster/assign-networks.ts"
 import { choices, isSoak } from "../../system/seed.ts"
 
 const random = choices(20)
