@@ -42,5 +42,5 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   if (takenOver === null)
     yield "  Networks that were created after the backup get no reset. Receivers must check all their matches."
   yield "  Subscribers get STALE_POSITION for their old positions."
-  yield '  Action deliveries that could repeat a provider call are parked as "restored".'
+  yield '  If your program has actions, their deliveries that could repeat a provider call are parked as "restored".'
 }

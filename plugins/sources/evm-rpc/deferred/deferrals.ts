@@ -57,7 +57,7 @@ const untilRead = Effect.fnUntraced(function* <A>(read: Reading<A>) {
 })
 
 /**
- * The events and samples that left their batch because their reads failed or hung. They are read next to the network,
+ * The events and samples that left their batch because their reads failed or hung. They are read in the background,
  * with the usual retries, and emitted late: in order for each monitor.
  *
  * The record of a deferral commits with the batch that passes it, and a rollback deletes it. It is forgotten with a

@@ -22,7 +22,7 @@ interface Lane {
   slowAt: number | null
 }
 
-/** Runs reads next to the network, each for one monitor, so that they share no request with a read that hangs. */
+/** Runs reads in the background, each for one monitor, so that they share no request with a read that hangs. */
 export class Aside {
   readonly #fibers: FiberSet.FiberSet<void, never>
   readonly #maxShared: number

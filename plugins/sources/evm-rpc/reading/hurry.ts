@@ -10,7 +10,7 @@ type OfInterest = (interest: string) => boolean
 
 /**
  * Builds one batch without waiting for reads that fail or hang. A monitor with such a read *leaves* the batch with all
- * its events, which keeps them in order. They are collected here, to be read next to the network.
+ * its events, which keeps them in order. They are collected here, to be read in the background.
  */
 export class Hurry {
   /** In order for each monitor. */
