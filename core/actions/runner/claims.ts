@@ -6,6 +6,7 @@ import {
   beginClaim,
   claim,
   type Claimed,
+  type HeldKey,
   LEASE_MARGIN_MS,
   readHeldKeys,
   takeNumbers,
@@ -17,6 +18,7 @@ import type { Session } from "../store/session.ts"
 import { RUNTIME, type Store } from "../store/store.ts"
 import { choose } from "./choose.ts"
 import type { Job } from "./job.ts"
+import { Shares } from "./shares.ts"
 import type { Slots } from "./slots.ts"
 
 /** How many deliveries per action a claim reads while it passes over those whose key is held. */
@@ -28,7 +30,13 @@ interface Claims<A> {
   readonly more: boolean
   /** Whether deliveries were left because another run holds their key or match. */
   readonly contended: boolean
+  /** Whether this process holds a key. */
+  readonly hasKeys: boolean
+  /** Whether deliveries were left for the process that had their key before. */
+  readonly spared: boolean
 }
+
+const NOTHING = { claimed: [], more: false, contended: false, hasKeys: false, spared: false }
 
 interface Claimer {
   readonly stores: ReadonlyArray<Store>
@@ -39,15 +47,16 @@ interface Claimer {
 
 /**
  * Claims deliveries of a store for the free slots, numbers their runs and reads their records. This takes one
- * transaction, or two if actions write to another store.
+ * transaction, or two if actions write to another store. The claim calls `onRead` just before its first read.
  */
 export const makeClaim = (
   store: Store,
   slots: Slots,
   { stores, written, registry, holder }: Claimer,
-): Effect.Effect<Claims<Job>, StoreFailed> => {
+): ((onRead: () => void) => Effect.Effect<Claims<Job>, StoreFailed>) => {
   const withKeys = registry.actions.values().some(({ oneAtATime }) => oneAtATime !== undefined)
   const other = stores.find((one) => one !== store)
+  const shares = new Shares(holder)
   let passedOver = false
 
   /** Keys apply across stores, so every claim holds the lock of the store that actions write to. */
@@ -59,14 +68,15 @@ export const makeClaim = (
   const take = async (
     session: Session,
     now: number,
-    heldElsewhere = async (): Promise<ReadonlyArray<string>> => [],
+    heldElsewhere = async (): Promise<ReadonlyArray<HeldKey>> => [],
   ): Promise<Claims<Claimed>> => {
     const subscribers = registry.known.filter(({ action }) => slots.allows(action))
-    if (subscribers.length === 0) return { claimed: [], more: false, contended: false }
+    if (subscribers.length === 0) return NOTHING
     const limit = Math.max(slots.free, passedOver ? LOOK_AHEAD : 0)
     const due = await readDue(session, { subscribers, limit, withKeys, withMatches: store.name === RUNTIME, now })
     const held = withKeys && due.length > 0 ? [...(await readHeldKeys(session)), ...(await heldElsewhere())] : []
-    const { chosen, blocked } = choose(due, held, slots, registry)
+    const spared = shares.spared(held)
+    const { chosen, blocked } = choose(due, [...held.map(({ key }) => key), ...spared], slots, registry)
     const moved = blocked.filter(({ delivery, key }) => delivery.awaitedKey !== key)
     await awaitKeys(
       session,
@@ -77,8 +87,15 @@ export const makeClaim = (
     })
     const taken = await claim(session, holder, leases)
     passedOver = moved.length > chosen.length
+    const got = chosen.filter(({ delivery }) => taken.has(delivery.pk))
+    shares.note(
+      held,
+      got.flatMap(({ key }) => key ?? []),
+    )
     return {
-      claimed: chosen.map(({ delivery }) => delivery).filter(({ pk }) => taken.has(pk)),
+      claimed: got.map(({ delivery }) => delivery),
+      hasKeys: shares.own > 0,
+      spared: blocked.some(({ key }) => spared.has(key!)),
       more: taken.size + moved.length > 0 && due.filter(({ awaitedKey }) => awaitedKey === null).length >= limit,
       contended: blocked.length > 0 || taken.size < chosen.length,
     }
@@ -105,31 +122,41 @@ export const makeClaim = (
       run: { key, subject, number: numbers.get(subject)! },
       handled: records.handled.has(key),
       calls: records.calls.get(key) ?? [],
+      isRerun: false,
     }))
     return { ...claims, claimed: jobs }
   }
 
-  return Effect.gen(function* () {
-    const now = yield* Clock.currentTimeMillis
-    const run = Effect.runPromiseWith(yield* Effect.context<never>())
-    if (store === written) {
-      const heldElsewhere = other && (() => run(other.read("read held keys", readHeldKeys)))
-      return yield* inTransaction(store, async (session) => number(session, await take(session, now, heldElsewhere)))
-    }
-    if (withKeys) {
-      return yield* inTransaction(written, async (session) => {
-        const held = await readHeldKeys(session)
-        return number(session, await run(inTransaction(store, (own) => take(own, now, async () => held))))
-      })
-    }
-    const claims = yield* inTransaction(store, (session) => take(session, now))
-    if (claims.claimed.length === 0) return { ...claims, claimed: [] }
-    return yield* inTransaction(written, (session) => number(session, claims))
-  }).pipe(
-    // Another process claimed a delivery of the same match at the same moment.
-    Effect.catchIf(
-      ({ failure }) => failure === "conflict",
-      () => Effect.succeed({ claimed: [], more: false, contended: true }),
-    ),
-  )
+  return (onRead) =>
+    Effect.gen(function* () {
+      const clock = yield* Clock.Clock
+      const beginRead = () => {
+        onRead()
+        // Not earlier: what was emitted until now must be due.
+        return clock.currentTimeMillisUnsafe()
+      }
+      const run = Effect.runPromiseWith(yield* Effect.context<never>())
+      if (store === written) {
+        const heldElsewhere = other && (() => run(other.read("read held keys", readHeldKeys)))
+        return yield* inTransaction(store, async (session) =>
+          number(session, await take(session, beginRead(), heldElsewhere)),
+        )
+      }
+      if (withKeys) {
+        return yield* inTransaction(written, async (session) => {
+          const now = beginRead()
+          const held = await readHeldKeys(session)
+          return number(session, await run(inTransaction(store, (own) => take(own, now, async () => held))))
+        })
+      }
+      const claims = yield* inTransaction(store, (session) => take(session, beginRead()))
+      if (claims.claimed.length === 0) return { ...claims, claimed: [] }
+      return yield* inTransaction(written, (session) => number(session, claims))
+    }).pipe(
+      // Another process claimed a delivery of the same match at the same moment.
+      Effect.catchIf(
+        ({ failure }) => failure === "conflict",
+        () => Effect.succeed({ ...NOTHING, contended: true }),
+      ),
+    )
 }

@@ -1,11 +1,14 @@
+import { OptimisticLockError } from "@mikro-orm/core"
 import { Clock, Effect, Schedule } from "effect"
 import type { Action } from "../action.ts"
 import { changedRows } from "../staging/changes.ts"
 import { insertRows, type NewRow } from "../staging/inserts.ts"
+import { findStale } from "../staging/stale.ts"
 import { recordApplied } from "../store/applied.ts"
 import { checkHeld, giveBack, holdDeliveries, Lost, succeed, succeedAll } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { lockRows } from "../store/lock-rows.ts"
+import { inOneTrip } from "../store/one-trip.ts"
 import { writeEvents } from "../store/outbox.ts"
 import { AlreadyHandled, endNumbers, holdNumbers, Overtaken, readHandled, recordHandled } from "../store/records.ts"
 import type { Session } from "../store/session.ts"
@@ -54,12 +57,16 @@ const pksOf = (endings: ReadonlyArray<Ending>): ReadonlyArray<number> =>
 const endings: Kind<Ending> = {
   operation: "commit a run",
   check: async (session, all) => {
-    const numbers = await holdNumbers(
-      session,
-      all.map(({ job }) => job.run.subject),
-    )
+    const subjects = all.map(({ job }) => job.run.subject)
     const pks = pksOf(all)
-    const held = pks.length === 0 ? new Set() : await holdDeliveries(session, all[0]!.job.held.holder, pks)
+    const rows = all.flatMap((ending) => ending.rows)
+    const [numbers, held] = await inOneTrip(session, (trip) =>
+      Promise.all([
+        holdNumbers(trip, subjects),
+        pks.length === 0 ? new Set() : holdDeliveries(trip, all[0]!.job.held.holder, pks),
+        lockRows(trip, rows),
+      ]),
+    )
     // In one store, a delivery that is still held cannot have been handled since its claim.
     const keys = all.filter(({ own }) => !own).map(({ job }) => job.run.key)
     const handled = keys.length === 0 ? new Set() : await readHandled(session, keys)
@@ -70,10 +77,17 @@ const endings: Kind<Ending> = {
       else if (ending.own && !held.has(delivery.pk)) refused.set(ending, new Lost())
       else if (handled.has(run.key)) refused.set(ending, new AlreadyHandled())
     }
-    await lockRows(
-      session,
-      all.flatMap(({ rows }) => rows),
-    )
+    // A flush that conflicts takes three round trips, while other processes wait for the locked rows.
+    const left = all.filter((ending) => !refused.has(ending))
+    if (session.database === "postgres" && left.some(({ job }) => job.isRerun)) {
+      const ems = left.map(({ staging }) => staging.em)
+      const stale = await findStale(left[0]!.written.orm.em, session, ems)
+      for (const ending of left) {
+        const name = stale.get(ending.staging.em)?.className
+        if (name === undefined) continue
+        refused.set(ending, new OptimisticLockError(`an entity ${name} was changed after it was read`))
+      }
+    }
     return refused
   },
   each: async (session, ending) => {
@@ -105,11 +119,16 @@ const endings: Kind<Ending> = {
     const { now } = all[0]!
     // A finished delivery without a match has no later runs.
     const over = all.filter(({ own, job }) => own && job.claimed.matchId === null).map(({ job }) => job.run.subject)
-    if (over.length > 0) await endNumbers(session, over)
     const pks = pksOf(all)
-    if (pks.length > 0) await succeedAll(session, pks, now)
     const keys = all.filter(({ wrote }) => wrote).map(({ job }) => job.run.key)
-    if (keys.length > 0) await recordHandled(session, keys, now)
+    if (pks.length + keys.length === 0) return
+    await inOneTrip(session, (trip) =>
+      Promise.all([
+        over.length > 0 && endNumbers(trip, over),
+        pks.length > 0 && succeedAll(trip, pks, now),
+        keys.length > 0 && recordHandled(trip, keys, now),
+      ]),
+    )
   },
 }
 

@@ -15,6 +15,8 @@ export interface Job {
   /** Whether an earlier run already handled it. */
   readonly handled: boolean
   readonly calls: ReadonlyArray<RecordedCall>
+  /** Whether it runs again because its commit failed. */
+  readonly isRerun: boolean
 }
 
 /** The public id of a delivery. */

@@ -21,7 +21,10 @@ const CHAIN_LIMIT = 16
 
 /** How often a run is repeated after conflicts before that counts as a failed attempt. */
 const RERUNS = 30
-const RERUN_MS = { initialBackoffMs: 5, maxBackoffMs: 500, maxAttempts: RERUNS }
+const RERUN_MS = { least: 5, most: 500 }
+
+/** How much of the lease margin reruns may use up before they extend the lease, in ms. */
+const SPARE_LEASE_MS = 5_000
 
 /** The maximum length of a stored failure reason. */
 const REASON = 1_000
@@ -50,8 +53,8 @@ const shortened = (text: string): string => (text.length > REASON ? `${text.slic
 const reasonOf = (cause: Cause.Cause<unknown>): string =>
   Cause.hasInterruptsOnly(cause) ? "the action interrupted itself" : shortened(describeError(Cause.squash(cause)))
 
-/** A run either has an outcome, or must be repeated for the given reason. */
-type RunResult = { readonly over: RunOutcome } | { readonly again: string }
+/** A run either has an outcome, or must be repeated because its commit failed after `ms`. */
+type RunResult = { readonly over: RunOutcome } | { readonly again: StoreFailed; readonly ms: number }
 
 /**
  * Runs a claimed delivery until it succeeds, fails, is parked or is scheduled for a retry. An interrupt releases it.
@@ -121,6 +124,8 @@ const runUntilOver = Effect.fnUntraced(function* (
       if ("again" in result) running.metrics.ended(action.name, "conflict")
       return result
     })
+  const makesCalls = Object.keys(action.calls).length > 0
+  let leasedAt = yield* Clock.currentTimeMillis
   let result = yield* run(job)
   for (let reruns = 0; ; reruns++) {
     if ("over" in result) return result.over
@@ -129,20 +134,29 @@ const runUntilOver = Effect.fnUntraced(function* (
         job,
         action,
         running,
-        `it conflicted with other changes ${RERUNS} times: ${result.again}`,
+        `it conflicted with other changes ${RERUNS} times: ${result.again.reason}`,
       )
     }
+    // A pause that is shorter than a commit meets the same rivals again. It keeps the slot, so fewer new ones start.
+    const delays = { initialBackoffMs: Math.max(RERUN_MS.least, result.ms), maxBackoffMs: RERUN_MS.most }
     const random = yield* Random.next
-    const pause = yield* Effect.exit(restore(Effect.sleep(backoffMs(RERUN_MS, reruns + 1, random, null))))
+    const pause = yield* Effect.exit(restore(Effect.sleep(backoffMs(delays, reruns + 1, random, null))))
     if (Exit.isFailure(pause)) return yield* giveBack(job, running)
+    const now = yield* Clock.currentTimeMillis
+    // A conflict wrote nothing, so only calls can have changed the records.
+    if (result.again.failure === "conflict" && !makesCalls && now - leasedAt < SPARE_LEASE_MS) {
+      result = yield* run({ ...job, isRerun: true })
+      continue
+    }
     const next = yield* Effect.exit(refreshed(job, action, running))
     if (Exit.isFailure(next)) {
       if (isLost(next.cause)) return "overtaken"
       // Without the records of its calls, a rerun would send them again.
       continue
     }
+    leasedAt = now
     if (next.value.handled) return yield* endSucceeded(job, running, "repeated")
-    result = yield* run(next.value)
+    result = yield* run({ ...next.value, isRerun: true })
   }
 })
 
@@ -172,6 +186,7 @@ const runOnce = Effect.fnUntraced(function* (
     }
   }
   if (Exit.isFailure(exit)) return yield* failedRun(job, action, running, exit.cause)
+  const began = yield* Clock.currentTimeMillis
   const committed = yield* Effect.exit(
     running.withoutSlot(action.name, commitRun(job, action, running.written, done.value)),
   )
@@ -179,7 +194,7 @@ const runOnce = Effect.fnUntraced(function* (
     yield* running.changed(job, "succeeded", null)
     return { over: "succeeded" }
   }
-  return yield* notCommitted(job, action, running, committed.cause)
+  return yield* notCommitted(job, action, running, committed.cause, (yield* Clock.currentTimeMillis) - began)
 })
 
 const notCommitted = Effect.fnUntraced(function* (
@@ -187,14 +202,15 @@ const notCommitted = Effect.fnUntraced(function* (
   action: Action,
   running: Running,
   cause: Cause.Cause<StoreFailed>,
+  ms: number,
 ): Effect.fn.Return<RunResult, StoreFailed> {
   const failed = Cause.findErrorOption(cause)
   if (failed._tag === "None") return yield* failedRun(job, action, running, cause)
-  const { failure, cause: thrown, reason } = failed.value
+  const { failure, cause: thrown } = failed.value
   if (thrown instanceof Lost) return { over: "overtaken" }
   if (thrown instanceof Overtaken) return { over: yield* giveBack(job, running, "overtaken") }
   if (thrown instanceof AlreadyHandled) return { over: yield* endSucceeded(job, running, "repeated") }
-  if (failure !== "refused") return { again: reason }
+  if (failure !== "refused") return { again: failed.value, ms }
   return yield* failedRun(job, action, running, Cause.die(thrown))
 })
 

@@ -62,10 +62,13 @@ export const startRunner = Effect.fnUntraced(function* (
   const slots = new Slots(concurrency, registry.actions.keys())
   /** Whether the last claim left slots unused because keys or matches were held. */
   let isBlocked = false
+  /** How many runs have ended since the last claim. */
+  let ended = 0
   const process = (job: Job): Effect.Effect<void> => {
     slots.take(job.claimed.action)
     const over = Effect.sync(() => {
       slots.release(job.claimed.action)
+      ended++
       wanted.openUnsafe()
     })
     return Effect.ensuring(processJob(job, inRunner), over)
@@ -90,43 +93,54 @@ export const startRunner = Effect.fnUntraced(function* (
       yield* FiberSet.run(runs, process(job))
     }
   })
-  const claims = stores.map((store) =>
-    makeClaim(store, slots, options).pipe(Effect.tap(startRuns), Effect.uninterruptible),
-  )
+  const claims = stores.map((store) => makeClaim(store, slots, options))
 
   /** Claim in batches: one delivery costs as much as many. A batch is half of the slots, unless long runs use more. */
   let batch = concurrency / 2
+  /** If keys limit the claim, it also waits for those that commit now. Otherwise a batch that has split stays split. */
+  const isBatchFree = () => slots.free >= batch && !(isBlocked && ended < batch && slots.committing > 0)
   const untilBatchIsFree: Effect.Effect<void> = Effect.suspend(() => {
-    if (slots.free >= batch) return Effect.void
+    if (isBatchFree()) return Effect.void
     wanted.closeUnsafe()
     return Effect.andThen(wanted.await, untilBatchIsFree)
   })
+
+  /** A claim sees everything that happens before its first read, so that needs no further claim. */
+  const noteRead = () => {
+    wanted.closeUnsafe()
+    ended = 0
+  }
 
   let idle = IDLE_MS.least
   let turn = 0
   let wasLeftOut = false
   const work = Effect.gen(function* () {
     // Do not yield here: on SQLite, the claim shares a transaction with the commits of the previous batch.
-    if (slots.free < batch) yield* Effect.timeoutOption(untilBatchIsFree, GATHER_MS)
+    if (!isBatchFree()) yield* Effect.timeoutOption(untilBatchIsFree, GATHER_MS)
     if (slots.free > 0) batch = Math.min(slots.free, concurrency / 2)
     wanted.closeUnsafe()
-    let [any, more, contended] = [false, false, false]
+    let [any, more, contended, hasKeys, spared] = [false, false, false, false, false]
     const first = turn
     for (let asked = 0; asked < claims.length && slots.free > 0; asked++) {
-      const found = yield* claims[(first + asked) % claims.length]!
+      const claim = claims[(first + asked) % claims.length]!
+      const found = yield* claim(asked === 0 ? noteRead : () => {}).pipe(Effect.tap(startRuns), Effect.uninterruptible)
       // The store that got the first slots goes last next time, so that its backlog does not hold up the other.
       if (!any && found.claimed.length > 0) turn = first + asked + 1
       any ||= found.claimed.length > 0
       more ||= found.more
       contended ||= found.contended
+      hasKeys ||= found.hasKeys
+      spared ||= found.spared
     }
     isBlocked = contended && !more
-    // A process with runs is woken when they end. One that got nothing polls often, to take over keys from the others.
-    const isLeftOut = contended && !any
+    // A process with keys is woken when their runs end. One without polls often, to take over keys from the others.
+    const isLeftOut = contended && !any && !hasKeys
     if (isLeftOut) idle = wasLeftOut ? Math.min(idle * 1.25, IDLE_MS.most) : IDLE_MS.contended
     else idle = any ? IDLE_MS.least : Math.min(idle * 2, IDLE_MS.most)
     wasLeftOut = isLeftOut
-    if (!wanted.isOpen() && !(more && slots.free > 0)) yield* Effect.timeoutOption(wanted.await, idle)
+    // The process that a key was left for may not want it.
+    const pause = spared ? Math.min(idle, GATHER_MS) : idle
+    if (!wanted.isOpen() && !(more && slots.free > 0)) yield* Effect.timeoutOption(wanted.await, pause)
   })
 
   const forAll = (each: (store: Store) => Effect.Effect<boolean, StoreFailed>) =>

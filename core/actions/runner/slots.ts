@@ -28,6 +28,10 @@ export class Slots {
     return this.#concurrency - this.#used - Math.max(0, this.#committing - mayCommit)
   }
 
+  get committing(): number {
+    return this.#committing
+  }
+
   usedBy(action: string): number {
     return this.#running.get(action)!
   }

@@ -60,12 +60,16 @@ const OWN_VALUE = { sqlite: "? ->> ('$.' || pk)", postgres: "cast(? as jsonb) ->
 const byPk = <A extends { readonly pk: number }>(rows: ReadonlyArray<A>, field: keyof A): string =>
   `{${rows.map((row) => `"${row.pk}":${JSON.stringify(row[field])}`).join()}}`
 
-export const readHeldKeys = async (session: Session): Promise<ReadonlyArray<string>> => {
-  const rows = await session.all<{ readonly held_key: string }>(
-    "select held_key from blockwatcher_action_deliveries where state = 'running' and held_key is not null",
-  )
-  return rows.map((row) => row.held_key)
+/** The `oneAtATime` key of a running delivery. */
+export interface HeldKey {
+  readonly key: string
+  readonly holder: string
 }
+
+export const readHeldKeys = (session: Session): Promise<ReadonlyArray<HeldKey>> =>
+  session.all(
+    `select held_key as "key", holder from blockwatcher_action_deliveries where state = 'running' and held_key is not null`,
+  )
 
 /** Puts deliveries in the queues of their keys. */
 export const awaitKeys = async (

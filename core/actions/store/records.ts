@@ -1,4 +1,5 @@
 import { readCalls, type RecordedCall } from "./calls.ts"
+import { inOneTrip } from "./one-trip.ts"
 import { IN_LIST, LIST, type Session } from "./session.ts"
 
 /** Identifies a run of a delivery. */
@@ -43,10 +44,12 @@ export const readHandled = async (session: Session, keys: ReadonlyArray<string>)
   return new Set(rows.map(({ delivery }) => delivery))
 }
 
-export const readRecords = async (session: Session, keys: ReadonlyArray<string>): Promise<Records> => ({
-  handled: await readHandled(session, keys),
-  calls: await readCalls(session, keys),
-})
+export const readRecords = async (session: Session, keys: ReadonlyArray<string>): Promise<Records> => {
+  const [handled, calls] = await inOneTrip(session, (trip) =>
+    Promise.all([readHandled(trip, keys), readCalls(trip, keys)]),
+  )
+  return { handled, calls }
+}
 
 /** Returns the latest run numbers, and blocks new runs until the transaction ends. */
 export const holdNumbers = async (

@@ -12,6 +12,7 @@ import { actionsContract } from "./contract.ts"
 import { Noted, testOn } from "./contract/support.ts"
 import { plans } from "./plans.ts"
 import { Account, entities, prepare, start, type World } from "./program.ts"
+import { roundTrips } from "./round-trips.ts"
 
 const postgres = postgresServer()
 
@@ -69,6 +70,7 @@ describe("actions that write another PostgreSQL database", { concurrent: true },
 )
 
 plans(testOn(unshared))
+roundTrips(testOn(unshared))
 
 it.live("two processes that write the same accounts in opposite orders do not deadlock", () =>
   Effect.gen(function* () {

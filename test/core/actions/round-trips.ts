@@ -1,0 +1,110 @@
+import { assert } from "@effect/vitest"
+import { Clock, Deferred, Effect, Latch } from "effect"
+import { TestClock } from "effect/testing"
+import { Action } from "../../../core/actions/action.ts"
+import { EventStore } from "../../../core/actions/event-store.ts"
+import { waitUntil } from "../../support/scripted-source.ts"
+import { watch, type Watcher } from "../../support/watched-orm.ts"
+import { Noted, type Test } from "./contract/support.ts"
+import { Account, entities, prepare, start, type World } from "./program.ts"
+
+const CLAIM = "set state = 'running'"
+const COMMIT = "state = 'succeeded'"
+
+/**
+ * Stores a backlog for the action before the runner starts, so that its first claim finds all of it. Then records the
+ * statements of each transaction, without its begin and commit.
+ */
+const recorded = (
+  world: World,
+  action: string,
+  texts: ReadonlyArray<string>,
+  ends: (statements: ReadonlyArray<string>) => Promise<void> = async () => {},
+) => {
+  const all = new Map<object, Array<string>>()
+  const watcher: Watcher = {
+    statement: (sql, on) => void (on !== null && all.set(on, [...(all.get(on) ?? []), sql])),
+    ends: (on) => ends(all.get(on) ?? []),
+  }
+  const store = EventStore.layerRuntime({
+    entities,
+    prepare: async (orm) => {
+      await prepare(orm)
+      await orm.em.getConnection().execute(`insert into accounts (id, balance) values ('a', '0');
+        insert into blockwatcher_events (id, type, version, encoding, payload, depth, created_at)
+          values ${texts.map((text, i) => `('${i}', 'noted', 1, 1, '{"text":"${text}"}', 0, 0)`).join()};
+        insert into blockwatcher_action_deliveries (event_seq, action, state, attempts, due, created_at)
+          select seq, '${action}', 'waiting', 0, 0, 0 from blockwatcher_events order by seq`)
+      watch(orm, watcher)
+    },
+  })
+  return {
+    world: { ...world, store },
+    statements: (part: string) => [...all.values()].flat().filter((sql) => sql.includes(part)),
+    transactions: (part: string) => [...all.values()].filter((own) => own.some((sql) => sql.includes(part))),
+  }
+}
+
+/** What claims, commits and conflicts cost on PostgreSQL. */
+export const roundTrips = (test: Test): void => {
+  test("keys that commit one after another are claimed together again, in few statements", (empty) =>
+    Effect.gen(function* () {
+      const [aCommits, bHasRun] = [yield* Latch.make(), yield* Latch.make()]
+      const { world, transactions } = recorded(empty, "keyed", [..."ababab"], async (statements) => {
+        if (!statements.some((sql) => sql.includes(COMMIT))) return
+        aCommits.openUnsafe()
+        await Effect.runPromise(bHasRun.await)
+      })
+      const keyed = Action.make({
+        name: "keyed",
+        on: Noted,
+        oneAtATime: ({ payload }) => payload.text,
+        run: ({ event }) => (event.payload.text === "a" ? Effect.void : Effect.andThen(aCommits.await, bHasRun.open)),
+      })
+      // The clock stands still, so that no wait for a batch runs out on a slow machine.
+      const clock = yield* TestClock.make()
+      const { until } = yield* Effect.provideService(start(world, [keyed]), Clock.Clock, clock)
+      yield* until("succeeded", "keyed", 6)
+      // The first claim also puts four deliveries in the queues of their keys.
+      assert.deepStrictEqual(
+        transactions(CLAIM).map(({ length }) => length),
+        [7, 6, 6],
+      )
+      assert.lengthOf(transactions(COMMIT)[0]!, 2)
+    }))
+
+  test("reruns that would conflict again are not flushed, and cost no transaction of their own", (empty) =>
+    Effect.gen(function* () {
+      const { world, statements } = recorded(empty, "credit", [..."aaaa"])
+      // In each round, all that are left read the account and then commit together.
+      const rounds = [4, 3, 2, 1].flatMap((size) => {
+        const round = { left: size, allHaveRead: Deferred.makeUnsafe<void>() }
+        return Array.from({ length: size }, () => round)
+      })
+      const credit = Action.make({
+        name: "credit",
+        on: Noted,
+        run: ({ em }) =>
+          Effect.gen(function* () {
+            const account = yield* Effect.promise(() => em.findOneOrFail(Account, "a"))
+            account.balance = `${Number(account.balance) + 1}`
+            const round = rounds.shift()!
+            if (--round.left === 0) yield* Deferred.succeed(round.allHaveRead, undefined)
+            yield* Deferred.await(round.allHaveRead)
+          }),
+      })
+      const clock = yield* TestClock.make()
+      const { sql } = yield* Effect.provideService(start(world, [credit]), Clock.Clock, clock)
+      const balance = Effect.map(sql("select balance from accounts"), ([account]) => account.balance)
+      // Time passes only in small steps for the pauses, so that the leases stay fresh.
+      yield* waitUntil(
+        "all are credited",
+        Effect.andThen(
+          clock.adjust(5),
+          Effect.map(balance, (now) => now === "4"),
+        ),
+      )
+      assert.lengthOf(statements('update "accounts"'), 4 + 1 + 1 + 1)
+      assert.isEmpty(statements("set lease_until"))
+    }))
+}
