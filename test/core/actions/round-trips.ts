@@ -6,7 +6,7 @@ import { EventStore } from "../../../core/actions/event-store.ts"
 import { waitUntil } from "../../support/scripted-source.ts"
 import { watch, type Watcher } from "../../support/watched-orm.ts"
 import { Noted, type Test } from "./contract/support.ts"
-import { Account, entities, prepare, start, type World } from "./program.ts"
+import { Account, Credit, entities, prepare, start, type World } from "./program.ts"
 
 const CLAIM = "set state = 'running'"
 const COMMIT = "state = 'succeeded'"
@@ -71,6 +71,19 @@ export const roundTrips = (test: Test): void => {
         [7, 6, 6],
       )
       assert.lengthOf(transactions(COMMIT)[0]!, 2)
+    }))
+
+  test("a run with too many rows to lock one by one commits", (world) =>
+    Effect.gen(function* () {
+      const many = Action.async({
+        name: "many",
+        on: Noted,
+        run: async ({ em }) => Array.from({ length: 300 }, (_, i) => em.create(Credit, { id: `${i}`, amount: "1" })),
+      })
+      const { actions, sql, until } = yield* start(world, [many])
+      yield* actions.emit(Noted, { text: "a" })
+      yield* until("succeeded", "many")
+      assert.lengthOf(yield* sql("select id from credits"), 300)
     }))
 
   test("reruns that would conflict again are not flushed, and cost no transaction of their own", (empty) =>

@@ -6,8 +6,8 @@ import { EventStore } from "../../../core/actions/event-store.ts"
 import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
 import { databaseFiles } from "../storage/sqlite/files.ts"
 import { actionsContract } from "./contract.ts"
-import { Noted, testOn, Transfers, writeMatch } from "./contract/support.ts"
-import { entities, prepare, start, type World } from "./program.ts"
+import { AT_ONCE, Noted, testOn, Transfers, writeMatch } from "./contract/support.ts"
+import { Credit, entities, prepare, start, type World } from "./program.ts"
 
 const file = databaseFiles()
 let worlds = 0
@@ -57,5 +57,23 @@ testOn(another)("a backlog in one store does not hold up the other", (world) =>
     const { until } = yield* start(world, [action], { settings: { concurrency: 1 } })
     yield* until("succeeded", "both", 6)
     assert.strictEqual(types.join(), "match,noted,match,noted,match,noted")
+  }),
+)
+
+testOn(own)("a commit that SQLite rolls back does not mark the delivery as succeeded", (world) =>
+  Effect.gen(function* () {
+    const credit = Action.async({
+      name: "credit",
+      on: Noted,
+      retry: AT_ONCE,
+      run: async ({ em }) => em.create(Credit, { id: "a", amount: "1" }),
+    })
+    const { actions, sql, until } = yield* start(world, [credit])
+    // A full disk also ends the whole transaction.
+    yield* sql(`create trigger first_run_fails before delete on blockwatcher_runs
+      when old.number = 1 begin select raise(rollback, 'disk full'); end`)
+    yield* actions.emit(Noted, { text: "a" })
+    yield* until("succeeded", "credit")
+    assert.lengthOf(yield* sql("select id from credits"), 1)
   }),
 )
