@@ -75,7 +75,7 @@ export const makeClaim = (
     const limit = Math.max(slots.free, passedOver ? LOOK_AHEAD : 0)
     const due = await readDue(session, { subscribers, limit, withKeys, withMatches: store.name === RUNTIME, now })
     const held = withKeys && due.length > 0 ? [...(await readHeldKeys(session)), ...(await heldElsewhere())] : []
-    const spared = shares.spared(held)
+    const spared = shares.spared(held, due)
     const { chosen, blocked } = choose(due, [...held.map(({ key }) => key), ...spared], slots, registry)
     const moved = blocked.filter(({ delivery, key }) => delivery.awaitedKey !== key)
     await awaitKeys(

@@ -1,4 +1,5 @@
 import type { HeldKey } from "../store/claim.ts"
+import type { Due } from "../store/due.ts"
 
 /**
  * Spreads busy keys evenly over the processes. A key is free between a commit and the next claim of its process. If the
@@ -7,6 +8,8 @@ import type { HeldKey } from "../store/claim.ts"
 export class Shares {
   readonly #holder: string
   #last: ReadonlyArray<HeldKey> = []
+  /** The waiting deliveries that were already left to another process once. */
+  #spared: ReadonlySet<number> = new Set()
 
   constructor(holder: string) {
     this.#holder = holder
@@ -18,10 +21,12 @@ export class Shares {
   }
 
   /**
-   * The free keys to leave to the processes that held them at the last claim, apart from enough to draw level with each.
-   * A key that stays free is taken by the next claim.
+   * The free keys to leave to the processes that held them at the last claim, apart from enough to equal their shares.
+   * A key that stays free is taken by the next claim. The oldest delivery of a key is left only once, because the other
+   * process may not have its action.
+   * @param due the oldest first
    */
-  spared(held: ReadonlyArray<HeldKey>): ReadonlySet<string> {
+  spared(held: ReadonlyArray<HeldKey>, due: ReadonlyArray<Pick<Due, "pk" | "awaitedKey">>): ReadonlySet<string> {
     const busy = new Set(held.map(({ key }) => key))
     const spared = new Set<string>()
     let own = this.own
@@ -32,6 +37,13 @@ export class Shares {
       for (const { key } of free.slice(gained)) spared.add(key)
       own += gained
     }
+    const waiting = new Set<number>()
+    for (const [key, pk] of new Map(due.map((one) => [one.awaitedKey, one.pk] as const).toReversed())) {
+      if (key === null) continue
+      if (this.#spared.has(pk) || spared.has(key)) waiting.add(pk)
+      if (this.#spared.has(pk)) spared.delete(key)
+    }
+    this.#spared = waiting
     return spared
   }
 

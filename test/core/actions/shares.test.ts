@@ -9,7 +9,7 @@ const processes = (...holders: ReadonlyArray<string>) => {
   let held: Array<{ key: string; holder: string }> = []
   const commit = (holder: string) => void (held = held.filter((one) => one.holder !== holder))
   const claim = (holder: string) => {
-    const spared = shares.get(holder)!.spared(held)
+    const spared = shares.get(holder)!.spared(held, [])
     const got = KEYS.filter((key) => !spared.has(key) && !held.some((one) => one.key === key))
     shares.get(holder)!.note(held, got)
     held = [...held, ...got.map((key) => ({ key, holder }))]
@@ -46,4 +46,20 @@ it("the keys of a process that has stopped are passed over only once", () => {
   assert.deepStrictEqual(counts(), [0, 6])
   claim("b")
   assert.deepStrictEqual(counts(), [0, 12])
+})
+
+it("a delivery that the key's process does not run is passed over only once", () => {
+  const shares = new Shares("b")
+  const own = [{ key: "own", holder: "b" }]
+  /** Two claims of b: while a holds the key, and between the commit and the next claim of a. */
+  const isSpared = (oldest: number) => {
+    const due = [oldest, 9].map((pk) => ({ pk, awaitedKey: "busy" }))
+    const held = [...own, { key: "busy", holder: "a" }]
+    shares.spared(held, due)
+    shares.note(held, [])
+    const spared = shares.spared(own, due)
+    shares.note(own, [])
+    return spared.has("busy")
+  }
+  assert.deepStrictEqual([1, 2, 3, 3].map(isSpared), [true, true, true, false])
 })
