@@ -34,8 +34,8 @@ const leaderOf = (members: ReadonlyArray<Member>): Member | undefined =>
 export const makeLeader = Effect.gen(function* () {
   const { self, leases, transport } = yield* Parts
   const scope = yield* Effect.scope
-  /** The moves in progress. `hurry` starts one that still waits for its turn. */
-  const moving = new Map<string, { readonly to: string; readonly hurry: Trigger }>()
+  /** The moves in progress. `startNow` starts one that still waits for its turn. */
+  const moving = new Map<string, { readonly to: string; readonly startNow: Trigger }>()
   /** Failed moves and claims, as `SERVER NETWORK`. A move may have failed because of its owner, so it rules out no claim. */
   const failed = { moves: new Set<string>(), claims: new Set<string>() }
   let lineup = ""
@@ -66,7 +66,7 @@ export const makeLeader = Effect.gen(function* () {
         : transport.ask(from, Move, { network, to, pin: false })
       const refusal = yield* request.pipe(
         Effect.catch((error) => Effect.succeed(error.message)),
-        Effect.tap((answer) => (answer === null ? leases.refreshed : leases.refresh)),
+        Effect.tap((answer) => (answer === null ? leases.untilNextRead : leases.refresh)),
         Effect.ensuring(Effect.sync(() => moving.delete(network))),
       )
       if (refusal === null) return
@@ -83,7 +83,7 @@ export const makeLeader = Effect.gen(function* () {
   return Effect.gen(function* () {
     const now = yield* Clock.currentTimeMillis
     // Its owner has stopped or crashed since the move was planned.
-    for (const [id, { hurry }] of moving) if (leases.holderOf(id) === null) hurry.fire()
+    for (const [id, { startNow }] of moving) if (leases.holderOf(id) === null) startNow.fire()
     // A crash on this host can be known before the connection breaks.
     const members = self.members().filter(({ holder }) => !isGone(holder))
     const current = members.map((one) => [one.holder, one.present, one.draining, one.networks.size, one.reaches]).join()
@@ -108,9 +108,9 @@ export const makeLeader = Effect.gen(function* () {
         continue
       }
       count(to)
-      const hurry = new Trigger()
-      moving.set(id, { to, hurry })
-      const itsTurn = server === null ? Effect.void : hurry.wait(PACE_MS * planned++)
+      const startNow = new Trigger()
+      moving.set(id, { to, startNow })
+      const itsTurn = server === null ? Effect.void : startNow.wait(PACE_MS * planned++)
       yield* Effect.forkIn(Effect.andThen(itsTurn, move(id, server, to)), scope)
     }
   })

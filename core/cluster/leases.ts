@@ -14,7 +14,7 @@ const READ_EVERY_MS = 400
  */
 export const PRESENCE_MS = 2_000
 
-const untilRead = (done: Latch.Latch) => Effect.asVoid(Effect.timeoutOption(done.await, PRESENCE_MS))
+const untilDone = (done: Latch.Latch) => Effect.asVoid(Effect.timeoutOption(done.await, PRESENCE_MS))
 
 /** Keeps the database session that shows this server to be alive, and reads all leases over it. */
 export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage, self: string, onRead: () => void) {
@@ -51,7 +51,7 @@ export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage,
   const refresh = Effect.suspend(() => {
     const done = nextRead
     trigger.fire()
-    return untilRead(done)
+    return untilDone(done)
   })
   const session = () => (current !== null && elapsedMs(current.confirmedAt) < PRESENCE_MS ? current.sql : null)
   const confirmed: Effect.Effect<SqlClient> = Effect.suspend(() => {
@@ -68,7 +68,7 @@ export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage,
     /** Reads them again, unless the database does not answer. */
     refresh,
     /** Like `refresh`, but waits for the next regular read. A read for each claim would slow a take-over down. */
-    refreshed: Effect.suspend(() => untilRead(nextRead)),
+    untilNextRead: Effect.suspend(() => untilDone(nextRead)),
     refreshSoon: trigger.fire,
     revoke: (holder: string) => Effect.flatMap(confirmed, (sql) => revoke(sql, holder)),
     /** Ends the leases of a holder that has no session, once it can no longer start an attempt. */

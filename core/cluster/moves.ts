@@ -65,7 +65,7 @@ export const answerMoves = Effect.gen(function* () {
       const isTaken = () => leases.isPresent() && ![null, self.holder].includes(leases.holderOf(network))
       yield* Effect.raceFirst(
         eventually(CLAIM_MS, () => entry.local.isOwned() || entry.local.isEnding()),
-        Effect.andThen(leases.refreshed, eventually(CLAIM_MS, isTaken)),
+        Effect.andThen(leases.untilNextRead, eventually(CLAIM_MS, isTaken)),
       )
       if (!entry.local.isOwned()) return yield* Effect.fail(`${name} could not claim it; try again`)
     },

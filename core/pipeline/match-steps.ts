@@ -6,10 +6,10 @@ import { chunks, MINT } from "./chunks.ts"
 /** From this many events on, a batch is a range of a backfill or a burst. */
 export const LARGE_BATCH = 2_000
 
-/** The events that are matched at once, and the light matches of a large batch that share a commit. */
+/** The events that are matched at once, and the most matches per transaction if all are cheap to store. */
 const STEP = 500
 
-const isLight = ({ gate, sinks, payload }: NewMatch): boolean =>
+const isCheapToStore = ({ gate, sinks, payload }: NewMatch): boolean =>
   gate === undefined && sinks.length <= 2 && payload.length <= 2_000
 
 /**
@@ -25,7 +25,7 @@ export function* matchInSteps(
   for (const step of chunks(events, STEP)) {
     found = found.concat(match(step.matches))
     if (step.upTo !== null && found.length < STEP / 2) continue
-    for (const { matches, upTo } of chunks(found, found.every(isLight) ? STEP : MINT)) {
+    for (const { matches, upTo } of chunks(found, found.every(isCheapToStore) ? STEP : MINT)) {
       yield { matches, upTo: upTo ?? step.upTo }
     }
     found = []

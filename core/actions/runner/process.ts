@@ -24,7 +24,7 @@ const RERUNS = 30
 const RERUN_MS = { least: 5, most: 500 }
 
 /** How much of the lease margin reruns may use up before they extend the lease, in ms. */
-const SPARE_LEASE_MS = 5_000
+const EXTEND_LEASE_AFTER_MS = 5_000
 
 /** The maximum length of a stored failure reason. */
 const REASON = 1_000
@@ -137,14 +137,14 @@ const runUntilOver = Effect.fnUntraced(function* (
         `it conflicted with other changes ${RERUNS} times: ${result.again.reason}`,
       )
     }
-    // A pause that is shorter than a commit meets the same rivals again. It keeps the slot, so fewer new ones start.
+    // After a pause shorter than a commit, the same runs conflict again. It keeps the slot, so fewer new runs start.
     const delays = { initialBackoffMs: Math.max(RERUN_MS.least, result.ms), maxBackoffMs: RERUN_MS.most }
     const random = yield* Random.next
     const pause = yield* Effect.exit(restore(Effect.sleep(backoffMs(delays, reruns + 1, random, null))))
     if (Exit.isFailure(pause)) return yield* giveBack(job, running)
     const now = yield* Clock.currentTimeMillis
     // A conflict wrote nothing, so only calls can have changed the records.
-    if (result.again.failure === "conflict" && !makesCalls && now - leasedAt < SPARE_LEASE_MS) {
+    if (result.again.failure === "conflict" && !makesCalls && now - leasedAt < EXTEND_LEASE_AFTER_MS) {
       result = yield* run({ ...job, isRerun: true })
       continue
     }

@@ -35,7 +35,7 @@ const setUp = Effect.fnUntraced(function* (
     leases: {
       holderOf: (id: string) => owners.get(id) ?? null,
       refresh: Effect.void,
-      refreshed: Effect.void,
+      untilNextRead: Effect.void,
       refreshSoon: () => {},
     },
     transport: { ask },
