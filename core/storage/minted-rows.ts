@@ -1,3 +1,4 @@
+import type { Types } from "effect"
 import type { Emission, OpenedMatch } from "./emission.ts"
 import { type EventTerms, goesToOutbox, type NewEvent } from "./events.ts"
 import type { Cursor } from "../model/cursor.ts"
@@ -105,7 +106,7 @@ export const rowsOf = (
         if (left > 0) offers.set(sink, left - 1)
         const state = left > 0 ? "offered" : "pending"
         deliveries.push({ seq, sink, pk, cursor, state, slot: holds, digest: emission, dead: null })
-        undelivered.push({
+        const row: Types.Mutable<DeliveryRow> = {
           seq,
           network,
           sink,
@@ -119,9 +120,10 @@ export const rowsOf = (
           attempts: 0,
           slot: holds,
           payload: match.payload,
-          event: match.event,
-          time: match.time ?? undefined,
-        })
+        }
+        if (match.event !== undefined) row.event = match.event
+        if (match.time !== null) row.time = match.time
+        undelivered.push(row)
       }
     }
   }

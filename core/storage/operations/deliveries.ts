@@ -24,9 +24,9 @@ export interface DeliveryRow {
   /** The match's stored payload; empty for a retraction, which is sent without it. */
   readonly payload: string
   /** The payload's event, if it is already parsed. */
-  readonly event?: JsonObject | undefined
+  readonly event?: JsonObject
   /** The event's time in ms since 1970, if known. */
-  readonly time?: number | undefined
+  readonly time?: number
 }
 
 /** The total number of failed attempts of an undelivered row. */
