@@ -51,6 +51,13 @@ export class MonitorLists implements ListScope {
     return this.#fields.every((isMember) => isMember(fields))
   }
 
+  /** Whether a value has been a member from this primary until now. */
+  hasKept(use: ListUse, text: string, primary: number): boolean {
+    const list = this.get(use)
+    const unbroken = { addsFrom: this.#timeline.addsFrom, removesFrom: PRESENT.removesFrom }
+    return someValue(list, text, use.encode, (index) => list.isMemberAt(index, primary, unbroken))
+  }
+
   get({ list }: ListUse): List {
     return this.#lists.get(list)
   }

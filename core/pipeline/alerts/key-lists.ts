@@ -4,7 +4,7 @@ import { observesMisses } from "../../model/gate.ts"
 import { type ListUse, normalValue } from "../../model/lists.ts"
 import { LONGEST_KEY } from "../../predicate/key.ts"
 import type { KeyState } from "../../storage/storage.ts"
-import type { CompiledMonitor } from "../matcher.ts"
+import type { CompiledMonitor, Observation } from "../matcher.ts"
 
 /** The lists that limit the keys of a gate. */
 export interface KeyLists {
@@ -16,6 +16,8 @@ export interface KeyLists {
   readonly hasLeft: (key: string, version: number) => boolean
   /** The same for the values of an event in the other lists. */
   readonly hasEventLeft: (event: JsonObject, version: number) => boolean
+  /** Whether the key of an observation, or a value of an event that would start an alert, has left since its primary. */
+  readonly hasLeftSince: (observation: Observation) => boolean
   readonly version: () => number
   /** The keys that may have joined or left after a version. */
   readonly changedKeys: (version: number) => Iterable<string>
@@ -70,6 +72,12 @@ export const keyListsOf = ({ gate: compiled, lists }: CompiledMonitor): KeyLists
     hasEvent: (event) => !others.some((use) => wasRemoved(use, normalValue(textAt(event, use)))),
     hasLeft: (key, version) => ofKeys !== undefined && leftAfter(ofKeys, key, version),
     hasEventLeft: (event, version) => others.some((use) => leftAfter(use, normalValue(textAt(event, use)), version)),
+    hasLeftSince: ({ key, signal, cursor: { primary }, show }) => {
+      const hasLeft = (use: ListUse, text: string) => leftAfter(use, text, 0) && !lists.hasKept(use, text, primary)
+      if (ofKeys !== undefined && hasLeft(ofKeys, key)) return true
+      const shown = others.length > 0 && (signal === "fire" || signal === "open") ? show() : null
+      return shown !== null && others.some((use) => hasLeft(use, normalValue(textAt(shown.event, use))))
+    },
     version: () => Math.max(...all.map((use) => lists.get(use).revision)),
     changedKeys: (version) => {
       if (ofKeys === undefined) return []

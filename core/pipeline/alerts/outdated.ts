@@ -11,6 +11,8 @@ import type { Pass } from "./batch.ts"
  * Leaves out the late observations from before the last change of their key in an ended series of the same revision.
  * A restored monitor, or a key that is back in its list, has no rows that show this. It would reopen an old breach, and
  * the observation that ended it may not be read again.
+ *
+ * Also leaves out those from before their key left its list. They would repeat the alert that its leaving resolved.
  */
 export const withoutOutdated = Effect.fnUntraced(function* (open: Pass["open"], late: ReadonlyArray<Observation>) {
   if (late.length === 0) return late
@@ -19,7 +21,8 @@ export const withoutOutdated = Effect.fnUntraced(function* (open: Pass["open"], 
   const ended = yield* storage.endedSeries(network).pipe(untilStored(status))
   const outdated = new Set<Observation>()
   for (const [monitor, observations] of Map.groupBy(late, (one) => one.monitor)) {
-    const { revision } = open.get(monitor)!
+    const { revision, keyLists } = open.get(monitor)!
+    for (const one of observations) if (keyLists?.hasLeftSince(one) === true) outdated.add(one)
     const earlier = ended.filter((series) => series.monitor === monitor && series.revision === revision)
     const keys = [...new Set(observations.map(({ key }) => key))]
     const wanted = Iterable.flatMap(earlier, ({ id }) => keys.map((key) => ({ series: id, key })))

@@ -17,7 +17,7 @@ export const monitor = (id: string, selector: object, predicate?: string) => ({
 export const watch = Effect.fnUntraced(function* (
   config: object,
   monitors: ReadonlyArray<any>,
-  { path = ":memory:", journalDepth = 1024 } = {},
+  { path = ":memory:", journalDepth = 1024, plugin = evmRpc } = {},
 ) {
   const standing = new Map<string, any>()
   const retracted: Array<any> = []
@@ -31,7 +31,7 @@ export const watch = Effect.fnUntraced(function* (
   const networks = [{ id: "mainnet", module: "evm-rpc", journalDepth, config: { ...quick, start: 1, ...config } }]
   const runtime = yield* startRuntime({
     path,
-    plugins: [evmRpc],
+    plugins: [plugin],
     resources: { networks, monitors, sinks: [{ id: "alerts", deliver }] },
   })
   const matches = (id: string) => [...standing.values()].filter((match) => match.monitor === id)
