@@ -4,6 +4,7 @@ import { Egress } from "../../../core/plugin/egress.ts"
 import { SourcePlugin } from "../../../core/plugin/source.ts"
 import { recheckChain } from "./audit/recheck.ts"
 import { Config, resolveEndpoints } from "./config.ts"
+import { Rereads } from "./deferred/rereads.ts"
 import { HeadAnnouncements } from "./head/announcements.ts"
 import { warnOfReplacedChain } from "./head/standstill.ts"
 import { headListener } from "./head/subscription.ts"
@@ -37,6 +38,7 @@ export default SourcePlugin.make({
     const chain = makeChain(nodes)
     const chainWith = (answers: Answers = chain.answers) => ({ ...chain, answers })
     const announcements = new HeadAnnouncements()
+    const rereads = new Rereads()
     const subscription =
       socket === null ? Effect.never : followSubscription(egress, socket, config.chain_id, headListener(announcements))
     // The socket opens with the first run and stays open between runs.
@@ -48,7 +50,7 @@ export default SourcePlugin.make({
       run: Effect.fnUntraced(function* (run) {
         const subscribed = yield* subscribe
         const outcome = yield* Effect.raceFirst(
-          runChain(chainWith(run.answers), nodes, config, announcements, run),
+          runChain(chainWith(run.answers), nodes, config, announcements, rereads, run),
           Fiber.join(subscribed),
         )
         yield* warnOfReplacedChain(run, outcome)
@@ -56,9 +58,9 @@ export default SourcePlugin.make({
         return outcome
       }),
       blockAt: (number) => readBlockTime(chain, number),
-      scan: (range) => scanChain(chainWith(range.answers), nodes, config, range),
+      scan: (range) => rereads.inTurn(range, scanChain(chainWith(range.answers), nodes, config, range)),
       fingerprint,
-      recheck: (request) => recheckChain(chainWith(request.answers), nodes, request),
+      recheck: (request) => rereads.inTurn(request, recheckChain(chainWith(request.answers), nodes, request)),
     }
   }),
 })

@@ -2,6 +2,7 @@ import { Effect, FiberSet, Result, type Scope } from "effect"
 import type { SourceRefused } from "../../../core/plugin/error.ts"
 import type { SourceOutcome, SourceRun } from "../../../core/plugin/source.ts"
 import type { Config } from "./config.ts"
+import type { Rereads } from "./deferred/rereads.ts"
 import { Follower } from "./follower.ts"
 import type { HeadAnnouncements } from "./head/announcements.ts"
 import { makeLagWatch } from "./head/lag-watch.ts"
@@ -22,6 +23,7 @@ export const runChain = Effect.fnUntraced(function* (
   nodes: Nodes,
   config: Config,
   announcements: HeadAnnouncements,
+  rereads: Rereads,
   run: SourceRun<Selector>,
 ): Effect.fn.Return<SourceOutcome, SourceRefused, Scope.Scope> {
   announcements.runBegins()
@@ -31,6 +33,7 @@ export const runChain = Effect.fnUntraced(function* (
   const aside = new Aside(fibers, config.requests_per_second)
   const follower = new Follower({ chain, nodes, config, announcements, watch, ahead, aside, run })
   yield* follower.deferrals.resume
+  yield* rereads.follow(follower.deferrals)
   let reported: string | null = null
   const report = (own: string | null) =>
     Effect.suspend(() => {

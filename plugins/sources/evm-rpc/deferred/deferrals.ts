@@ -89,7 +89,7 @@ export class Deferrals {
   /** Continues with what earlier runs deferred. */
   get resume(): Effect.Effect<void> {
     const stored = this.#run.resume.records.filter(({ key }) => key === DEFERRED).map(deferralOf)
-    return this.#start(stored.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))
+    return this.#enqueue(stored.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))
   }
 
   /**
@@ -127,9 +127,10 @@ export class Deferrals {
       for (const entry of queue.filter((one) => !isCurrent(one, routing))) this.#finish(entry, lost(entry))
   }
 
-  /** Completes when what is deferred up to this block is emitted. */
-  passed(block: number): Effect.Effect<void> {
-    return untilDone([...this.#queues.values()].flat().filter(({ cursor }) => cursor.primary <= block))
+  /** Completes when what is deferred up to this block is emitted, for some interests or all. */
+  passed(block: number, interests: Iterable<string> = this.#queues.keys()): Effect.Effect<void> {
+    const entries = [...interests].flatMap((id) => this.#queues.get(id) ?? [])
+    return untilDone(entries.filter(({ cursor }) => cursor.primary <= block))
   }
 
   /**
@@ -171,9 +172,11 @@ export class Deferrals {
       ...events.map(({ deferral }) => deferral),
       ...hurry.samples.map(({ interest, block }) => ({ ...of(interest, block), cursor: sampleCursor(block), size: 1 })),
     ]
+    // Before the batch, so that `passed` knows every deferral whose record is stored.
+    const start = this.#enqueue(deferrals)
     return this.#chain.answers.put(events.map(({ answer }) => answer)).pipe(
       Effect.andThen(() => emit({ ...batch, records: [...(batch.records ?? []), ...deferrals.map(recordOf)] })),
-      Effect.andThen(() => this.#start(deferrals)),
+      Effect.andThen(start),
     )
   }
 
@@ -184,17 +187,19 @@ export class Deferrals {
     return oldest
   }
 
-  readonly #start = Effect.fnUntraced(function* (this: Deferrals, deferrals: ReadonlyArray<Deferral>) {
-    for (const deferral of deferrals) {
+  /** Returns the effect that starts their reads. */
+  #enqueue(deferrals: ReadonlyArray<Deferral>): Effect.Effect<void> {
+    const deliveries = deferrals.map((deferral) => {
       const entry = { ...deferral, done: Latch.makeUnsafe(false) }
       const queue = this.#queues.get(entry.interest) ?? []
       const before = queue.at(-1)?.done.await ?? Effect.void
       queue.push(entry)
       this.#queues.set(entry.interest, queue)
       this.#size += entry.size
-      yield* this.#aside.fork(Effect.raceFirst(this.#deliver(entry, before), entry.done.await))
-    }
-  })
+      return Effect.raceFirst(this.#deliver(entry, before), entry.done.await)
+    })
+    return Effect.forEach(deliveries, (delivery) => this.#aside.fork(delivery), { discard: true })
+  }
 
   /** Reads at once, because nodes drop old state, but emits only after the monitor's earlier blocks. */
   readonly #deliver = Effect.fnUntraced(function* (this: Deferrals, entry: Entry, before: Effect.Effect<void>) {

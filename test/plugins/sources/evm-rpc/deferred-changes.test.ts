@@ -1,13 +1,14 @@
 import { assert, describe } from "@effect/vitest"
-import { Effect, Latch } from "effect"
+import { Effect, Fiber, Latch } from "effect"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
-import { addressOf, transfer } from "../../../../server/devnet/simulated/transfer.ts"
+import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { monitor, watch } from "./details-support.ts"
 import { until } from "./driver.ts"
 import { live } from "./live.ts"
-import { countingChain, stateOf } from "./state/support.ts"
+import { assetsOf, countingChain, stateOf } from "./state/support.ts"
 
+const reading = { kind: "event", event: TRANSFER, reads: { x: assetsOf(addressOf(0)) } }
 const one = (number: number) => [transfer(1, 2, 3, number)]
 
 /** A network that has read block 1. The first read of block 2 fails, and `hold` gets each late batch of the run. */
@@ -59,6 +60,24 @@ describe("deferred reads", () => {
       yield* Effect.andThen(mine(), () => mine())
       yield* until("block 4 fires", () => alerts().includes("3 firing 4"))
       assert.deepStrictEqual(alerts(), ["3 firing 1", "3 key_removed 1", "1 firing 2", "1 resolved 3", "3 firing 4"])
+    }),
+  )
+
+  live(
+    "are not overtaken by a recheck of later blocks",
+    Effect.gen(function* () {
+      const released = Latch.makeUnsafe(false)
+      const edge = { ...monitor("edge", reading, "reads.x in [2, 4]"), gate: { type: "edge" } }
+      const { resources, seen, mine, alerts } = yield* setUp(edge, released.whenOpen)
+      yield* mine()
+      const recheck = yield* Effect.forkScoped(resources.recheckNetwork("mainnet", { from: 3 }))
+      const { polls } = seen
+      yield* until("it has had its chance", () => recheck.pollUnsafe() !== undefined || seen.polls > polls + 20)
+      yield* released.open
+      assert.strictEqual((yield* Fiber.join(recheck)).checked, 1)
+      yield* mine()
+      yield* until("block 4 fires", () => alerts().includes("0 firing 4"))
+      assert.deepStrictEqual(alerts(), ["0 firing 2", "0 resolved 3", "0 firing 4"])
     }),
   )
 })
