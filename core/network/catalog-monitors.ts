@@ -18,6 +18,10 @@ export const catalogMonitors = (
   }
   return NetworkMonitors.of({
     interests,
+    currentOf: (monitor) => {
+      const active = catalog.sinksOf(network, monitor) === null ? undefined : catalog.monitors.get(monitor)?.active
+      return active?._tag === "Success" ? active.success.compiled : undefined
+    },
     sinksOf: (monitor) => catalog.sinksOf(network, monitor),
     hasSink: (sink) => sinks.get(sink) !== undefined,
     isEffective: (monitor) => entryOf(monitor)?.effectiveFrom !== null,

@@ -8,6 +8,8 @@ export class NetworkMonitors extends Context.Service<
   NetworkMonitors,
   {
     readonly interests: InterestVersions
+    /** The newest revision of an enabled monitor, which may not be among the interests yet. */
+    readonly currentOf: (monitor: string) => CompiledMonitor | undefined
     readonly sinksOf: SinksOf
     readonly hasSink: (sink: string) => boolean
     /** False while a monitor waits for its first batch. A revision that was edited or deleted waits for none. */

@@ -3,7 +3,7 @@ import type { ProgressTracker, Slot } from "../delivery/checkpoint-tracker.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
-import { compareCursors, type Cursor, formatCursor, isAfter, nextOf } from "../model/cursor.ts"
+import { compareCursors, type Cursor, formatCursor, nextOf } from "../model/cursor.ts"
 import type { LateBatch, SourceBatch, SourceEvent } from "../plugin/source.ts"
 import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
 import { type DeliveryRow, type LateMintInput, type NewMatch, type StateChanges, Storage } from "../storage/storage.ts"
@@ -15,6 +15,7 @@ import { chunks } from "./chunks.ts"
 import { noteDecoding } from "./decoding-status.ts"
 import { makeFailureReporter, reportUndecodable } from "./failures.ts"
 import { groupByCursor } from "./group-matches.ts"
+import { limitToEffective } from "./late-events.ts"
 import { LARGE_BATCH, matchInSteps } from "./match-steps.ts"
 import { type CompiledMonitor, emptyReport, matchEvents } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
@@ -88,7 +89,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   const { tracker, checkpoints } = options
   const storage = yield* Storage
   const { network, owner, metrics, status, sinkHandle, onShown } = yield* OwnedNetwork
-  const { interests, sinksOf, isEffective, effectiveFrom, onEffective, onWaiting } = yield* NetworkMonitors
+  const { interests, currentOf, sinksOf, isEffective, effectiveFrom, onEffective, onWaiting } = yield* NetworkMonitors
   const report = yield* makeFailureReporter
   const skipped = yield* makeSkippedReporter
   const queue = yield* Queue.bounded<Message, Cause.Done>(CAPACITY)
@@ -297,18 +298,9 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     const isMinted = ({ cursor }: { readonly cursor: Cursor }) => minted !== null && compareCursors(cursor, minted) <= 0
     checkRecords(batch.records)
     const monitors = interests.peek(batch.interests)
-    const seenBy = (event: SourceEvent): SourceEvent => ({
-      cursor: event.cursor,
-      index: event.index,
-      time: event.time,
-      interests: event.interests.filter((id) => {
-        const monitor = monitors.get(id)
-        const from = monitor === undefined ? null : effectiveFrom(monitor)
-        return from !== null && isAfter(event.cursor, from)
-      }),
-      fields: () => event.fields(),
-    })
-    const matched = matchEvents(network, monitors, sinksOf, batch.events.filter(isMinted).map(seenBy), null)
+    const seen = limitToEffective(batch.events.filter(isMinted), monitors, effectiveFrom, batch.reasonIfIgnored)
+    yield* skipped.note({ get: currentOf }, seen.skipped)
+    const matched = matchEvents(network, monitors, sinksOf, seen.events, null)
     yield* report(matched)
     const hashes = new Map(batch.resume.map(({ primary, hash }) => [primary, hash]))
     const withHash = <A extends { readonly cursor: Cursor }>(found: A) => {

@@ -79,7 +79,10 @@ export const makeSkippedReporter = Effect.gen(function* () {
       : Effect.suspend(() => storage.putSkipped(owner, changed.map(skippedOfMonitor))).pipe(untilStored(status))
 
   return {
-    note: Effect.fnUntraced(function* (monitors: ReadonlyMap<string, Monitor>, skipped: ReadonlyArray<Skipped>) {
+    note: Effect.fnUntraced(function* (
+      monitors: Pick<ReadonlyMap<string, Monitor>, "get">,
+      skipped: ReadonlyArray<Skipped>,
+    ) {
       const changed = new Set<Monitor>()
       for (const { interest, ...range } of skipped) {
         const monitor = monitors.get(interest)

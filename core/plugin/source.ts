@@ -120,6 +120,8 @@ export interface LateBatch {
   readonly resume: ReadonlyArray<Anchor>
   readonly interests: number
   readonly records?: ReadonlyArray<SourceRecord>
+  /** Set it if the events were held back: those that are ignored, because their monitor has changed, count as skipped. */
+  readonly reasonIfIgnored?: string
 }
 
 export interface Interest<Selector> {

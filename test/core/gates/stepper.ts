@@ -78,6 +78,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
     } as OwnedNetwork["Service"]),
     Effect.provideService(NetworkMonitors, {
       interests,
+      currentOf: () => undefined,
       sinksOf: () => [],
       hasSink: () => true,
       isEffective: () => true,

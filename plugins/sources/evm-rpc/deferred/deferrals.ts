@@ -212,7 +212,8 @@ export class Deferrals {
     const routing = yield* this.#routing
     if (!isCurrent(entry, routing)) return this.#finish(entry, lost(entry))
     const resume = [{ primary: entry.cursor.primary, hash: entry.hash }]
-    if (found.events.length > 0) yield* this.#run.late({ events: found.events, resume, interests: routing.version })
+    const { events } = found
+    if (events.length > 0) yield* this.#run.late({ events, resume, interests: routing.version, reasonIfIgnored: LOST })
     this.#finish(entry, found)
   })
 

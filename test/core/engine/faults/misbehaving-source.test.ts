@@ -112,6 +112,7 @@ describe("a source", () => {
         }),
         Context.add(NetworkMonitors, {
           interests: new InterestVersions(),
+          currentOf: () => undefined,
           sinksOf: () => [],
           hasSink: () => true,
           isEffective: () => true,

@@ -3,6 +3,7 @@ import { Effect, Fiber, Latch } from "effect"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
+import { waitUntil } from "../../../support/scripted-source.ts"
 import { monitor, watch } from "./details-support.ts"
 import { until } from "./driver.ts"
 import { live } from "./live.ts"
@@ -78,6 +79,23 @@ describe("deferred reads", () => {
       yield* mine()
       yield* until("block 4 fires", () => alerts().includes("0 firing 4"))
       assert.deepStrictEqual(alerts(), ["0 firing 2", "0 resolved 3", "0 firing 4"])
+    }),
+  )
+
+  live(
+    "are reported as skipped if their monitor is edited while they wait to be matched",
+    Effect.gen(function* () {
+      const queued: Array<Effect.Effect<void>> = []
+      const { resources } = yield* setUp(monitor("reads", reading), (late) => Effect.sync(() => queued.push(late)))
+      yield* resources.putMonitor(monitor("reads", reading, "reads.x > 0"))
+      yield* queued[0]!
+      yield* waitUntil(
+        "the monitor says so",
+        resources.monitors.pipe(
+          Effect.map(([edited]) => edited!.error?.includes("block 2 was skipped") === true),
+          Effect.orDie,
+        ),
+      )
     }),
   )
 })
