@@ -47,7 +47,9 @@ const makeWorld = Effect.gen(function* () {
       pause: Effect.andThen(resources.pauseNetwork("net"), waitUntil("it is paused", isPaused)),
       mine: (seconds: number, ...readings: ReadonlyArray<Reading>) => {
         chain.add(seconds, readings)
-        return waitForCheckpoint(runtime, "net", chain.head)
+        // The checkpoint does not wait for the deliveries of a gate.
+        const isSent = Effect.map(Effect.orDie(storage.owedSinks("net")), ({ length }) => length === 0)
+        return Effect.andThen(waitForCheckpoint(runtime, "net", chain.head), waitUntil("all is sent", isSent))
       },
     }
   })
