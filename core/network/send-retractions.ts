@@ -74,7 +74,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
     })
 
   /** Whether a sink's backlog resolves alerts, and has no match that must rest in a pause. */
-  const onlyUndoes = Effect.fnUntraced(function* (sink: string) {
+  const hasOnlyResolvingMatches = Effect.fnUntraced(function* (sink: string) {
     for (let afterSeq = 0; ;) {
       const page = { kind: "match", afterSeq, limit: PAGE } as const
       const rows = yield* storage.owed(network, sink, page).pipe(untilStored(status))
@@ -86,7 +86,13 @@ export const makeRetractions = Effect.fnUntraced(function* (
   })
 
   const sendWhilePaused = Effect.fnUntraced(function* (sink: string, settler: Settler) {
-    const worker = yield* workerFor(sink, settler, byDefinition, sinkHandle(sink).isDurable, yield* onlyUndoes(sink))
+    const worker = yield* workerFor(
+      sink,
+      settler,
+      byDefinition,
+      sinkHandle(sink).isDurable,
+      yield* hasOnlyResolvingMatches(sink),
+    )
     yield* Effect.raceFirst(worker.run, Effect.andThen(Effect.andThen(draining.begun, worker.end), Effect.never))
   })
 

@@ -32,7 +32,7 @@ const rollBackMarks = Effect.fnUntraced(function* (marks: NetworkMarks, next: nu
 })
 
 /** The chosen ones among the numbers, split wherever another lies between them. */
-const runsOf = (all: ReadonlyArray<number>, chosen: ReadonlySet<number>) => {
+const consecutiveGroups = (all: ReadonlyArray<number>, chosen: ReadonlySet<number>) => {
   const runs: Array<Array<number>> = []
   for (const [i, seq] of all.entries()) {
     if (!chosen.has(seq)) continue
@@ -64,7 +64,7 @@ const readOvertaken = Effect.fnUntraced(function* (
   }
   for (const { mark, to } of due) mark.next = to + 1
   if (closed.size === 0) return
-  for (const seqs of runsOf([...marks.open.keys()], closed)) {
+  for (const seqs of consecutiveGroups([...marks.open.keys()], closed)) {
     yield* (yield* Storage).closeListMarks(owner, seqs[0]!, seqs.at(-1)!).pipe(untilStored(status))
     for (const seq of seqs) marks.open.delete(seq)
   }

@@ -19,12 +19,12 @@ import { HeadPoller, type Poll } from "./head/poller.ts"
 import { proveHead } from "./head/proven-head.ts"
 import { Standstill } from "./head/standstill.ts"
 import { FactoryPast } from "./past/factory-past.ts"
-import type { Aside } from "./reading/aside.ts"
+import type { BackgroundReads } from "./reading/background-reads.ts"
 import { deepBatch, nearBatch, type ReadBatch } from "./reading/batches.ts"
 import { changed } from "./reading/block-reads.ts"
 import type { Chain, Reading } from "./reading/chain.ts"
 import { prefetchedLogs } from "./reading/head-read.ts"
-import type { Hurry } from "./reading/hurry.ts"
+import type { BatchDeferrals } from "./reading/batch-deferrals.ts"
 import { NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./reading/near-blocks.ts"
 import { RangesAhead, type ReadRange } from "./reading/ranges-ahead.ts"
 import { earlyTraces, untilLateTrace } from "./reading/traces/reads.ts"
@@ -59,7 +59,7 @@ interface FollowerParts {
   readonly announcements: HeadAnnouncements
   readonly watch: LagWatch
   readonly ahead: RangesAhead
-  readonly aside: Aside
+  readonly background: BackgroundReads
   readonly run: SourceRun<Selector>
 }
 
@@ -95,7 +95,7 @@ export class Follower {
   /** Whether every confirmed block was read, and the node has them all. */
   #isSettled = false
 
-  constructor({ chain, nodes, config, announcements, watch, ahead, aside, run }: FollowerParts) {
+  constructor({ chain, nodes, config, announcements, watch, ahead, background, run }: FollowerParts) {
     this.#chain = chain
     this.#nodes = nodes
     this.#config = config
@@ -112,8 +112,8 @@ export class Follower {
     this.#sampler = new Sampler(chain)
     this.#firstSeen = new FirstSeen(chain, config.poll_interval_ms, [
       earlyTraces(chain),
-      new EarlySamples(chain, this.#sampler, aside),
-      earlyReads(chain, run.interests, this.#factories, aside),
+      new EarlySamples(chain, this.#sampler, background),
+      earlyReads(chain, run.interests, this.#factories, background),
     ])
     this.agreement = new Agreement(chain, nodes, this.#known, watch.pace, config.poll_interval_ms)
     this.#forks = new ForkDetector({
@@ -127,7 +127,7 @@ export class Follower {
     this.#standstill = new Standstill(config, run, this.#known)
     this.#watch = watch
     this.#ahead = ahead
-    this.deferrals = new Deferrals(chain, run, this.#routing, this.#sampler, aside)
+    this.deferrals = new Deferrals(chain, run, this.#routing, this.#sampler, background)
     this.audit = config.audit === undefined ? null : new Audit(chain, config, run, this.#routing, this.deferrals)
     this.#cursor = run.resume.cursor
   }
@@ -272,10 +272,10 @@ export class Follower {
   }
 
   /** Emits a batch with its samples. `headers` are those of its last blocks. */
-  #emitRead(read: ReadBatch, headers: ReadonlyArray<Header>, hurry: Hurry): Reading<void> {
+  #emitRead(read: ReadBatch, headers: ReadonlyArray<Header>, deferred: BatchDeferrals): Reading<void> {
     const [from, after] = [this.#next, this.#cursor]
-    const emitted = Effect.flatMap(this.#sampler.addTo(read, after, headers, hurry), (batch) =>
-      this.deferrals.emit(batch, hurry, read.routing, (whole) => this.#emit(whole, "all")),
+    const emitted = Effect.flatMap(this.#sampler.addTo(read, after, headers, deferred), (batch) =>
+      this.deferrals.emit(batch, deferred, read.routing, (whole) => this.#emit(whole, "all")),
     )
     return Effect.flatMap(within(read.span, emitted), () => this.audit?.add(read, from, after) ?? Effect.void)
   }
@@ -315,10 +315,10 @@ export class Follower {
   #emitRange(read: ReadRange): Effect.Effect<null, RpcFailure | SourceRefused> {
     const keptFrom = this.#highest - this.#run.resume.depth
     const { end } = read.contents
-    const hurry = this.deferrals.hurry({ from: this.#next, to: end.number }, read.routing, false)
-    const batch = deepBatch(hurry.applyTo(this.#chain), read, this.#next, this.#cursor, keptFrom)
+    const deferred = this.deferrals.forBatch({ from: this.#next, to: end.number }, read.routing, false)
+    const batch = deepBatch(deferred.applyTo(this.#chain), read, this.#next, this.#cursor, keptFrom)
     return Effect.as(
-      Effect.flatMap(batch, (read) => this.#emitRead(read, [end], hurry)),
+      Effect.flatMap(batch, (read) => this.#emitRead(read, [end], deferred)),
       null,
     )
   }
@@ -362,16 +362,16 @@ export class Follower {
       yield* prove
       return idle
     }
-    yield* this.deferrals.rejoin
+    yield* this.deferrals.awaitCatchUp
     this.#factories.forgetAfter(this.#cursor)
     const routing = yield* this.#routing
     const headers = yield* untilLateTrace(this.#chain, confirmed, routing)
     const known = prefetchedLogs(poll.prefetched, headers, routing)
     this.#isDeep = false
     this.#unlinkedPolls = 0
-    const hurry = this.deferrals.hurry({ from, to }, routing, true)
-    const read = yield* nearBatch(hurry.applyTo(this.#chain), headers, routing, this.#cursor, known)
-    yield* this.#emitRead(read, headers, hurry)
+    const deferred = this.deferrals.forBatch({ from, to }, routing, true)
+    const read = yield* nearBatch(deferred.applyTo(this.#chain), headers, routing, this.#cursor, known)
+    yield* this.#emitRead(read, headers, deferred)
     return this.#next <= poll.last ? advanced : idle
   })
 

@@ -6,7 +6,7 @@ import type { Rereads } from "./deferred/rereads.ts"
 import { Follower } from "./follower.ts"
 import type { HeadAnnouncements } from "./head/announcements.ts"
 import { makeLagWatch } from "./head/lag-watch.ts"
-import { Aside } from "./reading/aside.ts"
+import { BackgroundReads } from "./reading/background-reads.ts"
 import type { Chain } from "./reading/chain.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
 import { waitAfter } from "./rpc/backoff.ts"
@@ -30,8 +30,8 @@ export const runChain = Effect.fnUntraced(function* (
   const watch = yield* makeLagWatch(chain, nodes, config.poll_interval_ms)
   const ahead = new RangesAhead(chain, nodes, yield* Effect.scope, config.requests_per_second)
   const fibers = yield* FiberSet.make<void, never>()
-  const aside = new Aside(fibers, config.requests_per_second)
-  const follower = new Follower({ chain, nodes, config, announcements, watch, ahead, aside, run })
+  const background = new BackgroundReads(fibers, config.requests_per_second)
+  const follower = new Follower({ chain, nodes, config, announcements, watch, ahead, background, run })
   yield* follower.deferrals.resume
   yield* rereads.follow(follower.deferrals)
   let reported: string | null = null

@@ -1,12 +1,12 @@
 import { Clock, Effect, Latch, Result } from "effect"
 import { compareCursors } from "../../../../core/model/cursor.ts"
 import type { RecordId, Skipped, SourceBatch, SourceRun } from "../../../../core/plugin/source.ts"
-import { type Aside, PATIENCE_MS, SLOW_MS } from "../reading/aside.ts"
+import { type BackgroundReads, DEFER_AFTER_MS, SLOW_PERIOD_MS } from "../reading/background-reads.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { withDetails } from "../reading/details/complete.ts"
 import { eventOf } from "../reading/details/draft.ts"
 import { servedHeader } from "../reading/details/retries.ts"
-import { Hurry } from "../reading/hurry.ts"
+import { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import type { Range } from "../reading/range-reads.ts"
 import type { BlockId } from "../reading/state/node-reader.ts"
 import type { Routing } from "../routing/routing.ts"
@@ -57,7 +57,7 @@ const untilRead = Effect.fnUntraced(function* <A>(read: Reading<A>) {
 })
 
 /**
- * The events and samples that left their batch because their reads failed or hung. They are read in the background,
+ * The events and samples that were deferred because their reads failed or hung. They are read in the background,
  * with the usual retries, and emitted late: in order for each monitor.
  *
  * The record of a deferral commits with the batch that passes it, and a rollback deletes it. It is forgotten with a
@@ -68,22 +68,28 @@ export class Deferrals {
   readonly #run: SourceRun<Selector>
   readonly #routing: Effect.Effect<Routing>
   readonly #sampler: Sampler
-  readonly #aside: Aside
+  readonly #background: BackgroundReads
   /** By interest, oldest first. None is empty. */
   readonly #queues = new Map<string, Array<Entry>>()
   readonly #forget: Array<RecordId> = []
   readonly #skipped: Array<Skipped> = []
   /** The interests that finished a deferral since the last batch near the head. */
   readonly #advanced = new Set<string>()
-  #nextRejoin = 0
+  #nextCatchUp = 0
   #size = 0
 
-  constructor(chain: Chain, run: SourceRun<Selector>, routing: Effect.Effect<Routing>, sampler: Sampler, aside: Aside) {
+  constructor(
+    chain: Chain,
+    run: SourceRun<Selector>,
+    routing: Effect.Effect<Routing>,
+    sampler: Sampler,
+    background: BackgroundReads,
+  ) {
     this.#chain = chain
     this.#run = run
     this.#routing = routing
     this.#sampler = sampler
-    this.#aside = aside
+    this.#background = background
   }
 
   /** Continues with what earlier runs deferred. */
@@ -137,32 +143,37 @@ export class Deferrals {
    * Waits briefly, and rarely, for the monitors whose reads work again. On a fast chain they would always have a block
    * deferred, and so never return to shared requests.
    */
-  readonly rejoin: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
+  readonly awaitCatchUp: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
     const newest = [...this.#advanced].flatMap((id) =>
-      this.#aside.isSlow(id) ? [] : (this.#queues.get(id)?.at(-1) ?? []),
+      this.#background.isSlow(id) ? [] : (this.#queues.get(id)?.at(-1) ?? []),
     )
     this.#advanced.clear()
     const now = yield* Clock.currentTimeMillis
-    if (newest.length === 0 || now < this.#nextRejoin) return
-    this.#nextRejoin = now + SLOW_MS
-    yield* Effect.timeoutOption(untilDone(newest), PATIENCE_MS)
+    if (newest.length === 0 || now < this.#nextCatchUp) return
+    this.#nextCatchUp = now + SLOW_PERIOD_MS
+    yield* Effect.timeoutOption(untilDone(newest), DEFER_AFTER_MS)
   })
 
-  /** Decides which monitors may leave the batch of these blocks. A backfill waits for those that are not aside yet. */
-  hurry({ from, to }: Range, routing: Routing, isNear: boolean): Hurry {
+  /** Decides which monitors may be deferred in these blocks. A backfill defers only those that already are. */
+  forBatch({ from, to }: Range, routing: Routing, isNear: boolean): BatchDeferrals {
     const fits = this.#run.answers !== undefined && to <= from + this.#run.resume.depth
     const mayBeLate = (id: string) => fits && routing.interests.get(id)?.mustBeOnTime !== true
-    return new Hurry(
-      (id) => mayBeLate(id) && (this.#queues.has(id) || this.#aside.has(id)),
+    return new BatchDeferrals(
+      (id) => mayBeLate(id) && (this.#queues.has(id) || this.#background.has(id)),
       (id) => isNear && mayBeLate(id),
     )
   }
 
-  /** Emits a batch with the records of what left it, and then starts those reads. */
-  emit(batch: SourceBatch, hurry: Hurry, routing: Routing, emit: (batch: SourceBatch) => Effect.Effect<void>) {
-    if (hurry.drafts.length + hurry.samples.length === 0) return emit(batch)
+  /** Emits a batch with the records of its deferrals, and then starts those reads. */
+  emit(
+    batch: SourceBatch,
+    deferred: BatchDeferrals,
+    routing: Routing,
+    emit: (batch: SourceBatch) => Effect.Effect<void>,
+  ) {
+    if (deferred.drafts.length + deferred.samples.length === 0) return emit(batch)
     const of = (interest: string, { hash }: BlockId) => ({ interest, revision: revisionIn(routing, interest), hash })
-    const groups = Map.groupBy(hurry.drafts, ({ interest, block }) => `${interest.id} ${block.number}`)
+    const groups = Map.groupBy(deferred.drafts, ({ interest, block }) => `${interest.id} ${block.number}`)
     const events = Array.from(groups.values(), (drafts) => {
       const { interest, block, event } = drafts[0]!
       const deferral: Deferral = { ...of(interest.id, block), cursor: event.cursor, size: drafts.length }
@@ -170,7 +181,11 @@ export class Deferrals {
     })
     const deferrals = [
       ...events.map(({ deferral }) => deferral),
-      ...hurry.samples.map(({ interest, block }) => ({ ...of(interest, block), cursor: sampleCursor(block), size: 1 })),
+      ...deferred.samples.map(({ interest, block }) => ({
+        ...of(interest, block),
+        cursor: sampleCursor(block),
+        size: 1,
+      })),
     ]
     // Before the batch, so that `passed` knows every deferral whose record is stored.
     const start = this.#enqueue(deferrals)
@@ -198,13 +213,13 @@ export class Deferrals {
       this.#size += entry.size
       return Effect.raceFirst(this.#deliver(entry, before), entry.done.await)
     })
-    return Effect.forEach(deliveries, (delivery) => this.#aside.fork(delivery), { discard: true })
+    return Effect.forEach(deliveries, (delivery) => this.#background.fork(delivery), { discard: true })
   }
 
   /** Reads at once, because nodes drop old state, but emits only after the monitor's earlier blocks. */
   readonly #deliver = Effect.fnUntraced(function* (this: Deferrals, entry: Entry, before: Effect.Effect<void>) {
     const read = Effect.flatMap(this.#routing, (routing) => this.#read(entry, routing))
-    const complete = yield* untilRead(this.#aside.read(entry.interest, read))
+    const complete = yield* untilRead(this.#background.read(entry.interest, read))
     // The follower may not have seen a reorganisation yet.
     yield* untilRead(servedHeader(this.#chain.nodes, blockOf(entry)))
     yield* before

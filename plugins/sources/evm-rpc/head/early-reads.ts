@@ -2,12 +2,12 @@ import { Effect } from "effect"
 import { startOf } from "../../../../core/model/cursor.ts"
 import type { InterestSet, SourceEvent } from "../../../../core/plugin/source.ts"
 import { type EarlyReader, orLater, RETRY_AGES } from "./first-seen.ts"
-import type { Aside } from "../reading/aside.ts"
+import type { BackgroundReads } from "../reading/background-reads.ts"
 import { nearBatch } from "../reading/batches.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { withDetails } from "../reading/details/complete.ts"
 import { eventOf } from "../reading/details/draft.ts"
-import { Hurry } from "../reading/hurry.ts"
+import { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import { type Children, Factories } from "../routing/factories.ts"
 import { routingOf } from "../routing/routing.ts"
 import type { Selector } from "../selectors/selector.ts"
@@ -21,7 +21,7 @@ export const earlyReads = (
   chain: Chain,
   interests: Effect.Effect<InterestSet<Selector>>,
   emitted: Factories,
-  aside: Aside,
+  background: BackgroundReads,
 ): EarlyReader => {
   // A copy, because the run must discover each child itself in order to record it.
   const factories = new Factories()
@@ -45,24 +45,24 @@ export const earlyReads = (
       }),
   })
 
-  /** Confirmed blocks must not wait: what fails or hangs is read aside, and added to `events` if it fails there. */
-  const hurried = Effect.fnUntraced(function* (events: Set<SourceEvent>, read: (chain: Chain) => Reading<unknown>) {
+  /** Confirmed blocks must not wait: what fails or hangs is read in the background, and added to `events` if it fails there. */
+  const readOrDefer = Effect.fnUntraced(function* (events: Set<SourceEvent>, read: (chain: Chain) => Reading<unknown>) {
     const once = collectingUnread(events)
-    const hurry = new Hurry(
-      (id) => aside.has(id),
+    const deferred = new BatchDeferrals(
+      (id) => background.has(id),
       () => true,
     )
     const { details } = yield* routing
-    yield* read(hurry.applyTo(once))
-    for (const drafts of Map.groupBy(hurry.drafts, ({ interest, block }) => `${interest.id} ${block.hash}`).values())
-      yield* aside.readEarly(drafts[0]!.interest.id, withDetails(once, details, { events: drafts.map(eventOf) }))
+    yield* read(deferred.applyTo(once))
+    for (const drafts of Map.groupBy(deferred.drafts, ({ interest, block }) => `${interest.id} ${block.hash}`).values())
+      yield* background.readEarly(drafts[0]!.interest.id, withDetails(once, details, { events: drafts.map(eventOf) }))
   })
 
   const retry = Effect.fnUntraced(function* (events: Set<SourceEvent>) {
     const batch = { events: [...events].toSorted((a, b) => a.cursor.primary - b.cursor.primary) }
     events.clear()
     const { details } = yield* routing
-    yield* hurried(events, (chain) => withDetails(chain, details, batch))
+    yield* readOrDefer(events, (chain) => withDetails(chain, details, batch))
   }, orLater)
 
   const copyChildren = () => {
@@ -87,7 +87,7 @@ export const earlyReads = (
       copyChildren()
       const events = new Set<SourceEvent>()
       const current = yield* routing
-      yield* hurried(events, (chain) => nearBatch(chain, headers, current, startOf(headers[0]!.number)))
+      yield* readOrDefer(events, (chain) => nearBatch(chain, headers, current, startOf(headers[0]!.number)))
       unread.unshift(events)
       unread.splice(RETRY_AGES.at(-1)! + 1)
       const due = unread.filter(({ size }, age) => size > 0 && RETRY_AGES.includes(age))

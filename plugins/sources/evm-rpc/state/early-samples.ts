@@ -1,8 +1,8 @@
 import { Effect } from "effect"
 import { type EarlyReader, RETRY_AGES } from "../head/first-seen.ts"
-import type { Aside } from "../reading/aside.ts"
+import type { BackgroundReads } from "../reading/background-reads.ts"
 import type { Chain } from "../reading/chain.ts"
-import { Hurry } from "../reading/hurry.ts"
+import { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import { Factories } from "../routing/factories.ts"
 import { compileLogs } from "../routing/log-routing.ts"
 import type { Routing } from "../routing/routing.ts"
@@ -24,11 +24,11 @@ export class EarlySamples implements EarlyReader {
   readonly #sampler: Sampler
   /** The children that factories announced in the blocks seen here. Those of orphaned blocks are read, but never emitted. */
   readonly #announced = new Factories()
-  readonly #aside: Aside
+  readonly #background: BackgroundReads
   readonly #unknown = new Set<Early>()
 
-  constructor(chain: Chain, sampler: Sampler, aside: Aside) {
-    this.#aside = aside
+  constructor(chain: Chain, sampler: Sampler, background: BackgroundReads) {
+    this.#background = background
     this.#chain = chain
     this.#sampler = sampler
   }
@@ -53,18 +53,18 @@ export class EarlySamples implements EarlyReader {
     for (const route of states)
       for (const block of (yield* sampledBlocks(fork, from, route.watched.every)).headers)
         wanted.push({ route, block, members: route.membersAt(block.number, this.#announced), age: 0 })
-    const hurry = new Hurry(
-      (id) => this.#aside.has(id),
+    const deferred = new BatchDeferrals(
+      (id) => this.#background.has(id),
       () => true,
     )
-    const present = new Set((yield* this.#sampler.reader.read(fork, wanted, hurry)).map(({ route }) => route))
+    const present = new Set((yield* this.#sampler.reader.read(fork, wanted, deferred)).map(({ route }) => route))
     for (const one of unknown) this.#unknown.delete(one)
     for (const one of waiting) if (!RETRY_AGES.includes(one.age)) this.#unknown.add(one)
     for (const one of wanted)
-      if (!present.has(one.route)) yield* this.#aside.readEarly(one.route.id, this.#readAside(fork, one))
+      if (!present.has(one.route)) yield* this.#background.readEarly(one.route.id, this.#readInBackground(fork, one))
   })
 
-  #readAside(fork: Fork, one: Early): Effect.Effect<void> {
+  #readInBackground(fork: Fork, one: Early): Effect.Effect<void> {
     return this.#sampler.reader.read(fork, [one]).pipe(
       Effect.match({ onSuccess: ([due]) => due!.isOpen, onFailure: () => true }),
       Effect.map((isOpen) => void (isOpen && this.#unknown.add(one))),

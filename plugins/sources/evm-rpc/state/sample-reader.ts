@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { Answers } from "../../../../core/plugin/answers.ts"
-import { PATIENCE_MS } from "../reading/aside.ts"
-import type { Hurry } from "../reading/hurry.ts"
+import { DEFER_AFTER_MS } from "../reading/background-reads.ts"
+import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import { readState } from "../reading/state/reader.ts"
 import { type StateAnswers, stateRequest, type Unread } from "../selectors/reads/request.ts"
 import type { StateRoute } from "../routing/state-route.ts"
@@ -31,7 +31,7 @@ export interface Wanted {
 const SLOW: Unread = { isGone: false, isTemporary: true, reason: "no answer in time" }
 
 /** A `readState` that gives up on a slow request, and then sends no more. */
-const impatient = (): typeof readState => {
+const readStateWithTimeout = (): typeof readState => {
   let isSlow = false
   return (nodes, block, requests) => {
     const unread = Effect.sync((): StateAnswers => {
@@ -39,7 +39,7 @@ const impatient = (): typeof readState => {
       return { answers: new Map(), unread: new Map(requests.map(({ key }) => [key, SLOW])) }
     })
     if (isSlow) return unread
-    return Effect.timeoutOrElse(readState(nodes, block, requests), { duration: PATIENCE_MS, orElse: () => unread })
+    return Effect.timeoutOrElse(readState(nodes, block, requests), { duration: DEFER_AFTER_MS, orElse: () => unread })
   }
 }
 
@@ -56,16 +56,16 @@ export class SampleReader {
   }
 
   /**
-   * Returns the samples in the given order, except those of the monitors that leave `hurry`. Fails only if the blocks
+   * Returns the samples in the given order, except those of deferred monitors. Fails only if the blocks
    * themselves cannot be read.
    */
   readonly read = Effect.fnUntraced(function* (
     this: SampleReader,
     fork: Fork,
     wanted: ReadonlyArray<Wanted>,
-    hurry?: Hurry,
+    deferred?: BatchDeferrals,
   ) {
-    const due = yield* hurry === undefined ? this.#load(wanted) : this.#attemptOnce(fork, wanted, hurry)
+    const due = yield* deferred === undefined ? this.#load(wanted) : this.#attemptOnce(fork, wanted, deferred)
     for (let failures = 0; due.some(({ isOpen }) => isOpen);) {
       failures = (yield* this.#attempt(due, readState)) ? 1 : failures + 1
       if (due.every(({ isComplete }) => isComplete)) break
@@ -103,15 +103,15 @@ export class SampleReader {
     this: SampleReader,
     fork: Fork,
     wanted: ReadonlyArray<Wanted>,
-    hurry: Hurry,
+    deferred: BatchDeferrals,
   ) {
-    const due = yield* this.#load(wanted.filter(({ route }) => !hurry.hasLeft(route.id)))
-    const short = due.filter(({ route }) => hurry.mayLeave(route.id))
-    yield* this.#attempt(short, impatient())
+    const due = yield* this.#load(wanted.filter(({ route }) => !deferred.isDeferred(route.id)))
+    const deferrable = due.filter(({ route }) => deferred.mayDefer(route.id))
+    yield* this.#attempt(deferrable, readStateWithTimeout())
     // The state of an orphaned block looks gone too.
-    if (short.some(({ unread }) => unread?.isGone === true)) yield* fork.verify
-    for (const { isOpen, route } of short) if (isOpen) hurry.leave(route.id)
-    return due.filter(({ route }) => !hurry.hasLeft(route.id))
+    if (deferrable.some(({ unread }) => unread?.isGone === true)) yield* fork.verify
+    for (const { isOpen, route } of deferrable) if (isOpen) deferred.defer(route.id)
+    return due.filter(({ route }) => !deferred.isDeferred(route.id))
   })
 
   readonly #load = Effect.fnUntraced(function* (this: SampleReader, wanted: ReadonlyArray<Wanted>) {

@@ -4,7 +4,7 @@ import type { Skipped, SourceBatch } from "../../../../core/plugin/source.ts"
 import type { ReadBatch } from "../reading/batches.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { isBlock } from "../reading/gaps.ts"
-import type { Hurry } from "../reading/hurry.ts"
+import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import type { Header } from "../wire/header.ts"
@@ -91,14 +91,19 @@ export class Sampler {
    *
    * @param headers the last blocks of the batch, at least one
    */
-  addTo(read: ReadBatch, after: Cursor, headers: ReadonlyArray<Header>, hurry?: Hurry): Reading<SourceBatch> {
+  addTo(
+    read: ReadBatch,
+    after: Cursor,
+    headers: ReadonlyArray<Header>,
+    deferred?: BatchDeferrals,
+  ): Reading<SourceBatch> {
     this.track(read.routing)
     if (read.routing.states.length === 0) return Effect.succeed(read.batch)
-    return this.#sample(read, after, this.forkOf(nextOf(after), headers), hurry)
+    return this.#sample(read, after, this.forkOf(nextOf(after), headers), deferred)
   }
 
   /**
-   * Reads a sample that left its batch. The returned step gives it its `previous`, so it must run after those of the
+   * Reads a deferred sample. The returned step gives it its `previous`, so it must run after those of the
    * monitor's earlier samples.
    *
    * @param reach within this many blocks follows the monitor's next late sample, if there is one
@@ -132,20 +137,20 @@ export class Sampler {
     { batch, routing }: ReadBatch,
     after: Cursor,
     fork: Fork,
-    hurry: Hurry | undefined,
+    deferred: BatchDeferrals | undefined,
   ) {
     const from = nextOf(after)
     const { answers } = this.#chain
     // Deferred samples come first in their series.
     for (const [id, progress] of this.#progress)
-      if (hurry?.hasLeft(id) !== true && progress.last === undefined)
+      if (deferred?.isDeferred(id) !== true && progress.last === undefined)
         progress.last = yield* sampleBefore(answers, fork, id, from)
     const plan = yield* this.#plan(routing.states, fork, from)
-    const due = yield* this.reader.read(fork, plan.wanted, hurry)
+    const due = yield* this.reader.read(fork, plan.wanted, deferred)
     const byRoute = Map.groupBy(due, ({ route }) => route)
     for (const { route, block } of plan.wanted) {
       if (byRoute.has(route) || !isAfter(sampleCursor(block), after)) continue
-      hurry?.samples.push({ interest: route.id, block })
+      deferred?.samples.push({ interest: route.id, block })
       // The runtime ignores the late samples of a monitor that was not in effect.
       this.#progress.get(route.id)!.isPending = false
     }
