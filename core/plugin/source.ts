@@ -254,8 +254,11 @@ export interface Source<Selector> {
   }) => Stream.Stream<SourceBatch, SourceError>
   /** Recognises the events that `scan` reads again. */
   readonly fingerprint?: LateBatch["fingerprint"]
-  /** For plugins with `blockTimes`: reads one primary. The runtime uses it to search for the first one after a time. */
-  readonly blockAt?: (primary: number) => Effect.Effect<BlockTime, SourceError>
+  /**
+   * For plugins with `blockTimes`: reads one primary. The runtime uses it to search for the first one after a time.
+   * With `end`, it must fail unless the primary is on the fork that contains `end`.
+   */
+  readonly blockAt?: (primary: number, end?: Anchor) => Effect.Effect<BlockTime, SourceError>
   /** Reads emitted primaries again, as thoroughly as it can, while `run` continues. Without it, `recheckNetwork` is refused. */
   readonly recheck?: (request: RecheckRequest<Selector>) => Stream.Stream<RecheckedPiece, SourceError>
 }

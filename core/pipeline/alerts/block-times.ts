@@ -2,7 +2,7 @@ import { Effect, Schedule } from "effect"
 import type { NetworkStatus } from "../../delivery/status.ts"
 import type { BlockTime } from "../../model/block-time.ts"
 import { type SourceError, SourceRefused } from "../../plugin/error.ts"
-import type { Source, SourceBatch } from "../../plugin/source.ts"
+import type { Anchor, Source, SourceBatch } from "../../plugin/source.ts"
 
 const backoff = Schedule.min([Schedule.exponential("250 millis"), Schedule.spaced("10 seconds")]).pipe(
   Schedule.jittered,
@@ -14,6 +14,7 @@ export class BlockTimes {
   source: Pick<Source<unknown>, "blockAt"> = {}
   readonly #status: NetworkStatus
   #known = new Map<number, BlockTime>()
+  #end: Anchor | undefined
 
   constructor(status: NetworkStatus) {
     this.#status = status
@@ -21,13 +22,15 @@ export class BlockTimes {
 
   /** Moves on to a batch. The primary before it stays known, because clocks start there. */
   next({ times = [] }: SourceBatch, before: number): void {
+    this.#end = times.at(-1)
     const last = this.#known.get(before)
     this.#known = new Map(times.map((block) => [block.primary, block]))
     if (last !== undefined) this.#known.set(before, last)
   }
 
-  /** Waits until the source answers. */
-  readonly at = (primary: number): Effect.Effect<BlockTime> => this.#untilRead(this.#read(primary))
+  /** Waits until the source answers from the batch's fork. A match may name this block. */
+  readonly at = (primary: number): Effect.Effect<BlockTime> =>
+    this.#untilRead(Effect.tapError(this.#read(primary, this.#end), () => this.#checkFork(this.#end)))
 
   /** Falls back to the next block, because the nodes may lack the one before the network's start. */
   atOrNext(primary: number): Effect.Effect<BlockTime> {
@@ -37,12 +40,23 @@ export class BlockTimes {
     )
   }
 
-  #read(primary: number): Effect.Effect<BlockTime, SourceError> {
+  /** A batch whose fork is gone cannot be completed. The defect restarts the network from what is stored. */
+  #checkFork(end: Anchor | undefined): Effect.Effect<void> {
+    if (end === undefined || this.source.blockAt === undefined) return Effect.void
+    const gone = `block ${end.primary} was replaced while an absence gate read the times of the blocks before it`
+    return this.source.blockAt(end.primary).pipe(
+      Effect.flatMap(({ hash }) => (hash === end.hash ? Effect.void : Effect.die(new Error(gone)))),
+      // The caller shows its own error, and retries.
+      Effect.catch(() => Effect.void),
+    )
+  }
+
+  #read(primary: number, end?: Anchor): Effect.Effect<BlockTime, SourceError> {
     return Effect.suspend(() => {
       const known = this.#known.get(primary)
       if (known !== undefined) return Effect.succeed(known)
       const read =
-        this.source.blockAt?.(primary) ?? Effect.fail(new SourceRefused({ reason: "the source has no blockAt" }))
+        this.source.blockAt?.(primary, end) ?? Effect.fail(new SourceRefused({ reason: "the source has no blockAt" }))
       return Effect.tap(read, (block) => Effect.sync(() => this.#known.set(primary, block)))
     })
   }

@@ -57,7 +57,7 @@ export default SourcePlugin.make({
         if (outcome._tag === "Invalidated") for (const node of nodes.list) forgetFork(node, outcome.from.primary)
         return outcome
       }),
-      blockAt: (number) => readBlockTime(chain, number),
+      blockAt: (number, end) => readBlockTime(chain, number, end),
       scan: (range) => rereads.inTurn(range, scanChain(chainWith(range.answers), nodes, config, range)),
       fingerprint,
       recheck: (request) => rereads.inTurn(request, recheckChain(chainWith(request.answers), nodes, request)),

@@ -1,7 +1,9 @@
 import { Effect } from "effect"
 import type { BlockTime } from "../../../../core/model/block-time.ts"
 import { type SourceError, SourceUnavailable } from "../../../../core/plugin/error.ts"
+import type { Anchor } from "../../../../core/plugin/source.ts"
 import type { Header } from "../wire/header.ts"
+import { changed, lacks } from "./block-reads.ts"
 import type { Chain } from "./chain.ts"
 
 export const blockTimeOf = ({ number, hash, timestamp }: Header): BlockTime => ({
@@ -10,8 +12,22 @@ export const blockTimeOf = ({ number, hash, timestamp }: Header): BlockTime => (
   time: timestamp === null ? null : timestamp * 1000,
 })
 
-export const readBlockTime = (chain: Chain, number: number): Effect.Effect<BlockTime, SourceError> =>
-  chain.headers(number, number).pipe(
-    Effect.map(([header]) => blockTimeOf(header!)),
+/** Both blocks come in one request, from one node. */
+const headerBefore = (chain: Chain, number: number, end: Anchor) =>
+  chain.nodes.use(
+    Effect.fnUntraced(function* (node) {
+      const [header, last] = (yield* chain.headersOn(node, [number, end.primary])).headers
+      if (last?.hash !== end.hash) return yield* changed(node, `the node does not have the same block ${end.primary}`)
+      return header ?? (yield* lacks(node, number))
+    }),
+    { from: number },
+  )
+
+export const readBlockTime = (chain: Chain, number: number, end?: Anchor): Effect.Effect<BlockTime, SourceError> =>
+  (end === undefined
+    ? Effect.map(chain.headers(number, number), ([header]) => header!)
+    : headerBefore(chain, number, end)
+  ).pipe(
+    Effect.map(blockTimeOf),
     Effect.catchTag("RpcFailure", (cause) => Effect.fail(new SourceUnavailable({ reason: cause.reason, cause }))),
   )

@@ -1,0 +1,69 @@
+import { assert, describe } from "@effect/vitest"
+import { Effect } from "effect"
+import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
+import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
+import { ownFork } from "../../../../server/devnet/simulated/faults/chain.ts"
+import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
+import { TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
+import { monitor, watch } from "./details-support.ts"
+import { until } from "./driver.ts"
+import { live } from "./live.ts"
+
+const silent = { ...monitor("silent", { kind: "event", event: TRANSFER }), gate: { type: "absence", window: "2m" } }
+
+/** The only hit is in block 2, so the absence is due in this block of the first range. */
+const DUE = 13
+
+const setUp = Effect.gen(function* () {
+  const chain = new SimulatedChain().mine(150, (number) => (number === 2 ? [transfer(1, 2, 3, 4)] : []))
+  return { chain, node: yield* simulatedNode(chain) }
+})
+
+/** Makes a change for the first lookup of block `DUE`, and then calls the function that it returns. */
+const watchWith = (url: string, change: () => () => void) => {
+  let isChanged = false
+  const make: typeof evmRpc.make = (config) =>
+    Effect.map(evmRpc.make(config), (source) => ({
+      ...source,
+      blockAt: (primary, end) => {
+        const read = source.blockAt!(primary, end)
+        if (primary !== DUE || isChanged) return read
+        isChanged = true
+        return Effect.ensuring(read, Effect.sync(change()))
+      },
+    }))
+  return watch({ url }, [silent], { plugin: { ...evmRpc, make } })
+}
+
+describe("an absence that is due inside a range", () => {
+  live(
+    "names a block of the range's fork, although its URL answers once from another",
+    Effect.gen(function* () {
+      const { chain, node } = yield* setUp
+      const { events, reach } = yield* watchWith(node.url, () => node.misbehave(ownFork(1, 149)))
+      yield* reach(150)
+      yield* until("it fires", () => events("silent").length > 0)
+      assert.deepStrictEqual(
+        events("silent").map(({ block }) => block.hash),
+        [chain.at(DUE)!.hash],
+      )
+    }),
+  )
+
+  live(
+    "does not hold its network if the range's fork is gone",
+    Effect.gen(function* () {
+      const { chain, node } = yield* setUp
+      const { events, reach } = yield* watchWith(node.url, () => {
+        chain.reorg(145, { length: 146 })
+        return () => {}
+      })
+      yield* reach(151)
+      yield* until("it fires", () => events("silent").length > 0)
+      assert.deepStrictEqual(
+        events("silent").map(({ block }) => block.hash),
+        [chain.at(DUE)!.hash],
+      )
+    }),
+  )
+})
