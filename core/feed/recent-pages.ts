@@ -3,7 +3,8 @@ import type { FeedPage } from "../storage/feed-item.ts"
 import type { Storage } from "../storage/storage.ts"
 import { SharedItem } from "./view.ts"
 
-const CAPACITY = 32
+/** Few, so that pages are dropped before the garbage collector moves them to the old generation. */
+const CAPACITY = 6
 const MAX_AGE_MS = 1_000
 
 /** Lets subscribers that catch up together, as after a restart, read and parse each page only once. */

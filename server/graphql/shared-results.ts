@@ -6,8 +6,11 @@ import { projectionOf } from "./projection.ts"
 
 export type SharedEvent = FeedItem | CheckpointView
 
-/** All results are dropped once they take about this many bytes. */
-const SIZE_LIMIT = 8 * 1024 * 1024
+/**
+ * All results are dropped once they take about this many bytes. V8's young collections keep a WeakMap's values, so with
+ * more, a long read would move all its results to the old generation and cause a full collection every few seconds.
+ */
+const SIZE_LIMIT = 512 * 1024
 const ENTRY_SIZE = 400
 
 /**
