@@ -19,6 +19,7 @@ COPY --from=build --chown=1000:1000 /out/data /data
 ENV PATH=/app/bin:$PATH \
   NODE_ENV=production \
   NODE_OPTIONS=--max-semi-space-size=32 \
+  MALLOC_ARENA_MAX=2 \
   BLOCKWATCHER_HOST=0.0.0.0 \
   BLOCKWATCHER_PORT=4000 \
   BLOCKWATCHER_DATABASE_URL=sqlite:/data/blockwatcher.db

@@ -15,7 +15,7 @@ import type { Stall, StalledTask } from "./contenders/stalled.ts"
 import type { IdleMonitorsTask } from "./contenders/idle-monitors.ts"
 import type { StatementsTask, StatementTimes } from "./contenders/statements.ts"
 import type { PostgresStatementsTask } from "./contenders/statements-postgres.ts"
-import { compilePipeline, runContender, type ServedChain, serveChain } from "./processes.ts"
+import { compilePipeline, type Launch, runContender, type ServedChain, serveChain } from "./processes.ts"
 import { reportFollowing, reportLive } from "./report-live.ts"
 import { type Round, report, reportActionProcesses, reportActions, reportLetters, reportStatements } from "./report.ts"
 
@@ -48,8 +48,8 @@ const WARM_UP = { blocks: 3_000, logsPerBlock: 10 }
 const folder = await mkdtemp(join(tmpdir(), "blockwatcher-bench-"))
 // Node's type stripping holds memory that users of the package do not pay for.
 const compiled = compilePipeline(join(folder, "dist"))
-/** As in `npm run serve`, the Dockerfile and the systemd unit. */
-const SERVER_HEAP = ["--max-semi-space-size=32"]
+/** As in the Dockerfile and the systemd unit. */
+const SERVER_MEMORY: Launch = { execArgv: ["--max-semi-space-size=32"], env: { MALLOC_ARENA_MAX: "2" } }
 const [long, short, late, warmUp] = await Promise.all(
   [LONG, SHORT, LATE, WARM_UP].map(serveChain) as [
     Promise<ServedChain>,
@@ -70,7 +70,7 @@ const pipeline = async (
   matching: PipelineTask["matching"],
   warmUp?: ServedChain,
   range = RANGE,
-  execArgv = SERVER_HEAP,
+  memory = SERVER_MEMORY,
 ) => {
   await chain.reset()
   const task: PipelineTask = {
@@ -82,7 +82,7 @@ const pipeline = async (
   }
   const measured = await runContender<Reported<Measured & { readonly delivered: number }>>("pipeline", task, {
     file: compiled,
-    execArgv,
+    ...memory,
   })
   return { ...measured, stats: await chain.stats() }
 }
@@ -192,7 +192,8 @@ const runRound = async (number: number): Promise<Round> => {
   if (isChosen("2")) round["2"] = await socket(long, RANGE, true)
   if (isChosen("3")) round["3"] = await pipeline(long, database("rare"), "rarely", warmUp)
   if (isChosen("3c")) round["3c"] = await pipeline(long, database("cold"), "rarely")
-  if (isChosen("3e")) round["3e"] = await pipeline(long, database("embedded"), "rarely", warmUp, RANGE, [])
+  if (isChosen("3e"))
+    round["3e"] = await pipeline(long, database("embedded"), "rarely", warmUp, RANGE, { execArgv: [] })
   // Line 5 copies the rows of line 4.
   if (isChosen("4", "5")) round["4"] = await allOnSqlite(database("all"))
   if (isChosen("5")) round["5"] = await inserts(database("all"), database("inserts"))

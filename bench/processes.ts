@@ -13,9 +13,10 @@ export interface ServedChain extends ChainSize {
   readonly stop: () => void
 }
 
-const started = (file: string, task: object, execArgv = process.execArgv): ChildProcess =>
+const started = (file: string, task: object, { execArgv = process.execArgv, env }: Launch = {}): ChildProcess =>
   fork(new URL(file, import.meta.url), [JSON.stringify(task)], {
     execArgv,
+    env: { ...process.env, ...env },
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   })
 
@@ -53,15 +54,16 @@ export const compilePipeline = (folder: string): string => {
   return join(folder, "bench/contenders/pipeline.js")
 }
 
-/** Another file than the contender's source, or other options for Node. */
+/** Another file than the contender's source, or other options or variables for Node. */
 export interface Launch {
   readonly file?: string
   readonly execArgv?: Array<string>
+  readonly env?: Readonly<Record<string, string>>
 }
 
 /** Runs a contender in a process of its own and waits until it has ended. */
-export const runContender = async <A>(name: string, task: object, { file, execArgv }: Launch = {}): Promise<A> => {
-  const child = started(file ?? `contenders/${name}.ts`, task, execArgv)
+export const runContender = async <A>(name: string, task: object, launch: Launch = {}): Promise<A> => {
+  const child = started(launch.file ?? `contenders/${name}.ts`, task, launch)
   const exited = once(child, "exit")
   const result = await message<A>(child, name)
   await exited

@@ -31,7 +31,7 @@ const LINES = [
   ["2", "the same, and JSON.parse"],
   ["3", "pipeline, predicate rarely holds"],
   ["3c", "the same in a process that just started"],
-  ["3e", "as 3, with Node's heap sizes, not the server's"],
+  ["3e", "as 3, without the server's memory settings"],
   ["4", "pipeline, every log is matched and delivered"],
   ["5", "raw grouped inserts of the rows of 4"],
   ["4p", "the same as 4, on PostgreSQL"],
@@ -130,7 +130,7 @@ export const report = (rounds: Rounds, blocks: number): string => {
       RATIOS.map(([a, b, target]) => last[a] && last[b] && ratioRow(rounds, a, b, target)),
     ),
     table(
-      row("peak RSS of the runtime, with the server's heap sizes", "MB"),
+      row("peak RSS of the runtime, with the server's memory settings", "MB"),
       (["3", "3c"] as const).map((line) => last[line] && peakRow(line)),
     ),
     table(
