@@ -1,4 +1,5 @@
 import type { Header } from "../wire/header.ts"
+import { regularIntervals } from "./regular-intervals.ts"
 
 /** The shortest average time between polls, unless `poll_interval_ms` is shorter still: under two requests a second. */
 const SPACING_MS = 600
@@ -11,10 +12,6 @@ const BURST = 6
 
 /** Block intervals that the pace is computed from. */
 const SAMPLES = 16
-
-/** A chain is regular if this fraction of its block intervals is within `TOLERANCE` of their median. */
-const REGULAR_PART = 2 / 3
-const TOLERANCE = 1 / 3
 
 /** Polls per block interval while a block of a regular chain is overdue. */
 const OVERDUE_POLLS = 12
@@ -144,8 +141,7 @@ export class PollSchedule {
   get #regularMs(): number | null {
     const samples = this.#samples
     if (samples.length < 2) return null
-    const median = samples.map(({ ms, blocks }) => ms / blocks).toSorted((a, b) => a - b)[samples.length >> 1]!
-    const usual = samples.filter(({ ms, blocks }) => Math.abs(ms / blocks - median) <= TOLERANCE * median)
-    return median > 2 * this.#pollMs && usual.length >= REGULAR_PART * samples.length ? meanOf(usual) : null
+    const regular = regularIntervals(samples, ({ ms, blocks }) => ms / blocks)
+    return regular !== null && regular.median > 2 * this.#pollMs ? meanOf(regular.usual) : null
   }
 }

@@ -1,6 +1,7 @@
 import { Effect } from "effect"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Header } from "../wire/header.ts"
+import { regularIntervals } from "./regular-intervals.ts"
 
 /**
  * The time without a block after which a regular chain has halted. It leaves room for four missed slots of 20 s, and for
@@ -13,17 +14,13 @@ const SLOWEST_MS = 21_000
 
 const INTERVALS = 16
 
-/** Fast chains are measured over several blocks at a time: timestamps are whole seconds, and a burst shows no habit. */
+/** Fast chains are measured over several blocks at a time: timestamps are whole seconds, and a burst shows no pace. */
 const INTERVAL_MS = 10_000
 const MAX_STRIDE = 100
 
-/** The least history that can show a habit. */
+/** The least history that can show a pace. */
 const FEWEST_INTERVALS = 4
 const SHORTEST_SPAN_MS = 60_000
-
-/** Blocks are regular if this fraction of the intervals is within `TOLERANCE` of their median. */
-const REGULAR_PART = 2 / 3
-const TOLERANCE = 1 / 3
 
 type ReadHeaders = (numbers: ReadonlyArray<number>) => Effect.Effect<ReadonlyArray<Header | null>, RpcFailure>
 
@@ -45,8 +42,8 @@ export const regularBlockMs = Effect.fnUntraced(function* (read: ReadHeaders, he
   const stride = Math.min(MAX_STRIDE, wanted)
   const intervals = stride === 1 ? newest : yield* intervalsOf(read, head, stride)
   if (intervals.length < FEWEST_INTERVALS || sumOf(intervals) < SHORTEST_SPAN_MS) return null
-  const median = intervals.toSorted((a, b) => a - b)[intervals.length >> 1]!
-  const usual = intervals.filter((ms) => Math.abs(ms - median) <= TOLERANCE * median)
-  const isRegular = usual.length >= REGULAR_PART * intervals.length && Math.max(...intervals) < HALT_MS
-  return isRegular && median / stride <= SLOWEST_MS ? median / stride : null
+  const regular = regularIntervals(intervals, (ms) => ms)
+  if (regular === null || Math.max(...intervals) >= HALT_MS) return null
+  const blockMs = regular.median / stride
+  return blockMs <= SLOWEST_MS ? blockMs : null
 })
