@@ -13,11 +13,11 @@ export interface KeyLists {
   /** Tests the selector's other lists. Once they drop a firing or opening event, its counterpart may never come. */
   readonly hasEvent: (event: JsonObject) => boolean
   /** Whether a key has left after a version, even if it is back. */
-  readonly hasLeft: (key: string, version: number) => boolean
+  readonly wasRemovedAfter: (key: string, version: number) => boolean
   /** The same for the values of an event in the other lists. */
-  readonly hasEventLeft: (event: JsonObject, version: number) => boolean
+  readonly wasEventRemovedAfter: (event: JsonObject, version: number) => boolean
   /** Whether the key of an observation, or a value of an event that would start an alert, has left since its primary. */
-  readonly hasLeftSince: (observation: Observation) => boolean
+  readonly wasRemovedSince: (observation: Observation) => boolean
   readonly version: () => number
   /** The keys that may have joined or left after a version. */
   readonly changedKeys: (version: number) => Iterable<string>
@@ -31,9 +31,9 @@ export const isUnlisted = (
   { key, opened, firing }: KeyState,
 ): boolean => {
   if (keyLists === null) return false
-  if (!keyLists.hasKey(key) || keyLists.hasLeft(key, listVersion)) return true
+  if (!keyLists.hasKey(key) || keyLists.wasRemovedAfter(key, listVersion)) return true
   const event = opened ?? firing?.event
-  return event !== undefined && (!keyLists.hasEvent(event) || keyLists.hasEventLeft(event, listVersion))
+  return event !== undefined && (!keyLists.hasEvent(event) || keyLists.wasEventRemovedAfter(event, listVersion))
 }
 
 /** Gates use the current members in every primary, so that a reorganisation does not fire a removed key again. */
@@ -58,7 +58,7 @@ export const keyListsOf = ({ gate: compiled, lists }: CompiledMonitor): KeyLists
   // A plugin may show a member in a form that its list does not know. That must not suppress an alert.
   const wasRemoved = (use: ListUse, text: string) =>
     !has(use, text) && someValue(lists.get(use), text, use.encode, (index) => index !== -1)
-  const leftAfter = (use: ListUse, text: string, version: number) => {
+  const removedAfter = (use: ListUse, text: string, version: number) => {
     const list = lists.get(use)
     const some = (test: (index: number) => boolean) => someValue(list, text, use.encode, test)
     // Another spelling of the value may have stayed.
@@ -70,13 +70,15 @@ export const keyListsOf = ({ gate: compiled, lists }: CompiledMonitor): KeyLists
     hasKey: (key) =>
       ofKeys === undefined || has(ofKeys, key) || (key.length > LONGEST_KEY && ofKeys.path !== "gate.keys"),
     hasEvent: (event) => !others.some((use) => wasRemoved(use, normalValue(textAt(event, use)))),
-    hasLeft: (key, version) => ofKeys !== undefined && leftAfter(ofKeys, key, version),
-    hasEventLeft: (event, version) => others.some((use) => leftAfter(use, normalValue(textAt(event, use)), version)),
-    hasLeftSince: ({ key, signal, cursor: { primary }, show }) => {
-      const hasLeft = (use: ListUse, text: string) => leftAfter(use, text, 0) && !lists.hasKept(use, text, primary)
-      if (ofKeys !== undefined && hasLeft(ofKeys, key)) return true
+    wasRemovedAfter: (key, version) => ofKeys !== undefined && removedAfter(ofKeys, key, version),
+    wasEventRemovedAfter: (event, version) =>
+      others.some((use) => removedAfter(use, normalValue(textAt(event, use)), version)),
+    wasRemovedSince: ({ key, signal, cursor: { primary }, show }) => {
+      const isRemovedSince = (use: ListUse, text: string) =>
+        removedAfter(use, text, 0) && !lists.hasKept(use, text, primary)
+      if (ofKeys !== undefined && isRemovedSince(ofKeys, key)) return true
       const shown = others.length > 0 && (signal === "fire" || signal === "open") ? show() : null
-      return shown !== null && others.some((use) => hasLeft(use, normalValue(textAt(shown.event, use))))
+      return shown !== null && others.some((use) => isRemovedSince(use, normalValue(textAt(shown.event, use))))
     },
     version: () => Math.max(...all.map((use) => lists.get(use).revision)),
     changedKeys: (version) => {

@@ -75,7 +75,7 @@ export const followLists = Effect.fnUntraced(function* (
     yield* removeUnlisted(
       yield* statesOf(
         series,
-        keys.filter((key) => keyLists.hasLeft(key, listVersion)),
+        keys.filter((key) => keyLists.wasRemovedAfter(key, listVersion)),
       ),
     )
     if (pass !== null && series.expectsKeys) yield* join(pass, series, keys.filter(keyLists.hasKey))

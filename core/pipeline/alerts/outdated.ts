@@ -22,7 +22,7 @@ export const withoutOutdated = Effect.fnUntraced(function* (open: Pass["open"], 
   const outdated = new Set<Observation>()
   for (const [monitor, observations] of Map.groupBy(late, (one) => one.monitor)) {
     const { revision, keyLists } = open.get(monitor)!
-    for (const one of observations) if (keyLists?.hasLeftSince(one) === true) outdated.add(one)
+    for (const one of observations) if (keyLists?.wasRemovedSince(one) === true) outdated.add(one)
     const earlier = ended.filter((series) => series.monitor === monitor && series.revision === revision)
     const keys = [...new Set(observations.map(({ key }) => key))]
     const wanted = Iterable.flatMap(earlier, ({ id }) => keys.map((key) => ({ series: id, key })))

@@ -58,9 +58,9 @@ export default SourcePlugin.make({
         return outcome
       }),
       blockAt: (number, end) => readBlockTime(chain, number, end),
-      scan: (range) => rereads.inTurn(range, scanChain(chainWith(range.answers), nodes, config, range)),
+      scan: (range) => rereads.afterDeferrals(range, scanChain(chainWith(range.answers), nodes, config, range)),
       fingerprint,
-      recheck: (request) => rereads.inTurn(request, recheckChain(chainWith(request.answers), nodes, request)),
+      recheck: (request) => rereads.afterDeferrals(request, recheckChain(chainWith(request.answers), nodes, request)),
     }
   }),
 })

@@ -5,7 +5,7 @@ import type { Deferrals } from "./deferrals.ts"
 import { deferralOf, DEFERRED } from "./stored.ts"
 
 /** A user may be waiting for the read. */
-const PATIENCE = "1 minute"
+const LONGEST_WAIT = "1 minute"
 
 interface Reread {
   readonly to: number
@@ -14,7 +14,7 @@ interface Reread {
 }
 
 /**
- * Keeps second reads of emitted blocks behind the deferrals of their monitors. A gate ignores what is older than an event
+ * Makes second reads of emitted blocks wait for the deferrals of their monitors. A gate ignores what is older than an event
  * that it has seen.
  */
 export class Rereads {
@@ -30,7 +30,7 @@ export class Rereads {
     )
   }
 
-  inTurn<A>({ to, interests, records = [] }: Reread, read: Stream.Stream<A, SourceError>) {
+  afterDeferrals<A>({ to, interests, records = [] }: Reread, read: Stream.Stream<A, SourceError>) {
     const ids = new Set(interests.interests.map(({ id }) => id))
     const first = records
       .filter(({ key, cursor }) => key === DEFERRED && cursor.primary <= to)
@@ -40,7 +40,7 @@ export class Rereads {
     const reason = `monitor "${first.interest}" still waits for its reads of a block up to ${to}`
     return Effect.suspend(() => Deferred.await(this.#ofRun)).pipe(
       Effect.flatMap((deferrals) => deferrals.passed(to, ids)),
-      Effect.timeoutOrElse({ duration: PATIENCE, orElse: () => Effect.fail(new SourceUnavailable({ reason })) }),
+      Effect.timeoutOrElse({ duration: LONGEST_WAIT, orElse: () => Effect.fail(new SourceUnavailable({ reason })) }),
       Effect.as(read),
       Stream.unwrap,
     )
