@@ -37,7 +37,7 @@ export class Rereads {
       .map(deferralOf)
       .find(({ interest }) => ids.has(interest))
     if (first === undefined) return read
-    const reason = `monitor "${first.interest}" still waits for its reads of a block up to ${to}`
+    const reason = `monitor "${first.interest}" still waits for its reads of a block up to ${to}; try again later, or add a node that answers them to urls`
     return Effect.suspend(() => Deferred.await(this.#ofRun)).pipe(
       Effect.flatMap((deferrals) => deferrals.passed(to, ids)),
       Effect.timeoutOrElse({ duration: LONGEST_WAIT, orElse: () => Effect.fail(new SourceUnavailable({ reason })) }),
