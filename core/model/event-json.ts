@@ -1,3 +1,4 @@
+import { fieldMapper } from "./field-access.ts"
 import { FieldMismatch } from "./field-mismatch.ts"
 import {
   type AddressFormat,
@@ -93,22 +94,10 @@ const formRenderer = (forms: NonNullable<RecordType["forms"]>, prefix: string, a
 const plainRenderer = (type: RecordType, prefix: string, address: AddressFormat): Render => {
   const names = Object.keys(type.fields)
   const renders = names.map((name) => renderer(type.fields[name]!, prefix + name, address))
-  const set = names.includes("__proto__") ? define : assign
+  const render = fieldMapper(names, renders)
   return (value) => {
     if (typeof value !== "object" || value === null || Array.isArray(value))
       throw new FieldMismatch(prefix.slice(0, -1), "record", value)
-    const fields = value as Fields
-    const out: { [name: string]: Json } = {}
-    for (let i = 0; i < names.length; i++) set(out, names[i]!, renders[i]!(fields[names[i]!]))
-    return out
+    return render(value as Fields)
   }
-}
-
-const assign = (out: { [name: string]: Json }, name: string, json: Json): void => {
-  out[name] = json
-}
-
-/** `__proto__` is a valid argument name; assigning to it would set the prototype instead. */
-const define = (out: { [name: string]: Json }, name: string, json: Json): void => {
-  Object.defineProperty(out, name, { value: json, enumerable: true, configurable: true, writable: true })
 }

@@ -1,5 +1,6 @@
 import { hash } from "node:crypto"
 import type { Cursor } from "./cursor.ts"
+import { fieldReader } from "./field-access.ts"
 import { FieldMismatch } from "./field-mismatch.ts"
 import { type EventShape, type Fields, type FieldType, type FieldValue, ofForm, type RecordType } from "./fields.ts"
 
@@ -85,6 +86,7 @@ export const matchIdEncoder = (
 /** Encoding is synchronous and keeps no state, so all encoders share one buffer. */
 class Output {
   #buffer = Buffer.allocUnsafeSlow(1024)
+  #view = new DataView(this.#buffer.buffer)
   #length = 0
 
   clear(): void {
@@ -92,7 +94,7 @@ class Output {
   }
 
   bytes(): Uint8Array {
-    return this.#buffer.subarray(0, this.#length)
+    return new Uint8Array(this.#view.buffer, 0, this.#length)
   }
 
   byte(value: number): void {
@@ -102,7 +104,8 @@ class Output {
 
   u32(value: number): void {
     this.#reserve(4)
-    this.#length = this.#buffer.writeUInt32BE(value, this.#length)
+    this.#view.setUint32(this.#length, value)
+    this.#length += 4
   }
 
   raw(bytes: Uint8Array): void {
@@ -174,6 +177,7 @@ class Output {
     const grown = Buffer.allocUnsafeSlow(Math.max(needed, this.#buffer.length * 2))
     grown.set(this.bytes())
     this.#buffer = grown
+    this.#view = new DataView(grown.buffer)
   }
 }
 
@@ -192,11 +196,12 @@ const pathWriter = (root: RecordType, path: string): Write => {
     type = next
   }
   const write = writer(type, path)
+  const reads = names.map(fieldReader)
   return (out, fields) => {
     let value: FieldValue | undefined = fields
-    for (const name of names) {
+    for (const read of reads) {
       if (value === null || value === undefined) return out.byte(tag.null)
-      value = (value as Fields)[name]
+      value = read(value as Fields)
     }
     write(out, value)
   }
@@ -281,6 +286,7 @@ const plainWriter = (type: RecordType, path: string): Write => {
   if (positional) refuseLostOrder(names, path)
   else names.sort()
   const writes = names.map((name) => writer(type.fields[name]!, `${path}.${name}`))
+  const reads = names.map(fieldReader)
   return (out, value) => {
     if (typeof value !== "object" || value === null || Array.isArray(value))
       throw new FieldMismatch(path, "record", value)
@@ -289,7 +295,7 @@ const plainWriter = (type: RecordType, path: string): Write => {
     out.u32(names.length)
     for (let i = 0; i < names.length; i++) {
       if (!positional) out.string(names[i]!)
-      writes[i]!(out, fields[names[i]!])
+      writes[i]!(out, reads[i]!(fields))
     }
   }
 }
