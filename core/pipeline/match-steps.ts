@@ -4,7 +4,7 @@ import type { NewMatch } from "../storage/storage.ts"
 import { chunks, MINT } from "./chunks.ts"
 
 /** From this many events on, a batch is a range of a backfill or a burst. */
-export const LARGE_BATCH = 2_000
+export const LARGE_BATCH = 1_000
 
 /** The events that are matched at once, and the most matches per transaction if all are cheap to store. */
 const STEP = 500

@@ -1,12 +1,12 @@
 import { type Cause, Clock, Deferred, Effect, Latch, Option, Queue, type Tracer } from "effect"
-import type { ProgressTracker, Slot } from "../delivery/checkpoint-tracker.ts"
+import type { ProgressTracker } from "../delivery/checkpoint-tracker.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { compareCursors, type Cursor, formatCursor, nextOf } from "../model/cursor.ts"
 import type { LateBatch, SourceBatch, SourceEvent } from "../plugin/source.ts"
 import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
-import { type DeliveryRow, type LateMintInput, type NewMatch, type StateChanges, Storage } from "../storage/storage.ts"
+import { type LateMintInput, type NewMatch, type StateChanges, Storage } from "../storage/storage.ts"
 import { makeAlerts } from "./alerts/alerts.ts"
 import { BlockTimes } from "./alerts/block-times.ts"
 import type { Changes } from "./alerts/fold.ts"
@@ -14,7 +14,6 @@ import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks } from "./chunks.ts"
 import { noteDecoding } from "./decoding-status.ts"
 import { makeFailureReporter, reportUndecodable } from "./failures.ts"
-import { groupByCursor } from "./group-matches.ts"
 import { limitToEffective } from "./late-events.ts"
 import { LARGE_BATCH, matchInSteps } from "./match-steps.ts"
 import { type CompiledMonitor, emptyReport, matchEvents } from "./matcher.ts"
@@ -23,6 +22,7 @@ import { type Effective, type Progress, splitAt } from "./progress.ts"
 import { checkRecords, isAmong } from "./records.ts"
 import { withoutRepeats } from "./repeats.ts"
 import { makeSkippedReporter } from "./skipped.ts"
+import { toWorkItems } from "./work-items.ts"
 
 /** Matches what the source emits, mints it, and enqueues the rows for the sink workers. */
 export interface Processor {
@@ -148,13 +148,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     if (matches.length > 0) metrics.minted(matches, minted.rows, yield* Clock.currentTimeMillis)
     for (const { monitor, from } of effective) onEffective(monitor, from)
     if (minted.shown > 0) yield* onShown(minted.feedPosition)
-    const slots = new Map<DeliveryRow, Slot>()
-    for (const { cursor, rows } of groupByCursor(minted.rows.filter(({ slot }) => slot))) {
-      const slot = tracker.begin(cursor, rows.length)
-      for (const row of rows) slots.set(row, slot)
-    }
+    const items = toWorkItems(minted.rows, tracker, span)
     tracker.begin(upTo, 0)
-    const items = minted.rows.map((row): WorkItem => ({ row, slot: slots.get(row) ?? null, span }))
     if (checkpoint !== null) yield* checkpoints.stored(checkpoint)
     else checkpoints.wake()
     return items

@@ -1,0 +1,24 @@
+import type { Tracer, Types } from "effect"
+import type { ProgressTracker } from "../delivery/checkpoint-tracker.ts"
+import type { WorkItem } from "../delivery/work-item.ts"
+import { compareCursors } from "../model/cursor.ts"
+import type { DeliveryRow } from "../storage/storage.ts"
+
+/** Turns minted rows into work items. Rows that the checkpoint waits for get one slot per cursor, in cursor order. */
+export const toWorkItems = (
+  rows: ReadonlyArray<DeliveryRow>,
+  tracker: ProgressTracker,
+  span: Tracer.Span | null,
+): ReadonlyArray<WorkItem> => {
+  const items = rows.map((row): Types.Mutable<WorkItem> => ({ row, slot: null, span }))
+  const held = items.filter(({ row }) => row.slot)
+  held.sort((a, b) => compareCursors(a.row.cursor, b.row.cursor))
+  for (let start = 0; start < held.length;) {
+    const { cursor } = held[start]!.row
+    let end = start + 1
+    while (end < held.length && compareCursors(held[end]!.row.cursor, cursor) === 0) end++
+    const slot = tracker.begin(cursor, end - start)
+    while (start < end) held[start++]!.slot = slot
+  }
+  return items
+}
