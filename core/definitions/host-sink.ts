@@ -49,7 +49,12 @@ const makeAttempt = Effect.map(Effect.context(), (services) => {
   const merged = new WeakMap<Context.Context<never>, Context.Context<never>>()
   const withServices = (current: Context.Context<never>): Context.Context<never> => {
     let context = merged.get(current)
-    if (context === undefined) merged.set(current, (context = Context.merge(services, current)))
+    if (context === undefined) {
+      const both = Context.merge(services, current)
+      // A worker has them all, and Effect skips the update if the context stays the same.
+      context = both.mapUnsafe.size === current.mapUnsafe.size ? current : both
+      merged.set(current, context)
+    }
     return context
   }
   return (call: Effect.Effect<unknown, Error>): Effect.Effect<void, DeliveryError> =>

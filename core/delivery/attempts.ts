@@ -3,7 +3,7 @@ import type { Retry } from "../model/policy.ts"
 import type { ResetEvent, SinkEvent } from "../model/sink-event.ts"
 import { type DeliveryError, Transient } from "../plugin/error.ts"
 import type { Delivery, Sink } from "../plugin/sink.ts"
-import { inSpan } from "../plugin/tracing.ts"
+import { inSpan, isTraced, type SpanOptions } from "../plugin/tracing.ts"
 import { backoffMs } from "./backoff.ts"
 import type { Draining } from "./draining.ts"
 import type { HeldLease } from "./lease.ts"
@@ -104,35 +104,41 @@ export interface DeliveryTrace {
   readonly parents?: () => ReadonlyArray<Tracer.AnySpan>
 }
 
+const spanOf = (
+  { type }: SinkEvent | ResetEvent,
+  { id, attempt }: Delivery,
+  { network, sink, parents }: DeliveryTrace,
+): SpanOptions => ({
+  ...(parents === undefined ? {} : { parents: parents() }),
+  kind: "client",
+  attributes: {
+    "blockwatcher.network": network,
+    "blockwatcher.sink": sink,
+    "blockwatcher.delivery.id": id,
+    "blockwatcher.delivery.type": type,
+    "blockwatcher.delivery.attempt": attempt,
+  },
+})
+
 /** Makes one attempt, in its own span if tracing is on. */
 export const attemptOnceInSpan = <Event extends SinkEvent | ResetEvent>(
   target: Target<Event>,
   event: Event,
   delivery: Delivery,
-  { network, sink, parents }: DeliveryTrace,
+  trace: DeliveryTrace,
 ): Effect.Effect<DeliveryError | null> =>
-  inSpan(
-    "deliver",
-    () => ({
-      ...(parents === undefined ? {} : { parents: parents() }),
-      kind: "client",
-      attributes: {
-        "blockwatcher.network": network,
-        "blockwatcher.sink": sink,
-        "blockwatcher.delivery.id": delivery.id,
-        "blockwatcher.delivery.type": event.type,
-        "blockwatcher.delivery.attempt": delivery.attempt,
-      },
-    }),
-    (span): Effect.Effect<DeliveryError | null, DeliveryError> =>
-      span === null
-        ? attemptOnce(target, event, delivery)
-        : Effect.flatMap(attemptOnce(target, event, delivery), (failure) => {
-            if (failure === null) return Effect.succeed(null)
-            span.attribute("error.type", failure._tag)
-            return Effect.fail(failure)
-          }),
-  ).pipe(Effect.catch(Effect.succeed))
+  Effect.withFiber((fiber) => {
+    const attempt = attemptOnce(target, event, delivery)
+    if (!isTraced(fiber)) return attempt
+    // The span's status comes from a failure of its effect.
+    const failing = (span: Tracer.Span | null) =>
+      Effect.flatMap(attempt, (failure) => {
+        if (failure === null) return Effect.succeed(null)
+        span?.attribute("error.type", failure._tag)
+        return Effect.fail(failure)
+      })
+    return inSpan("deliver", () => spanOf(event, delivery, trace), failing).pipe(Effect.catch(Effect.succeed))
+  })
 
 export interface Attempts<E> {
   readonly trace: DeliveryTrace

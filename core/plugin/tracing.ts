@@ -13,7 +13,7 @@ export interface SpanOptions {
 const LINKS = 128
 
 /** Whether tracing is on. Effect's default tracer exports nothing, so it does not count. */
-const isTraced = ({ cache: { tracer, tracerEnabled } }: Fiber.Fiber<unknown, unknown>): boolean =>
+export const isTraced = ({ cache: { tracer, tracerEnabled } }: Fiber.Fiber<unknown, unknown>): boolean =>
   tracer !== undefined && tracer !== Tracer.nativeTracer && tracerEnabled
 
 const spanOptions = ({ parents, kind, attributes }: SpanOptions): Tracer.SpanOptionsNoTrace => ({
