@@ -9,8 +9,8 @@
  *   Paused       only retractions, replays and the    a resume, Requeued, ended alerts,   PAUSED
  *                ends of alerts go out                Change, Rewind, Stop
  *   Running      the pipeline is open; the source     a reorganisation, a pause, Change,  STARTING, RUNNING,
- *                runs whenever the network is ready   Rewind, Stop                        FAILED, DRAINING
- *   Recovering   wait after a fault                   the delay, any command              STARTING
+ *                runs whenever the network is ready   Rewind, Stop, ForkGone              FAILED, DRAINING
+ *   Recovering   wait after a fault or ForkGone       the delay, a command from outside   STARTING
  *
  *   * Only a shutdown. A deletion waits for the retractions.
  *
@@ -84,8 +84,10 @@ const endsState = (state: State, { _tag: command }: Command, { ending, paused }:
   if (command === "Change" || command === "Rewind" || command === "Move") return true
   switch (state._tag) {
     case "Standby":
-    case "Recovering":
       return true
+    case "Recovering":
+      // The run that has just ended must not cut the wait short.
+      return command !== "SourceEnded" && command !== "ForkGone"
     case "RollingBack":
     case "Finishing":
       return ending === "leave"
@@ -93,7 +95,7 @@ const endsState = (state: State, { _tag: command }: Command, { ending, paused }:
       return ending !== null || !paused || command === "Requeued"
     case "Running":
       if (command === "SourceEnded") return state.run.reorganisation() !== null
-      return command === "Stop" || (command === "Refresh" && paused)
+      return command === "Stop" || command === "ForkGone" || (command === "Refresh" && paused)
   }
 }
 
@@ -111,6 +113,7 @@ export const makeLifecycle = Effect.gen(function* () {
   /** Held while a pipeline opens and while rows are requeued, so that the pipeline gets each row exactly once. */
   const opening = yield* Semaphore.make(1)
   const reloadMonitors = supervised.reloadMonitors.pipe(untilStored(status))
+  const forkDelay = new RestartDelay()
   let tenure: Tenure | null = null
   let replaysEnded = false
   let isFinished = false
@@ -239,9 +242,13 @@ export const makeLifecycle = Effect.gen(function* () {
   const running = Effect.fnUntraced(function* (replays: Replays) {
     replays.resume()
     status.reset()
+    const startedAt = yield* Clock.currentTimeMillis
     const untilEnded = (run: PipelineRun) =>
-      Effect.flatMap(stayIn({ _tag: "Running", run }), (command) => leaveRunning(run, replays, command))
-    yield* (yield* Resenders).during(withPipelineRun(opening, untilEnded))
+      Effect.tap(stayIn({ _tag: "Running", run }), (command) => leaveRunning(run, replays, command))
+    const command = yield* (yield* Resenders).during(withPipelineRun(opening, untilEnded))
+    forkDelay.ranFor((yield* Clock.currentTimeMillis) - startedAt)
+    // A node that alternates between two forks would otherwise restart the network without a pause.
+    if (command._tag === "ForkGone") yield* waitIn("Recovering", Effect.sleep(forkDelay.nextMs()))
   })
 
   /** Drains as much as the command that ended Running calls for. */
@@ -268,7 +275,7 @@ export const makeLifecycle = Effect.gen(function* () {
         `not everything was delivered within ${drainTimeoutMs} ms; the rest is sent at the next start`,
       )
     } else {
-      // A pause: only the attempts in flight finish, and replays continue.
+      // A pause or ForkGone: only the attempts in flight finish, and replays continue.
       yield* run.drain(drainMs(), beforeAll)
     }
   })

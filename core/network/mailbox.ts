@@ -19,6 +19,8 @@ export type Command =
   /** Dead letters became undelivered again while no pipeline was open. */
   | { readonly _tag: "Requeued" }
   | { readonly _tag: "SourceEnded" }
+  /** The open pipeline has given up a batch whose fork is gone, and mints nothing more. */
+  | { readonly _tag: "ForkGone" }
 
 /** Any fiber may send. Only the lifecycle receives. */
 export interface Mailbox {

@@ -2,6 +2,7 @@ import { Cause, Effect, Exit, type Semaphore } from "effect"
 import type { NetworkFault } from "../delivery/owned-network.ts"
 import { FeedHub } from "../feed/hub.ts"
 import type { Cursor } from "../model/cursor.ts"
+import type { ForkGone } from "../pipeline/alerts/block-times.ts"
 import { NetworkMonitors } from "../pipeline/monitors.ts"
 import { makePipeline, type Pipeline } from "../pipeline/pipeline.ts"
 import type { NewInvalidation } from "../storage/storage.ts"
@@ -31,13 +32,13 @@ export interface PipelineRun {
  *
  * @param opening held while the pipeline opens
  */
-export const withPipelineRun = Effect.fnUntraced(function* <R>(
+export const withPipelineRun = Effect.fnUntraced(function* <A, R>(
   opening: Semaphore.Semaphore,
-  use: (run: PipelineRun) => Effect.Effect<void, NetworkFault, R>,
+  use: (run: PipelineRun) => Effect.Effect<A, NetworkFault, R>,
 ) {
   const { condition } = yield* SupervisedNetwork
   const pipeline = yield* opening.withPermits(1)(openPipeline)
-  yield* Effect.raceFirst(Effect.flatMap(startRun(pipeline), use), pipeline.fault).pipe(
+  return yield* Effect.raceFirst(Effect.flatMap(startRun(pipeline), use), pipeline.fault).pipe(
     Effect.ensuring(
       Effect.sync(() => {
         condition.pipeline = null
@@ -48,12 +49,17 @@ export const withPipelineRun = Effect.fnUntraced(function* <R>(
 })
 
 const openPipeline = Effect.gen(function* () {
-  const { network, catalog, sinks, condition, interests } = yield* SupervisedNetwork
+  const { network, catalog, sinks, condition, interests, mailbox } = yield* SupervisedNetwork
   const hub = yield* FeedHub
-  condition.pipeline = yield* makePipeline((cursor, updatedAt) => {
+  const onCheckpoint = (cursor: Cursor, updatedAt: number) => {
     condition.checkpoint = { network, cursor, updatedAt }
     return hub.checkpoint(condition.checkpoint)
-  }).pipe(Effect.provideService(NetworkMonitors, catalogMonitors(catalog, sinks, network, interests)))
+  }
+  const onForkGone = ({ message }: ForkGone) =>
+    Effect.andThen(Effect.logInfo(`${message}; reading them again`), mailbox.send({ _tag: "ForkGone" }))
+  condition.pipeline = yield* makePipeline(onCheckpoint, onForkGone).pipe(
+    Effect.provideService(NetworkMonitors, catalogMonitors(catalog, sinks, network, interests)),
+  )
   return condition.pipeline
 })
 

@@ -13,6 +13,7 @@ import type { WorkItem } from "../delivery/work-item.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { SourceBatch } from "../plugin/source.ts"
 import { type DeliveryRow, Storage } from "../storage/storage.ts"
+import type { ForkGone } from "./alerts/block-times.ts"
 import { makeCheckpointWriter } from "./checkpoint-writer.ts"
 import type { NetworkMonitors } from "./monitors.ts"
 import { makeProcessor, type Processor } from "./processor.ts"
@@ -45,8 +46,10 @@ export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAle
 
 const slotKey = (cursor: Cursor): string => `${cursor.primary}:${cursor.secondary}`
 
+/** @param onForkGone runs when a batch cannot be completed. Nothing more is minted, but deliveries continue. */
 export const makePipeline = Effect.fnUntraced(function* (
   onCheckpoint: (cursor: Cursor, at: number) => Effect.Effect<void>,
+  onForkGone: (gone: ForkGone) => Effect.Effect<void>,
 ): Effect.fn.Return<Pipeline, NetworkFault, Scope.Scope | DeliveryServices | NetworkMonitors> {
   const storage = yield* Storage
   const { network, owner, sinkHandle } = yield* OwnedNetwork
@@ -158,6 +161,7 @@ export const makePipeline = Effect.fnUntraced(function* (
     // Concurrently, so that a slow sink does not delay the backlogs of the others.
     Effect.forEach(sinksWithBacklog, readBack, { concurrency: "unbounded", discard: true }).pipe(
       Effect.andThen(processor.run),
+      Effect.catchTag("ForkGone", onForkGone),
     ),
   )
 

@@ -8,7 +8,7 @@ import type { LateBatch, SourceBatch, SourceEvent } from "../plugin/source.ts"
 import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
 import { type LateMintInput, type NewMatch, type StateChanges, Storage } from "../storage/storage.ts"
 import { makeAlerts } from "./alerts/alerts.ts"
-import { BlockTimes } from "./alerts/block-times.ts"
+import { BlockTimes, type ForkGone } from "./alerts/block-times.ts"
 import type { Changes } from "./alerts/fold.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks } from "./chunks.ts"
@@ -33,7 +33,7 @@ export interface Processor {
   readonly useSource: (source: BlockTimes["source"]) => void
   /** Resolves the alerts of changed monitors and removed keys, without waiting for the next batch. */
   readonly resolveEndedAlerts: () => void
-  readonly run: Effect.Effect<void, NetworkFault, Storage>
+  readonly run: Effect.Effect<void, NetworkFault | ForkGone, Storage>
   /** Signals that no more batches follow. `run` ends when all are minted and enqueued. */
   readonly end: Effect.Effect<void>
   /** Succeeds when everything emitted so far is minted. */
@@ -339,7 +339,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     },
   })
 
-  const handle = (message: Message): Effect.Effect<void, NetworkFault, Storage> => {
+  const handle = (message: Message): Effect.Effect<void, NetworkFault | ForkGone, Storage> => {
     if (message._tag === "Resolve") return alerts.resolveEnded
     if (message._tag === "Settle")
       return Effect.andThen(flush, Effect.asVoid(Deferred.succeed(message.done, undefined)))

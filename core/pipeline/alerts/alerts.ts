@@ -8,7 +8,7 @@ import { type LateMintInput, Storage } from "../../storage/storage.ts"
 import type { CompiledMonitor, MatchReport, Observation } from "../matcher.ts"
 import { NetworkMonitors } from "../monitors.ts"
 import { foldBatch, type Pass, readStates } from "./batch.ts"
-import type { BlockTimes } from "./block-times.ts"
+import type { BlockTimes, ForkGone } from "./block-times.ts"
 import { resolveEndedSeries } from "./ended.ts"
 import { type Changes, Fold, type OpenSeries } from "./fold.ts"
 import { keyListsOf } from "./key-lists.ts"
@@ -113,7 +113,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       all: Monitors,
       hasBegun: (monitor: CompiledMonitor) => boolean,
       matched: MatchReport,
-    ): Effect.fn.Return<Changes, NetworkFault, Storage | OwnedNetwork> {
+    ): Effect.fn.Return<Changes, NetworkFault | ForkGone, Storage | OwnedNetwork> {
       const { batch, before } = input
       yield* openSeries(all, hasBegun)
       blocks.next(batch, before.primary)

@@ -1,4 +1,4 @@
-import { Effect, Schedule } from "effect"
+import { Effect, Schedule, Schema } from "effect"
 import type { NetworkStatus } from "../../delivery/status.ts"
 import type { BlockTime } from "../../model/block-time.ts"
 import { type SourceError, SourceRefused } from "../../plugin/error.ts"
@@ -7,6 +7,13 @@ import type { Anchor, Source, SourceBatch } from "../../plugin/source.ts"
 const backoff = Schedule.min([Schedule.exponential("250 millis"), Schedule.spaced("10 seconds")]).pipe(
   Schedule.jittered,
 )
+
+/** The batch that ends in `block` cannot be completed, and must be read again. It is an ordinary reorganisation. */
+export class ForkGone extends Schema.TaggedError<ForkGone>()("ForkGone", { block: Schema.Int }) {
+  override get message() {
+    return `block ${this.block} was replaced while an absence gate read the times of the blocks before it`
+  }
+}
 
 /** The times of the blocks of the current batch. The source is asked for those that the batch does not tell. */
 export class BlockTimes {
@@ -29,8 +36,13 @@ export class BlockTimes {
   }
 
   /** Waits until the source answers from the batch's fork. A match may name this block. */
-  readonly at = (primary: number): Effect.Effect<BlockTime> =>
-    this.#untilRead(Effect.tapError(this.#read(primary, this.#end), () => this.#checkFork(this.#end)))
+  readonly at = (primary: number): Effect.Effect<BlockTime, ForkGone> => {
+    const end = this.#end
+    const read = this.#read(primary, end).pipe(Effect.catch((error) => this.#goneOrFail(end, error)))
+    return Effect.flatMap(this.#untilRead(read), (found) =>
+      found instanceof ForkGone ? Effect.fail(found) : Effect.succeed(found),
+    )
+  }
 
   /** Falls back to the next block, because the nodes may lack the one before the network's start. */
   atOrNext(primary: number): Effect.Effect<BlockTime> {
@@ -40,14 +52,14 @@ export class BlockTimes {
     )
   }
 
-  /** A batch whose fork is gone cannot be completed. The defect restarts the network from what is stored. */
-  #checkFork(end: Anchor | undefined): Effect.Effect<void> {
-    if (end === undefined || this.source.blockAt === undefined) return Effect.void
-    const gone = `block ${end.primary} was replaced while an absence gate read the times of the blocks before it`
+  /** Succeeds if a read failed because `end` was replaced, which no retry can mend. Otherwise fails with its error. */
+  #goneOrFail(end: Anchor | undefined, error: SourceError): Effect.Effect<ForkGone, SourceError> {
+    if (end === undefined || this.source.blockAt === undefined) return Effect.fail(error)
     return this.source.blockAt(end.primary).pipe(
-      Effect.flatMap(({ hash }) => (hash === end.hash ? Effect.void : Effect.die(new Error(gone)))),
-      // The caller shows its own error, and retries.
-      Effect.catch(() => Effect.void),
+      Effect.mapError(() => error),
+      Effect.flatMap(({ hash }) =>
+        hash === end.hash ? Effect.fail(error) : Effect.succeed(new ForkGone({ block: end.primary })),
+      ),
     )
   }
 
@@ -61,7 +73,7 @@ export class BlockTimes {
     })
   }
 
-  #untilRead(read: Effect.Effect<BlockTime, SourceError>): Effect.Effect<BlockTime> {
+  #untilRead<A>(read: Effect.Effect<A, SourceError>): Effect.Effect<A> {
     let shown: string | null = null
     return read.pipe(
       Effect.tapError(({ reason }) => {

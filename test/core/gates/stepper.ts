@@ -9,6 +9,7 @@ import { Lists } from "../../../core/lists/lists.ts"
 import { MonitorLists } from "../../../core/lists/monitor-lists.ts"
 import { endOf } from "../../../core/model/cursor.ts"
 import { MonitorDefinition } from "../../../core/model/resource.ts"
+import type { ForkGone } from "../../../core/pipeline/alerts/block-times.ts"
 import { InterestVersions } from "../../../core/pipeline/interest-versions.ts"
 import { NetworkMonitors } from "../../../core/pipeline/monitors.ts"
 import { makeProcessor, type Processor } from "../../../core/pipeline/processor.ts"
@@ -88,7 +89,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
       onPredicateFailure: () => {},
     }),
   )
-  let running: { processor: Processor; fiber: Fiber.Fiber<void, NetworkFault> } = yield* open
+  let running: { processor: Processor; fiber: Fiber.Fiber<void, NetworkFault | ForkGone> } = yield* open
   const restart = Effect.gen(function* () {
     yield* Fiber.interrupt(running.fiber)
     minted = (yield* storage.pipeline(network))!.minted!

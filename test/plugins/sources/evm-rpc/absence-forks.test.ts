@@ -1,5 +1,7 @@
 import { assert, describe } from "@effect/vitest"
-import { Effect } from "effect"
+import { Clock, Effect, Logger, Metric } from "effect"
+import { PrometheusMetrics } from "effect/observability"
+import { SourceUnavailable } from "../../../../core/plugin/error.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { ownFork } from "../../../../server/devnet/simulated/faults/chain.ts"
@@ -51,19 +53,44 @@ describe("an absence that is due inside a range", () => {
   )
 
   live(
-    "does not hold its network if the range's fork is gone",
+    "restarts its network without an error or a fault if the range's fork is gone",
     Effect.gen(function* () {
       const { chain, node } = yield* setUp
+      const errors: Array<unknown> = []
+      const logger = Logger.make(({ logLevel, message }) => void (logLevel === "Error" && errors.push(message)))
       const { events, reach } = yield* watchWith(node.url, () => {
         chain.reorg(145, { length: 146 })
         return () => {}
-      })
+      }).pipe(Effect.provide(Logger.layer([logger])))
       yield* reach(151)
       yield* until("it fires", () => events("silent").length > 0)
       assert.deepStrictEqual(
         events("silent").map(({ block }) => block.hash),
         [chain.at(DUE)!.hash],
       )
+      assert.deepStrictEqual(errors, [])
+      assert.notMatch(yield* PrometheusMetrics.format(), /^blockwatcher_pipeline_faults_total\S* [1-9]/m)
+    }).pipe(Effect.provideService(Metric.MetricRegistry, new Map())),
+  )
+
+  live(
+    "waits longer before each restart while the fork keeps seeming gone",
+    Effect.gen(function* () {
+      const { node } = yield* setUp
+      const lookups: Array<number> = []
+      const make: typeof evmRpc.make = (config) =>
+        Effect.map(evmRpc.make(config), (source) => ({
+          ...source,
+          blockAt: Effect.fnUntraced(function* (primary, end) {
+            if (end === undefined) return { ...(yield* source.blockAt!(primary)), hash: "0xother" }
+            lookups.push(yield* Clock.currentTimeMillis)
+            return yield* new SourceUnavailable({ reason: "another fork" })
+          }),
+        }))
+      yield* watch({ url: node.url }, [silent], { plugin: { ...evmRpc, make } })
+      yield* until("it has restarted twice", () => lookups.length >= 3)
+      assert.isAtLeast(lookups[1]! - lookups[0]!, 500)
+      assert.isAtLeast(lookups[2]! - lookups[1]!, 1000)
     }),
   )
 })
