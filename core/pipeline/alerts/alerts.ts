@@ -12,7 +12,7 @@ import type { BlockTimes, ForkGone } from "./block-times.ts"
 import { resolveEndedSeries } from "./ended.ts"
 import { type Changes, Fold, type OpenSeries } from "./fold.ts"
 import { keyListsOf } from "./key-lists.ts"
-import { followLists, startClocks } from "./keys.ts"
+import { applyListsBeforeBatch, removeKeysBetweenBatches, removeKeysDuringFold, startClocks } from "./keys.ts"
 import { withoutOutdated } from "./outdated.ts"
 import { isHit, isObservation, pieces } from "./pieces.ts"
 
@@ -80,7 +80,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
   })
 
   const followAllLists = Effect.gen(function* () {
-    for (const series of open.values()) if (yield* followLists(series, "between batches")) yield* resolveEnded
+    for (const series of open.values()) if (yield* removeKeysBetweenBatches(series)) yield* resolveEnded
   })
 
   /** Keeps the observations whose block has the stored hash, as a late mint does with matches. */
@@ -117,20 +117,14 @@ export const makeAlerts = Effect.fnUntraced(function* (
       const { batch, before } = input
       yield* openSeries(all, hasBegun)
       blocks.next(batch, before.primary)
-      const pass: Pass = {
-        ...input,
-        fold,
-        blocks,
-        open,
-        removeUnlisted: (series) => followLists(series, "during a fold"),
-      }
+      const pass: Pass = { ...input, fold, blocks, open, removeUnlisted: removeKeysDuringFold }
       const hasTime = batch.times?.at(-1)?.time != null
       for (const series of open.values()) {
         if (series.gate.gate.type === "absence" && !hasTime) {
           if (batch.upTo.primary > before.primary) monitors.onPredicateFailure(series.monitor, NO_TIME)
           continue
         }
-        if (yield* followLists(series, pass)) yield* resolveEnded
+        if (yield* applyListsBeforeBatch(pass, series)) yield* resolveEnded
         if (series.expectsKeys && !started.has(series)) yield* startClocks(pass, series)
         started.add(series)
       }

@@ -6,7 +6,7 @@ import { type KeyState, Storage } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
 import type { Pass } from "./batch.ts"
 import type { OpenSeries } from "./fold.ts"
-import { isUnlisted } from "./key-lists.ts"
+import { isUnlisted, type KeyLists } from "./key-lists.ts"
 
 /** The states of those keys that have a row. */
 const statesOf = Effect.fnUntraced(function* (series: OpenSeries, keys: ReadonlyArray<string>) {
@@ -48,50 +48,86 @@ export const startClocks = Effect.fnUntraced(function* (pass: Pass, series: Open
   }
 })
 
-/**
- * Applies the changes of a series' lists. Returns whether keys were removed.
- *
- * @param when the batch that is about to be folded. Otherwise keys that joined wait for the next one, which tells the
- * time. During a fold, the rest of it may store a removed key again, so the change is applied once more afterwards.
- */
-export const followLists = Effect.fnUntraced(function* (
-  series: OpenSeries,
-  when: Pass | "between batches" | "during a fold",
-) {
-  const pass = typeof when === "string" ? null : when
-  const { keyLists, listVersion, testedVersion } = series
-  if (keyLists === null || keyLists.version() <= Math.min(listVersion, testedVersion)) return false
-  const version = keyLists.version()
+/** What has changed in a series' lists up to `version`, and is not applied yet. */
+interface ListChange {
+  readonly keyLists: KeyLists
+  readonly version: number
+}
+
+const changeOf = ({ keyLists, listVersion, testedVersion }: OpenSeries): ListChange | null =>
+  keyLists === null || keyLists.version() <= Math.min(listVersion, testedVersion)
+    ? null
+    : { keyLists, version: keyLists.version() }
+
+/** Removes the keys that a change has unlisted. Returns whether there were any. */
+const removeKeys = Effect.fnUntraced(function* (series: OpenSeries, { keyLists }: ListChange) {
   const storage = yield* Storage
   const { network, owner, status } = yield* OwnedNetwork
   let ended: number | null = null
-  const removeUnlisted = Effect.fnUntraced(function* (states: ReadonlyArray<KeyState>) {
+  const removeAmong = Effect.fnUntraced(function* (states: ReadonlyArray<KeyState>) {
     const keys = states.filter((state) => isUnlisted(series, state)).map(({ key }) => key)
     if (keys.length > 0) ended = yield* storage.removeKeys(owner, series, keys, ended).pipe(untilStored(status))
     yield* Effect.yieldNow
   })
 
-  for (const keys of Iterable.chunksOf(keyLists.changedKeys(listVersion), MINT)) {
-    yield* removeUnlisted(
-      yield* statesOf(
-        series,
-        keys.filter((key) => keyLists.wasRemovedAfter(key, listVersion)),
-      ),
-    )
-    if (pass !== null && series.expectsKeys) yield* join(pass, series, keys.filter(keyLists.hasKey))
+  for (const keys of Iterable.chunksOf(keyLists.changedKeys(series.listVersion), MINT)) {
+    const left = keys.filter((key) => keyLists.wasRemovedAfter(key, series.listVersion))
+    yield* removeAmong(yield* statesOf(series, left))
   }
-  for (let from = keyLists.dropsEvents(testedVersion) ? "" : undefined; from !== undefined;) {
+  for (let from = keyLists.dropsEvents(series.testedVersion) ? "" : undefined; from !== undefined;) {
     const states: ReadonlyArray<KeyState> = yield* storage
       .activeKeys(network, series.id, from, MINT + 1)
       .pipe(untilStored(status))
-    yield* removeUnlisted(states)
+    yield* removeAmong(states)
     from = states[MINT]?.key
   }
-  if (when === "during a fold") return ended !== null
-  series.testedVersion = version
-  if (version > listVersion && (pass !== null || !series.expectsKeys)) {
-    yield* storage.setListVersion(owner, series.id, version).pipe(untilStored(status))
-    series.listVersion = version
-  }
   return ended !== null
+})
+
+const joinKeys = Effect.fnUntraced(function* (pass: Pass, series: OpenSeries, { keyLists }: ListChange) {
+  for (const keys of Iterable.chunksOf(keyLists.changedKeys(series.listVersion), MINT)) {
+    yield* join(pass, series, keys.filter(keyLists.hasKey))
+    yield* Effect.yieldNow
+  }
+})
+
+const storeListVersion = Effect.fnUntraced(function* (series: OpenSeries, version: number) {
+  if (version <= series.listVersion) return
+  const storage = yield* Storage
+  const { owner, status } = yield* OwnedNetwork
+  yield* storage.setListVersion(owner, series.id, version).pipe(untilStored(status))
+  series.listVersion = version
+})
+
+/** Removes the keys that left, and starts the clocks of those that joined. Returns whether keys were removed. */
+export const applyListsBeforeBatch = Effect.fnUntraced(function* (pass: Pass, series: OpenSeries) {
+  const change = changeOf(series)
+  if (change === null) return false
+  const hasRemoved = yield* removeKeys(series, change)
+  if (series.expectsKeys) yield* joinKeys(pass, series, change)
+  series.testedVersion = change.version
+  yield* storeListVersion(series, change.version)
+  return hasRemoved
+})
+
+/**
+ * Removes the keys that left, and returns whether there were any. Expected keys that joined wait for the next batch,
+ * which tells the time.
+ */
+export const removeKeysBetweenBatches = Effect.fnUntraced(function* (series: OpenSeries) {
+  const change = changeOf(series)
+  if (change === null) return false
+  const hasRemoved = yield* removeKeys(series, change)
+  series.testedVersion = change.version
+  if (!series.expectsKeys) yield* storeListVersion(series, change.version)
+  return hasRemoved
+})
+
+/**
+ * Removes the keys that left, and returns whether there were any. The rest of the fold may store such a key again, so
+ * the change is left to be applied once more afterwards.
+ */
+export const removeKeysDuringFold = Effect.fnUntraced(function* (series: OpenSeries) {
+  const change = changeOf(series)
+  return change !== null && (yield* removeKeys(series, change))
 })
