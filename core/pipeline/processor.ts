@@ -156,11 +156,11 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   })
 
   /** Mints the part of what is pending up to a cursor. */
-  const mintPart = (upTo: Cursor, { matches, states }: Changes) =>
+  const mintPart = (upTo: Cursor, { matches, states }: Changes, anchors: Progress["anchors"] = []) =>
     Effect.suspend(() => {
       const [part, rest] = splitAt(pending!, upTo)
       pending = { ...rest, since: pending!.since }
-      return mint(part, matches, states)
+      return mint({ ...part, anchors: [...part.anchors, ...anchors] }, matches, states)
     })
 
   const mintLate = Effect.fnUntraced(function* (input: LateMintInput, onFound?: OnFound) {

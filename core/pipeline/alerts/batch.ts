@@ -3,7 +3,7 @@ import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts
 import { untilStored } from "../../delivery/until-stored.ts"
 import { firstBlockAfter } from "../../model/block-time.ts"
 import { compareCursors, type Cursor, endOf, nextOf } from "../../model/cursor.ts"
-import type { SourceBatch } from "../../plugin/source.ts"
+import type { Anchor, SourceBatch } from "../../plugin/source.ts"
 import { Storage } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
 import type { MatchReport } from "../matcher.ts"
@@ -23,8 +23,8 @@ export interface Pass {
   readonly open: ReadonlyMap<string, OpenSeries>
   /** Removes the keys that have left their lists, and returns whether there were any. */
   readonly removeUnlisted: (series: OpenSeries) => Effect.Effect<boolean, NetworkFault, Storage | OwnedNetwork>
-  /** Stores a part of the batch. */
-  readonly mint: (upTo: Cursor, changes: Changes) => Effect.Effect<void, NetworkFault>
+  /** Stores a part of the batch, with `anchors` in addition to the batch's own. */
+  readonly mint: (upTo: Cursor, changes: Changes, anchors?: ReadonlyArray<Anchor>) => Effect.Effect<void, NetworkFault>
 }
 
 /** Reads the states of the keys that the items observe. */
@@ -36,6 +36,13 @@ export const readStates = Effect.fnUntraced(function* (open: Pass["open"], items
 })
 
 const deadlineOf = ({ oldestSince, gate }: OpenSeries): number => oldestSince + gate.windowMs
+
+/**
+ * The anchor of an absence's block, unless the batch has it or its stream cannot fork. Inside a range, nothing else may
+ * show that the block was orphaned.
+ */
+const missingAnchor = ({ resume }: SourceBatch, { primary, hash }: Anchor): ReadonlyArray<Anchor> =>
+  resume.length === 0 || resume.some((anchor) => anchor.primary === primary) ? [] : [{ primary, hash }]
 
 /**
  * Folds a batch in cursor order and fires the absences that become due in it. It mints all but the last piece, whose
@@ -67,6 +74,7 @@ export const foldBatch = Effect.fnUntraced(function* (pass: Pass, { matches, obs
       from = block.primary
       for (const state of waiting)
         if (state.since! + series.gate.windowMs < block.time) fold.expire(series, state, block)
+      yield* mint(justBefore(endOf(from)), fold.take(), missingAnchor(batch, block))
     }
     from = Math.max(from, to + 1)
   })

@@ -21,20 +21,20 @@ const setUp = Effect.gen(function* () {
   return { chain, node: yield* simulatedNode(chain) }
 })
 
-/** Makes a change for the first lookup of block `DUE`, and then calls the function that it returns. */
-const watchWith = (url: string, change: () => () => void) => {
+/** Makes a change for the first lookup of block `at`, and then calls the function that it returns. */
+const watchWith = (url: string, change: () => () => void, { at = DUE, monitors = [silent] } = {}) => {
   let isChanged = false
   const make: typeof evmRpc.make = (config) =>
     Effect.map(evmRpc.make(config), (source) => ({
       ...source,
       blockAt: (primary, end) => {
         const read = source.blockAt!(primary, end)
-        if (primary !== DUE || isChanged) return read
+        if (primary !== at || isChanged) return read
         isChanged = true
         return Effect.ensuring(read, Effect.sync(change()))
       },
     }))
-  return watch({ url }, [silent], { plugin: { ...evmRpc, make } })
+  return watch({ url }, monitors, { plugin: { ...evmRpc, make } })
 }
 
 describe("an absence that is due inside a range", () => {
@@ -71,6 +71,56 @@ describe("an absence that is due inside a range", () => {
       assert.deepStrictEqual(errors, [])
       assert.notMatch(yield* PrometheusMetrics.format(), /^blockwatcher_pipeline_faults_total\S* [1-9]/m)
     }).pipe(Effect.provideService(Metric.MetricRegistry, new Map())),
+  )
+
+  live(
+    "is retracted if its block is orphaned before the rest of the range is stored",
+    Effect.gen(function* () {
+      const { chain, node } = yield* setUp
+      const later = { ...silent, id: "later", gate: { type: "absence", window: "5m" } }
+      const reorganise = () => {
+        chain.reorg(145, { length: 146 })
+        return () => {}
+      }
+      // The second absence is due 15 blocks later, and is looked up when the first is stored.
+      const { events, reach } = yield* watchWith(node.url, reorganise, { at: DUE + 15, monitors: [silent, later] })
+      yield* reach(151)
+      assert.deepStrictEqual(
+        events("silent").map(({ block }) => block.hash),
+        [chain.at(DUE)!.hash],
+      )
+    }),
+  )
+
+  live(
+    "is retracted with its block, although no earlier block has an event",
+    Effect.gen(function* () {
+      const chain = new SimulatedChain().mine(150)
+      const { events, reach } = yield* watch({ url: (yield* simulatedNode(chain)).url }, [silent])
+      yield* reach(150)
+      const { number } = events("silent")[0].block
+      chain.reorg(145, { length: 146 })
+      yield* reach(151)
+      assert.deepStrictEqual(
+        events("silent").map(({ block }) => block.hash),
+        [chain.at(number)!.hash],
+      )
+    }),
+  )
+
+  live(
+    "is sent again if the rollback of later blocks retracts it",
+    Effect.gen(function* () {
+      const { chain, node } = yield* setUp
+      const { events, reach, retracted } = yield* watch({ url: node.url }, [silent])
+      yield* reach(150)
+      chain.reorg(130, { length: 131 })
+      yield* reach(151)
+      assert.deepStrictEqual(
+        [...retracted.map(({ event }) => event), ...events("silent")].map(({ block }) => block.hash),
+        [chain.at(DUE)!.hash, chain.at(DUE)!.hash],
+      )
+    }),
   )
 
   live(
