@@ -15,7 +15,7 @@ import { layerSqlite } from "../../core/storage/sqlite/layer.ts"
 import { ScriptsDirectory } from "../../plugins/sinks/script/directory.ts"
 import type { Database } from "../environment/values.ts"
 import type { Environment } from "../environment.ts"
-import { sendHeartbeat } from "../heartbeat.ts"
+import { sendHeartbeat } from "../send-heartbeat.ts"
 import { isLoopback } from "../http/guard.ts"
 
 /** The services that the control plane and the seed files need. */
