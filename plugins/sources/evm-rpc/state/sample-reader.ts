@@ -3,7 +3,7 @@ import type { Answers } from "../../../../core/plugin/answers.ts"
 import { DEFER_AFTER_MS } from "../reading/background-reads.ts"
 import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import { readState } from "../reading/state/reader.ts"
-import { type StateAnswers, stateRequest, type Unread } from "../selectors/reads/request.ts"
+import { mayChangeWithTime, type StateAnswers, stateRequest, type Unread } from "../selectors/reads/request.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import { waitAfter } from "../rpc/backoff.ts"
 import type { Nodes } from "../rpc/nodes.ts"
@@ -28,7 +28,7 @@ export interface Wanted {
   readonly members: ReadonlyArray<Row>
 }
 
-const SLOW: Unread = { isGone: false, isTemporary: true, reason: "no answer in time" }
+const SLOW: Unread = { isGone: false, isTemporary: true, exceedsLimits: false, reason: "no answer in time" }
 
 /** A `readState` that gives up on a slow request, and then sends no more. */
 const readStateWithTimeout = (): typeof readState => {
@@ -71,8 +71,9 @@ export class SampleReader {
       if (due.every(({ isComplete }) => isComplete)) break
       // An outage or a reorganisation must not cost a sample: the caller reads these blocks again.
       yield* fork.verify
-      if (failures >= ATTEMPTS || due.every(({ isOpen, route }) => !isOpen || this.#failing.has(route))) break
-      yield* Effect.sleep(waitAfter(failures))
+      const open = due.filter(({ isOpen, route }) => isOpen && !this.#failing.has(route))
+      if (failures >= ATTEMPTS || open.length === 0) break
+      if (open.some(({ unread }) => mayChangeWithTime(unread!))) yield* Effect.sleep(waitAfter(failures))
     }
     for (const one of due) {
       if (one.isComplete) this.#failing.delete(one.route)

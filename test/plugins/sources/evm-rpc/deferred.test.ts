@@ -1,6 +1,6 @@
 import { join } from "node:path"
 import { assert, describe } from "@effect/vitest"
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import type { RpcCall } from "../../../../server/devnet/simulated/fault.ts"
 import { type Fault, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
@@ -8,7 +8,7 @@ import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulat
 import { temporaryFolder } from "../../../support/process.ts"
 import { waitUntil } from "../../../support/scripted-source.ts"
 import { monitor, watch } from "./details-support.ts"
-import { drive, makeSource, quick, until, watching } from "./driver.ts"
+import { drive, makeSource, quick, scan, until, watching } from "./driver.ts"
 import { live } from "./live.ts"
 import { assetsOf, stateOf } from "./state/support.ts"
 
@@ -226,6 +226,24 @@ describe("reads that nodes do not answer", () => {
       const { driven } = yield* drive(source, { interests: watching(reading(BROKEN)) })
       yield* until("the head is reached", () => driven.upTo === 71)
       assert.deepStrictEqual([driven.events.length, driven.late.length], [1, 0])
+    }),
+  )
+
+  live(
+    "that exceed the limits of one node are retried with waits while another is busy",
+    Effect.gen(function* () {
+      const { chain, node, breakReads } = yield* setUp
+      breakReads({ error: { code: -32000, message: "out of gas" } })
+      const clock = yield* Clock.Clock
+      const other = yield* simulatedNode(chain)
+      let since: number | undefined
+      other.fault = (method) => {
+        const now = clock.currentTimeMillisUnsafe()
+        return method === "eth_call" && now < (since ??= now) + 1000 ? BUSY : undefined
+      }
+      const source = yield* makeSource({ ...quick, urls: [node.url, other.url] })
+      const batches = yield* scan(source, 1, 1, watching(reading(BROKEN)))
+      assert.deepStrictEqual(valuesOf(batches.flatMap(({ events }) => events.map(({ fields }) => fields()))), [1])
     }),
   )
 

@@ -4,7 +4,7 @@ import type { SourceRefused } from "../../../../../core/plugin/error.ts"
 import { waitAfter } from "../../rpc/backoff.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
-import type { Unread } from "../../selectors/reads/request.ts"
+import { mayChangeWithTime, type Unread } from "../../selectors/reads/request.ts"
 import { blockByNumber, headerOrNull, lacks } from "../block-reads.ts"
 import type { BlockId } from "../state/node-reader.ts"
 import type { Draft } from "./draft.ts"
@@ -56,7 +56,7 @@ export const makeRetrying = (nodes: Nodes): Retrying => {
       const open = [...unread].filter(([{ interest }]) => !failing.has(interest.id))
       const isTemporary = open.some(([, why]) => why.isTemporary)
       if (open.length === 0 || attempts >= (isTemporary ? ATTEMPTS : ATTEMPTS_IF_REFUSED)) break
-      yield* Effect.sleep(waitAfter(attempts))
+      if (open.some(([, why]) => mayChangeWithTime(why))) yield* Effect.sleep(waitAfter(attempts))
       unread = yield* attempt(drafts)
     }
     const now = yield* Clock.currentTimeMillis

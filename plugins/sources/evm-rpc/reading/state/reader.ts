@@ -3,7 +3,7 @@ import type { SourceRefused } from "../../../../../core/plugin/error.ts"
 import { isTransient, RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import { type BlockId, readOnNode } from "./node-reader.ts"
-import { hasDropped, lacksState } from "./refusals.ts"
+import { exceedsLimit, hasDropped, lacksState } from "./refusals.ts"
 import type { StateAnswers, StateRequest, Unread } from "../../selectors/reads/request.ts"
 
 /**
@@ -21,6 +21,7 @@ export const readState = Effect.fnUntraced(function* (
   if (open.size === 0) return { answers, unread }
   const dropped = new Set<RpcNode>()
   const refusing = new Set<RpcNode>()
+  const limiting = new Set<RpcNode>()
 
   const ask = Effect.fnUntraced(function* (node: RpcNode) {
     const failures: Array<RpcFailure> = []
@@ -39,6 +40,7 @@ export const readState = Effect.fnUntraced(function* (
       if (yield* hasDropped(node, block.number, failure)) dropped.add(node)
     } else if (failure.kind === "unreachable" || failure.kind === "quota") return yield* failure
     else if (!failures.some(isTransient)) refusing.add(node)
+    if (failures.every(exceedsLimit)) limiting.add(node)
     // Refusing a read must not bench a node that serves blocks and logs.
     return yield* new RpcFailure({ kind: "missing", reason: failure.reason })
   })
@@ -48,9 +50,11 @@ export const readState = Effect.fnUntraced(function* (
     Effect.catchTag("RpcFailure", (failure) => Effect.succeed(failure.reason)),
   )
   if (reason !== null) {
-    const isGone = dropped.size > 0 && nodes.list.every((node) => node.isForked || dropped.has(node))
-    const isTemporary = nodes.list.some((node) => !node.isForked && !dropped.has(node) && !refusing.has(node))
-    for (const key of open.keys()) unread.set(key, { isGone, isTemporary, reason })
+    const remaining = nodes.list.filter((node) => !node.isForked && !dropped.has(node))
+    const isGone = dropped.size > 0 && remaining.length === 0
+    const isTemporary = remaining.some((node) => !refusing.has(node))
+    const exceedsLimits = limiting.size > 0 && remaining.every((node) => limiting.has(node))
+    for (const key of open.keys()) unread.set(key, { isGone, isTemporary, exceedsLimits, reason })
   }
   return { answers, unread }
 })

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { NEAR_BLOCKS } from "../near-blocks.ts"
-import { isTooLarge, type RpcFailure } from "../../rpc/errors.ts"
+import { isTooLarge, isTransient, type RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import { readQuantity } from "../../wire/values.ts"
 
@@ -8,6 +8,9 @@ const NO_STATE =
   /missing trie node|prun|archiv|historical|\bstate\b.*(?:not available|unavailable|not found|discarded)|no state|version does not exist|too old|blockoutofrange/i
 
 const NO_BLOCK = /(?:block|header|resource|hash).*not (?:be )?found|not (?:currently )?canonical/i
+
+/** Unlike `isTooLarge`, this leaves out timeouts, which depend on the node's load. */
+const OVER_LIMIT = /more gas than|gas required exceeds|size (?:limit )?exceeded|too (?:large|big)|oversized|HTTP 413/i
 
 /** Without the name of the node, which may contain a word such as "archive". */
 const messageOf = ({ reason }: RpcFailure): string => reason.slice(reason.indexOf(": "))
@@ -25,6 +28,10 @@ export const mayRefuseHashes = (failure: RpcFailure): boolean =>
 export const mayRefuseSharing = (failure: RpcFailure): boolean =>
   !lacksState(failure) &&
   (isTooLarge(failure) || failure.kind === "refused" || /execution|revert|\bgas\b|too large/i.test(messageOf(failure)))
+
+/** Whether a call exceeds the node's limit on gas or size. */
+export const exceedsLimit = (failure: RpcFailure): boolean =>
+  !isTransient(failure) && OVER_LIMIT.test(messageOf(failure))
 
 /** Whether the node has dropped the state of a block. A node that lags can use the same words, so its head decides. */
 export const hasDropped = Effect.fnUntraced(function* ({ client }: RpcNode, block: number, failure: RpcFailure) {

@@ -22,8 +22,13 @@ export interface Unread {
   readonly isGone: boolean
   /** A node is busy, down or has not reached the block, so a later attempt is likely to succeed. */
   readonly isTemporary: boolean
+  /** It exceeds a limit on gas or size at every node that has the state, so waiting cannot help. */
+  readonly exceedsLimits: boolean
   readonly reason: string
 }
+
+/** Whether to wait before the next attempt. One that exceeds limits is repeated at once, for a URL with several machines. */
+export const mayChangeWithTime = ({ isGone, exceedsLimits }: Unread): boolean => !isGone && !exceedsLimits
 
 /** The key of each request is in one of the two maps. */
 export interface StateAnswers {
