@@ -232,7 +232,10 @@ export class Follower {
   }
 
   readonly #emitRecords = Effect.fnUntraced(function* (this: Follower, records: ReadonlyArray<SourceRecord>) {
-    const { version, pending } = yield* this.#routing
+    const routing = yield* this.#routing
+    // A poll may store a record, and that batch must not put a monitor into effect before its first sample.
+    this.#sampler.track(routing)
+    const { version, pending } = routing
     yield* this.#emit({ events: [], upTo: this.#cursor, resume: [], interests: version, pending, records }, "all")
   })
 
