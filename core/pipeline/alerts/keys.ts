@@ -17,14 +17,24 @@ const statesOf = Effect.fnUntraced(function* (series: OpenSeries, keys: Readonly
   return yield* storage.keyStates(network, wanted).pipe(untilStored(status))
 })
 
-/** Starts clocks at the time before a batch. */
+/** The last primary that was skipped for a monitor before its first event in a batch; -1 if there is none. */
+const skippedUntil = ({ events, skipped = [] }: Pass["batch"], monitor: string): number => {
+  const first = events.find(({ interests }) => interests.includes(monitor))?.cursor.primary ?? Infinity
+  return skipped.reduce(
+    (last, { interest, to }) => (interest === monitor && to < first ? Math.max(last, to) : last),
+    -1,
+  )
+}
+
+/** Starts clocks at the time before a batch, or after its first blocks if they were skipped: they may have held hits. */
 const start = Effect.fnUntraced(function* (
   { batch, before, fold, blocks, mint }: Pass,
   series: OpenSeries,
   rows: ReadonlyArray<Pick<KeyState, "key" | "cursor">>,
 ) {
   if (rows.length === 0) return
-  const since = (yield* blocks.atOrNext(before.primary)).time ?? batch.times!.at(-1)!.time!
+  const primary = Math.max(before.primary, skippedUntil(batch, series.monitor))
+  const since = (yield* blocks.atOrNext(primary)).time ?? batch.times!.at(-1)!.time!
   for (const { key, cursor } of rows) fold.start(series, key, cursor, since)
   yield* mint(before, fold.take())
 })
