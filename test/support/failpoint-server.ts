@@ -11,7 +11,7 @@ import { readEnvironment } from "../../server/environment.ts"
 import { lateFinding, makeFailpoints } from "./failpoints.ts"
 
 // `blockwatcher serve` with a failpoint. The file that FAILPOINT names is read at the start, if it exists, and on
-// each SIGUSR2.
+// each SIGUSR2. If FINDS_LATE is set, the source finds some events late.
 
 const file = process.env["FAILPOINT"] ?? ""
 const failpoints = makeFailpoints()
@@ -27,7 +27,7 @@ Effect.gen(function* () {
     ...options,
     storage: failpoints.storage(options.storage),
     // The first plugin with a name wins.
-    plugins: [lateFinding(evmRpc), failpoints.sink(webhook)],
+    plugins: [process.env["FINDS_LATE"] === undefined ? evmRpc : lateFinding(evmRpc), failpoints.sink(webhook)],
   }
   return yield* runServer(environment, engineLayer(environment, decorated))
 }).pipe(

@@ -1,12 +1,11 @@
-import { rm } from "node:fs/promises"
-import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { layerSqlite } from "../../core/storage/sqlite/layer.ts"
 import { Storage } from "../../core/storage/storage.ts"
 import { type Failpoint, news, onRequest, steps, stepsOf } from "../support/failpoints.ts"
 import { postgres } from "../support/postgres.ts"
-import { launchServe, type Server, waitFor, waitUntil, writeFiles } from "../support/process.ts"
+import { type Server, waitFor, waitUntil } from "../support/process.ts"
+import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
 import { networkNow } from "./network.ts"
 import { isSoak } from "./seed.ts"
 import {
@@ -33,8 +32,6 @@ const LIFE_MS = 60_000
 /** The end of a process is seen within this time. */
 const END_MS = 5_000
 
-const PROGRAM = join(import.meta.dirname, "../support/failpoint-server.ts")
-
 /** Steps that only a start takes; the first of them only the first start. */
 const STARTING = ["begin", "claim"]
 
@@ -46,19 +43,7 @@ const BY_CLOCK = new Set(["renew", "prune"])
 
 const stepOf = ({ point }: Failpoint): string => point.split(":")[0]!
 
-/** Starts a server, whose failpoint is set before, or later by `arm`. */
-const launch = Effect.fnUntraced(function* (world: World, failpoint: Failpoint | null) {
-  const file = join(world.folder, "failpoint")
-  yield* Effect.promise(() => rm(file, { force: true }))
-  if (failpoint !== null) yield* writeFiles(world.folder, { failpoint })
-  return yield* launchServe(world.variables, { program: PROGRAM, env: { FAILPOINT: file } })
-})
-
-const arm = Effect.fnUntraced(function* (world: World, server: Server, failpoint: Failpoint) {
-  yield* writeFiles(world.folder, { failpoint })
-  process.kill(server.pid, "SIGUSR2")
-  yield* server.waitUntil("its failpoint is set", () => server.output.stderr.includes(news.set(failpoint)))
-})
+const launch = (world: World, failpoint: Failpoint | null) => launchWithFailpoint(world, failpoint, { FINDS_LATE: "1" })
 
 /** Everything that a network can go through while its server is up. */
 const live = Effect.fnUntraced(function* ({ chain, receiver, caughtUp }: World, server: Server) {
