@@ -7,21 +7,31 @@ import { SharedItem } from "./view.ts"
 const CAPACITY = 6
 const MAX_AGE_MS = 1_000
 
+interface Page {
+  readonly key: string
+  readonly items: ReadonlyArray<SharedItem>
+  readonly readAt: number
+}
+
 /** Lets subscribers that catch up together, as after a restart, read and parse each page only once. */
 export class RecentPages {
-  readonly #pages = new Map<string, { readonly items: ReadonlyArray<SharedItem>; readonly readAt: number }>()
+  /**
+   * Newest first. Not a Map: V8 links each discarded hash table to its successor, so one table in the old generation
+   * would keep every later page alive until a full collection.
+   */
+  #pages: ReadonlyArray<Page> = []
 
   readonly read = Effect.fnUntraced(
     { self: this },
     function* (this: RecentPages, storage: Storage["Service"], page: FeedPage) {
       const key = JSON.stringify([page.network, page.monitor, page.kinds, page.after, page.limit])
       const now = yield* Clock.currentTimeMillis
-      const known = this.#pages.get(key)
+      const known = this.#pages.find((one) => one.key === key)
       if (known !== undefined && now - known.readAt < MAX_AGE_MS) return known.items
       const items = (yield* storage.feedPage(page)).map((item) => new SharedItem(item))
       // The first page changes with pruning, and the last with new items.
-      if (page.after > 0 && items.length === page.limit) this.#pages.set(key, { items, readAt: now })
-      if (this.#pages.size > CAPACITY) this.#pages.delete(this.#pages.keys().next().value!)
+      if (page.after > 0 && items.length === page.limit)
+        this.#pages = [{ key, items, readAt: now }, ...this.#pages.slice(0, CAPACITY - 1)]
       return items
     },
   )

@@ -30,7 +30,7 @@ export class PacedItems<A> implements AsyncIterableIterator<A> {
   #isEnded = false
   #failure: GraphQLError | null = null
   /** Starts or resumes the stream. */
-  #pull: () => void
+  #pull: (next: Effect.Effect<void>) => void
   #onPulled = () => {}
 
   constructor(context: WithServices, stream: Stream.Stream<A, EngineError>) {
@@ -39,7 +39,8 @@ export class PacedItems<A> implements AsyncIterableIterator<A> {
       Effect.callback<void>((resume) => {
         this.#chunk = chunk
         this.#next = 0
-        this.#pull = () => resume(Effect.void)
+        // Not a new closure: V8 would allocate it in the old generation, where it keeps the chunk until a full collection.
+        this.#pull = resume
         this.#onPulled()
       }),
     ).pipe(
@@ -60,7 +61,7 @@ export class PacedItems<A> implements AsyncIterableIterator<A> {
     if (this.#isEnded) return
     return new Promise((resolve) => {
       this.#onPulled = resolve
-      this.#pull()
+      this.#pull(Effect.void)
     })
   }
 
