@@ -72,9 +72,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
     Effect.suspend(() => {
       const begin = clock.currentTimeMillisUnsafe()
       status.waits.set(sink, {
-        get since() {
-          return since(begin)
-        },
+        since: () => since(begin),
         reason: (now) =>
           runner.delayReason(now) ?? `it has not accepted new deliveries for ${secondsOf(now - since(begin))} s`,
       })

@@ -2,7 +2,8 @@ import type { Cursor } from "../model/cursor.ts"
 
 /** A wait for a sink that accepts no more rows. Times are in ms. */
 export interface SinkWait {
-  readonly since: number
+  /** Not a getter: V8 allocates those in the old generation, where one would keep its rows until a full collection. */
+  readonly since: () => number
   /** Describes what delays the sink. */
   readonly reason: (now: number) => string
 }
@@ -40,7 +41,7 @@ export class NetworkStatus {
 
   /** How long the network has been waiting for a sink. Short waits count as 0. */
   waitMs(now: number): number {
-    const longest = Math.max(0, ...[...this.waits.values()].map(({ since }) => now - since))
+    const longest = Math.max(0, ...[...this.waits.values()].map(({ since }) => now - since()))
     return longest < LONG_MS ? 0 : longest
   }
 
@@ -50,7 +51,7 @@ export class NetworkStatus {
     const [sink] = this.sinks
     if (sink !== undefined) return `waits for sink ${sink[0]}: ${sink[1]}`
     for (const [id, { since, reason }] of this.waits) {
-      if (now - since < LONG_MS) continue
+      if (now - since() < LONG_MS) continue
       const seen = this.head === null ? 0 : now - this.headAt
       const stale = seen < LONG_MS ? "" : `; the head was seen ${secondsOf(seen)} s ago`
       return `waits for sink ${id}: ${reason(now)}${stale}`
