@@ -48,8 +48,11 @@ const WARM_UP = { blocks: 3_000, logsPerBlock: 10 }
 const folder = await mkdtemp(join(tmpdir(), "blockwatcher-bench-"))
 // Node's type stripping holds memory that users of the package do not pay for.
 const compiled = compilePipeline(join(folder, "dist"))
-/** As in the Dockerfile and the systemd unit. */
-const SERVER_MEMORY: Launch = { execArgv: ["--max-semi-space-size=32"], env: { MALLOC_ARENA_MAX: "2" } }
+/** As in the `blockwatcher` command, the Dockerfile and the systemd unit. */
+const SERVER_MEMORY: Launch = {
+  execArgv: ["--no-allocation-site-pretenuring", "--max-semi-space-size=32"],
+  env: { MALLOC_ARENA_MAX: "2" },
+}
 const [long, short, late, warmUp] = await Promise.all(
   [LONG, SHORT, LATE, WARM_UP].map(serveChain) as [
     Promise<ServedChain>,

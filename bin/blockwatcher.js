@@ -2,6 +2,7 @@
 import { existsSync } from "fs"
 import module from "module"
 import { fileURLToPath, pathToFileURL } from "url"
+import { setFlagsFromString } from "v8"
 
 const NEEDED = 24
 const root = fileURLToPath(new URL("..", import.meta.url))
@@ -19,6 +20,9 @@ if (Number(process.versions.node.split(".")[0]) < NEEDED) {
   )
   process.exit(1)
 } else {
+  // Otherwise V8 mistakes the first large batch for long-lived data, and allocates all later matches in the old generation.
+  // The compile cache depends on V8's flags, so this comes first.
+  setFlagsFromString("--no-allocation-site-pretenuring")
   // Halves the start-up time from the second run on.
   module.enableCompileCache()
   // A checkout runs the sources; the published package contains only the compiled files.
