@@ -1,30 +1,36 @@
 import { hash } from "node:crypto"
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
-import { Context, Effect, Fiber, Layer, References, Stream } from "effect"
+import { Context, Effect, Layer, References, Stream } from "effect"
 import { Blockwatcher, Feed, layerSqlite, Resources } from "../../core/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import { contend, type Measured, startClock } from "../contender.ts"
 import type { ChainSize } from "../generated-chain.ts"
 import { monitor, network } from "../runtime.ts"
 
-/** Reads a chain for a list that holds none of its receivers: undisturbed (best of four), then while the list changes. */
+/** Reads a chain for lists that hold none of its receivers: undisturbed and in turns, then while each list changes. */
 export interface ListsTask extends ChainSize {
   readonly url: string
   readonly database: string
-  readonly values: number
+  /** The number of addresses in each list. */
+  readonly sizes: ReadonlyArray<number>
 }
 
-export interface ListsResult {
+export interface ListResult {
+  readonly values: number
   readonly putMs: number
   /** What the list retains, in and outside the JavaScript heap. */
   readonly bytes: number
-  readonly steady: Measured
+  /** One for each round. */
+  readonly steady: ReadonlyArray<Measured>
   readonly changing: Measured
   readonly changeMs: ReadonlyArray<number>
 }
 
+const ROUNDS = 9
 const RANGE = 100
+
+const listOf = (values: number) => `deposits-${values}`
 
 const addresses = (from: number, count: number) =>
   Array.from({ length: count }, (_, i) => `0x${hash("sha1", String(from + i))}`)
@@ -41,7 +47,7 @@ const usedBytes = Effect.sync(() => {
 }).pipe(Effect.delay("100 millis"))
 
 const measure = Effect.fnUntraced(
-  function* ({ url, database, values, blocks, logsPerBlock }: ListsTask) {
+  function* ({ url, database, sizes, blocks, logsPerBlock }: ListsTask) {
     const runtime = yield* Layer.build(
       Blockwatcher.layer({
         storage: layerSqlite({ path: database }),
@@ -50,37 +56,52 @@ const measure = Effect.fnUntraced(
       }),
     )
     const resources = Context.get(runtime, Resources)
-    const before = yield* usedBytes
-    const putMs = yield* Effect.suspend(() => {
-      const list = { id: "deposits", values: addresses(0, values) }
-      const clock = startClock()
-      return Effect.map(resources.putList(list), () => clock(0).ms)
+    const put = Effect.fnUntraced(function* (values: number) {
+      const before = yield* usedBytes
+      const putMs = yield* Effect.suspend(() => {
+        const list = { id: listOf(values), values: addresses(0, values) }
+        const clock = startClock()
+        return Effect.map(resources.putList(list), () => clock(0).ms)
+      })
+      return { values, putMs, bytes: (yield* usedBytes) - before, steady: [] as Array<Measured> }
     })
-    const bytes = (yield* usedBytes) - before
 
-    const read = Effect.fnUntraced(function* (id: string) {
+    const read = Effect.fnUntraced(function* (values: number, round: number | string) {
+      const id = `${listOf(values)}-${round}`
       const { selector, ...rest } = monitor(id, "count")
       // Too many senders for a filter and none with logs: every log is fetched, however short the list is.
       const wide = { ...selector, args: { from: addresses(0, 501) } }
       yield* resources.putNetwork(network(id, url, RANGE))
-      yield* resources.putMonitor({ ...rest, selector: { ...selector, args: { to: { list: "deposits" } } } })
+      yield* resources.putMonitor({ ...rest, selector: { ...selector, args: { to: { list: listOf(values) } } } })
       yield* resources.putMonitor({ ...rest, id: `${id}-wide`, selector: wide })
       const clock = startClock()
       const checkpoints = Context.get(runtime, Feed).checkpoints(id)
       yield* Stream.runDrain(Stream.takeUntil(checkpoints, ({ cursor }) => cursor.primary >= blocks))
-      return clock(blocks * logsPerBlock)
+      const measured = clock(blocks * logsPerBlock)
+      yield* resources.deleteMonitor(rest.id)
+      yield* resources.deleteMonitor(`${id}-wide`)
+      return measured
     })
-    const rounds = yield* Effect.forEach(["a", "b", "c", "d"], read)
-    const steady = rounds.toSorted((a, b) => a.cpuMs - b.cpuMs)[0]!
 
-    const changeMs: Array<number> = []
-    const changes = yield* Effect.suspend(() => {
-      const clock = startClock()
-      const change = resources.changeList("deposits", { add: addresses(values + 10 * changeMs.length, 10) })
-      return Effect.map(change, () => changeMs.push(clock(0).ms))
-    }).pipe(Effect.delay("50 millis"), Effect.forever, Effect.forkScoped)
-    const changing = yield* Effect.raceFirst(read("changing"), Fiber.join(changes))
-    return { putMs, bytes, steady, changing, changeMs } satisfies ListsResult
+    const readWhileChanging = Effect.fnUntraced(function* (values: number) {
+      const changeMs: Array<number> = []
+      const changes = Effect.suspend(() => {
+        const clock = startClock()
+        const change = resources.changeList(listOf(values), { add: addresses(values + 10 * changeMs.length, 10) })
+        return Effect.map(change, () => changeMs.push(clock(0).ms))
+      }).pipe(Effect.delay("50 millis"), Effect.forever)
+      return { changing: yield* Effect.raceFirst(read(values, "changing"), changes), changeMs }
+    })
+
+    const lists = yield* Effect.forEach(sizes, put)
+    // In turns and in alternating order, so that a slow moment of the machine affects the lists alike.
+    for (let round = 0; round < ROUNDS; round++)
+      for (const { values, steady } of round % 2 === 0 ? lists : lists.toReversed())
+        steady.push(yield* read(values, round))
+    const results: ReadonlyArray<ListResult> = yield* Effect.forEach(lists, (list) =>
+      Effect.map(readWhileChanging(list.values), (changed) => ({ ...list, ...changed })),
+    )
+    return { results }
   },
   Effect.provideService(References.MinimumLogLevel, "Error"),
 )
