@@ -85,6 +85,9 @@ describe("an absence that is due inside a range", () => {
       // The second absence is due 15 blocks later, and is looked up when the first is stored.
       const { events, reach } = yield* watchWith(node.url, reorganise, { at: DUE + 15, monitors: [silent, later] })
       yield* reach(151)
+      yield* until("it fires on the new fork", () =>
+        events("silent").some(({ block }) => block.hash === chain.at(DUE)!.hash),
+      )
       assert.deepStrictEqual(
         events("silent").map(({ block }) => block.hash),
         [chain.at(DUE)!.hash],
@@ -98,9 +101,13 @@ describe("an absence that is due inside a range", () => {
       const chain = new SimulatedChain().mine(150)
       const { events, reach } = yield* watch({ url: (yield* simulatedNode(chain)).url }, [silent])
       yield* reach(150)
+      yield* until("it fires", () => events("silent").length > 0)
       const { number } = events("silent")[0].block
       chain.reorg(145, { length: 146 })
       yield* reach(151)
+      yield* until("it fires on the new fork", () =>
+        events("silent").some(({ block }) => block.hash === chain.at(number)!.hash),
+      )
       assert.deepStrictEqual(
         events("silent").map(({ block }) => block.hash),
         [chain.at(number)!.hash],
@@ -114,8 +121,10 @@ describe("an absence that is due inside a range", () => {
       const { chain, node } = yield* setUp
       const { events, reach, retracted } = yield* watch({ url: node.url }, [silent])
       yield* reach(150)
+      yield* until("it fires", () => events("silent").length > 0)
       chain.reorg(130, { length: 131 })
       yield* reach(151)
+      yield* until("it fires again", () => retracted.length > 0 && events("silent").length > 0)
       assert.deepStrictEqual(
         [...retracted.map(({ event }) => event), ...events("silent")].map(({ block }) => block.hash),
         [chain.at(DUE)!.hash, chain.at(DUE)!.hash],
