@@ -51,7 +51,7 @@ const makeAttempt = Effect.map(Effect.context(), (services) => {
     let context = merged.get(current)
     if (context === undefined) {
       const both = Context.merge(services, current)
-      // A worker has them all, and Effect skips the update if the context stays the same.
+      // A worker's context already has every service. Returning that same object lets Effect skip the update.
       context = both.mapUnsafe.size === current.mapUnsafe.size ? current : both
       merged.set(current, context)
     }

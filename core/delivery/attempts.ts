@@ -129,6 +129,7 @@ export const attemptOnceInSpan = <Event extends SinkEvent | ResetEvent>(
 ): Effect.Effect<DeliveryError | null> =>
   Effect.withFiber((fiber) => {
     const attempt = attemptOnce(target, event, delivery)
+    // `inSpan` checks this too, but most attempts are untraced and can skip the error handling below.
     if (!isTraced(fiber)) return attempt
     // The span's status comes from a failure of its effect.
     const failing = (span: Tracer.Span | null) =>

@@ -10,9 +10,10 @@
  *                ends of alerts go out                Change, Rewind, Stop
  *   Running      the pipeline is open; the source     a reorganisation, a pause, Change,  STARTING, RUNNING,
  *                runs whenever the network is ready   Rewind, Stop, ForkGone              FAILED, DRAINING
- *   Recovering   wait after a fault or ForkGone       the delay, a command from outside   STARTING
+ *   Recovering   wait after a fault or ForkGone       the delay, any command**            STARTING
  *
  *   * Only a shutdown. A deletion waits for the retractions.
+ *   ** Except SourceEnded and ForkGone, which come from the run that has ended.
  *
  * In a cluster, Move also ends each state of the owner, and a standby claims only when `Placement` advises it.
  *

@@ -19,7 +19,7 @@ export type Command =
   /** Dead letters became undelivered again while no pipeline was open. */
   | { readonly _tag: "Requeued" }
   | { readonly _tag: "SourceEnded" }
-  /** The open pipeline has given up a batch whose fork is gone, and mints nothing more. */
+  /** The open pipeline has given up a batch whose fork is gone, and mints nothing more. Nothing is stored for this. */
   | { readonly _tag: "ForkGone" }
 
 /** Any fiber may send. Only the lifecycle receives. */

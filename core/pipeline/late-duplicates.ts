@@ -7,7 +7,7 @@ import { type NewMatch, Storage } from "../storage/storage.ts"
  * Leaves out the late matches that are stored under another id. Matches with one fingerprint are paired one to one, those
  * with the same id first; these stay in the list, because storage recognises them.
  */
-export const withoutRepeats = Effect.fnUntraced(function* (
+export const withoutDuplicates = Effect.fnUntraced(function* (
   network: string,
   matches: ReadonlyArray<NewMatch>,
   { fingerprint }: LateBatch,

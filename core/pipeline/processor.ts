@@ -14,7 +14,7 @@ import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks } from "./chunks.ts"
 import { noteDecoding } from "./decoding-status.ts"
 import { makeFailureReporter, reportUndecodable } from "./failures.ts"
-import { withoutRepeats } from "./late-duplicates.ts"
+import { withoutDuplicates } from "./late-duplicates.ts"
 import { limitToEffective } from "./late-events.ts"
 import { LARGE_BATCH, matchInSteps } from "./match-steps.ts"
 import { type CompiledMonitor, emptyReport, matchEvents } from "./matcher.ts"
@@ -302,7 +302,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       const hash = hashes.get(found.cursor.primary)
       return hash === undefined ? [] : [{ ...found, hash }]
     }
-    const fresh = yield* withoutRepeats(network, matched.matches, batch).pipe(untilStored(status))
+    const fresh = yield* withoutDuplicates(network, matched.matches, batch).pipe(untilStored(status))
     const found = fresh.flatMap(withHash)
     let records = (batch.records ?? []).filter(isMinted).flatMap(withHash)
     const pieces = found.length === 0 && records.length > 0 ? [{ matches: [] }] : chunks(found)

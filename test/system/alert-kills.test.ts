@@ -128,13 +128,16 @@ const killInEveryGap = Effect.fnUntraced(function* (
   )
 })
 
-/** The firing match is sent twice, and the resolving one only after a restart. Unminted samples cost a second start. */
+/**
+ * Kills after the firing match is sent, so it is sent twice, and before the resolving one is sent. Only every 11th sample
+ * is killed unminted, because that costs a second start.
+ */
 const inTurn = (block: number, isMatch: boolean): string => {
   if (isMatch) return block === FIRES ? "deliver:after" : "deliver:before"
   return block % 11 === 0 ? UNMINTED[block % UNMINTED.length]! : MINTED[block % MINTED.length]!
 }
 
-/** The other moments of a sample that fires and of one that resolves. The mint of any other sample holds its checkpoint. */
+/** Further kill points: when it fires, and when it resolves. Other samples have no delivery. */
 const OF_MATCHES = [
   ["mint:after", "mint:before"],
   ["settle:before", "settle:after"],

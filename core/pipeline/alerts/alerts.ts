@@ -79,7 +79,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
     open = next
   })
 
-  const followAllLists = Effect.gen(function* () {
+  const removeUnlistedKeys = Effect.gen(function* () {
     for (const series of open.values()) if (yield* removeKeysBetweenBatches(series)) yield* resolveEnded
   })
 
@@ -104,7 +104,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
     /** Resolves the alerts of changed monitors and removed keys between batches. */
     resolveEnded: Effect.gen(function* () {
       yield* openSeries(monitors.interests.peek(monitors.interests.current.version), () => false)
-      yield* followAllLists
+      yield* removeUnlistedKeys
     }).pipe(Effect.provideContext(services)),
 
     /** Mints a batch in pieces, and returns the changes of the last one, which the caller mints. */
@@ -144,7 +144,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
     ) {
       yield* openSeries(all, (monitor) => monitors.effectiveFrom(monitor) !== null)
       // A key that is back in its list must be forgotten before it is observed again.
-      yield* followAllLists
+      yield* removeUnlistedKeys
       const found = yield* withoutOutdated(open, yield* canonical(observations, anchors))
       for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
         const [from, to] = [items[0]!.cursor.primary, items.at(-1)!.cursor.primary]

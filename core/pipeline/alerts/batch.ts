@@ -38,8 +38,8 @@ export const readStates = Effect.fnUntraced(function* (open: Pass["open"], items
 const deadlineOf = ({ oldestSince, gate }: OpenSeries): number => oldestSince + gate.windowMs
 
 /**
- * The anchor of an absence's block, unless the batch has it or its stream cannot fork. Inside a range, nothing else may
- * show that the block was orphaned.
+ * The anchor of the block in which an absence fires, unless the batch has it or the stream cannot fork. Inside a range, it
+ * may be the only stored hash that reveals that this block was orphaned.
  */
 const missingAnchor = ({ resume }: SourceBatch, { primary, hash }: Anchor): ReadonlyArray<Anchor> =>
   resume.length === 0 || resume.some((anchor) => anchor.primary === primary) ? [] : [{ primary, hash }]

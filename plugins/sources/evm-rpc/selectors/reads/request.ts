@@ -27,7 +27,7 @@ export interface Unread {
   readonly reason: string
 }
 
-/** Whether to wait before the next attempt. One that exceeds limits is repeated at once, for a URL with several machines. */
+/** Whether a wait may help. A call that exceeds limits is retried without one, because a URL may lead to several machines. */
 export const mayChangeWithTime = ({ isGone, exceedsLimits }: Unread): boolean => !isGone && !exceedsLimits
 
 /** The key of each request is in one of the two maps. */

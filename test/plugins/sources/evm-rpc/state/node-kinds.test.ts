@@ -128,8 +128,8 @@ const KINDS: Readonly<Record<string, Kind>> = {
 }
 
 /**
- * The source on a clock that moves only with its polls. A wait as long as that before a retry never ends, so a network
- * that needs one stands still.
+ * The source on a clock where sleeps of `waitAfter(1)` or longer never end, so a network that waits for a retry stands
+ * still. Shorter sleeps, such as polls, move the clock.
  *
  * @param retries how many such waits end nevertheless
  */
