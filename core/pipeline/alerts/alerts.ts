@@ -1,7 +1,7 @@
 import { Context, Effect } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
 import { untilStored } from "../../delivery/until-stored.ts"
-import { compareCursors } from "../../model/cursor.ts"
+import { compareCursors, isAfter } from "../../model/cursor.ts"
 import { expectsKeys, isAlertGate } from "../../model/gate.ts"
 import type { Anchor } from "../../plugin/source.ts"
 import { type LateMintInput, Storage } from "../../storage/storage.ts"
@@ -117,7 +117,11 @@ export const makeAlerts = Effect.fnUntraced(function* (
       const { batch, before } = input
       yield* openSeries(all, hasBegun)
       blocks.next(batch, before.primary)
-      const pass: Pass = { ...input, fold, blocks, open, removeUnlisted: removeKeysDuringFold }
+      const takingEffect = (id: string) => {
+        const monitor = all.get(id)!
+        return isAfter(before, monitors.effectiveFrom(monitor) ?? before) ? undefined : monitor
+      }
+      const pass: Pass = { ...input, fold, blocks, open, takingEffect, removeUnlisted: removeKeysDuringFold }
       const hasTime = batch.times?.at(-1)?.time != null
       for (const series of open.values()) {
         if (series.gate.gate.type === "absence" && !hasTime) {

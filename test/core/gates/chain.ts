@@ -14,6 +14,8 @@ export class TimedChain {
   readonly blocks = [{ primary: 0, hash: "0", time: 0, readings: [] as ReadonlyArray<Reading> }]
   /** Blocks per batch. */
   range = 1000
+  /** The blocks that are reported as skipped for every monitor. */
+  isSkipped = (_primary: number) => false
   #made = 0
   readonly #grown = Latch.makeUnsafe(false)
 
@@ -52,6 +54,11 @@ export class TimedChain {
       times: [this.blocks[to]!],
       resume: blocks.map(({ primary, hash }) => ({ primary, hash })),
       interests: version,
+      skipped: blocks
+        .filter(({ primary }) => this.isSkipped(primary))
+        .flatMap(({ primary }) =>
+          ids.map((interest) => ({ interest, from: primary, to: primary, count: 1, reason: "unreadable" })),
+        ),
     }
   }
 
