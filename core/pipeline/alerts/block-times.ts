@@ -21,6 +21,8 @@ export class BlockTimes {
   source: Pick<Source<unknown>, "blockAt"> = {}
   readonly #status: NetworkStatus
   #known = new Map<number, BlockTime>()
+  /** The last answer of `atOrNext`. It may be of another fork or block, so `at` must not use it. */
+  #start: BlockTime | undefined
   #end: Anchor | undefined
 
   constructor(status: NetworkStatus) {
@@ -41,14 +43,15 @@ export class BlockTimes {
     const read = this.#read(primary, end).pipe(Effect.catch((error) => this.#goneOrFail(end, error)))
     return Effect.flatMap(this.#untilRead(read), (found) =>
       found instanceof ForkGone ? Effect.fail(found) : Effect.succeed(found),
-    )
+    ).pipe(Effect.tap((block) => Effect.sync(() => this.#known.set(primary, block))))
   }
 
   /** Falls back to the next block, because the nodes may lack the one before the network's start. */
   atOrNext(primary: number): Effect.Effect<BlockTime> {
+    if (this.#start?.primary === primary) return Effect.succeed(this.#start)
     const read = Effect.retry(this.#read(Math.max(primary, 0)), { schedule: backoff, times: 5 })
     return this.#untilRead(read.pipe(Effect.catch(() => this.#read(primary + 1)))).pipe(
-      Effect.tap((block) => Effect.sync(() => this.#known.set(primary, { ...block, primary }))),
+      Effect.map((block) => (this.#start = { ...block, primary })),
     )
   }
 
@@ -67,9 +70,9 @@ export class BlockTimes {
     return Effect.suspend(() => {
       const known = this.#known.get(primary)
       if (known !== undefined) return Effect.succeed(known)
-      const read =
+      return (
         this.source.blockAt?.(primary, end) ?? Effect.fail(new SourceRefused({ reason: "the source has no blockAt" }))
-      return Effect.tap(read, (block) => Effect.sync(() => this.#known.set(primary, block)))
+      )
     })
   }
 
