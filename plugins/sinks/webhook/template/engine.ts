@@ -5,7 +5,6 @@ import { escapeStandIns, NUMBER } from "./marks.ts"
 import { date, inOrder, NUMBER_FILTERS, operate, ordersAmounts, units } from "./number-filters.ts"
 import { Numbers } from "./numbers.ts"
 import { TEXT_FILTERS } from "./text-filters.ts"
-import { undefinedName } from "./undefined-name.ts"
 
 export const NAME = "body_template"
 
@@ -17,24 +16,14 @@ const STOP = 1n << 64n
 
 const MARKED_NUMBER = new RegExp(`"${NUMBER}([^"]*)"`, "g")
 
-/** Begins the report that follows an error in debug mode. */
-const REPORT = new RegExp(`\\n-+ ${NAME} -+\\n`)
-
 type Callback = (...values: Array<never>) => unknown
 
-/**
- * The first line of the engine's error, with `(in body_template:2)` rewritten as `line 2`. The engine's report lists the
- * values of variables, secrets among them, so it is not kept in the cause.
- */
+/** The first line of the engine's error, with `(in body_template:2)` rewritten as `line 2`. */
 const refusalOf = (error: unknown, reason?: string): Refusal => {
-  const [text = "", report] = String(error).split(REPORT, 2)
+  const text = String(error)
   const line = / \(in body_template:(\d+)\)$/m.exec(text)
-  const said = reason ?? text.slice(0, line?.index).replace(/^Error: |\n[^]*/g, "")
-  const name = said === "undefined value" && report !== undefined ? undefinedName(report) : undefined
-  const message = name === undefined ? said : `${said}: ${name}`
-  return new Refusal(line === null ? message : `line ${line[1]}: ${message}`, {
-    cause: report === undefined ? error : text,
-  })
+  const message = reason ?? text.slice(0, line?.index).replace(/^Error: |\n[^]*/g, "")
+  return new Refusal(line === null ? message : `line ${line[1]}: ${message}`, { cause: error })
 }
 
 /** Throws a `Refusal` for a syntax error. */
@@ -134,8 +123,6 @@ export class Engine {
     }
     const environment = new Environment()
     environment.fuel = FUEL
-    // Only then does an error tell where in its line it is.
-    environment.debug = true
     for (const [name, filter] of Object.entries(filters)) environment.addFilter(name, this.#guard(filter))
     for (const [names, test] of TESTS) for (const name of names) environment.addTest(name, this.#guard(test))
     environment.addGlobal("__conversion", () => this.#numbers.conversion)

@@ -48,11 +48,8 @@ describe("saving a template", () => {
       const warningsOf = (source: string) =>
         Effect.map(resources.putSink({ ...sinkWith(source), aggregate: {} }), () => lines.splice(0).join("\n"))
       const both = yield* warningsOf("{{ matches | default([]) | length }} {{ event.args.value | units(6) }}")
-      assert.include(both, "sink s: body_template cannot render a retraction (line 1: undefined value: event)")
-      assert.include(
-        both,
-        "(it aggregates), but its body_template cannot render a digest (line 1: undefined value: event)",
-      )
+      assert.include(both, "sink s: body_template cannot render a retraction (line 1: undefined value)")
+      assert.include(both, "(it aggregates), but its body_template cannot render a digest (line 1: undefined value)")
       assert.include(yield* warningsOf('{"n": {{ event.block.number if event }}}'), "(the body is not valid JSON)")
       assert.notInclude(yield* warningsOf("{{ [id, match_id, matches] | tojson }}"), "body_template")
     }).pipe(logTo(lines))
