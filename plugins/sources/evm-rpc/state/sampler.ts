@@ -35,7 +35,7 @@ const skippedOf = ({ route, sample: { block }, unread, problem }: DueSample): Re
 
 interface Progress {
   /** The newest sample; undefined until it was looked up. */
-  last?: Sample | null
+  last?: Sample | null | undefined
   isPending: boolean
   /** The head when the monitor was added. It misses nothing by having no samples up to there. */
   readonly addedAt: number
@@ -149,10 +149,16 @@ export class Sampler {
     const due = yield* this.reader.read(fork, plan.wanted, deferred)
     const byRoute = Map.groupBy(due, ({ route }) => route)
     for (const { route, block } of plan.wanted) {
-      if (byRoute.has(route) || !isAfter(sampleCursor(block), after)) continue
-      deferred?.samples.push({ interest: route.id, block })
-      // The runtime ignores the late samples of a monitor that was not in effect.
-      this.#progress.get(route.id)!.isPending = false
+      if (byRoute.has(route)) continue
+      const progress = this.#progress.get(route.id)!
+      if (isAfter(sampleCursor(block), after)) {
+        deferred?.samples.push({ interest: route.id, block })
+        // The runtime ignores the late samples of a monitor that was not in effect.
+        progress.isPending = false
+      } else {
+        // An earlier run emitted this sample. It is newer than `last`, so the next one must look it up.
+        progress.last = undefined
+      }
     }
     const skipped = [...plan.skipped, ...due.flatMap(skippedOf)].filter(({ interest, to, reason }) => {
       const { isPending, addedAt } = this.#progress.get(interest)!

@@ -5,6 +5,7 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import type { RpcCall } from "../../../../server/devnet/simulated/fault.ts"
 import { type Fault, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
+import { memoryAnswers } from "../../../support/memory-answers.ts"
 import { temporaryFolder } from "../../../support/process.ts"
 import { waitUntil } from "../../../support/scripted-source.ts"
 import { monitor, watch } from "./details-support.ts"
@@ -131,6 +132,28 @@ describe("reads that nodes do not answer", () => {
         )
       }),
     )
+
+  live(
+    "follow the right sample if their run resumed inside that sample's block",
+    Effect.gen(function* () {
+      const { chain, node, failed, breakReads } = yield* setUp
+      const shared = { answers: memoryAnswers(), interests: watching(sampling(BROKEN)) }
+      const source = makeSource({ ...quick, url: node.url })
+      chain.mine(1)
+      const first = yield* drive(yield* source, shared)
+      yield* until("block 2 is sampled", () => first.driven.upTo === 2)
+      yield* first.stop
+      chain.mine(1)
+      breakReads(BUSY)
+      const { cursor } = first.driven.events.at(-1)!
+      const { driven } = yield* drive(yield* source, { ...shared, cursor, anchors: first.driven.anchors })
+      yield* until("block 3 is deferred", () => driven.upTo === 3 && failed.length > 0)
+      breakReads(undefined)
+      yield* until("it arrives", () => driven.late.length > 0)
+      const { block, previous } = driven.late[0]!.events[0]!.fields() as any
+      assert.deepStrictEqual([block.number, previous.block.number], [3, 2])
+    }),
+  )
 
   live(
     "return to the batches once they work, although new blocks never pause",
