@@ -15,10 +15,10 @@ export const leadingZeros = (): NodeFault => ({
   ),
 })
 
-/** What a source needs, and what monitors of transactions read; the rest may be missing. */
+/** What a source needs, and what monitors of transactions and withdrawals read; the rest may be missing. */
 const REQUIRED = new Set(
   `number hash parentHash timestamp transactions blockHash blockNumber address topics data logIndex
-   transactionHash from to value input status`.split(/\s+/),
+   transactionHash from to value input status withdrawals amount`.split(/\s+/),
 )
 
 /** Leaves out whatever a chain may not have. */
