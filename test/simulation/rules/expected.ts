@@ -59,11 +59,16 @@ export const folded = (
  * The matches of a gate for as long as a key or a version of its monitor existed. The gate may have begun with any
  * block that was being read at the change, so a match is required if every such beginning gives it.
  *
+ * @param foldsFrom gives each fold that is possible with this beginning
  * @param monitor its gate ignores what was still deferred when the key left
  */
-export const during = ({ start, end }: Period, foldFrom: (first: number) => ReadonlyArray<Expected>, monitor = "") => {
+export const during = (
+  { start, end }: Period,
+  foldsFrom: (first: number) => ReadonlyArray<ReadonlyArray<Expected>>,
+  monitor = "",
+) => {
   const optionalFrom = Math.min(end?.lowest ?? Infinity, end?.deferredFrom?.[monitor] ?? Infinity)
-  const folds = Array.from({ length: start.highest + 1 - start.lowest }, (_, i) => foldFrom(start.lowest + i))
+  const folds = Array.from({ length: start.highest + 1 - start.lowest }, (_, i) => foldsFrom(start.lowest + i)).flat()
   const possible = folds.flat().filter(({ block }) => end === null || block <= end.emitted)
   return Array.from(Map.groupBy(possible, ({ text }) => text).values(), (equal): Expected => {
     const match = equal[0]!

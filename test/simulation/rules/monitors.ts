@@ -51,7 +51,7 @@ export const edited = (limit: string): RuleMonitor => ({
     const all = tokenTransfers(chain, TOKENS.other)
     return history.periods(this.id).flatMap((period) => {
       const seen = all.map((it) => ({ ...it, key: it.from, holds: it.value > BigInt(period.value) }))
-      return during(period, (first) => folded(chain, this.gate!, seen, [], first))
+      return during(period, (first) => [folded(chain, this.gate!, seen, [], first)])
     })
   },
 })
@@ -176,9 +176,18 @@ export const RULE_MONITORS: ReadonlyArray<RuleMonitor> = [
     gate: { type: "edge", by: "key" },
     keys: "vaults",
     expected(chain, history) {
-      return history.periods("vaults").flatMap((period) => {
+      return history.periods("vaults").flatMap((period, at, periods) => {
         const seen = balances(everyBlocks(chain, 6), period.value).map((it) => ({ ...it, holds: it.x < 70 }))
-        return during(period, (first) => folded(chain, this.gate!, seen, [], first), this.id)
+        // After a rollback, a key that returns was also sampled in the blocks before its removal.
+        const removedFrom = periods.slice(0, at).findLast(({ value }) => value === period.value)?.end?.removesFrom ?? 0
+        const foldsFrom = (first: number) => {
+          const sampled = seen.filter(({ block }) => block.number >= first || block.number < removedFrom)
+          return [
+            folded(chain, this.gate!, seen, [], first),
+            folded(chain, this.gate!, sampled, [], period.start.lowest),
+          ]
+        }
+        return during(period, foldsFrom, this.id)
       })
     },
   },
@@ -191,7 +200,7 @@ export const RULE_MONITORS: ReadonlyArray<RuleMonitor> = [
       const all = tokenTransfers(chain, TOKENS.plain).map((it) => ({ ...it, key: it.to, holds: true }))
       return history.periods("vaults").flatMap((period) => {
         const hits = all.filter(({ key }) => key === period.value)
-        return during(period, (first) => folded(chain, this.gate!, hits, [period.value], first))
+        return during(period, (first) => [folded(chain, this.gate!, hits, [period.value], first)])
       })
     },
   },
