@@ -99,6 +99,13 @@ describe("the JSON of an event", () => {
     )
   })
 
+  it("treats names that look like code as text", () => {
+    const names = ['"]; throw 1; //', "\\", "`${record}`", "\u2028", "*/", "", "constructor", "converters"]
+    const fields = Object.fromEntries(names.map((name) => [name, { kind: "string" }])) as RecordType["fields"]
+    const values = Object.fromEntries(names.map((name) => [name, name]))
+    assert.strictEqual(render(fields, values), JSON.stringify(values))
+  })
+
   it("says which field does not hold what the shape says, and never the value", () => {
     const cases: ReadonlyArray<readonly [RecordType["fields"], Fields, string]> = [
       [{ args: { kind: "record", fields: { v: { kind: "int" } } } }, { args: { v: "5" } }, "'args.v'"],
