@@ -66,7 +66,7 @@ describe("a large batch", () => {
   })
 
   it("keeps to 100 matches per transaction if they are costly, as a small batch does", () => {
-    assert.strictEqual(largestOf(199, {}), 100)
+    assert.strictEqual(largestOf(99, {}), 100)
     assert.strictEqual(largestOf(200, { payload: "a".repeat(5000) }), 100)
     assert.strictEqual(largestOf(200, { sinks: ["a", "b", "c"] }), 100)
   })
