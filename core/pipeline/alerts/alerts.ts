@@ -1,7 +1,7 @@
 import { Context, Effect } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
 import { untilStored } from "../../delivery/until-stored.ts"
-import { compareCursors, isAfter } from "../../model/cursor.ts"
+import { compareCursors } from "../../model/cursor.ts"
 import { expectsKeys, isAlertGate } from "../../model/gate.ts"
 import type { Anchor } from "../../plugin/source.ts"
 import { type LateMintInput, Storage } from "../../storage/storage.ts"
@@ -9,6 +9,7 @@ import type { CompiledMonitor, MatchReport, Observation } from "../matcher.ts"
 import { NetworkMonitors } from "../monitors.ts"
 import { foldBatch, type Pass, readStates } from "./batch.ts"
 import type { BlockTimes, ForkGone } from "./block-times.ts"
+import { clockStart } from "./clock-start.ts"
 import { resolveEndedSeries } from "./ended.ts"
 import { type Changes, Fold, type OpenSeries } from "./fold.ts"
 import { keyListsOf } from "./key-lists.ts"
@@ -117,11 +118,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
       const { batch, before } = input
       yield* openSeries(all, hasBegun)
       blocks.next(batch, before.primary)
-      const takingEffect = (id: string) => {
-        const monitor = all.get(id)!
-        return isAfter(before, monitors.effectiveFrom(monitor) ?? before) ? undefined : monitor
-      }
-      const pass: Pass = { ...input, fold, blocks, open, takingEffect, removeUnlisted: removeKeysDuringFold }
+      const clockStartOf = (id: string) => clockStart(input, all.get(id)!, monitors.effectiveFrom(all.get(id)!))
+      const pass: Pass = { ...input, fold, blocks, open, clockStartOf, removeUnlisted: removeKeysDuringFold }
       const hasTime = batch.times?.at(-1)?.time != null
       for (const series of open.values()) {
         if (series.gate.gate.type === "absence" && !hasTime) {

@@ -6,7 +6,7 @@ import { compareCursors, type Cursor, endOf, nextOf } from "../../model/cursor.t
 import type { Anchor, SourceBatch } from "../../plugin/source.ts"
 import { Storage } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
-import type { CompiledMonitor, MatchReport } from "../matcher.ts"
+import type { MatchReport } from "../matcher.ts"
 import type { BlockTimes } from "./block-times.ts"
 import type { Changes, Fold, OpenSeries } from "./fold.ts"
 import { isUnlisted } from "./key-lists.ts"
@@ -21,8 +21,8 @@ export interface Pass {
   readonly blocks: BlockTimes
   /** By monitor. */
   readonly open: ReadonlyMap<string, OpenSeries>
-  /** Returns the monitor if this is the first batch after its `effectiveFrom`. */
-  readonly takingEffect: (monitor: string) => CompiledMonitor | undefined
+  /** The primary at whose time a monitor's new clocks start. */
+  readonly clockStartOf: (monitor: string) => number
   /** Removes the keys that have left their lists, and returns whether there were any. */
   readonly removeUnlisted: (series: OpenSeries) => Effect.Effect<boolean, NetworkFault, Storage | OwnedNetwork>
   /** Stores a part of the batch, with `anchors` in addition to the batch's own. */

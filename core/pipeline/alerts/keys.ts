@@ -17,29 +17,14 @@ const statesOf = Effect.fnUntraced(function* (series: OpenSeries, keys: Readonly
   return yield* storage.keyStates(network, wanted).pipe(untilStored(status))
 })
 
-/**
- * The last primary that was skipped before the first sample of a monitor that takes effect with the batch; -1 if there is
- * none. Smaller batches would have kept the monitor pending there. Other skipped primaries count, in any batch.
- */
-const skippedUntil = ({ batch: { events, skipped = [] }, takingEffect }: Pass, id: string): number => {
-  const monitor = takingEffect(id)
-  if (monitor === undefined) return -1
-  const first = events.find(({ interests }) => interests.includes(id))
-  if (monitor.samples !== true && first?.sample !== true) return -1
-  const until = first?.cursor.primary ?? Infinity
-  return skipped.reduce((last, { interest, to }) => (interest === id && to < until ? Math.max(last, to) : last), -1)
-}
-
-/** Starts clocks at the time before a batch, or after the samples that were skipped before a monitor's first one. */
+/** Starts the clocks of keys. */
 const start = Effect.fnUntraced(function* (
-  pass: Pass,
+  { batch, before, fold, blocks, mint, clockStartOf }: Pass,
   series: OpenSeries,
   rows: ReadonlyArray<Pick<KeyState, "key" | "cursor">>,
 ) {
   if (rows.length === 0) return
-  const { batch, before, fold, blocks, mint } = pass
-  const primary = Math.max(before.primary, skippedUntil(pass, series.monitor))
-  const since = (yield* blocks.atOrNext(primary)).time ?? batch.times!.at(-1)!.time!
+  const since = (yield* blocks.atOrNext(clockStartOf(series.monitor))).time ?? batch.times!.at(-1)!.time!
   for (const { key, cursor } of rows) fold.start(series, key, cursor, since)
   yield* mint(before, fold.take())
 })
