@@ -37,6 +37,13 @@ const watchWith = (url: string, change: () => () => void, { at = DUE, monitors =
   return watch({ url }, monitors, { plugin: { ...evmRpc, make } })
 }
 
+/** Waits for the alert in a block, and checks that no other one still holds. */
+const firesOnlyIn = Effect.fnUntraced(function* (hash: string, events: (monitor: string) => ReadonlyArray<any>) {
+  const hashes = () => events("silent").map(({ block }) => block.hash)
+  yield* until("it fires on the new fork", () => hashes().includes(hash))
+  assert.deepStrictEqual(hashes(), [hash])
+})
+
 describe("an absence that is due inside a range", () => {
   live(
     "names a block of the range's fork, although its URL answers once from another",
@@ -85,13 +92,7 @@ describe("an absence that is due inside a range", () => {
       // The second absence is due 15 blocks later, and is looked up when the first is stored.
       const { events, reach } = yield* watchWith(node.url, reorganise, { at: DUE + 15, monitors: [silent, later] })
       yield* reach(151)
-      yield* until("it fires on the new fork", () =>
-        events("silent").some(({ block }) => block.hash === chain.at(DUE)!.hash),
-      )
-      assert.deepStrictEqual(
-        events("silent").map(({ block }) => block.hash),
-        [chain.at(DUE)!.hash],
-      )
+      yield* firesOnlyIn(chain.at(DUE)!.hash, events)
     }),
   )
 
@@ -105,13 +106,7 @@ describe("an absence that is due inside a range", () => {
       const { number } = events("silent")[0].block
       chain.reorg(145, { length: 146 })
       yield* reach(151)
-      yield* until("it fires on the new fork", () =>
-        events("silent").some(({ block }) => block.hash === chain.at(number)!.hash),
-      )
-      assert.deepStrictEqual(
-        events("silent").map(({ block }) => block.hash),
-        [chain.at(number)!.hash],
-      )
+      yield* firesOnlyIn(chain.at(number)!.hash, events)
     }),
   )
 
