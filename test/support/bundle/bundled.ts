@@ -9,10 +9,10 @@ export const COMPILE_CACHE = join(FOLDER, "compiled")
 /** The variable that lists the modules which redirect imports to the bundles. */
 export const BUNDLES = "BLOCKWATCHER_TEST_BUNDLES"
 
-/** Outside a soak run, these processes end before optimised code has paid for its compilation. */
+/** Outside a soak run, these processes live for seconds. */
 const SHORT_LIVED = process.env["BLOCKWATCHER_TEST_SOAK"]
   ? []
-  : ["--no-maglev", "--no-turbofan", "--min-semi-space-size=16"]
+  : ["--min-semi-space-size=16", "--import", join(import.meta.dirname, "short-lived.js")]
 
 /** The Node options that make a process start from the bundles. */
 export const fromBundle = (): ReadonlyArray<string> => {

@@ -15,7 +15,6 @@ const LEFT_OUT = [
   "better-sqlite3",
   "minijinja-js",
   "@graphql-yoga/render-graphiql",
-  "undici",
   "jsonc-parser",
   "pg",
   "pg-cursor",
@@ -44,15 +43,18 @@ import { flushCompileCache, registerHooks } from "node:module"
 const entries = new Map(Object.entries(${JSON.stringify(entries)}).map(([name, file]) => [name, new URL(file, import.meta.url).href]))
 const inside = readFileSync(new URL("inside.txt", import.meta.url), "latin1")
 const root = new URL("../../../../", import.meta.url).href
+const bundles = new URL("../", import.meta.url).href
 // Node writes its compile cache on exit, which a killed server never reaches.
 setInterval(flushCompileCache, 1000).unref()
 registerHooks({
   resolve(specifier, context, next) {
     const url = entries.get(specifier)
     if (url !== undefined) return { url, format: "module", shortCircuit: true }
-    // The sources name their files exactly, and Node's lookup of them takes a sixth of a start.
+    // The sources and bundles name their files exactly, and Node's lookup of them takes a sixth of a start.
     if (specifier.startsWith(".") && specifier.endsWith(".ts") && context.parentURL?.startsWith(root))
       return { url: new URL(specifier, context.parentURL).href, format: "module-typescript", shortCircuit: true }
+    if (specifier.startsWith(".") && context.parentURL?.startsWith(bundles))
+      return { url: new URL(specifier, context.parentURL).href, format: "module", shortCircuit: true }
     const found = next(specifier, context)
     // A second copy would have a state of its own.
     if (found.url.includes("/node_modules/") && inside.includes(found.url + "\\n")) throw new Error(specifier + " is in the bundle, but the program does not import it")
