@@ -81,7 +81,11 @@ const bundle = async (names: ReadonlyArray<string>, folder: string): Promise<voi
       {
         name: "entries",
         enforce: "pre",
-        resolveId: (id, from) => (from === undefined && id.startsWith("entry-") ? join(root, id) : null),
+        resolveId: (id, from) => {
+          if (from === undefined) return id.startsWith("entry-") ? join(root, id) : null
+          // Effect has `export * from "undici"`, which finds no names in bundled CommonJS.
+          return id === "undici" && from.includes("/node_modules/") ? join(root, entryOf(id)) : null
+        },
         load: (id) =>
           id.startsWith(join(root, "entry-")) ? exported.get(names[Number(id.split("-").at(-1))]!)! : null,
       },
