@@ -20,7 +20,7 @@ const lastNumber = async (client: NativeClient, sequence: string): Promise<numbe
 }
 
 /** Copies PostgreSQL's rows to an SQLite database with the same migrations. Call it in a transaction of each. */
-export const exportRows = async (client: NativeClient, prefix: string, to: Native): Promise<void> => {
+export const exportRows = async (client: NativeClient, prefix: string, to: Native, pace: () => void): Promise<void> => {
   const tables = tablesOf(to).filter((table) => TABLES.includes(table))
   to.exec("DELETE FROM counters")
   for (const table of tables) {
@@ -31,6 +31,7 @@ export const exportRows = async (client: NativeClient, prefix: string, to: Nativ
       const batch = await query(client, `FETCH ${BATCH} FROM exported`)
       for (const row of batch) insert.run(...row)
       if (batch.length < BATCH) break
+      pace()
     }
     await query(client, "CLOSE exported")
   }

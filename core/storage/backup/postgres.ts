@@ -9,7 +9,7 @@ import type { Database, MaintenanceError, Target } from "./database.ts"
 import { checkDowngrade } from "./downgrade.ts"
 import { attempt, inUse, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
 import { writeBackup } from "./file.ts"
-import { flushSteadily } from "./flush-steadily.ts"
+import { paceWrites } from "./pace.ts"
 import { column, migrationsOf, query, tablesOf } from "./postgres-client.ts"
 import { exportRows, importRows } from "./postgres-rows.ts"
 import { tablesOf as tablesOfFile, useFile } from "./sqlite-file.ts"
@@ -54,11 +54,12 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     if (executed.length === 0) return yield* prefix === "" ? missing(name) : neverUpgraded(name)
     const found = unknownMigration(executed)
     if (found !== undefined) return yield* tooNew(name, found)
-    const { native, orm } = yield* useFile(work, {})
+    const pace = yield* paceWrites(work)
+    const { native, orm } = yield* useFile(work)
     return yield* attempt(`copy ${name}`, async () => {
       native.exec("BEGIN")
       await orm.migrator.up({ migrations: executed })
-      await exportRows(client, prefix, native)
+      await exportRows(client, prefix, native, pace)
       native.exec("COMMIT")
       await query(client, "COMMIT")
       return (await tablesOf(client)).filter(isForeign)
@@ -109,9 +110,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     name,
     backUp: Effect.fnUntraced(function* (file, { beforeUpgrade }) {
       const { client } = yield* session
-      return yield* writeBackup(file, (work) =>
-        flushSteadily(work, copyTo(client, beforeUpgrade ? BEFORE_UPGRADE : "", work)),
-      )
+      return yield* writeBackup(file, (work) => copyTo(client, beforeUpgrade ? BEFORE_UPGRADE : "", work))
     }, Effect.scoped),
     downgrade: Effect.fnUntraced(function* (file) {
       const { orm, client } = yield* lock

@@ -5,12 +5,12 @@ import { dirname, resolve } from "node:path"
 import { migrations, unknownMigration } from "../migrations/index.ts"
 import type { Opened } from "../sqlite/connect.ts"
 import { isLock } from "../sqlite/error.ts"
-import type { Native } from "../sqlite/native.ts"
+import type { Driver, Native } from "../sqlite/native.ts"
 import type { Database, Target } from "./database.ts"
 import { checkDowngrade } from "./downgrade.ts"
 import { attempt, inUse, isDamage, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
 import { publish, writeBackup } from "./file.ts"
-import { flushSteadily } from "./flush-steadily.ts"
+import { paceWrites } from "./pace.ts"
 import {
   beforeUpgradeFile,
   isIntact,
@@ -39,14 +39,25 @@ const checkPaths = Effect.fnUntraced(function* (path: string, file: string) {
   }
 })
 
-/** Like `snapshot`, for a database that a server is writing to. */
-const snapshotOnline = Effect.fnUntraced(function* (native: Native, path: string, work: string) {
-  // The copy inherits this size, and writes its whole cache in one burst at the end.
-  yield* attempt(`read ${path}`, () => native.pragma("cache_size = -1024"))
-  yield* snapshot(native, path, work)
+/** Pages that an online backup copies between two flushes. */
+const STEP_PAGES = 256
+
+/** Copies a database that a server is writing to, page by page. */
+const copyOnline = Effect.fnUntraced(function* (native: Driver, path: string, work: string) {
+  const pace = yield* paceWrites(work)
+  const progress = () => {
+    pace()
+    return STEP_PAGES
+  }
+  yield* attempt(`copy ${path} to the folder ${dirname(dirname(work))}`, async () => {
+    // Without this read transaction, each commit of the server would restart the copy.
+    native.exec("BEGIN; SELECT 1 FROM sqlite_schema")
+    await native.backup(resolve(work), { progress })
+    native.exec("COMMIT")
+  })
   // The WAL has grown meanwhile. Unless this succeeds, the server's next commit copies all of it on the event loop.
   yield* Effect.ignore(Effect.try(() => native.pragma("wal_checkpoint(PASSIVE)")))
-})
+}, Effect.scoped)
 
 const backUp = Effect.fnUntraced(function* (path: string, file: string) {
   yield* checkPaths(path, file)
@@ -55,10 +66,15 @@ const backUp = Effect.fnUntraced(function* (path: string, file: string) {
     Effect.fnUntraced(function* (work) {
       const { native } = yield* useFile(path)
       if ((yield* attempt(`read ${path}`, () => migrationsOf(native))).length === 0) return yield* missing(path)
-      yield* flushSteadily(work, snapshotOnline(native, path, work))
+      yield* copyOnline(native, path, work)
+      const copy = (yield* useFile(work)).native
+      const isSound = yield* attempt(`check the copy of ${path}`, () => {
+        // In WAL mode, it could only be read in a writable folder.
+        copy.pragma("journal_mode = DELETE")
+        return !lacksTable(copy) && isIntact(copy)
+      })
       // A copy that no restore would accept must not replace a good backup.
-      const copy = yield* useFile(work)
-      if (yield* attempt(`check the copy of ${path}`, () => !lacksTable(copy.native) && isIntact(copy.native))) return
+      if (isSound) return
       return yield* new MaintenanceFailed({ reason: `database ${path} is damaged. Restore an earlier backup` })
     }, Effect.scoped),
   )

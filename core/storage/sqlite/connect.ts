@@ -2,11 +2,11 @@ import { Migrator } from "@mikro-orm/migrations"
 import { MikroORM } from "@mikro-orm/sqlite"
 import { entities } from "../entities/index.ts"
 import { migrations } from "../migrations/index.ts"
-import type { Native } from "./native.ts"
+import type { Driver } from "./native.ts"
 
 export interface Opened {
   readonly orm: MikroORM
-  readonly native: Native
+  readonly native: Driver
 }
 
 /** The options of better-sqlite3 that are used. */
@@ -33,5 +33,5 @@ export const connectFile = async (path: string, driverOptions: DriverOptions): P
     },
     logger: () => {},
   })
-  return { orm, native: (await orm.em.getConnection().getNativeClient()) as Native }
+  return { orm, native: (await orm.em.getConnection().getNativeClient()) as Driver }
 }

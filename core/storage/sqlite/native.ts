@@ -20,6 +20,11 @@ export interface Native {
   pragma(text: string): unknown
 }
 
+/** The driver's own connection, which can also copy its database. `progress` returns how many pages to copy next. */
+export interface Driver extends Native {
+  backup(file: string, options: { readonly progress: () => number }): Promise<unknown>
+}
+
 /** Prepares a read whose rows are arrays in the order of its columns. */
 export const rows = <Row extends ReadonlyArray<Value>>(native: Native, sql: string): Statement<Row> =>
   native.prepare<Row>(sql).raw()

@@ -3,6 +3,7 @@ import { dirname } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { restore } from "../../../core/storage/backup/restore.ts"
+import { useFile } from "../../../core/storage/backup/sqlite-file.ts"
 import { isForeign, TABLES } from "../../../core/storage/backup/tables.ts"
 import { Storage } from "../../../core/storage/storage.ts"
 import { nameIn } from "../storage/postgres/databases.ts"
@@ -67,6 +68,21 @@ describe("a backup", () => {
       const numbers = "SELECT name, value FROM counters UNION ALL SELECT * FROM sqlite_sequence ORDER BY 1"
       const moved = sql(to, numbers)
       sql(from, numbers).forEach(({ name, value }, i) => assert.isAtLeast(moved[i]!["value"], value, name))
+    }),
+  )
+
+  it.live("finishes although the database changes all the time, and holds one state of it", () =>
+    Effect.gen(function* () {
+      const path = yield* migrated
+      sql(path, filler(3))
+      const ends = "network = 'filler' AND primary_pos IN (1, 300)"
+      // Not `sql`: a second copy of SQLite in one process does not see the locks of the first.
+      const { native } = yield* useFile(path)
+      const change = Effect.sync(() => native.exec(`UPDATE anchors SET hash = hash || 'x' WHERE ${ends}`))
+      const changes = Effect.forever(Effect.andThen(change, Effect.yieldNow))
+      const file = yield* Effect.raceFirst(backUp(onSqlite(path)), changes)
+      assert.lengthOf(sql(file, `SELECT DISTINCT hash FROM anchors WHERE ${ends}`), 1)
+      assert.deepEqual(sql(file, "PRAGMA journal_mode"), [{ journal_mode: "delete" }])
     }),
   )
 
