@@ -19,10 +19,12 @@ const WAKES = 64
 /** A sink that waits this briefly for its receiver is still busy, although the event loop is idle. */
 const SINK_BUSY_MS = 4
 
-/** Readers that catch up wait out a burst of other work. If it lasts longer, they get a few steps per interval. */
-const BURST_MS = 100
+/** Readers that catch up are owed one step per interval. They are admitted a few at a time, so that they share pages. */
+const CATCH_UP_INTERVAL_MS = 8
 const CATCH_UP_STEPS = 4
-const CATCH_UP_INTERVAL_MS = 30
+
+/** Steps in spare time count against what they are owed, up to this far ahead. A sink can then clear a backlog undisturbed. */
+const MAX_AHEAD_MS = 1000
 
 /**
  * Gives all readers together at most one time slice per turn of the event loop, first come, first served. SQLite and sockets with
@@ -66,8 +68,15 @@ export class TimeSlices {
 
   /** Calls `resume` in a slice that neither sinks nor other readers need, or once it is overdue. */
   whenSpare(resume: () => void): void {
-    if (this.hasTime() && this.#catchingUp.length === 0 && this.#isSpare()) resume()
-    else this.#catchingUp.push(resume)
+    if (this.hasTime() && this.#catchingUp.length === 0 && this.#isSpare()) {
+      this.#countSteps(1)
+      resume()
+    } else this.#catchingUp.push(resume)
+  }
+
+  #countSteps(steps: number): void {
+    const now = performance.now()
+    this.#catchUpDueAt = Math.min(Math.max(this.#catchUpDueAt, now) + steps * CATCH_UP_INTERVAL_MS, now + MAX_AHEAD_MS)
   }
 
   #isSpare(): boolean {
@@ -75,10 +84,10 @@ export class TimeSlices {
   }
 
   #admitCatchingUp(): void {
-    const isSpare = this.#isSpare()
-    if (!isSpare && performance.now() < this.#catchUpDueAt) return
-    this.#catchUpDueAt = performance.now() + (isSpare ? BURST_MS : CATCH_UP_INTERVAL_MS)
-    this.#waiting.push(...this.#catchingUp.splice(0, CATCH_UP_STEPS))
+    if (!this.#isSpare() && performance.now() < this.#catchUpDueAt) return
+    const admitted = this.#catchingUp.splice(0, CATCH_UP_STEPS)
+    this.#countSteps(admitted.length)
+    this.#waiting.push(...admitted)
   }
 
   /** Node runs the promises of each immediate before the next one, so each reader is woken after the last has stopped. */

@@ -1,22 +1,45 @@
-import { assert, it } from "@effect/vitest"
-import { Clock, Effect } from "effect"
+import { assert, it, vi } from "@effect/vitest"
+import { Clock, Effect, Fiber } from "effect"
 import { awaitSpareSlice, TimeSlices } from "../../../core/feed/time-slices.ts"
+
+/** Starts a reader that always waits for the next slice, and counts its steps. */
+const otherReader = Effect.gen(function* () {
+  const slices = TimeSlices.of(yield* Clock.Clock)
+  const reader = { steps: 0, isDone: false }
+  const step = () => {
+    reader.steps++
+    if (!reader.isDone) slices.wait(step)
+  }
+  slices.wait(step)
+  yield* Effect.addFinalizer(() => Effect.sync(() => (reader.isDone = true)))
+  return reader
+})
 
 it.effect("a reader that catches up waits for other readers, but is not starved by them", () =>
   Effect.gen(function* () {
-    const slices = TimeSlices.of(yield* Clock.Clock)
-    let otherSteps = 0
-    let isDone = false
-    const otherReader = () => {
-      otherSteps++
-      if (!isDone) slices.wait(otherReader)
-    }
-    slices.wait(otherReader)
+    const other = yield* otherReader
     for (let step = 0; step < 3; step++) {
-      otherSteps = 0
+      other.steps = 0
       yield* awaitSpareSlice
-      assert.isAbove(otherSteps, 0)
+      assert.isAbove(other.steps, 0)
     }
-    isDone = true
+  }),
+)
+
+it.effect("a reader that has caught up in spare time gives way to other work for a second, and no longer", () =>
+  Effect.gen(function* () {
+    const start = performance.now() + 100
+    const now = yield* Effect.acquireRelease(
+      Effect.sync(() => vi.spyOn(performance, "now").mockReturnValue(start)),
+      (spy) => Effect.sync(() => spy.mockRestore()),
+    )
+    for (let step = 0; step < 1000; step++) yield* awaitSpareSlice
+    const other = yield* otherReader
+    const next = yield* Effect.forkChild(awaitSpareSlice, { startImmediately: true })
+    now.mockReturnValue(start + 990)
+    while (other.steps < 5) yield* Effect.yieldNow
+    assert.isUndefined(next.pollUnsafe())
+    now.mockReturnValue(start + 1001)
+    yield* Fiber.join(next)
   }),
 )
