@@ -12,6 +12,9 @@ import type { Changes, Fold, OpenSeries } from "./fold.ts"
 import { isUnlisted } from "./key-lists.ts"
 import { isObservation, type Item, justBefore, pieces } from "./pieces.ts"
 
+/** The most keys that expire in one transaction. Each writes two states besides its match. */
+const EXPIRIES = MINT / 2
+
 /** A batch on its way through the gates. */
 export interface Pass {
   readonly batch: SourceBatch
@@ -65,7 +68,7 @@ export const foldBatch = Effect.fnUntraced(function* (pass: Pass, { matches, obs
       const series = absences.reduce((a, b) => (deadlineOf(b) < deadlineOf(a) ? b : a))
       if (deadlineOf(series) >= time) break
       if (fold.hasChanges) yield* mint(justBefore(endOf(from)), fold.take())
-      const waiting = yield* storage.waitingKeys(network, series.id, MINT).pipe(untilStored(status))
+      const waiting = yield* storage.waitingKeys(network, series.id, EXPIRIES).pipe(untilStored(status))
       series.oldestSince = waiting[0]?.since ?? Infinity
       const deadline = deadlineOf(series)
       if (deadline >= time || absences.some((other) => deadlineOf(other) < deadline)) continue

@@ -16,7 +16,7 @@ export const alertSql = (database: Dialect["database"]) => {
   const among = (ids: string) => (isSqlite ? `rowid IN (${ids})` : `ctid = ANY(ARRAY(${ids}))`)
   const input = (columns: ReadonlyArray<string>) =>
     `(SELECT ${columns.map((name, i) => `CAST(value ->> ${i} AS ${TEXTS.has(name) ? "text" : "bigint"}) AS ${name}`).join()}
-      FROM ${isSqlite ? "json_each($2)" : "jsonb_array_elements($2::jsonb)"}) u`
+      FROM ${isSqlite ? "jsonb_each($2)" : "jsonb_array_elements($2::jsonb)"}) u`
   /** For each row of the input, the first or last stored row of its key. */
   const oneEach = (order: "ASC" | "DESC", columns = KEY, where = "") =>
     among(`SELECT (SELECT s.${rowId} FROM alert_states s
