@@ -43,18 +43,13 @@ export class Lists {
     while (true) {
       const entries = yield* storage.listEntries(this.#seq, ENTRIES)
       if (entries.length === 0) return
-      const loaded = [...this.#marks].filter(([, { epoch }]) => epoch !== null)
-      const marked = yield* Effect.forEach(loaded, ([network, marks]) =>
-        Effect.map(storage.listMarks(network, this.#seq, entries.at(-1)!.seq), (rows) =>
-          rows.map((row) => ({ marks, row })),
-        ),
-      )
-      const bySeq = Map.groupBy(marked.flat(), ({ row }) => row.seq)
+      const loaded = [...this.#marks].flatMap(([network, { epoch }]) => (epoch === null ? [] : [network]))
+      const bySeq = Map.groupBy(yield* storage.listMarks(loaded, this.#seq, entries.at(-1)!.seq), ({ seq }) => seq)
       for (const entry of entries) {
         if (entry.kind === "create") this.all.set(entry.list, new List())
         if (entry.kind === "delete") this.all.delete(entry.list)
         this.all.get(entry.list)?.apply(entry)
-        for (const { marks, row } of bySeq.get(entry.seq) ?? []) marks.add(row)
+        for (const mark of bySeq.get(entry.seq) ?? []) this.marksOf(mark.network).add(mark)
         this.#seq = entry.seq
         if (entry.lines.length > LONG) yield* Effect.yieldNow
       }
@@ -70,7 +65,7 @@ export class Lists {
       if (marks.epoch === epoch) return marks
       marks.reset()
       for (let after = 0; after < this.#seq; after += MARKS) {
-        for (const row of yield* storage.listMarks(network, after, Math.min(this.#seq, after + MARKS))) marks.add(row)
+        for (const row of yield* storage.listMarks([network], after, Math.min(this.#seq, after + MARKS))) marks.add(row)
         yield* Effect.yieldNow
       }
       marks.epoch = epoch

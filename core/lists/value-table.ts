@@ -25,9 +25,11 @@ export class ValueTable {
   readonly #starts = new Column(Int32Array)
   /** In bytes. Negative for hex, which is stored as the bytes that it stands for. */
   readonly #lengths = new Column(Int32Array)
-  readonly #hashes = new Column(Int32Array)
-  /** Each holds an index plus 1, or 0 if it is free. At most half are used. */
-  #slots = new Int32Array(16)
+  /**
+   * Pairs of a hash and an index plus 1, or 0 if the slot is free. At most half are used. With the hash in the slot, a
+   * value that is missing costs one read of uncached memory.
+   */
+  #slots = new Int32Array(2 * 16)
 
   at(index: number): string {
     const [start, length] = [this.#starts.get(index), this.#lengths.get(index)]
@@ -37,10 +39,11 @@ export class ValueTable {
 
   /** −1 if the value is missing. */
   indexOf(value: string, hash = hashOf(value)): number {
-    const mask = this.#slots.length - 1
-    for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
-      const index = this.#slots[slot]! - 1
-      if (index === -1 || (this.#hashes.get(index) === hash && this.at(index) === value)) return index
+    const slots = this.#slots
+    const mask = slots.length - 1
+    for (let slot = (hash << 1) & mask; ; slot = (slot + 2) & mask) {
+      const index = slots[slot + 1]! - 1
+      if (index === -1 || (slots[slot] === hash && this.at(index) === value)) return index
     }
   }
 
@@ -51,12 +54,8 @@ export class ValueTable {
     if (known !== -1) return known
     const index = this.size++
     this.#store(index, value)
-    this.#hashes.set(index, hash)
-    if (2 * this.size > this.#slots.length) {
-      this.#slots = new Int32Array(2 * this.#slots.length)
-      for (let earlier = 0; earlier < index; earlier++) this.#place(earlier)
-    }
-    this.#place(index)
+    if (4 * this.size > this.#slots.length) this.#grow()
+    this.#place(hash, index)
     return index
   }
 
@@ -73,10 +72,18 @@ export class ValueTable {
     this.#end += length
   }
 
-  #place(index: number): void {
+  #grow(): void {
+    const old = this.#slots
+    this.#slots = new Int32Array(2 * old.length)
+    for (let slot = 0; slot < old.length; slot += 2)
+      if (old[slot + 1] !== 0) this.#place(old[slot]!, old[slot + 1]! - 1)
+  }
+
+  #place(hash: number, index: number): void {
     const mask = this.#slots.length - 1
-    let slot = this.#hashes.get(index) & mask
-    while (this.#slots[slot] !== 0) slot = (slot + 1) & mask
-    this.#slots[slot] = index + 1
+    let slot = (hash << 1) & mask
+    while (this.#slots[slot + 1] !== 0) slot = (slot + 2) & mask
+    this.#slots[slot] = hash
+    this.#slots[slot + 1] = index + 1
   }
 }

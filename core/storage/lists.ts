@@ -97,11 +97,13 @@ export const makeListOperations = (
         const rows = await all(em, "SELECT * FROM list_entries WHERE seq > ? ORDER BY seq LIMIT ?", after, limit)
         return rows.map(({ seq, list, kind, lines }) => ({ seq: Number(seq), list, kind, lines }))
       }),
-    listMarks: (network, after, upTo) =>
+    listMarks: (networks, after, upTo) =>
       unit("listMarks", async (em) => {
+        if (networks.length === 0) return []
         const statement = `SELECT m.*, e.list FROM list_marks m JOIN list_entries e ON e.seq = m.seq
-          WHERE m.network = ? AND m.seq > ? AND m.seq <= ? ORDER BY m.seq`
-        return (await all(em, statement, network, after, upTo)).map((row) => ({
+          WHERE m.network IN (?) AND m.seq > ? AND m.seq <= ? ORDER BY m.seq`
+        return (await all(em, statement, networks, after, upTo)).map((row) => ({
+          network: row["network"],
           seq: Number(row["seq"]),
           list: row["list"],
           addsFrom: Number(row["adds_from"]),

@@ -28,6 +28,7 @@ export interface ListEntry {
 
 /** Where an entry counts on one network. An entry without a mark counts from the beginning. */
 export interface ListMark {
+  readonly network: string
   readonly seq: number
   readonly list: string
   /** The first primary in which added values count. A rollback lowers it, and so does reading back to `since`. */
@@ -42,7 +43,7 @@ export interface ListMark {
 
 export interface ListOperations {
   readonly listEntries: (after: number, limit: number) => Read<ReadonlyArray<ListEntry>>
-  readonly listMarks: (network: string, after: number, upTo: number) => Read<ReadonlyArray<ListMark>>
+  readonly listMarks: (networks: ReadonlyArray<string>, after: number, upTo: number) => Read<ReadonlyArray<ListMark>>
   /** Closes the marks `from` to `to`, inclusive. */
   readonly closeListMarks: (owner: Owner, from: number, to: number) => Write<void>
   /** Moves `addsFrom` of the marks back. With `isComplete`, their `since` is cleared. */

@@ -88,7 +88,7 @@ export const makeWorld = Effect.fnUntraced(function* ({
       stop: Scope.close(scope, Exit.void),
     }
   })
-  const marks = Effect.orDie(storage.listMarks("net", 0, 1_000_000))
+  const marks = Effect.orDie(storage.listMarks(["net"], 0, 1_000_000))
   return {
     chain,
     node,

@@ -12,7 +12,7 @@ import { EDITED, LISTS, type RuleMonitor, RULES_SINK } from "./monitors.ts"
 export const finishLists = Effect.fnUntraced(function* (world: World, life: Life) {
   const isFinished = Effect.gen(function* () {
     if (!(yield* isQuiet(world, life))) return false
-    const marks = yield* Effect.orDie(life.storage!.listMarks(NETWORK, 0, 10_000))
+    const marks = yield* Effect.orDie(life.storage!.listMarks([NETWORK], 0, 10_000))
     if (marks.some(({ isOpen }) => isOpen)) world.chain.mine(1)
     return marks.every(({ isOpen, since }) => !isOpen && since === null)
   })

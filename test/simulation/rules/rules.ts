@@ -132,7 +132,7 @@ export class Rules {
       yield* noteDeferrals
       const result = yield* commit
       yield* noteDeferrals
-      const [mark] = yield* storage.listMarks(NETWORK, revision, revision + 1)
+      const [mark] = yield* storage.listMarks([NETWORK], revision, revision + 1)
       yield* notePosition
       const earliest = Math.min(...positions.map(nextBlock))
       const { addsFrom = earliest, removesFrom = earliest } = mark ?? {}
