@@ -1,7 +1,8 @@
 import { hash } from "node:crypto"
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
-import { Context, Effect, Layer, References, Stream } from "effect"
+import { Context, Effect, Layer, Logger, Stream } from "effect"
+import { range } from "effect/Array"
 import { Blockwatcher, Feed, layerSqlite, Resources } from "../../core/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import { contend, type Measured, startClock } from "../contender.ts"
@@ -23,17 +24,28 @@ export interface ListResult {
   readonly bytes: number
   /** One for each round. */
   readonly steady: ReadonlyArray<Measured>
-  readonly changing: Measured
+  readonly changing: ReadonlyArray<Measured>
   readonly changeMs: ReadonlyArray<number>
 }
 
-const ROUNDS = 9
+/** Many short rounds, because the machine's speed changes within seconds. */
+const ROUNDS = 61
+const CHANGING_ROUNDS = 8
 const RANGE = 100
 
 const listOf = (values: number) => `deposits-${values}`
 
 const addresses = (from: number, count: number) =>
   Array.from({ length: count }, (_, i) => `0x${hash("sha1", String(from + i))}`)
+
+const monitorsOf = (networkId: string, values: number) => {
+  const { selector, ...rest } = monitor(networkId, "count")
+  return [
+    { ...rest, selector: { ...selector, args: { to: { list: listOf(values) } } } },
+    // Too many senders for a filter and none with logs: every log is fetched, however short the list is.
+    { ...rest, id: `${networkId}-wide`, selector: { ...selector, args: { from: addresses(0, 501) } } },
+  ]
+}
 
 setFlagsFromString("--expose-gc")
 const collect: () => void = runInNewContext("gc")
@@ -66,20 +78,23 @@ const measure = Effect.fnUntraced(
       return { values, putMs, bytes: (yield* usedBytes) - before, steady: [] as Array<Measured> }
     })
 
+    /** The network of each list's last round. It stays until the next, or each round would check the whole list again. */
+    const previous = new Map<number, string>()
+    const remove = Effect.fnUntraced(function* (id: string) {
+      for (const { id: own } of monitorsOf(id, 0)) yield* resources.deleteMonitor(own)
+      yield* resources.deleteNetwork(id)
+    })
+
     const read = Effect.fnUntraced(function* (values: number, round: number | string) {
       const id = `${listOf(values)}-${round}`
-      const { selector, ...rest } = monitor(id, "count")
-      // Too many senders for a filter and none with logs: every log is fetched, however short the list is.
-      const wide = { ...selector, args: { from: addresses(0, 501) } }
       yield* resources.putNetwork(network(id, url, RANGE))
-      yield* resources.putMonitor({ ...rest, selector: { ...selector, args: { to: { list: listOf(values) } } } })
-      yield* resources.putMonitor({ ...rest, id: `${id}-wide`, selector: wide })
+      for (const each of monitorsOf(id, values)) yield* resources.putMonitor(each)
       const clock = startClock()
       const checkpoints = Context.get(runtime, Feed).checkpoints(id)
       yield* Stream.runDrain(Stream.takeUntil(checkpoints, ({ cursor }) => cursor.primary >= blocks))
       const measured = clock(blocks * logsPerBlock)
-      yield* resources.deleteMonitor(rest.id)
-      yield* resources.deleteMonitor(`${id}-wide`)
+      if (previous.has(values)) yield* remove(previous.get(values)!)
+      previous.set(values, id)
       return measured
     })
 
@@ -90,7 +105,8 @@ const measure = Effect.fnUntraced(
         const change = resources.changeList(listOf(values), { add: addresses(values + 10 * changeMs.length, 10) })
         return Effect.map(change, () => changeMs.push(clock(0).ms))
       }).pipe(Effect.delay("50 millis"), Effect.forever)
-      return { changing: yield* Effect.raceFirst(read(values, "changing"), changes), changeMs }
+      const reads = Effect.forEach(range(1, CHANGING_ROUNDS), (round) => read(values, `changing-${round}`))
+      return { changing: yield* Effect.raceFirst(reads, changes), changeMs }
     })
 
     const lists = yield* Effect.forEach(sizes, put)
@@ -103,7 +119,7 @@ const measure = Effect.fnUntraced(
     )
     return { results }
   },
-  Effect.provideService(References.MinimumLogLevel, "Error"),
+  Effect.provide(Logger.layer([])),
 )
 
 await contend((task: ListsTask) => Effect.runPromise(Effect.scoped(measure(task))))
