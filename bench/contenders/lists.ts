@@ -38,15 +38,6 @@ const listOf = (values: number) => `deposits-${values}`
 const addresses = (from: number, count: number) =>
   Array.from({ length: count }, (_, i) => `0x${hash("sha1", String(from + i))}`)
 
-const monitorsOf = (networkId: string, values: number) => {
-  const { selector, ...rest } = monitor(networkId, "count")
-  return [
-    { ...rest, selector: { ...selector, args: { to: { list: listOf(values) } } } },
-    // Too many senders for a filter and none with logs: every log is fetched, however short the list is.
-    { ...rest, id: `${networkId}-wide`, selector: { ...selector, args: { from: addresses(0, 501) } } },
-  ]
-}
-
 setFlagsFromString("--expose-gc")
 const collect: () => void = runInNewContext("gc")
 
@@ -78,23 +69,24 @@ const measure = Effect.fnUntraced(
       return { values, putMs, bytes: (yield* usedBytes) - before, steady: [] as Array<Measured> }
     })
 
-    /** The network of each list's last round. It stays until the next, or each round would check the whole list again. */
-    const previous = new Map<number, string>()
-    const remove = Effect.fnUntraced(function* (id: string) {
-      for (const { id: own } of monitorsOf(id, 0)) yield* resources.deleteMonitor(own)
-      yield* resources.deleteNetwork(id)
-    })
+    /** Removes a list's last round. It stays until the next has ended, because a list's first monitor checks all values. */
+    const cleanUps = new Map<number, Effect.Effect<unknown, unknown>>()
 
     const read = Effect.fnUntraced(function* (values: number, round: number | string) {
       const id = `${listOf(values)}-${round}`
+      const { selector, ...rest } = monitor(id, "count")
+      // Too many senders for a filter and none with logs: every log is fetched, however short the list is.
+      const wide = { ...selector, args: { from: addresses(0, 501) } }
       yield* resources.putNetwork(network(id, url, RANGE))
-      for (const each of monitorsOf(id, values)) yield* resources.putMonitor(each)
+      yield* resources.putMonitor({ ...rest, selector: { ...selector, args: { to: { list: listOf(values) } } } })
+      yield* resources.putMonitor({ ...rest, id: `${id}-wide`, selector: wide })
       const clock = startClock()
       const checkpoints = Context.get(runtime, Feed).checkpoints(id)
       yield* Stream.runDrain(Stream.takeUntil(checkpoints, ({ cursor }) => cursor.primary >= blocks))
       const measured = clock(blocks * logsPerBlock)
-      if (previous.has(values)) yield* remove(previous.get(values)!)
-      previous.set(values, id)
+      yield* cleanUps.get(values) ?? Effect.void
+      const monitors = [rest.id, `${id}-wide`].map((each) => resources.deleteMonitor(each))
+      cleanUps.set(values, Effect.all([...monitors, resources.deleteNetwork(id)]))
       return measured
     })
 
@@ -119,7 +111,9 @@ const measure = Effect.fnUntraced(
     )
     return { results }
   },
-  Effect.provide(Logger.layer([])),
+  Effect.provide(
+    Logger.layer([Logger.make(({ logLevel, message }) => logLevel === "Error" && console.error(message))]),
+  ),
 )
 
 await contend((task: ListsTask) => Effect.runPromise(Effect.scoped(measure(task))))

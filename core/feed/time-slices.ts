@@ -19,11 +19,14 @@ const WAKES = 64
 /** A sink that waits this briefly for its receiver is still busy, although the event loop is idle. */
 const SINK_BUSY_MS = 4
 
-/** Readers that catch up are owed one step per interval. They are admitted a few at a time, so that they share pages. */
+/** Without spare time, readers that catch up share one step per interval. A few go together, so that they can share a read. */
 const CATCH_UP_INTERVAL_MS = 8
 const CATCH_UP_STEPS = 4
 
-/** Steps in spare time count against what they are owed, up to this far ahead. A sink can then clear a backlog undisturbed. */
+/**
+ * Each step, even in spare time, postpones the next forced one by an interval, to at most this far from now. A sink can
+ * then clear a backlog undisturbed.
+ */
 const MAX_AHEAD_MS = 1000
 
 /**

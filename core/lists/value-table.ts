@@ -26,8 +26,8 @@ export class ValueTable {
   /** In bytes. Negative for hex, which is stored as the bytes that it stands for. */
   readonly #lengths = new Column(Int32Array)
   /**
-   * Pairs of a hash and an index plus 1, or 0 if the slot is free. At most half are used. With the hash in the slot, a
-   * value that is missing costs one read of uncached memory.
+   * Each slot is two numbers: a hash, and an index plus 1 (0 if the slot is free). At most half of the slots are used.
+   * With the hash in the slot, a missing value costs one read of uncached memory.
    */
   #slots = new Int32Array(2 * 16)
 

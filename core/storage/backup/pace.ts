@@ -8,7 +8,7 @@ const PAUSE = 2
 
 /**
  * Creates a file, and returns the function to call after each small write to it. That flushes the file, and then leaves
- * the disk to the commits of a server for a while. It blocks the thread, because SQLite's backup takes no promise.
+ * the disk to the commits of a server for a while. It blocks the thread, because SQLite's backup reports its progress synchronously.
  */
 export const paceWrites = Effect.fnUntraced(function* (path: string) {
   const { fd } = yield* Effect.acquireRelease(

@@ -46,7 +46,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     ),
   )
 
-  const copyTo = Effect.fnUntraced(function* (client: NativeClient, prefix: string, work: string) {
+  const copyTo = Effect.fnUntraced(function* (client: NativeClient, prefix: string, work: string, pace = () => {}) {
     const executed = yield* attempt(`read ${name}`, async () => {
       await query(client, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
       return migrationsOf(client, prefix)
@@ -54,8 +54,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     if (executed.length === 0) return yield* prefix === "" ? missing(name) : neverUpgraded(name)
     const found = unknownMigration(executed)
     if (found !== undefined) return yield* tooNew(name, found)
-    const pace = yield* paceWrites(work)
-    const { native, orm } = yield* useFile(work)
+    const { native, orm } = yield* useFile(work, {})
     return yield* attempt(`copy ${name}`, async () => {
       native.exec("BEGIN")
       await orm.migrator.up({ migrations: executed })
@@ -110,7 +109,11 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     name,
     backUp: Effect.fnUntraced(function* (file, { beforeUpgrade }) {
       const { client } = yield* session
-      return yield* writeBackup(file, (work) => copyTo(client, beforeUpgrade ? BEFORE_UPGRADE : "", work))
+      return yield* writeBackup(file, (work) =>
+        Effect.flatMap(paceWrites(work), (pace) =>
+          copyTo(client, beforeUpgrade ? BEFORE_UPGRADE : "", work, pace),
+        ).pipe(Effect.scoped),
+      )
     }, Effect.scoped),
     downgrade: Effect.fnUntraced(function* (file) {
       const { orm, client } = yield* lock

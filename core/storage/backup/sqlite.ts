@@ -39,7 +39,7 @@ const checkPaths = Effect.fnUntraced(function* (path: string, file: string) {
   }
 })
 
-/** Pages that an online backup copies between two flushes. */
+/** Pages that an online backup copies between two flushes. The driver caches 16 MB, and writes those at the end. */
 const STEP_PAGES = 256
 
 /** Copies a database that a server is writing to, page by page. */
@@ -69,7 +69,7 @@ const backUp = Effect.fnUntraced(function* (path: string, file: string) {
       yield* copyOnline(native, path, work)
       const copy = (yield* useFile(work)).native
       const isSound = yield* attempt(`check the copy of ${path}`, () => {
-        // In WAL mode, it could only be read in a writable folder.
+        // The copy inherits WAL mode, in which it could be read only in a writable folder.
         copy.pragma("journal_mode = DELETE")
         return !lacksTable(copy) && isIntact(copy)
       })

@@ -3,7 +3,7 @@ import { dirname } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { restore } from "../../../core/storage/backup/restore.ts"
-import { useFile } from "../../../core/storage/backup/sqlite-file.ts"
+import { column, useFile } from "../../../core/storage/backup/sqlite-file.ts"
 import { isForeign, TABLES } from "../../../core/storage/backup/tables.ts"
 import { Storage } from "../../../core/storage/storage.ts"
 import { nameIn } from "../storage/postgres/databases.ts"
@@ -81,7 +81,10 @@ describe("a backup", () => {
       const change = Effect.sync(() => native.exec(`UPDATE anchors SET hash = hash || 'x' WHERE ${ends}`))
       const changes = Effect.forever(Effect.andThen(change, Effect.yieldNow))
       const file = yield* Effect.raceFirst(backUp(onSqlite(path)), changes)
-      assert.lengthOf(sql(file, `SELECT DISTINCT hash FROM anchors WHERE ${ends}`), 1)
+      const copied = sql(file, `SELECT DISTINCT hash FROM anchors WHERE ${ends}`)
+      assert.lengthOf(copied, 1)
+      assert.match(copied[0]!["hash"], /x$/)
+      assert.notInclude(column(native, `SELECT hash FROM anchors WHERE ${ends}`), copied[0]!["hash"])
       assert.deepEqual(sql(file, "PRAGMA journal_mode"), [{ journal_mode: "delete" }])
     }),
   )

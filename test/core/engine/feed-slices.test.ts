@@ -28,16 +28,19 @@ it.effect("a reader that catches up waits for other readers, but is not starved 
 
 it.effect("a reader that has caught up in spare time gives way to other work for a second, and no longer", () =>
   Effect.gen(function* () {
+    // Well after any delivery of an earlier test in this process.
     const start = performance.now() + 100
     const now = yield* Effect.acquireRelease(
       Effect.sync(() => vi.spyOn(performance, "now").mockReturnValue(start)),
       (spy) => Effect.sync(() => spy.mockRestore()),
     )
     for (let step = 0; step < 1000; step++) yield* awaitSpareSlice
-    const other = yield* otherReader
+    yield* otherReader
+    const slices = TimeSlices.of(yield* Clock.Clock)
     const next = yield* Effect.forkChild(awaitSpareSlice, { startImmediately: true })
     now.mockReturnValue(start + 990)
-    while (other.steps < 5) yield* Effect.yieldNow
+    for (let turn = 0; turn < 5; turn++)
+      yield* Effect.callback<void>((resume) => slices.wait(() => resume(Effect.void)))
     assert.isUndefined(next.pollUnsafe())
     now.mockReturnValue(start + 1001)
     yield* Fiber.join(next)

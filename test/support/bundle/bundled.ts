@@ -9,7 +9,7 @@ export const COMPILE_CACHE = join(FOLDER, "compiled")
 /** The variable that lists the modules which redirect imports to the bundles. */
 export const BUNDLES = "BLOCKWATCHER_TEST_BUNDLES"
 
-/** Outside a soak run, these processes live for seconds. */
+/** Outside a soak run, these processes live for seconds, so they need not grow their heap in small steps or optimise. */
 const SHORT_LIVED = process.env["BLOCKWATCHER_TEST_SOAK"]
   ? []
   : ["--min-semi-space-size=16", "--import", join(import.meta.dirname, "short-lived.js")]

@@ -1,4 +1,4 @@
-// Once a flag of V8 has changed, Node compiles its own modules anew. So the largest are loaded first.
+// After a V8 flag changes, Node cannot use the code cache of its built-in modules. So the largest are loaded first.
 import "node:child_process"
 import "node:crypto"
 import "node:fs/promises"
