@@ -62,5 +62,5 @@ export const unauthenticated: Refusal = {
   status: 401,
   code: "UNAUTHENTICATED",
   message:
-    "This server needs its API token: send the header `authorization: Bearer …` (over WebSocket `authorization` in the connection's parameters).",
+    "The API token is missing or wrong: send the header `authorization: Bearer …` (over WebSocket `authorization` in the connection's parameters).",
 }
