@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { createHash } from "node:crypto"
 import { createReadStream, existsSync } from "node:fs"
 import { appendFile, chmod, mkdtemp, open, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises"
-import { dirname, join } from "node:path"
+import { dirname, join, resolve } from "node:path"
 import { isGone, makeHolder } from "../holder.ts"
 import { attempt, MaintenanceFailed } from "./error.ts"
 
@@ -41,7 +41,8 @@ const removeAbandoned = async (parent: string): Promise<void> => {
 
 /** A path for a temporary database next to `path`, in a private folder that is removed with the scope. */
 export const workFile = Effect.fnUntraced(function* (path: string) {
-  const parent = dirname(path)
+  // Absolute, because the driver trims file names.
+  const parent = dirname(resolve(path))
   const what = `write to the folder ${parent}`
   yield* attempt(what, () => removeAbandoned(parent))
   const folder = yield* Effect.acquireRelease(

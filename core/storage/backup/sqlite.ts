@@ -13,6 +13,7 @@ import { publish, writeBackup } from "./file.ts"
 import { paceWrites } from "./pace.ts"
 import {
   beforeUpgradeFile,
+  column,
   isIntact,
   lastKeyOf,
   migrationsOf,
@@ -52,11 +53,21 @@ const copyOnline = Effect.fnUntraced(function* (native: Driver, path: string, wo
   yield* attempt(`copy ${path} to the folder ${dirname(dirname(work))}`, async () => {
     // Without this read transaction, each commit of the server would restart the copy.
     native.exec("BEGIN; SELECT 1 FROM sqlite_schema")
-    await native.backup(resolve(work), { progress })
+    await native.backup(work, { progress })
     native.exec("COMMIT")
   })
   // The WAL has grown meanwhile. Unless this succeeds, the server's next commit copies all of it on the event loop.
   yield* Effect.ignore(Effect.try(() => native.pragma("wal_checkpoint(PASSIVE)")))
+}, Effect.scoped)
+
+/** Whether a restore would accept the copy. */
+const isSound = Effect.fnUntraced(function* (path: string, work: string) {
+  const { native } = yield* useFile(work)
+  return yield* attempt(`check the copy of ${path}`, () => {
+    // The copy inherits WAL mode, in which it could be read only in a writable folder.
+    native.pragma("journal_mode = DELETE")
+    return !lacksTable(native) && isIntact(native)
+  })
 }, Effect.scoped)
 
 const backUp = Effect.fnUntraced(function* (path: string, file: string) {
@@ -66,15 +77,15 @@ const backUp = Effect.fnUntraced(function* (path: string, file: string) {
     Effect.fnUntraced(function* (work) {
       const { native } = yield* useFile(path)
       if ((yield* attempt(`read ${path}`, () => migrationsOf(native))).length === 0) return yield* missing(path)
-      yield* copyOnline(native, path, work)
-      const copy = (yield* useFile(work)).native
-      const isSound = yield* attempt(`check the copy of ${path}`, () => {
-        // The copy inherits WAL mode, in which it could be read only in a writable folder.
-        copy.pragma("journal_mode = DELETE")
-        return !lacksTable(copy) && isIntact(copy)
-      })
-      // A copy that no restore would accept must not replace a good backup.
-      if (isSound) return
+      // Servers use WAL mode. In any other, a slow copy would keep writers out.
+      if (column(native, "PRAGMA journal_mode")[0] === "wal") {
+        yield* copyOnline(native, path, work)
+        if (yield* isSound(path, work)) return
+        yield* attempt(`remove ${work}`, () => rm(work))
+      }
+      // This copies rows, so it also gets past damage to free pages.
+      yield* snapshot(native, path, work)
+      if (yield* isSound(path, work)) return
       return yield* new MaintenanceFailed({ reason: `database ${path} is damaged. Restore an earlier backup` })
     }, Effect.scoped),
   )

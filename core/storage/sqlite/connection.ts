@@ -16,6 +16,8 @@ export interface Connection {
   readonly run: <A>(operation: string, work: () => A) => Effect.Effect<A, StorageError>
   /** Runs MikroORM statements under the lock, in one transaction. Changes to loaded entities are not flushed. */
   readonly unit: <A>(operation: string, work: (em: EntityManager) => Promise<A>) => Effect.Effect<A, StorageError>
+  /** Like `unit`, but overwrites what it deletes. Backups copy free space too, and definitions can hold secrets. */
+  readonly erasingUnit: Connection["unit"]
 }
 
 export const connection = ({ native, orm }: Opened): Connection => {
@@ -32,6 +34,18 @@ export const connection = ({ native, orm }: Opened): Connection => {
       throw cause
     }
   }
+  const unit: Connection["unit"] = (operation, work) =>
+    turn
+      .withPermits(1)(
+        // An interrupt would leave the transaction open.
+        Effect.uninterruptible(
+          Effect.tryPromise({
+            try: () => transaction(work),
+            catch: (cause) => classify(operation, cause),
+          }),
+        ),
+      )
+      .pipe(whileLocked(operation))
   return {
     native: preparingLazily(native),
     turn,
@@ -47,17 +61,11 @@ export const connection = ({ native, orm }: Opened): Connection => {
           }),
         )
         .pipe(whileLocked(operation)),
-    unit: (operation, work) =>
-      turn
-        .withPermits(1)(
-          // An interrupt would leave the transaction open.
-          Effect.uninterruptible(
-            Effect.tryPromise({
-              try: () => transaction(work),
-              catch: (cause) => classify(operation, cause),
-            }),
-          ),
-        )
-        .pipe(whileLocked(operation)),
+    unit,
+    erasingUnit: (operation, work) =>
+      unit(operation, (em) => {
+        native.pragma("secure_delete = ON")
+        return work(em).finally(() => native.pragma("secure_delete = OFF"))
+      }),
   }
 }

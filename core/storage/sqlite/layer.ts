@@ -38,7 +38,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
   const { write, writeAs } = yield* makeWriter(connection, () => void PubSub.publishUnsafe(newEvents, undefined))
   const resources = makeResources(
     // Every transaction holds the connection's lock, so it reads a consistent snapshot.
-    { snapshot: connection.unit, unit: connection.unit },
+    { snapshot: connection.unit, unit: connection.erasingUnit },
     {
       lockVersion: versionIn,
       release: async (em, { discard = [] }, at) => {

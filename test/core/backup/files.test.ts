@@ -2,10 +2,13 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
+import { Blockwatcher } from "../../../core/index.ts"
 import { restore } from "../../../core/storage/backup/restore.ts"
 import { column, useFile } from "../../../core/storage/backup/sqlite-file.ts"
 import { isForeign, TABLES } from "../../../core/storage/backup/tables.ts"
 import { Storage } from "../../../core/storage/storage.ts"
+import webhook from "../../../plugins/sinks/webhook/index.ts"
+import { resourcesOf } from "../../support/runtime.ts"
 import { nameIn } from "../storage/postgres/databases.ts"
 import { postgresServer } from "../storage/postgres/server.ts"
 import {
@@ -99,6 +102,33 @@ describe("a backup", () => {
       assert.include(yield* failure(database.backUp(database.name, { beforeUpgrade: false })), "is not a backup")
       assert.include(yield* failure(database.backUp(`${database.name}-wal`, { beforeUpgrade: false })), "is part of")
       assert.include(yield* failure(backUp(onSqlite(yield* newPath))), "there is no blockwatcher database")
+    }),
+  )
+
+  it.live("holds no secret of a sink that was changed or deleted", () =>
+    Effect.gen(function* () {
+      const database = onSqlite(yield* newPath)
+      const resources = resourcesOf(
+        yield* Layer.build(Blockwatcher.layer({ storage: database.storage, plugins: [webhook] })),
+      )
+      const put = (id: string, secret: string) =>
+        resources.putSink({ id, module: "webhook", config: { url: `https://example.com/${secret}` } })
+      yield* put("changed", "secret-old".repeat(100))
+      yield* put("deleted", "secret-gone".repeat(500))
+      yield* put("changed", "secret-new")
+      yield* resources.deleteSink("deleted")
+      const found = readFileSync(yield* backUp(database), "latin1").match(/secret-(old|gone|new)/g)
+      assert.deepEqual([...new Set(found)], ["secret-new"])
+    }),
+  )
+
+  it.live("of a database with a damaged list of free pages holds all rows", () =>
+    Effect.gen(function* () {
+      const path = yield* migrated
+      sql(path, filler(1), "DELETE FROM anchors WHERE network = 'filler'")
+      // The header's pointer to the list, and its length.
+      writeFileSync(path, readFileSync(path).fill(0, 32, 40))
+      assert.deepStrictEqual(contents(yield* backUp(onSqlite(path))), contents(path))
     }),
   )
 
