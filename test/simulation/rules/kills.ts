@@ -72,3 +72,16 @@ export const killsOnly = (points: ReadonlyArray<string>) =>
     }
     mine(world, random, 10)
   })
+
+/** A script without kills, which would discard the blocks that were read ahead of a change. */
+export const editsOnly = (kind: EditKind, count: number) =>
+  Effect.fnUntraced(function* (world: World, driver: Driver) {
+    const random = new Random(world.seed, "script")
+    yield* driver.start
+    for (let i = 0; i < count; i++) {
+      mine(world, random, 3)
+      yield* waitWhile(() => world.minted < world.confirmed.number, PATIENCE_MS.read)
+      yield* edit(world, driver, random, kind)
+    }
+    mine(world, random, 10)
+  })

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { KeyState } from "../../../core/storage/storage.ts"
 import type { Mutant } from "../mutants.ts"
-import { killsOnly } from "./kills.ts"
+import { editsOnly, killsOnly } from "./kills.ts"
 
 /** Most are found only by the final comparison, so each plays a few kills instead of a whole seed. */
 const killedAt = (...points: ReadonlyArray<string>) => ({ needsRules: true, script: killsOnly(points) })
@@ -103,10 +103,13 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
   },
   {
     name: "blocks that were read ahead of a change are not read again",
-    ...killedAt("change:after", "putAnswers:after", "change:after", "change:after"),
+    needsRules: true,
+    script: editsOnly("deposits", 20),
     shows: /^(coin-deposits|token-deposits|sweeps|strangers): lost/,
-    storage: ({ listMarks }) => ({
+    storage: ({ listMarks, closeListMarks, mint }) => ({
       listMarks: (...args) => Effect.map(listMarks(...args), (all) => all.map((mark) => ({ ...mark, isOpen: false }))),
+      // Otherwise each seed would wait for the stored marks to close, until its time is up.
+      mint: (owner, input) => Effect.tap(mint(owner, input), () => closeListMarks(owner, 0, 10_000)),
     }),
   },
   {
