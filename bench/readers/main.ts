@@ -14,7 +14,7 @@ import { temporaryFolder, waitUntil } from "../../test/support/process.ts"
 import { runContender } from "../processes.ts"
 import { fillFeed } from "./feed.ts"
 import { BIN, serveLiveChain } from "./live-chain.ts"
-import { Count, cpuOf, report } from "./measure.ts"
+import { Count, cpuOf, report, stolenTime } from "./measure.ts"
 
 const LIMIT_MS = 100
 const BLOCK_MS = 80
@@ -67,14 +67,14 @@ Effect.gen(function* () {
     health.push(performance.now() - startedAt)
   })
   const underLoad = Effect.fnUntraced(function* (name: string, work: Effect.Effect<unknown>) {
-    const [startedAt, firstBlock, cpu] = [performance.now(), minedAt.length, cpuOf(pid)]
+    const [startedAt, firstBlock, cpu, stolen] = [performance.now(), minedAt.length, cpuOf(pid), stolenTime()]
     yield* Effect.raceAllFirst([
       work,
       Effect.repeat(mine, Schedule.fixed(BLOCK_MS)),
       Effect.repeat(probe, Schedule.fixed(50)),
     ])
     yield* Console.log(
-      `${name}: ${((performance.now() - startedAt) / 1000).toFixed(1)} s, server CPU ${(cpuOf(pid) - cpu).toFixed(1)} s`,
+      `${name}: ${((performance.now() - startedAt) / 1000).toFixed(1)} s, server CPU ${(cpuOf(pid) - cpu).toFixed(1)} s, stolen by the host ${(stolenTime() - stolen).toFixed(1)} s`,
     )
     yield* waitUntil("all is delivered", () => deliveries.length >= (minedAt.length - firstBlock) * logs.length)
     return [

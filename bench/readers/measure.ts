@@ -16,5 +16,8 @@ export const report = (name: string, samples: ReadonlyArray<number>, limitMs: nu
 /** The CPU time of a process's main thread, in seconds. */
 export const cpuOf = (pid: number) => Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8"), 10) / 1e9
 
+/** The time for which the host of a virtual machine has withheld its cores, in seconds. */
+export const stolenTime = () => Number(readFileSync("/proc/stat", "utf8").split(/ +/)[8]) / 100
+
 /** The resident set of a process, in KiB. */
 export const memoryOf = (pid: number) => Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1])
