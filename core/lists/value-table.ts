@@ -27,9 +27,10 @@ export class ValueTable {
   readonly #lengths = new Column(Int32Array)
   /**
    * Each slot is two numbers: a hash, and an index plus 1 (0 if the slot is free). At most half of the slots are used.
-   * With the hash in the slot, a missing value costs one read of uncached memory.
    */
   #slots = new Int32Array(2 * 16)
+  /** A Bloom filter with four bits per slot. It is small enough for the CPU's cache, and rules out most missing values. */
+  #filter = new Uint8Array(16 / 2)
 
   at(index: number): string {
     const [start, length] = [this.#starts.get(index), this.#lengths.get(index)]
@@ -39,6 +40,7 @@ export class ValueTable {
 
   /** −1 if the value is missing. */
   indexOf(value: string, hash = hashOf(value)): number {
+    if ((this.#filter[(hash >>> 3) & (this.#filter.length - 1)]! & (1 << (hash & 7))) === 0) return -1
     const slots = this.#slots
     const mask = slots.length - 1
     for (let slot = (hash << 1) & mask; ; slot = (slot + 2) & mask) {
@@ -75,6 +77,7 @@ export class ValueTable {
   #grow(): void {
     const old = this.#slots
     this.#slots = new Int32Array(2 * old.length)
+    this.#filter = new Uint8Array(2 * this.#filter.length)
     for (let slot = 0; slot < old.length; slot += 2)
       if (old[slot + 1] !== 0) this.#place(old[slot]!, old[slot + 1]! - 1)
   }
@@ -85,5 +88,6 @@ export class ValueTable {
     while (this.#slots[slot + 1] !== 0) slot = (slot + 2) & mask
     this.#slots[slot] = hash
     this.#slots[slot + 1] = index + 1
+    this.#filter[(hash >>> 3) & (this.#filter.length - 1)]! |= 1 << (hash & 7)
   }
 }
