@@ -165,7 +165,7 @@ describe("a gate", () => {
         yield* read(2, { mints })
         counts.add((yield* matches).length)
       }
-      assert.deepStrictEqual([...counts], [50, 100, 150, 200, 250, 350, 450, 500])
+      assert.deepStrictEqual([...counts], [50, 100, 150, 200, 250, 300, 350, 400, 450, 500])
     }).pipe(Effect.provide(sqlite)),
   )
 
