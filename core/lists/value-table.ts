@@ -13,6 +13,8 @@ const hashOf = (text: string): number => {
   return hash ^ (hash >>> 15)
 }
 
+const filterBit = (hash: number): number => 1 << (hash & 7)
+
 /**
  * Numbers distinct strings in the order of their arrival. It is a hash table outside the JavaScript heap: a `Map` of a
  * million strings makes every full garbage collection slow, and the heap several times larger.
@@ -40,7 +42,7 @@ export class ValueTable {
 
   /** −1 if the value is missing. */
   indexOf(value: string, hash = hashOf(value)): number {
-    if ((this.#filter[(hash >>> 3) & (this.#filter.length - 1)]! & (1 << (hash & 7))) === 0) return -1
+    if ((this.#filter[this.#filterByte(hash)]! & filterBit(hash)) === 0) return -1
     const slots = this.#slots
     const mask = slots.length - 1
     for (let slot = (hash << 1) & mask; ; slot = (slot + 2) & mask) {
@@ -88,6 +90,10 @@ export class ValueTable {
     while (this.#slots[slot + 1] !== 0) slot = (slot + 2) & mask
     this.#slots[slot] = hash
     this.#slots[slot + 1] = index + 1
-    this.#filter[(hash >>> 3) & (this.#filter.length - 1)]! |= 1 << (hash & 7)
+    this.#filter[this.#filterByte(hash)]! |= filterBit(hash)
+  }
+
+  #filterByte(hash: number): number {
+    return (hash >>> 3) & (this.#filter.length - 1)
   }
 }
