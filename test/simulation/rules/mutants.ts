@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { KeyState } from "../../../core/storage/storage.ts"
 import type { Mutant } from "../mutants.ts"
-import { editsOnly, killsOnly } from "./kills.ts"
+import { editsOnly, killsOnly } from "./scripts.ts"
 
 /** Most are found only by the final comparison, so each plays a few kills instead of a whole seed. */
 const killedAt = (...points: ReadonlyArray<string>) => ({ needsRules: true, script: killsOnly(points) })
