@@ -1,5 +1,6 @@
 import { Redacted } from "effect"
 import { shownAddress } from "../../core/storage/postgres/address.ts"
+import { tokenPath } from "../environment/token-file.ts"
 import type { Database } from "../environment/values.ts"
 import type { Environment } from "../environment.ts"
 import { isLoopback } from "../http/guard.ts"
@@ -10,6 +11,10 @@ const locationOf = (database: Database): string => {
   return database.kind === "sqlite" ? database.path : shownAddress(Redacted.value(database.url))
 }
 
+/** Shell code that expands to the token, so that the token itself is not printed. */
+const tokenInShell = (setting: Redacted.Redacted): string =>
+  tokenPath(setting) === null ? "$BLOCKWATCHER_API_TOKEN" : `$(cat "\${BLOCKWATCHER_API_TOKEN#file:}")`
+
 /** The text printed once the server is up. */
 export const banner = (input: {
   readonly url: string
@@ -17,7 +22,7 @@ export const banner = (input: {
   readonly devnet?: { readonly urls: ReadonlyArray<string>; readonly token: string }
 }): string => {
   const { url, environment, devnet } = input
-  const { tracing } = environment
+  const { apiToken, tracing } = environment
   const lines = [
     "",
     `  blockwatcher is up: open ${url} in a browser`,
@@ -25,15 +30,15 @@ export const banner = (input: {
     "  Its tabs show an overview, live matches, retractions and a new monitor.",
     "  From a script:",
     `    curl ${url} -H 'content-type: application/json' \\`,
-    ...(environment.apiToken === null ? [] : ['      -H "authorization: Bearer $BLOCKWATCHER_API_TOKEN" \\']),
+    ...(apiToken === null ? [] : [`      -H "authorization: Bearer ${tokenInShell(apiToken)}" \\`]),
     `      -d '{"query":"{ networks { id state } }"}'`,
     "",
     `  data     ${locationOf(environment.database)}`,
     `  seeds    ${environment.seedsDir ?? "none (BLOCKWATCHER_SEEDS_DIR)"}`,
     ...(devnet === undefined ? [] : [`  devnet   ${devnet.urls.join(", ")}`, `  token    contract ${devnet.token}`]),
     ...(tracing === null ? [] : [`  traces   ${tracing.endpoint.origin}${tracing.endpoint.pathname}`]),
-    ...(environment.apiToken === null ? [] : ["  access   by BLOCKWATCHER_API_TOKEN"]),
-    ...(environment.apiToken === null && !isLoopback(environment.host)
+    ...(apiToken === null ? [] : ["  access   by BLOCKWATCHER_API_TOKEN"]),
+    ...(apiToken === null && !isLoopback(environment.host)
       ? [`  access   OPEN: anyone who can reach ${environment.host} can change everything; set BLOCKWATCHER_API_TOKEN`]
       : []),
     "  to stop  Ctrl-C",

@@ -1,7 +1,9 @@
+import { execFileSync } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Context, Effect, Layer, Logger, Option, Redacted } from "effect"
+import { banner } from "../../server/cli/banner.ts"
 import { readAddress } from "../../server/cli/client/address.ts"
 import { readEnvironment } from "../../server/environment.ts"
 import { GraphqlServer } from "../../server/http.ts"
@@ -29,6 +31,18 @@ describe("an API token in a file", () => {
       writeFileSync(file, "first\n")
       const { token } = yield* readAddress(Option.none()).pipe(withToken(`file:${file}`))
       assert.strictEqual(Redacted.value(token!), "first")
+    }),
+  )
+
+  it.effect("is sent by the curl example that the server prints", () =>
+    Effect.gen(function* () {
+      const file = `${yield* temporaryFolder}/the $token`
+      writeFileSync(file, "first\n")
+      const environment = yield* readEnvironment().pipe(withToken(`file:${file}`))
+      const [header] = /"authorization: .*"/.exec(banner({ url: "http://127.0.0.1:4000/graphql", environment }))!
+      const env = { PATH: process.env["PATH"], BLOCKWATCHER_API_TOKEN: `file:${file}` }
+      const sent = execFileSync("/bin/sh", ["-c", `printf %s ${header}`], { env, encoding: "utf8" })
+      assert.strictEqual(sent, "authorization: Bearer first")
     }),
   )
 
