@@ -16,7 +16,7 @@ export const describeRollback = (from: Cursor): string => `rolling back to ${for
 export const storeInvalidation = Effect.fnUntraced(function* ({ from, cause }: NewInvalidation) {
   const storage = yield* Storage
   const { owner, status } = yield* OwnedNetwork
-  yield* Effect.logWarning(`reorganisation after ${formatCursor(from)}: ${cause}`)
+  yield* Effect.logWarning(`the source invalidates everything after ${formatCursor(from)}: ${cause}`)
   yield* storage.invalidate(owner, { from, cause }).pipe(untilStored(status))
   return from
 })
