@@ -33,7 +33,9 @@ export const connect = (
     Effect.tryPromise({
       try: async () => {
         const orm = await MikroORM.init({
-          entities,
+          // Migrations are plain SQL, so they skip the discovery of entities.
+          entities: use === "migrations" ? [] : entities,
+          discovery: { warnWhenNoEntities: false },
           dbName: databaseName(Redacted.value(url)),
           driverOptions: {
             ...clientOptions(use),
