@@ -13,3 +13,9 @@ import { setFlagsFromString } from "node:v8"
 
 // The process ends before optimised code has paid for its compilation.
 setFlagsFromString("--no-maglev --no-turbofan")
+
+// Compiles every function at once, so that the compile cache holds them all.
+setFlagsFromString("--no-lazy")
+
+// The command sets this flag. Programs with different flags would keep replacing each other's compile cache.
+setFlagsFromString("--no-allocation-site-pretenuring")

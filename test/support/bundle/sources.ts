@@ -6,7 +6,12 @@ import { build } from "vite"
 
 const root = join(import.meta.dirname, "../../..")
 
-const TEST_SERVERS = ["test/server/fake-main.ts", "test/support/failpoint-server.ts", "test/support/exchange-runner.ts"]
+const TEST_SERVERS = [
+  "test/server/fake-main.ts",
+  "test/support/failpoint-server.ts",
+  "test/support/exchange-runner.ts",
+  "test/system/cluster/program.ts",
+]
 
 /** The programs that tests start most often. Any other may import any source file, so it runs unbundled. */
 const PROGRAMS = ["bin/blockwatcher.js", ...TEST_SERVERS].map((file) => join(root, file))
