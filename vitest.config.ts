@@ -49,6 +49,7 @@ class LongestFirst extends BaseSequencer {
 /** These leave no state in their process, so they share workers and load the sources once. */
 const TOGETHER = [
   "test/{core,examples,plugins,released,server,support,system}/**/*.test.ts",
+  "test/simulation/{scripted,simulation}.test.ts",
   "test/package/{behaviours,code-blocks,deployment,import-rule,scripts,structure}.test.ts",
 ]
 
@@ -68,9 +69,17 @@ const INSTALLS = "test/installs/*.test.ts"
 /** `npm run test:mutants`: the simulation catches deliberate faults. */
 const MUTANTS = "test/simulation/mutants.test.ts"
 
-const full = (exclude: ReadonlyArray<string>, ...setups: ReadonlyArray<string>) => ({
-  globalSetup: ["test/support/install-programs.ts", "test/support/bundle/setup.ts", ...setups],
-  setupFiles: "test/support/skip-missing-programs.ts",
+/** What `npm test` does to save time. */
+const SHORTCUTS = {
+  globalSetup: ["test/support/bundle/setup-sources.ts", "test/support/temporary-files.ts"],
+  setupFiles: ["test/support/bundle/setup-worker.ts"],
+}
+
+const NO_SHORTCUTS: typeof SHORTCUTS = { globalSetup: [], setupFiles: [] }
+
+const full = (exclude: ReadonlyArray<string>, { globalSetup, setupFiles } = NO_SHORTCUTS) => ({
+  globalSetup: ["test/support/install-programs.ts", "test/support/bundle/setup.ts", ...globalSetup],
+  setupFiles: [...setupFiles, "test/support/skip-missing-programs.ts"],
   // More workers than the two cores of CI, because many tests mostly wait.
   maxWorkers: 4,
   projects: [
@@ -85,7 +94,7 @@ const full = (exclude: ReadonlyArray<string>, ...setups: ReadonlyArray<string>) 
 /** By `--mode`. Without one, every test runs. */
 const SUITES: Readonly<Record<string, TestUserConfig>> = {
   quick: { include: QUICK, isolate: false, maxWorkers: 2 },
-  main: full([INSTALLS, MUTANTS], "test/support/bundle/setup-sources.ts", "test/support/temporary-files.ts"),
+  main: full([INSTALLS, MUTANTS], SHORTCUTS),
   installs: { include: [INSTALLS] },
   mutants: { include: [MUTANTS] },
   soak: { ...full([]), env: { BLOCKWATCHER_TEST_SOAK: "1" } },

@@ -22,7 +22,11 @@ const LEFT_OUT = [
   "@mikro-orm/entity-generator",
   "@mikro-orm/migrations-mongodb",
   "@foundry-rs/anvil",
+  "vitest",
 ]
+
+/** Only tests import these. They must share the program's copy of Effect. */
+const FOR_TESTS = ["@effect/vitest", "effect/testing", "effect/Schema"]
 
 /** Everything that the program and its examples import of packages, such as `effect/cli`. */
 const importedByProgram = async (): Promise<ReadonlyArray<string>> => {
@@ -32,7 +36,7 @@ const importedByProgram = async (): Promise<ReadonlyArray<string>> => {
     ...source.matchAll(/^(?:import|export)\s+(?!type\b)(?:[^"';]*?\sfrom\s+)?"([^".][^"]*)"/gm),
     ...source.matchAll(/\bimport\("([^".][^"]*)"\)/g),
   ])
-  const names = new Set(imported.map(([, name]) => name!))
+  const names = new Set([...imported.map(([, name]) => name!), ...FOR_TESTS])
   return [...names].filter((name) => !isBuiltin(name) && !LEFT_OUT.some((left) => name.startsWith(left))).toSorted()
 }
 
