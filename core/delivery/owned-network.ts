@@ -1,7 +1,7 @@
 import { Context, type Effect } from "effect"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import type { Owner } from "../storage/storage.ts"
-import type { HeldLease } from "./lease.ts"
+import type { HeldLease } from "./held-lease.ts"
 import type { NetworkMetrics } from "./metrics.ts"
 import type { SinkHandle } from "./sink-handle.ts"
 import type { NetworkStatus } from "./status.ts"

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
 import { afterEach, vi } from "vitest"
 import { NotOwner, Storage, StorageError } from "../../../core/index.ts"
-import { HeldLease, instant, leaseMs } from "../../../core/delivery/lease.ts"
+import { HeldLease, instant, leaseMs } from "../../../core/delivery/held-lease.ts"
 import { NetworkStatus } from "../../../core/delivery/status.ts"
 import { waitUntil } from "../../support/scripted-source.ts"
 

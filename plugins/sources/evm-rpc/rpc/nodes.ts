@@ -7,7 +7,7 @@ import { RpcFailure, unavailable } from "./errors.ts"
 import { afterFailure, afterSuccess, type Health, healthy, inOrderOfHealth, isNodeFault } from "./health.ts"
 import { LogTraits } from "./log-traits.ts"
 import { NodeTrouble } from "./node-trouble.ts"
-import { RangeLimit } from "./range.ts"
+import { RangeLimit } from "./range-size.ts"
 import { OnSlowFailover, SLOW_FAILOVER_MS } from "./slow-failover.ts"
 
 /** A node with what was learned about it. */

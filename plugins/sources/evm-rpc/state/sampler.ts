@@ -13,7 +13,7 @@ import { Fork } from "./fork.ts"
 import { SampleReader, type Wanted } from "./sample-reader.ts"
 import { encodeSample, type Sample } from "./sample.ts"
 import { countSampled, sampledBeforeEnd, sampledBlocks, usualDistance } from "./sampled-blocks.ts"
-import { continueSeries, sampleBefore } from "./series.ts"
+import { continueSeries, sampleBefore } from "./previous-samples.ts"
 
 /** Headers that are kept from when they are first seen, enough for half an hour of 200 ms blocks. */
 const KEPT_HEADERS = 10_000

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "vitest"
-import { adaptRange, initialRange, shrinkRange } from "../../../../plugins/sources/evm-rpc/rpc/range.ts"
+import { adaptRange, initialRange, shrinkRange } from "../../../../plugins/sources/evm-rpc/rpc/range-size.ts"
 
 const range = { blocks: 1000, cap: 1000 }
 

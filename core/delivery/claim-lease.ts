@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { Held, StorageError } from "../storage/error.ts"
 import { isGone } from "../storage/holder.ts"
 import { type Owner, Storage } from "../storage/storage.ts"
-import { HeldLease, instant, leaseMs, type Presence } from "./lease.ts"
+import { HeldLease, instant, leaseMs, type Presence } from "./held-lease.ts"
 
 export interface Ownership {
   readonly owner: Owner
