@@ -180,7 +180,7 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
   pipeline.useSource(source)
   // The previous run's batches must be minted before the resume cursor is read.
   status.source = "waits until earlier events are matched and enqueued for the sinks"
-  yield* pipeline.settled
+  yield* pipeline.allMinted
   status.source = null
   if (pipeline.minted() === null) {
     const start = yield* resolveStart(source, status)

@@ -27,7 +27,7 @@ export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAle
   /** Stores the resolved start. */
   readonly begin: (start: Cursor) => Effect.Effect<void, NetworkFault>
   /** Succeeds when everything emitted so far is minted. */
-  readonly settled: Effect.Effect<void>
+  readonly allMinted: Effect.Effect<void>
   /** Enqueues earlier rows that are undelivered again. Never waits. */
   readonly requeue: (rows: ReadonlyArray<DeliveryRow>) => Effect.Effect<void>
   readonly inFlight: () => number
@@ -179,7 +179,7 @@ export const makePipeline = Effect.fnUntraced(function* (
           return checkpoints.flush
         }),
       ),
-    settled: processor.settled,
+    allMinted: processor.allMinted,
     requeue: Effect.fnUntraced(function* (rows: ReadonlyArray<DeliveryRow>) {
       // A worker created during a drain would never be ended. The rows are read from the database later.
       if (draining.isBegun) return

@@ -37,7 +37,7 @@ export interface Processor {
   /** Signals that no more batches follow. `run` ends when all are minted and enqueued. */
   readonly end: Effect.Effect<void>
   /** Succeeds when everything emitted so far is minted. */
-  readonly settled: Effect.Effect<void>
+  readonly allMinted: Effect.Effect<void>
 }
 
 type OnFound = ((matches: number) => void) | undefined
@@ -56,7 +56,7 @@ type Message =
       readonly span: Tracer.AnySpan | null
     }
   | { readonly _tag: "Resolve" }
-  | { readonly _tag: "Settle"; readonly done: Deferred.Deferred<void> }
+  | { readonly _tag: "AwaitMinted"; readonly done: Deferred.Deferred<void> }
 
 /** Batches that may wait to be matched. Beyond this, `emit` waits. */
 const CAPACITY = 2
@@ -341,7 +341,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
 
   const handle = (message: Message): Effect.Effect<void, NetworkFault | ForkGone, Storage> => {
     if (message._tag === "Resolve") return alerts.resolveEnded
-    if (message._tag === "Settle")
+    if (message._tag === "AwaitMinted")
       return Effect.andThen(flush, Effect.asVoid(Deferred.succeed(message.done, undefined)))
     const process = () =>
       message._tag === "Batch"
@@ -374,9 +374,9 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       Effect.catchTag("Done", () => flush),
     ),
     end: Effect.asVoid(Queue.end(queue)),
-    settled: Effect.gen(function* () {
+    allMinted: Effect.gen(function* () {
       const done = yield* Deferred.make<void>()
-      yield* accept({ _tag: "Settle", done })
+      yield* accept({ _tag: "AwaitMinted", done })
       yield* Deferred.await(done)
     }),
   }

@@ -67,7 +67,7 @@ export const readAgain = Effect.fnUntraced(function* (
 ) {
   const { network, catalog } = yield* SupervisedNetwork
   const skipped = yield* makeSkippedReporter
-  yield* pipeline.settled
+  yield* pipeline.allMinted
   const affected = (yield* affectedBy(entries)).filter(({ from }) => from <= range.to)
   const interests = {
     version: running.interests().version,
@@ -118,5 +118,5 @@ export const readAgain = Effect.fnUntraced(function* (
     Stream.runForEach(source.scan({ from, to: range.to, interests, records, answers }), take),
   )
   yield* emitFound
-  yield* pipeline.settled
+  yield* pipeline.allMinted
 })

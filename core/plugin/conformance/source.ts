@@ -239,7 +239,7 @@ const resumableChecks = (
       }),
     ),
     check(
-      "goes on behind the position that it is given, with the hashes that it recorded",
+      "resumes after the given cursor, with the hashes that it recorded",
       environment,
       Effect.gen(function* () {
         const { source, set, shapes } = yield* prepare

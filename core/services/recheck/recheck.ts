@@ -68,7 +68,7 @@ const readWith = Effect.fnUntraced(function* (
       yield* pipeline.late(within(bounds, batch), (matches) => {
         progress.found += matches
       })
-      yield* pipeline.settled
+      yield* pipeline.allMinted
     }
     progress.advance(to, problem)
   })

@@ -285,8 +285,8 @@ export class Follower {
 
   /** Emits a batch together with the waiting records of factories and deferrals. */
   #emit(batch: SourceBatch, how: "all" | "some"): Effect.Effect<void> {
-    const { records, forget } = this.#factories.drain(how)
-    const finished = this.deferrals.drain()
+    const { records, forget } = this.#factories.takeRecords(how)
+    const finished = this.deferrals.takeFinished()
     const whole = {
       ...batch,
       records: [...records, ...(batch.records ?? [])],

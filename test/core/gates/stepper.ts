@@ -95,7 +95,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
     minted = (yield* storage.pipeline(network))!.minted!
     running = yield* open
   })
-  const settled = Effect.suspend(() => Effect.raceFirst(running.processor.settled, Fiber.join(running.fiber)))
+  const allMinted = Effect.suspend(() => Effect.raceFirst(running.processor.allMinted, Fiber.join(running.fiber)))
 
   return {
     chain,
@@ -110,11 +110,11 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
     ) {
       mintsLeft = options.mints ?? Infinity
       yield* running.processor.emit(chain.batch(minted, to, interests.current, options.isSeen))
-      yield* Effect.catchTag(settled, "NotOwner", () => restart)
+      yield* Effect.catchTag(allMinted, "NotOwner", () => restart)
     }),
     late: Effect.fnUntraced(function* (found: Reading) {
       yield* running.processor.late(chain.batch(endOf(0), minted.primary, interests.current, (one) => one === found))
-      yield* settled
+      yield* allMinted
     }),
     /** Removes the blocks after a block, and rolls back in small steps. */
     reorganise: Effect.fnUntraced(function* (after: number) {

@@ -194,7 +194,7 @@ describe("sourceConformance", () => {
       counter(undefined, (source) => ({
         run: (run) => source.run({ ...run, resume: { ...run.resume, cursor: endOf(FROM - 1), anchors: [] } }),
       })),
-      /goes on behind the position/,
+      /resumes after the given cursor/,
     ],
     [
       "a run that will not be interrupted",

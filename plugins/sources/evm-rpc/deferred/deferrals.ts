@@ -117,13 +117,13 @@ export class Deferrals {
     )
   }
 
-  /** Whether `drain` has anything. */
+  /** Whether `takeFinished` has anything. */
   get hasFinished(): boolean {
     return this.#forget.length > 0
   }
 
   /** Takes what the next batch must report about finished deferrals. */
-  drain(): { readonly forget: ReadonlyArray<RecordId>; readonly skipped: ReadonlyArray<Skipped> } {
+  takeFinished(): { readonly forget: ReadonlyArray<RecordId>; readonly skipped: ReadonlyArray<Skipped> } {
     return { forget: this.#forget.splice(0), skipped: this.#skipped.splice(0) }
   }
 

@@ -34,7 +34,7 @@ export const compareOn = Effect.fnUntraced(function* (
   return compareHistory(compared)
 })
 
-/** Invalidates from the lowest height that a comparison found, so that nothing of the dead fork stays. */
+/** Invalidates from the lowest height that a comparison found, so that nothing of the orphaned fork stays. */
 export const invalidation = (found: ReadonlyArray<Divergence>, known: HashWindow): Invalidated => {
   const oldest = known.newestFirst.at(-1)!
   const from = Math.min(...found.map(({ common }) => common ?? oldest.primary - 1))

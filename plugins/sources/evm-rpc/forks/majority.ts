@@ -69,7 +69,7 @@ export class Majority {
   /**
    * Counts ballots. Returns the nodes whose fork replaces emitted blocks; none if those blocks are still canonical.
    *
-   * @param stallMs how long a fork may go without a new block before it counts as dead
+   * @param stallMs how long a fork may go without a new block before it counts as orphaned
    */
   count(ballots: ReadonlyArray<Ballot>, now: number, stallMs: number): ReadonlyArray<RpcNode> {
     let voters = [...ballots.map(voterOf), ...this.#absent(ballots)]
@@ -105,7 +105,7 @@ export class Majority {
       this.#tie = { reach, hasGrown: hasGrown || ours.reach > reach, shorterSince: since }
       return !this.#tie.hasGrown && since !== null && now - since >= stallMs
     }
-    // A majority that has stopped before the newest emitted block is on a dead fork; one that lags keeps growing.
+    // A majority that has stopped before the newest emitted block is on an orphaned fork; one that lags keeps growing.
     const isGrowing = this.#disputes.some(({ other }) => other.hash === rival.hash && other.reach < rival.reach)
     return isGrowing || rival.reach + USUAL_LAG >= Math.min(ours.reach, this.#known.newest!.primary)
   }

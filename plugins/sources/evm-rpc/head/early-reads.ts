@@ -76,7 +76,7 @@ export const earlyReads = (
       own.followed = true
     }
     // Frees the children of factories that are no longer used.
-    factories.drain("all")
+    factories.takeRecords("all")
   }
 
   return {

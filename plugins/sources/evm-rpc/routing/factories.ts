@@ -200,7 +200,7 @@ export class Factories {
   }
 
   /** Takes the records to write and delete with the next batch. `some` limits them to the size of one batch. */
-  drain(how: "all" | "some"): {
+  takeRecords(how: "all" | "some"): {
     readonly records: ReadonlyArray<SourceRecord>
     readonly forget: ReadonlyArray<RecordId>
   } {

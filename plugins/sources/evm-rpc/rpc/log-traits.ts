@@ -12,8 +12,8 @@ export class LogTraits {
   needsFilter = false
   /** Whether logs turned up after it had answered that there were none. */
   wasLate = false
-  /** Rises with each read near the head that a filtered answer leaves in doubt, and falls with the others. */
-  doubt = 0
+  /** Rises with each read near the head whose filtered answer may lack logs, and falls with the others. */
+  unprovenScore = 0
   /** Whether any header had a bloom that is not all zeros. */
   hasBlooms = false
   /** Whether a bloom announced logs in a block that has none. */

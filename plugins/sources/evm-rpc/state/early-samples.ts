@@ -80,7 +80,7 @@ export class EarlySamples implements EarlyReader {
     if (factories.length === 0) return
     this.#announced.use(factories)
     // Frees the children of factories that are no longer used.
-    this.#announced.drain("all")
+    this.#announced.takeRecords("all")
     const routing = compileLogs([], factories, this.#announced)
     routing.creations!.discover((yield* this.#chain.logsOf(headers, routing, null)).logs)
   })

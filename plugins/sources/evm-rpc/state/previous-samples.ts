@@ -25,7 +25,7 @@ export const sampleBefore = Effect.fnUntraced(function* (
  * Gives each sample of one interest its `previous`, up to the block `to`. Returns the events, the newest sample, and the
  * samples that must be stored again.
  */
-export const continueSeries = (previous: Sample | null, due: ReadonlyArray<DueSample>, to: number) => {
+export const linkPrevious = (previous: Sample | null, due: ReadonlyArray<DueSample>, to: number) => {
   const changed = new Set<Sample>()
   let last = previous
   /** A sample must outlive the journal while it is the `previous` of a block. Doubling its life keeps the writes rare. */

@@ -13,7 +13,7 @@ import { Fork } from "./fork.ts"
 import { SampleReader, type Wanted } from "./sample-reader.ts"
 import { encodeSample, type Sample } from "./sample.ts"
 import { countSampled, sampledBeforeEnd, sampledBlocks, usualDistance } from "./sampled-blocks.ts"
-import { continueSeries, sampleBefore } from "./previous-samples.ts"
+import { linkPrevious, sampleBefore } from "./previous-samples.ts"
 
 /** Headers that are kept from when they are first seen, enough for half an hour of 200 ms blocks. */
 const KEPT_HEADERS = 10_000
@@ -115,7 +115,7 @@ export class Sampler {
     return Effect.gen({ self: this }, function* () {
       const progress = this.#progress.get(route.id) ?? { isPending: false, addedAt: -1 }
       if (progress.last === undefined) progress.last = yield* sampleBefore(answers, fork, route.id, block.number)
-      const { events, last, changed } = continueSeries(progress.last, due, block.number + reach)
+      const { events, last, changed } = linkPrevious(progress.last, due, block.number + reach)
       progress.last = last
       yield* answers.put(changed.map(encodeSample))
       return { events, skipped: due.flatMap(skippedOf) }
@@ -141,7 +141,7 @@ export class Sampler {
   ) {
     const from = nextOf(after)
     const { answers } = this.#chain
-    // Deferred samples come first in their series.
+    // Deferred samples come before the interest's new ones.
     for (const [id, progress] of this.#progress)
       if (deferred?.isDeferred(id) !== true && progress.last === undefined)
         progress.last = yield* sampleBefore(answers, fork, id, from)
@@ -164,16 +164,16 @@ export class Sampler {
       const { isPending, addedAt } = this.#progress.get(interest)!
       return to >= from && !(reason === GONE && isPending && to <= addedAt)
     })
-    const series = routing.states.map((route) => {
+    const byInterest = routing.states.map((route) => {
       const progress = this.#progress.get(route.id)!
       const own = byRoute.get(route) ?? []
-      const continued = continueSeries(progress.last ?? null, own, fork.end.number)
+      const continued = linkPrevious(progress.last ?? null, own, fork.end.number)
       if (progress.last !== undefined) progress.last = continued.last
       if (continued.events.length > 0 || own.some(({ isComplete }) => isComplete)) progress.isPending = false
       return continued
     })
-    yield* answers.put(series.flatMap(({ changed }) => changed.map(encodeSample)))
-    const samples = series.flatMap(({ events }) => events).filter(({ cursor }) => isAfter(cursor, after))
+    yield* answers.put(byInterest.flatMap(({ changed }) => changed.map(encodeSample)))
+    const samples = byInterest.flatMap(({ events }) => events).filter(({ cursor }) => isAfter(cursor, after))
     // A late sample is accepted only with the hash of its block, and a range does not know all hashes.
     const hashes = new Map(batch.resume.map(({ primary, hash }) => [primary, hash]))
     for (const { block } of plan.wanted) if (block.number >= from) hashes.set(block.number, block.hash)

@@ -146,7 +146,7 @@ describe("a source", () => {
           Effect.forkChild({ startImmediately: true }),
         )
         yield* Fiber.interrupt(emitting)
-        if ((yield* Effect.timeoutOption(processor.settled, "10 seconds"))._tag === "None") stuck.push(steps)
+        if ((yield* Effect.timeoutOption(processor.allMinted, "10 seconds"))._tag === "None") stuck.push(steps)
         yield* Fiber.interrupt(running)
       }
       assert.deepStrictEqual(stuck, [])

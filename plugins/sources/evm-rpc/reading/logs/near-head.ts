@@ -37,8 +37,8 @@ const UNFILTERED = [NO_FILTER]
 /** How often a block that may lack logs is read again. */
 const RETRIES = 2
 
-/** Once more than about one read in ten is in doubt, blocks are read whole in the first place, which saves requests. */
-const DOUBT = { decay: 0.1, readWhole: 1, max: 8 } as const
+/** If more than about one read in ten may lack logs, blocks are read whole from the start, which saves requests. */
+const UNPROVEN = { decay: 0.1, readWhole: 1, max: 8 } as const
 
 /** The waits for announced logs, in ms, where no receipts show whether they exist. */
 const WAITS = { long: [50, 100, 200, 400, 800, 1600], short: [50, 150, 300] } as const
@@ -46,7 +46,7 @@ const WAITS = { long: [50, 100, 200, 400, 800, 1600], short: [50, 150, 300] } as
 /** Logs that are missing this far below a node's head are not late but pruned. */
 const LATE_BLOCKS = 16
 
-const readsWhole = ({ logs }: RpcNode): boolean => logs.doubt > DOUBT.readWhole && !logs.needsFilter
+const readsWhole = ({ logs }: RpcNode): boolean => logs.unprovenScore > UNPROVEN.readWhole && !logs.needsFilter
 
 /** The filters with which to ask this node for new blocks. */
 export const filtersAtHead = (node: RpcNode, { filters }: LogRouting): ReadonlyArray<LogFilter> =>
@@ -76,7 +76,7 @@ const readWhole = Effect.fnUntraced(function* (
 })
 
 /** The blocks for which neither the header nor the answer rules out that logs are missing. */
-const blocksInDoubt = (blocks: ReadonlyArray<Header>, { logs, by }: AnsweredLogs, routing: LogRouting) => {
+const unprovenBlocks = (blocks: ReadonlyArray<Header>, { logs, by }: AnsweredLogs, routing: LogRouting) => {
   const answered = byBlock(logs)
   return blocks.filter((block) => {
     const own = answered.get(block.number) ?? []
@@ -169,7 +169,8 @@ const readAgain = Effect.fnUntraced(function* (
     logs = joinLogs(logs, wanted(again.logs, routing))
     const answered = byBlock(again.logs)
     // A log in a filtered answer says nothing about the calls for the other filters.
-    if (again.by.logs.needsFilter) for (const { number } of blocksInDoubt(open, again, routing)) answered.delete(number)
+    if (again.by.logs.needsFilter)
+      for (const { number } of unprovenBlocks(open, again, routing)) answered.delete(number)
     for (const block of open)
       if (answered.has(block.number) && empty.delete(block) && i > 0) first.by.logs.wasLate = true
     const hasOthers = asked.size < nodes.list.length
@@ -206,9 +207,12 @@ export const logsOfHeaders = Effect.fnUntraced(function* (
   const traits = by.logs
   traits.hasBlooms ||= blocks.some(({ bloom }) => bloom !== null)
   const own = wanted(first.logs, routing)
-  const unproven = blocksInDoubt(blocks, { logs: own, by }, routing)
-  traits.doubt = unproven.length > 0 ? Math.min(DOUBT.max, traits.doubt + 1) : Math.max(0, traits.doubt - DOUBT.decay)
-  const suspects = blocksInDoubt(unproven, first, routing)
+  const unproven = unprovenBlocks(blocks, { logs: own, by }, routing)
+  traits.unprovenScore =
+    unproven.length > 0
+      ? Math.min(UNPROVEN.max, traits.unprovenScore + 1)
+      : Math.max(0, traits.unprovenScore - UNPROVEN.decay)
+  const suspects = unprovenBlocks(unproven, first, routing)
   if (suspects.length === 0) return { logs: own, by }
   const logs = yield* readAgain(nodes, suspects, first, routing)
   return { logs, by, isJoined: logs.length > own.length }
