@@ -34,7 +34,7 @@ export const makeDeadServerCheck = Effect.gen(function* () {
     yield* Effect.logWarning(`${describeHolder(holder)} is dead; its networks are taken over before their leases end`)
   })
 
-  /** On the same host, the system tells. The leases are ended all the same, because the leader may be elsewhere. */
+  /** For a process on this host that has exited. Its leases are ended, because the leader may be on another host. */
   const revokeExited = (holder: string) => Effect.flatMap(leases.revoke(holder), (count) => onRevoked(holder, count))
 
   const revokeAbsent = Effect.fnUntraced(function* (holder: string) {

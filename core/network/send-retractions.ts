@@ -73,7 +73,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
       beforePull: Effect.void,
     })
 
-  /** Whether a sink's backlog resolves alerts, and has no match that must rest in a pause. */
+  /** Whether the matches in a sink's backlog only resolve alerts. Other matches are not sent during a pause. */
   const hasOnlyResolvingMatches = Effect.fnUntraced(function* (sink: string) {
     for (let afterSeq = 0; ;) {
       const page = { kind: "match", afterSeq, limit: PAGE } as const

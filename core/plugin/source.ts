@@ -62,7 +62,7 @@ export interface SourceEvent {
 export interface SourceBatch {
   readonly events: ReadonlyArray<SourceEvent>
   readonly upTo: Cursor
-  /** For plugins with `blockTimes`: the primaries whose time is at hand, in order. The last is that of `upTo`. */
+  /** For plugins with `blockTimes`: the primaries whose time is already known, in order. The last is that of `upTo`. */
   readonly times?: ReadonlyArray<BlockTime>
   readonly resume: ReadonlyArray<Anchor>
   readonly interests: number

@@ -31,7 +31,7 @@ export interface Deletions {
   ) => Effect.Effect<void, Exclude<Fault, StaleResources> | NotFound>
 }
 
-/** With this many alerts to resolve, any sink may be among those of the rest. */
+/** How many alerts are checked for their sinks. If there are more, every sink is assumed to have some. */
 const ALERTS_CHECKED = 1000
 
 const unfinished = (id: string) =>

@@ -117,7 +117,7 @@ export const makeListCommands = Effect.fnUntraced(function* (): Effect.fn.Return
     const isMember = (value: string) => list.isMember(list.values.indexOf(value))
     return yield* store({
       id,
-      // `since` also gives a past to values that are members already.
+      // `since` also applies to values that are already members.
       add: [...added].filter((value) => since !== undefined || !isMember(value)),
       remove: [...removed].filter(isMember),
       ...(since === undefined ? {} : { since: since.getTime() }),

@@ -33,7 +33,7 @@ export const backup = Command.make(
   { file, beforeUpgrade: flag("before-upgrade", "Writes the backup that the last upgrade kept.") },
   Effect.fnUntraced(function* ({ file, beforeUpgrade }) {
     const database = yield* loadDatabase
-    // A server on this machine goes first. This fails harmlessly if the priority is already lower.
+    // So that a server on this machine is not slowed down. This fails harmlessly if the priority is already lower.
     yield* Effect.ignore(Effect.try(() => setPriority(constants.priority.PRIORITY_BELOW_NORMAL)))
     const leftOut = yield* database.backUp(file, { beforeUpgrade })
     yield* Console.log(`Backed up ${database.name} to ${file}.`)

@@ -97,7 +97,7 @@ export const startRunner = Effect.fnUntraced(function* (
 
   /** Claim in batches: one delivery costs as much as many. A batch is half of the slots, unless long runs use more. */
   let batch = concurrency / 2
-  /** If keys limit the claim, it also waits for those that commit now. Otherwise a batch that has split stays split. */
+  /** If keys limit the claim, it also waits for the runs that are committing. Otherwise later claims stay small. */
   const isBatchFree = () => slots.free >= batch && !(isBlocked && ended < batch && slots.committing > 0)
   const untilBatchIsFree: Effect.Effect<void> = Effect.suspend(() => {
     if (isBatchFree()) return Effect.void

@@ -55,7 +55,7 @@ export class BlockTimes {
     )
   }
 
-  /** Succeeds if a read failed because `end` was replaced, which no retry can mend. Otherwise fails with its error. */
+  /** Succeeds if a read failed because `end` was replaced, which a retry cannot fix. Otherwise fails with its error. */
   #goneOrFail(end: Anchor | undefined, error: SourceError): Effect.Effect<ForkGone, SourceError> {
     if (end === undefined || this.source.blockAt === undefined) return Effect.fail(error)
     return this.source.blockAt(end.primary).pipe(

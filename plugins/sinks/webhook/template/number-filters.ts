@@ -121,7 +121,7 @@ const DATE_FIELDS: Readonly<Record<string, readonly [number, number]>> = {
   T: [11, 19],
 }
 
-/** Formats seconds since 1970 in UTC. A missing time or a deadline of 2^256 - 1 must not cost the alert. */
+/** Formats seconds since 1970 in UTC. A missing time or a deadline of 2^256 - 1 must not make the delivery fail. */
 export const date = (value: unknown, format: unknown = "%FT%TZ", ...rest: ReadonlyArray<unknown>): string => {
   if (typeof format !== "string" || rest.length > 0) throw new Refusal("date takes one format, as in date('%F %H:%M')")
   if (Predicate.isNullish(value)) return ""

@@ -90,7 +90,7 @@ const settleMissing = Effect.fnUntraced(function* (
   if (missingSince.size > REMEMBERED) missingSince.clear()
   const fresh = searches.filter(({ header }) => !missingSince.has(header.hash))
   for (const { header } of fresh) missingSince.set(header.hash, now)
-  // The receipts of an old block have had all the time they need.
+  // A missing receipt of an old block is not just late.
   const missingFor = ({ header }: Search) =>
     header.number <= node.head - NEAR_BLOCKS ? Number.POSITIVE_INFINITY : now - (missingSince.get(header.hash) ?? now)
   // Most missing receipts are only late. Failing at first gives this node time, and the other nodes their turn.

@@ -38,7 +38,8 @@ const complete = Effect.fnUntraced(function* (
   const parts = events.flatMap((event) => split(event, details))
   const stays = (draft: Draft) => mayMatch(draft) && !chain.defers(draft)
   let drafts = parts.filter(isDraft).filter((draft) => !chain.defers(draft))
-  // Each step may spare the next its requests. Tokens are mostly cached, and reads can refer to all other fields.
+  // Each step can drop events, which saves requests in the next. Tokens are mostly cached, and reads can refer to
+  // all other fields.
   const ofTokens = including(drafts, "token")
   if (ofTokens.length > 0) yield* chain.retrying("token", ofTokens, (some) => addTokens(chain, some))
   drafts = drafts.filter(stays)

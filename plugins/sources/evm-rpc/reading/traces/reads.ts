@@ -56,7 +56,7 @@ const ask = Effect.fnUntraced(function* (
   const failures = new Map<Header, RpcFailure>()
   const read = Effect.fnUntraced(function* (header: ListedHeader) {
     const { number: primary, hash } = header
-    // One late trace must not cost those of later blocks, but an outage concerns them all.
+    // After one late trace, later blocks are still traced. An outage stops all of them.
     if (failures.size >= AT_ONCE || failures.values().some(isTransient)) return
     if (covers(traces.get(hash), functions)) return
     const kept = new Set([...functions, ...(traces.get(hash)?.functions ?? [])])
