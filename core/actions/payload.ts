@@ -23,7 +23,7 @@ export interface Unreadable {
 }
 
 /** Whether this build can read the encoding. */
-export const readsEncoding = (encoding: number | null): boolean => (encoding ?? 1) === ENCODING
+const readsEncoding = (encoding: number | null): boolean => (encoding ?? 1) === ENCODING
 
 export const writerOf = <A>(type: EventType<string, A>): ((payload: A) => Result.Result<string, InvalidPayload>) => {
   const encode = Schema.encodeUnknownResult(Schema.toCodecJson(type.schema))

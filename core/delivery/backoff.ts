@@ -1,7 +1,7 @@
 import type { Retry } from "../model/policy.ts"
 
 /** The longest wait that a receiver's `Retry-After` can impose, in ms. */
-export const MAX_RETRY_AFTER_MS = 5 * 60_000
+const MAX_RETRY_AFTER_MS = 5 * 60_000
 
 /**
  * The wait before the next attempt, in ms: between half and all of the exponential delay, which never exceeds the cap, and

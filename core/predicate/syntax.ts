@@ -30,7 +30,7 @@ const explain = (summary: string, name: string): string => {
 }
 
 /** `line 1, column 12`, both counted from 1. */
-export const position = (source: string, offset: number): string => {
+const position = (source: string, offset: number): string => {
   const before = source.slice(0, offset)
   const line = before.split("\n").length
   return `line ${line}, column ${offset - before.lastIndexOf("\n")}`

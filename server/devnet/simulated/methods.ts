@@ -27,7 +27,7 @@ export interface View {
 export const hex = (number: number | bigint): string => `0x${number.toString(16)}`
 
 /** A log in JSON-RPC format. */
-export const rawLog = (
+const rawLog = (
   block: SimulatedBlock,
   log: LogSpec,
   index: number,

@@ -97,7 +97,7 @@ export interface ShownDelivery extends DeliveryView {
 }
 
 /** Adds a lazy loader that reads the calls of all these deliveries at once. */
-export const shown = (context: WithServices, deliveries: ReadonlyArray<DeliveryView>): ReadonlyArray<ShownDelivery> => {
+const shown = (context: WithServices, deliveries: ReadonlyArray<DeliveryView>): ReadonlyArray<ShownDelivery> => {
   let all: ReturnType<ShownDelivery["calls"]> | undefined
   const calls = () =>
     (all ??= run(

@@ -14,7 +14,7 @@ export interface WithLists {
 export const describeLists = ({ lists = [] }: WithLists & { readonly kind: string }) =>
   lists.length === 0 ? {} : { lists }
 
-export const checkAddress = (value: string): string | null =>
+const checkAddress = (value: string): string | null =>
   evmAddress.parse(value) === null ? "an address: 0x and 40 hex digits, in one case or with the right checksum" : null
 
 /** The list that a selector names at `path`, if any. `field` is the address in its events. */
