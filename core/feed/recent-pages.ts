@@ -1,6 +1,6 @@
 import { Clock, Effect } from "effect"
 import type { FeedPage } from "../storage/feed-item.ts"
-import type { Storage } from "../storage/storage.ts"
+import { Storage } from "../storage/storage.ts"
 import { SharedItem } from "./view.ts"
 
 /** Few, so that pages are dropped before the garbage collector moves them to the old generation. */
@@ -21,18 +21,16 @@ export class RecentPages {
    */
   #pages: ReadonlyArray<Page> = []
 
-  readonly read = Effect.fnUntraced(
-    { self: this },
-    function* (this: RecentPages, storage: Storage["Service"], page: FeedPage) {
-      const key = JSON.stringify([page.network, page.monitor, page.kinds, page.after, page.limit])
-      const now = yield* Clock.currentTimeMillis
-      const known = this.#pages.find((one) => one.key === key)
-      if (known !== undefined && now - known.readAt < MAX_AGE_MS) return known.items
-      const items = (yield* storage.feedPage(page)).map((item) => new SharedItem(item))
-      // The first page changes with pruning, and the last with new items.
-      if (page.after > 0 && items.length === page.limit)
-        this.#pages = [{ key, items, readAt: now }, ...this.#pages.slice(0, CAPACITY - 1)]
-      return items
-    },
-  )
+  readonly read = Effect.fnUntraced({ self: this }, function* (this: RecentPages, page: FeedPage) {
+    const key = JSON.stringify([page.network, page.monitor, page.kinds, page.after, page.limit])
+    const now = yield* Clock.currentTimeMillis
+    const known = this.#pages.find((one) => one.key === key)
+    if (known !== undefined && now - known.readAt < MAX_AGE_MS) return known.items
+    const storage = yield* Storage
+    const items = (yield* storage.feedPage(page)).map((item) => new SharedItem(item))
+    // The first page changes with pruning, and the last with new items.
+    if (page.after > 0 && items.length === page.limit)
+      this.#pages = [{ key, items, readAt: now }, ...this.#pages.slice(0, CAPACITY - 1)]
+    return items
+  })
 }

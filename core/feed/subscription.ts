@@ -1,7 +1,7 @@
 import { Effect } from "effect"
-import { isArrayNonEmpty } from "effect/Array"
+import { isArrayNonEmpty, type NonEmptyReadonlyArray } from "effect/Array"
 import type { StorageError } from "../storage/error.ts"
-import type { Storage } from "../storage/storage.ts"
+import { Storage } from "../storage/storage.ts"
 import type { StalePosition } from "../definitions/error.ts"
 import type { FeedItem } from "./item.ts"
 import type { LiveLog } from "./live-log.ts"
@@ -22,7 +22,6 @@ export interface Acceptance {
 
 /** What all subscribers of a feed share. */
 interface Shared {
-  readonly storage: Storage["Service"]
   readonly log: LiveLog
   readonly pages: RecentPages
   readonly tokens: RecentTokens
@@ -63,7 +62,7 @@ export class Subscription {
   }
 
   /** The next items, at least one; waits until there are some. */
-  readonly pull: Effect.Effect<readonly [FeedItem, ...Array<FeedItem>], StalePosition | StorageError> = Effect.gen(
+  readonly pull: Effect.Effect<NonEmptyReadonlyArray<FeedItem>, StalePosition | StorageError, Storage> = Effect.gen(
     { self: this },
     function* () {
       while (true) {
@@ -120,7 +119,7 @@ export class Subscription {
   /** One page of the network whose turn it is. */
   #pageFromStorage = Effect.fnUntraced({ self: this }, function* (this: Subscription) {
     yield* awaitSpareSlice
-    const { storage, pages } = this.#shared
+    const storage = yield* Storage
     const items: Array<FeedItem> = []
     const network = this.#nextLagging()
     if (network === undefined) return items
@@ -130,7 +129,7 @@ export class Subscription {
     const { monitor, kinds } = this.#filter
     if (kinds.length > 0) {
       const { limit } = this.#pageSize
-      const page = yield* pages.read(storage, {
+      const page = yield* this.#shared.pages.read({
         network,
         kinds,
         after: after ?? 0,

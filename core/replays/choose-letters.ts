@@ -33,11 +33,11 @@ const STEP = 10_000
 
 /** Pages through the replayable dead letters of one sink, oldest first. */
 class Lane {
-  readonly #read: Effect.Effect<ReadonlyArray<DeadLetterRow>, StorageError>
+  readonly #read: Effect.Effect<ReadonlyArray<DeadLetterRow>, StorageError, Storage>
   #page: ReadonlyArray<DeadLetterRow> = []
   #next = 0
 
-  constructor(read: Effect.Effect<ReadonlyArray<DeadLetterRow>, StorageError>) {
+  constructor(read: Effect.Effect<ReadonlyArray<DeadLetterRow>, StorageError, Storage>) {
     this.#read = read
   }
 
@@ -51,7 +51,7 @@ class Lane {
   }
 
   /** Reads the next page if necessary. Returns whether there is a `head`. */
-  readonly seek: Effect.Effect<boolean, StorageError> = Effect.suspend(() => {
+  readonly seek: Effect.Effect<boolean, StorageError, Storage> = Effect.suspend(() => {
     if (this.head !== undefined) return Effect.succeed(true)
     return Effect.map(this.#read, (page) => {
       this.#page = page
@@ -85,7 +85,7 @@ export const chooseLetters = Effect.fnUntraced(function* ({
       { filter: { ...ofSink, kind: "retracted" }, why: unsendable(noReplayReasons.NO_REPLAY_RETRACTED) },
     )
     const sendable: LetterFilter = { ...ofSink, kind: "match", ended: false }
-    lanes.push(new Lane(letterPages(storage, sendable, after)))
+    lanes.push(new Lane(letterPages(sendable, after)))
   }
   const letters: Array<Chosen> = []
   while (letters.length < first) {

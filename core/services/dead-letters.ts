@@ -176,7 +176,7 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
     })
 
   const readPage = Effect.fnUntraced(function* (filter: LetterFilter, after: number, limit: number) {
-    const next = letterPages(storage, filter, after)
+    const next = Effect.provideService(letterPages(filter, after), Storage, storage)
     const rows: Array<DeadLetterRow> = []
     let payload = 0
     for (let page = yield* next; page.length > 0; page = yield* next)
