@@ -23,6 +23,7 @@ export class DatabaseUnusable extends Schema.TaggedError<DatabaseUnusable>()("Da
   database: Schema.String,
   reason: Schema.String,
   advice: Schema.String,
+  cause: Schema.optionalKey(Schema.Defect()),
 }) {
   override get message() {
     return `database ${this.database} cannot be opened: ${this.reason}. ${this.advice}`

@@ -11,6 +11,7 @@ export class EventStoreUnusable extends Schema.TaggedError<EventStoreUnusable>()
   store: Schema.String,
   reason: Schema.String,
   advice: Schema.String,
+  cause: Schema.optionalKey(Schema.Defect()),
 }) {
   override get message() {
     return `event store ${this.store} cannot be used: ${this.reason}. ${this.advice}`
@@ -83,6 +84,7 @@ export const createEventTables = Effect.fnUntraced(function* (
               store,
               reason: "its database is also the runtime's",
               advice: SHARED_DATABASE_ADVICE,
+              cause,
             })
           : storeFailed(store, "create its tables", cause),
   }).pipe(

@@ -89,7 +89,7 @@ export const openPostgres = Effect.fnUntraced(function* (
   const attempt = <A>(work: () => Promise<A>, advice: string) =>
     Effect.tryPromise({
       try: work,
-      catch: (cause) => new EventStoreUnusable({ store, reason: describeError(cause), advice }),
+      catch: (cause) => new EventStoreUnusable({ store, reason: describeError(cause), advice, cause }),
     })
   const connect = (use: "migrations" | "program") => {
     const options = {

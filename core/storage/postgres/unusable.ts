@@ -32,5 +32,6 @@ export const unusable = (url: string, cause: unknown): DatabaseUnusable => {
     database: shownAddress(url),
     reason: failed.reason,
     advice: eventTablesExist(cause) ? SHARED_DATABASE_ADVICE : advise(failed),
+    cause,
   })
 }

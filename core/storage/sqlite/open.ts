@@ -34,6 +34,7 @@ const unusable = (database: string, cause: unknown): DatabaseUnusable =>
     database,
     reason: reasonOf(cause),
     advice: eventTablesExist(cause) ? SHARED_DATABASE_ADVICE : advise(codeOf(cause)),
+    cause,
   })
 
 const makeFolder = (path: string): Effect.Effect<void, DatabaseUnusable> =>
@@ -72,7 +73,13 @@ const backUp = (path: string): Effect.Effect<void, DatabaseUnusable> =>
     Effect.andThen(Effect.promise(() => import("../backup/sqlite-file.ts"))),
     Effect.flatMap(({ keepBeforeUpgrade }) => keepBeforeUpgrade(path)),
     Effect.mapError(
-      ({ reason }) => new DatabaseUnusable({ database: path, reason, advice: "It is not upgraded without a backup." }),
+      (cause) =>
+        new DatabaseUnusable({
+          database: path,
+          reason: cause.reason,
+          advice: "It is not upgraded without a backup.",
+          cause,
+        }),
     ),
   )
 
@@ -109,8 +116,8 @@ export const open = Effect.fn("Storage.open")(function* (
   const opened = yield* connect(path)
   yield* migrate(opened, path).pipe(
     whileLocked("open"),
-    Effect.catchTag("StorageError", (error) =>
-      Effect.fail(new DatabaseUnusable({ database: path, reason: error.reason, advice: advise("SQLITE_BUSY") })),
+    Effect.catchTag("StorageError", (cause) =>
+      Effect.fail(new DatabaseUnusable({ database: path, reason: cause.reason, advice: advise("SQLITE_BUSY"), cause })),
     ),
     Effect.uninterruptible,
   )

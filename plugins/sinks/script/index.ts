@@ -88,7 +88,7 @@ export default SinkPlugin.make({
     }
     const PATH = yield* Config.String("PATH").pipe(
       Config.withDefault(DEFAULT_PATH),
-      Effect.mapError((error) => new PluginRefused({ reason: `PATH cannot be read: ${error.message}` })),
+      Effect.mapError((cause) => new PluginRefused({ reason: `PATH cannot be read: ${cause.message}`, cause })),
     )
 
     const deliver = Effect.fnUntraced(function* (_event: unknown, delivery: Delivery) {

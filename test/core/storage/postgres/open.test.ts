@@ -1,3 +1,4 @@
+import { inspect } from "node:util"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Redacted } from "effect"
 import { DatabaseTooNew, DatabaseUnusable } from "../../../../core/storage/open-error.ts"
@@ -136,9 +137,17 @@ describe("opening a database", () => {
         assert.match(error.message, advice)
         assert.notInclude(error.message, POSTGRES_PASSWORD)
         assert.notInclude(JSON.stringify(error), POSTGRES_PASSWORD)
+        assert.notInclude(inspect(error.cause, { depth: null }), POSTGRES_PASSWORD)
       }),
     )
   }
+
+  it.live("keeps the driver's error as the cause", () =>
+    Effect.gen(function* () {
+      const error = yield* Effect.flip(use(postgres.server.url("not-there"), () => Effect.void))
+      assert.propertyVal(error.cause, "code", "3D000")
+    }),
+  )
 
   it.effect("has in its migrations what its entities say", () =>
     Effect.gen(function* () {
