@@ -7,7 +7,8 @@ import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, transfer, TRANSFER } from "../../server/devnet/simulated/transfer.ts"
 import { makeWire } from "../../test/core/cluster/wire.ts"
-import { freePort, postgres } from "../../test/support/postgres.ts"
+import { freePort } from "../../test/support/free-port.ts"
+import { postgres } from "../../test/support/postgres.ts"
 import { startServe, temporaryFolder, writeFiles } from "../../test/support/process.ts"
 
 const NETWORKS = 30

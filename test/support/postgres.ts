@@ -3,11 +3,11 @@ import { once } from "node:events"
 import { chownSync, mkdtempSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { createRequire } from "node:module"
-import { type AddressInfo, createServer } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { Effect, type Scope } from "effect"
+import { freePort } from "./free-port.ts"
 import { type Ids, makeCluster } from "./postgres-cluster.ts"
 import { isRoot, postgresTool } from "./programs.ts"
 
@@ -39,16 +39,6 @@ const ids = (): Ids => {
     execFileSync("useradd", ["-g", "postgres", "postgres"])
     return { uid: find("-u"), gid: find("-g") }
   }
-}
-
-export const freePort = async (): Promise<number> => {
-  const server = createServer()
-  server.listen(0, "127.0.0.1")
-  await once(server, "listening")
-  const { port } = server.address() as AddressInfo
-  server.close()
-  await once(server, "close")
-  return port
 }
 
 const ended = (child: ChildProcess): boolean => child.exitCode !== null || child.signalCode !== null

@@ -9,7 +9,8 @@ import {
   Storage,
 } from "../../../core/index.ts"
 import type { Owner } from "../../../core/storage/storage.ts"
-import { freePort, type Postgres } from "../../support/postgres.ts"
+import { freePort } from "../../support/free-port.ts"
+import type { Postgres } from "../../support/postgres.ts"
 import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
 import { makeWire } from "./wire.ts"
 

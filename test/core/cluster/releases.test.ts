@@ -25,7 +25,7 @@ import { makeOwners } from "../../../core/services/forwarding/owners.ts"
 import { makePeers, Peers } from "../../../core/services/forwarding/peers.ts"
 import { lockPresence } from "../../../core/storage/cluster/leases.ts"
 import { NotOwner, StorageError } from "../../../core/storage/error.ts"
-import { freePort } from "../../support/postgres.ts"
+import { freePort } from "../../support/free-port.ts"
 
 /** Writes a JSON Schema much like a TypeScript type. */
 const render = (schema: any, definitions: any): string => {

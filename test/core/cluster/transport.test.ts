@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Latch, Redacted, Scope } from "effect"
 import { GetReport } from "../../../core/cluster/messages.ts"
 import { makeTransport } from "../../../core/cluster/transport.ts"
-import { freePort } from "../../support/postgres.ts"
+import { freePort } from "../../support/free-port.ts"
 import { makeWire } from "./wire.ts"
 
 const SECRET = "the shared secret"

@@ -3,13 +3,14 @@ import { Effect, Exit, Scope, Semaphore } from "effect"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { TRANSFER } from "../../../server/devnet/simulated/transfer.ts"
+import { freePort } from "../../support/free-port.ts"
 import { graphql, graphqlData } from "../../support/graphql.ts"
 import { Client, postgres, POSTGRES_PASSWORD } from "../../support/postgres.ts"
 import { startServe, waitFor } from "../../support/process.ts"
 import { startReceiver } from "../../support/receiver.ts"
 import { PUT_NETWORK, PUT_SINK } from "../simulated-world.ts"
 import { AUDIT } from "./audit.ts"
-import { sparePort, startLink } from "./link.ts"
+import { startLink } from "./link.ts"
 
 /** The header that names the server in each of its webhook requests. */
 export const SENDER = "x-server"
@@ -48,8 +49,8 @@ export const deploy = Effect.fnUntraced(function* (size: number) {
     const name = `server${++started}`
     const own = yield* Scope.fork(scope)
     yield* sql(`create role ${name} superuser login password '${POSTGRES_PASSWORD}'`)
-    const listen = yield* sparePort
-    const fromPeers = yield* Scope.provide(startLink(listen, port ?? (yield* sparePort)), own)
+    const listen = yield* Effect.promise(freePort)
+    const fromPeers = yield* Scope.provide(startLink(listen, port ?? (yield* Effect.promise(freePort))), own)
     const toDatabase = yield* Scope.provide(startLink(database.port), own)
     const address = `127.0.0.1:${fromPeers.port}`
     const server = yield* startServe(
