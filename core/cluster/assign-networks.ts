@@ -10,7 +10,7 @@ export interface Placeable {
 /** The share of its load by which a move must relieve a server. */
 export const TOLERANCE = {
   /** After servers or networks came or went, or `steady` was exceeded. */
-  settling: 0.05,
+  rebalancing: 0.05,
   /** Otherwise. It is wide, so that varying loads move nothing. */
   steady: 0.25,
 }

@@ -7,7 +7,7 @@ import type { Member } from "./peers.ts"
 import { type Placeable, plan, TOLERANCE } from "./assign-networks.ts"
 import { Trigger } from "./trigger.ts"
 
-const SETTLING_MS = 10_000
+const REBALANCING_MS = 10_000
 
 /** Planned moves start one after another, so that a network does not wait while its new server starts many others. */
 const PACE_MS = 50
@@ -39,7 +39,7 @@ export const makeLeader = Effect.gen(function* () {
   /** Failed moves and claims, as `SERVER NETWORK`. A move may have failed because of its owner, so it rules out no claim. */
   const failed = { moves: new Set<string>(), claims: new Set<string>() }
   let lineup = ""
-  let settlingUntil = 0
+  let rebalancingUntil = 0
 
   const placeable = (id: string, load: number, members: ReadonlyArray<Member>): Placeable => {
     const target = moving.get(id)?.to
@@ -87,15 +87,15 @@ export const makeLeader = Effect.gen(function* () {
     // A crash on this host can be known before the connection breaks.
     const members = self.members().filter(({ holder }) => !isGone(holder))
     const current = members.map((one) => [one.holder, one.present, one.draining, one.networks.size, one.reaches]).join()
-    if (current !== lineup) settlingUntil = now + SETTLING_MS
+    if (current !== lineup) rebalancingUntil = now + REBALANCING_MS
     lineup = current
     if (leaderOf(members)?.holder !== self.holder) return
     const networks = [...self.entries.values()].map(({ id, load }) => placeable(id, load, members))
-    if (now >= settlingUntil) {
+    if (now >= rebalancingUntil) {
       if (plan(networks, TOLERANCE.steady).size === 0) return
-      settlingUntil = now + SETTLING_MS
+      rebalancingUntil = now + REBALANCING_MS
     }
-    const moves = plan(networks, TOLERANCE.settling)
+    const moves = plan(networks, TOLERANCE.rebalancing)
     const incoming = new Map<string, number>()
     const count = (to: string) => incoming.set(to, (incoming.get(to) ?? 0) + 1)
     for (const { to } of moving.values()) count(to)
@@ -104,7 +104,7 @@ export const makeLeader = Effect.gen(function* () {
       const to = moves.get(id)
       if (to === undefined) continue
       if (server !== null && (incoming.get(to) ?? 0) >= MAX_INCOMING) {
-        settlingUntil = now + SETTLING_MS
+        rebalancingUntil = now + REBALANCING_MS
         continue
       }
       count(to)

@@ -65,23 +65,23 @@ export const run = (options: Run): Effect.Effect<RunEnd> =>
     const child = start(options)
     if ("kind" in child) return resume(Effect.succeed(child))
     const stderr = keepTail(child)
-    const settle = (end: RunEnd) => {
+    const finish = (end: RunEnd) => {
       clearTimeout(timer)
       child.stderr?.destroy()
       resume(Effect.succeed(end))
     }
     const timer = setTimeout(() => {
       killGroup(child)
-      settle({ kind: "timed-out", stderr: stderr() })
+      finish({ kind: "timed-out", stderr: stderr() })
     }, options.timeoutMs)
     child.on("error", (error: NodeJS.ErrnoException) => {
-      if (child.pid === undefined) settle(notStarted(error))
+      if (child.pid === undefined) finish(notStarted(error))
     })
     child.on("exit", (code, signal) => {
       killGroup(child)
       clearTimeout(timer)
       const end = () =>
-        settle(
+        finish(
           code === null
             ? { kind: "signalled", signal: signal ?? "unknown", stderr: stderr() }
             : { kind: "exited", code, stderr: stderr() },

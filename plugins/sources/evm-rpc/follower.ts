@@ -93,7 +93,7 @@ export class Follower {
   #highest = -1
   #unlinkedPolls = 0
   /** Whether every confirmed block was read, and the node has them all. */
-  #isSettled = false
+  #isCaughtUp = false
 
   constructor({ chain, nodes, config, announcements, watch, ahead, background, run }: FollowerParts) {
     this.#chain = chain
@@ -139,12 +139,12 @@ export class Follower {
 
   /** Waits until the next poll or vote is due. */
   get wait(): Effect.Effect<void> {
-    return Effect.raceFirst(this.#poller.wait(this.#isSettled), this.agreement.due)
+    return Effect.raceFirst(this.#poller.wait(this.#isCaughtUp), this.agreement.due)
   }
 
   /** Polls the head once and reads the next confirmed blocks, if there are any. */
   readonly step: Effect.Effect<Step, RpcFailure | SourceRefused> = Effect.gen({ self: this }, function* () {
-    this.#isSettled = false
+    this.#isCaughtUp = false
     if (!this.#verified || this.agreement.isDue) {
       const invalidated = yield* this.#verified ? this.#forks.check : this.#forks.verify
       if (invalidated !== null) return invalidated
@@ -164,7 +164,7 @@ export class Follower {
     }
     this.#lastSeen = latest
     this.#sampler.track(yield* this.#routing)
-    this.#past.settle(this.#cursor)
+    this.#past.followScanned(this.#cursor)
     this.deferrals.dropOutdated(yield* this.#routing)
     // Not in a backfill: the ranges that were read ahead may have an older version of the interests.
     if (this.deferrals.hasFinished && !this.#isDeep) yield* this.#emitRecords([])
@@ -185,7 +185,7 @@ export class Follower {
           failure._tag === "RpcFailure" && failure.kind === "missing" ? prove : Effect.void,
         ),
       )
-    this.#isSettled = this.#next > target && this.#next <= latest.number + 1 && this.#past.isKnown
+    this.#isCaughtUp = this.#next > target && this.#next <= latest.number + 1 && this.#past.isKnown
     const standstill = yield* this.#standstill.check(by, latest, this.#next, target)
     const step = taken._tag === "Idle" ? { ...taken, error: standstill ?? taken.error } : taken
     return this.#past.isKnown || step._tag === "Invalidated" ? step : yield* this.#readPast(latest, step)

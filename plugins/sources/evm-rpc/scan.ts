@@ -96,7 +96,7 @@ const scanOnce = (
     const begin = readStart(config.start)
     const first = range.start ?? (begin._tag === "Block" ? startOf(begin.number) : before)
     const past = new FactoryPast(chain, nodes, factories, first, config.requests_per_second)
-    past.settle(before)
+    past.followScanned(before)
     for (const factory of factories.unknown) {
       // The run is searching for it, and its blocks are read again afterwards.
       if (range.records !== undefined && factory.list !== null) continue

@@ -100,7 +100,7 @@ export class SimulatedChain extends ChainView {
       logs === "same" ? (number) => gone[number - first]?.logs ?? [] : logs,
       options.transactions,
     )
-    this.#settlePool(gone)
+    this.#updatePool(gone)
     return gone
   }
 
@@ -108,7 +108,7 @@ export class SimulatedChain extends ChainView {
   restore(branch: ReadonlyArray<SimulatedBlock>): ReadonlyArray<SimulatedBlock> {
     const gone = this.blocks.splice(branch[0]!.number)
     this.blocks.push(...branch)
-    this.#settlePool(gone)
+    this.#updatePool(gone)
     this.changed()
     return gone
   }
@@ -123,7 +123,7 @@ export class SimulatedChain extends ChainView {
     const first = fork.fromGenesis.findIndex((block) => block !== undefined && !this.isCanonical(block))
     const gone = this.blocks.splice(0, this.blocks.length, ...fork.fromGenesis)
     this.#branch++
-    this.#settlePool(first === -1 ? gone.slice(fork.fromGenesis.length) : gone.slice(first))
+    this.#updatePool(first === -1 ? gone.slice(fork.fromGenesis.length) : gone.slice(first))
     this.changed()
     return this
   }
@@ -148,7 +148,7 @@ export class SimulatedChain extends ChainView {
   }
 
   /** Updates the pool after `gone` was replaced: drops mined transactions and restores orphaned ones. */
-  #settlePool(gone: ReadonlyArray<SimulatedBlock>): void {
+  #updatePool(gone: ReadonlyArray<SimulatedBlock>): void {
     const present = this.blocks.slice(gone[0]?.number ?? this.blocks.length)
     const mined = new Set(present.flatMap(({ transactions }) => transactions.map(({ hash }) => hash)))
     for (const hash of mined) if (hash !== undefined) this.pool.drop(hash)

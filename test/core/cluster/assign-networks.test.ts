@@ -12,7 +12,7 @@ const networksOf = (count: number, make: (i: number) => Omit<Placeable, "id">): 
   Array.from({ length: count }, (_, i) => ({ id: `net-${i}`, ...make(i) }))
 
 const settle = (networks: ReadonlyArray<Placeable>) => {
-  const moves = plan(networks, TOLERANCE.settling)
+  const moves = plan(networks, TOLERANCE.rebalancing)
   return networks.map((network) => ({ ...network, server: moves.get(network.id) ?? network.server }))
 }
 
@@ -39,7 +39,7 @@ describe("the placement", () => {
     const movesTo = (count: number) =>
       plan(
         networksOf(30, (i) => ({ load: 1, server: `server-${i % 3}`, candidates: serversOf(count) })),
-        TOLERANCE.settling,
+        TOLERANCE.rebalancing,
       )
     assert.deepStrictEqual([...movesTo(4).values()], Array(7).fill("server-3"))
     assert.strictEqual(movesTo(2).size, 10)
@@ -57,7 +57,7 @@ describe("the placement", () => {
       for (const [n, { server, candidates }] of networks.entries()) {
         assert.oneOf(placed[n]!.server, candidates.length === 0 ? [server] : [...candidates])
       }
-      assert.isEmpty(plan(placed, TOLERANCE.settling))
+      assert.isEmpty(plan(placed, TOLERANCE.rebalancing))
     }
   })
 

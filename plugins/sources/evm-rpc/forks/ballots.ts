@@ -69,8 +69,10 @@ export const collectBallots = Effect.fnUntraced(function* (
   })
   const newest = known.newest?.primary
   const first = yield* round(nodes.list, [newest, ...disputed])
-  const isSettled = first.every(({ latest }) => latest.hash === first[0]!.latest.hash && latest.number >= (newest ?? 0))
-  if (isSettled) return { first, final: first }
+  const isUnanimous = first.every(
+    ({ latest }) => latest.hash === first[0]!.latest.hash && latest.number >= (newest ?? 0),
+  )
+  if (isUnanimous) return { first, final: first }
   const heads = first.map(({ latest }) => comparableHeight(known, latest.number))
   const answering = first.map(({ node }) => node)
   return { first, final: yield* round(answering, [newest, ...disputed, ...heads]) }

@@ -92,15 +92,15 @@ export class HeadPoller {
   /**
    * Waits until the next poll is due.
    *
-   * @param isSettled false if something other than a new block may change the answer
+   * @param isCaughtUp false if something other than a new block may change the answer
    */
-  readonly wait = Effect.fnUntraced(function* (this: HeadPoller, isSettled: boolean) {
+  readonly wait = Effect.fnUntraced(function* (this: HeadPoller, isCaughtUp: boolean) {
     yield* this.#learnPace()
     const now = yield* Clock.currentTimeMillis
     const pollMs = this.#config.poll_interval_ms
     const ms = Math.min(
       this.#schedule.waitMs(now, this.#announcements.isWorking),
-      isSettled ? Number.POSITIVE_INFINITY : pollMs,
+      isCaughtUp ? Number.POSITIVE_INFINITY : pollMs,
       this.#confirmations.isUndecided ? Math.min(pollMs, ASK_AGAIN_MS) : Number.POSITIVE_INFINITY,
     )
     yield* this.#announcements.wait(ms, this.#schedule.holdMs(now))

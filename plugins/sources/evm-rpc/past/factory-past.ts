@@ -80,7 +80,7 @@ export class FactoryPast {
   }
 
   /** Starts following each factory whose scan has reached the cursor. */
-  settle(cursor: Cursor): void {
+  followScanned(cursor: Cursor): void {
     for (const factory of this.#factories.unknown) {
       const children = this.#factories.of(factory)
       const start = startOf(this.#startOf(factory))
@@ -137,7 +137,7 @@ export class FactoryPast {
       perSecond: this.#perSecond,
     }
     const anchors = yield* readPast(this.#chain, this.#nodes, this.#factories, this.#groupOf(factory), extent)
-    this.settle(cursor)
+    this.followScanned(cursor)
     return anchors
   })
 

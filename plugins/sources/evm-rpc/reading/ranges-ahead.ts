@@ -68,7 +68,7 @@ export class RangesAhead {
   readonly #greatest: number
   readonly #shares = new Map<RpcNode, Share>()
   readonly #pieces: Array<Piece> = []
-  readonly #settled = Latch.makeUnsafe(false)
+  readonly #answered = Latch.makeUnsafe(false)
   #window = MIN_WINDOW
   /** The next block to ask for, and the last one. */
   #from = 0
@@ -111,8 +111,8 @@ export class RangesAhead {
     const begun = yield* Clock.currentTimeMillis
     while (piece.state === "asked") {
       if (this.#defect !== null) return yield* Effect.failCause(this.#defect)
-      this.#settled.closeUnsafe()
-      yield* this.#settled.await
+      this.#answered.closeUnsafe()
+      yield* this.#answered.await
     }
     const waited = (yield* Clock.currentTimeMillis) - begun
     // Let the consumer process the previous range before the next one is parsed.
@@ -161,7 +161,7 @@ export class RangesAhead {
     Effect.sync(() => {
       if (Exit.isSuccess(exit) || Exit.hasInterrupts(exit)) return
       this.#defect = exit.cause
-      this.#settled.openUnsafe()
+      this.#answered.openUnsafe()
     })
 
   /** Chooses the ranges to request now, and a node for each. */
@@ -262,12 +262,12 @@ export class RangesAhead {
       }),
     )
     const now = yield* Clock.currentTimeMillis
-    this.#settle(piece, answer, allowance.received, now)
-    this.#settled.openUnsafe()
+    this.#recordAnswer(piece, answer, allowance.received, now)
+    this.#answered.openUnsafe()
     yield* this.#fill(routing)
   })
 
-  #settle(piece: Piece, answer: NonNullable<Piece["answer"]>, received: number, now: number): void {
+  #recordAnswer(piece: Piece, answer: NonNullable<Piece["answer"]>, received: number, now: number): void {
     const by = piece.by!
     const share = { ...this.#share(by), inFlight: this.#share(by).inFlight - 1 }
     piece.answer = answer

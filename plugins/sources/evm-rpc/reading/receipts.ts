@@ -67,7 +67,7 @@ export const receiptsOf = Effect.fnUntraced(function* (
   const together = searches.filter(({ missing }) => missing.size > (learned.byBlock ? 0 : 1))
   yield* readTogether(node, together)
   yield* readSingly(node, searches)
-  if (searches.some(isOpen)) yield* settleMissing(node, searches.filter(isOpen), learned)
+  if (searches.some(isOpen)) yield* resolveMissing(node, searches.filter(isOpen), learned)
   if (node.blockReceipts === "unknown" && searches.some(({ listing }) => listing === "refused"))
     node.blockReceipts = "lacks"
   const receipts = new Map<Transaction, Receipt>()
@@ -80,7 +80,7 @@ export const receiptsOf = Effect.fnUntraced(function* (
 })
 
 /** Uses block receipts to resolve transactions whose receipt was not found by hash. */
-const settleMissing = Effect.fnUntraced(function* (
+const resolveMissing = Effect.fnUntraced(function* (
   node: RpcNode,
   searches: ReadonlyArray<Search>,
   learned: Learned,

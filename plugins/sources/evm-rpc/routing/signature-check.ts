@@ -37,7 +37,7 @@ class TopicCheck {
   /** Interests of which no log has decoded yet. */
   readonly unproven: Set<string>
   /** Addresses of the present batch that have no unproven interest: their other logs cost one lookup. */
-  readonly settled = new Set<string>()
+  readonly provenAddresses = new Set<string>()
   /** The lists of addresses, by interest. */
   readonly #lists: ReadonlyMap<string, Wanted["list"]>
   readonly #bucket: Bucket
@@ -56,10 +56,10 @@ class TopicCheck {
 
   /** Adds to `news` what a log shows for the first time. */
   check(log: Log, news: Array<Decoding>): void {
-    if (this.settled.has(log.address)) return
+    if (this.provenAddresses.has(log.address)) return
     const routes = this.#bucket.routes(log)
     const isFinal = routes.length > 0 || !this.#bucket.isChild(log.address)
-    if (isFinal && routes.every((route) => this.#proven.has(route))) this.settled.add(log.address)
+    if (isFinal && routes.every((route) => this.#proven.has(route))) this.provenAddresses.add(log.address)
     for (const route of routes) {
       if (this.#proven.has(route)) continue
       const unproven = route.interests.filter((id) => this.unproven.has(id))
@@ -134,7 +134,7 @@ export class SignatureCheck {
       this.#checks.delete(topic!.toLowerCase())
       check = undefined
     }
-    for (const { settled } of this.#checks.values()) settled.clear()
+    for (const { provenAddresses } of this.#checks.values()) provenAddresses.clear()
     if (news.length > 0) this.#found = [...this.#found, ...news]
     return this.#found
   }

@@ -14,7 +14,7 @@ import { logsOfBlocks } from "./reads.ts"
 import { isRefusal, logsInReceipts, NO_FILTER, type ReceiptLogs, sampleReceipts } from "./whole-blocks.ts"
 
 /*
- * Near the head `[]` may mean "not yet". A header in the same request does not settle that: it may come from another node
+ * Near the head `[]` may mean "not yet". A header in the same request does not rule that out: it may come from another node
  * at the same URL, or before the logs. An unfiltered answer does, because any log in it shows that the node has them all.
  */
 
