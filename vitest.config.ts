@@ -58,7 +58,7 @@ const QUICK = [
   "test/core/{model,predicate,delivery,pipeline,storage}/*.test.ts",
   "test/core/engine/{delivery,dead-letters,gates,resources,rollback/forks,rollback/rewinds}.test.ts",
   "test/plugins/sinks/{log,webhook}/*.test.ts",
-  "test/plugins/sources/evm-rpc/{config,decode,errors,logs,poll-schedule,range,reorg,routing,selector*,source}.test.ts",
+  "test/plugins/sources/evm-rpc/{config,decode,errors,logs,poll-schedule,range-size,reorg,routing,selector*,source}.test.ts",
   "test/package/{behaviours,import-rule,structure}.test.ts",
   "test/server/{environment,schema}.test.ts",
 ]
