@@ -13,7 +13,7 @@ const locationOf = (database: Database): string => {
 
 /** Shell code that expands to the token, so that the token itself is not printed. */
 const tokenInShell = (setting: Redacted.Redacted): string =>
-  tokenPath(setting) === null ? "$BLOCKWATCHER_API_TOKEN" : `$(cat "\${BLOCKWATCHER_API_TOKEN#file:}")`
+  tokenPath(setting) === null ? "$BLOCKWATCHER_API_TOKEN" : `$(tr -cd '[:graph:]' < "\${BLOCKWATCHER_API_TOKEN#file:}")`
 
 /** The text printed once the server is up. */
 export const banner = (input: {

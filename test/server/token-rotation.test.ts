@@ -37,7 +37,7 @@ describe("an API token in a file", () => {
   it.effect("is sent by the curl example that the server prints", () =>
     Effect.gen(function* () {
       const file = `${yield* temporaryFolder}/the $token`
-      writeFileSync(file, "first\n")
+      writeFileSync(file, "\uFEFFfirst\r\n")
       const environment = yield* readEnvironment().pipe(withToken(`file:${file}`))
       const [header] = /"authorization: .*"/.exec(banner({ url: "http://127.0.0.1:4000/graphql", environment }))!
       const env = { PATH: process.env["PATH"], BLOCKWATCHER_API_TOKEN: `file:${file}` }
