@@ -60,8 +60,8 @@ export const openEndpoint = Effect.fnUntraced(function* (
   url: Redacted.Redacted,
 ): Effect.fn.Return<Endpoint, DatabaseUnusable, Scope.Scope> {
   const text = Redacted.value(url)
-  const refuse = (reason: string, advice: string) =>
-    new DatabaseUnusable({ database: shownAddress(text), reason, advice })
+  const refuse = (reason: string, advice: string, cause?: unknown) =>
+    new DatabaseUnusable({ database: shownAddress(text), reason, advice, ...(cause === undefined ? {} : { cause }) })
   const address = parseAddress(text)
   if (address === null || databaseName(text) === "") {
     return yield* refuse(
@@ -74,7 +74,7 @@ export const openEndpoint = Effect.fnUntraced(function* (
   let tls = yield* Effect.try({
     try: readTls,
     catch: (cause) =>
-      refuse(queryFailed(cause).reason, "Check that sslrootcert, sslcert and sslkey name readable files."),
+      refuse(queryFailed(cause).reason, "Check that sslrootcert, sslcert and sslkey name readable files.", cause),
   })
   const shared = {
     connectionString: withoutTlsParameters(withHost(text)),

@@ -1,7 +1,7 @@
 import { eventTablesExist, SHARED_DATABASE_ADVICE } from "../event-tables.ts"
 import { DatabaseUnusable } from "../open-error.ts"
 import { shownAddress } from "./address.ts"
-import { type QueryFailed, queryFailed } from "./error.ts"
+import { QueryFailed, queryFailed } from "./error.ts"
 
 export const isTlsFailure = ({ reason }: QueryFailed): boolean => /SSL|TLS|certificate/.test(reason)
 
@@ -32,6 +32,6 @@ export const unusable = (url: string, cause: unknown): DatabaseUnusable => {
     database: shownAddress(url),
     reason: failed.reason,
     advice: eventTablesExist(cause) ? SHARED_DATABASE_ADVICE : advise(failed),
-    cause,
+    cause: cause instanceof QueryFailed ? cause.cause : cause,
   })
 }

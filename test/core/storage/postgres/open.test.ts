@@ -145,7 +145,7 @@ describe("opening a database", () => {
   it.live("keeps the driver's error as the cause", () =>
     Effect.gen(function* () {
       const error = yield* Effect.flip(use(postgres.server.url("not-there"), () => Effect.void))
-      assert.propertyVal(error.cause, "code", "3D000")
+      assert.include(error.cause, { code: "3D000", severity: "FATAL" })
     }),
   )
 
