@@ -73,7 +73,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
       beforePull: Effect.void,
     })
 
-  /** Whether the matches in a sink's backlog only resolve alerts. Other matches are not sent during a pause. */
+  /** Whether a sink's backlog has matches, and all of them resolve alerts. Other matches are not sent during a pause. */
   const hasOnlyResolvingMatches = Effect.fnUntraced(function* (sink: string) {
     for (let afterSeq = 0; ;) {
       const page = { kind: "match", afterSeq, limit: PAGE } as const

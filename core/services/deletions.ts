@@ -31,7 +31,7 @@ export interface Deletions {
   ) => Effect.Effect<void, Exclude<Fault, StaleResources> | NotFound>
 }
 
-/** How many alerts are checked for their sinks. If there are more, every sink is assumed to have some. */
+/** How many alerts are checked for their sinks. With this many or more, every sink is assumed to have some. */
 const ALERTS_CHECKED = 1000
 
 const unfinished = (id: string) =>

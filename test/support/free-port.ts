@@ -1,6 +1,6 @@
 import { createServer } from "node:net"
 
-/** Each process uses its own block of ports, below those that the system hands out to other sockets. */
+/** The ports are below those that the system hands out. The pid chooses a block of them, so processes rarely compete. */
 const BLOCK = 200
 const FIRST = 10_000 + (process.pid % 110) * BLOCK
 
@@ -12,7 +12,7 @@ const isFree = (port: number) =>
     server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)))
   })
 
-/** A port for a server that cannot choose its own. It stays free while that server starts or restarts. */
+/** A port for a server that cannot choose its own. No outgoing connection takes it while that server starts. */
 export const freePort = async (): Promise<number> => {
   for (let attempt = 0; attempt < BLOCK; attempt++) {
     const port = FIRST + (tried++ % BLOCK)

@@ -29,7 +29,7 @@ export class BackgroundReads {
   readonly #queues = new Map<string, MonitorQueue>()
   #running = 0
 
-  /** @param perSecond the rate limit of the nodes. The network's own requests wait for these reads */
+  /** @param perSecond the rate limit of the nodes. These reads share it with the network's own requests */
   constructor(fibers: FiberSet.FiberSet<void, never>, perSecond = Number.POSITIVE_INFINITY) {
     this.#fibers = fibers
     this.#maxShared = Math.min(MAX_SHARED, perSecond / 4)
