@@ -63,7 +63,7 @@ export const makeGroupCommit = Effect.fnUntraced(function* <W, E>(options: {
       ),
     )
 
-  const drain = Effect.fnUntraced(function* (queue: Array<Entry<W, E>>, key: string) {
+  const commitQueue = Effect.fnUntraced(function* (queue: Array<Entry<W, E>>, key: string) {
     // Do not start on the stack of the first caller.
     yield* Effect.yieldNow
     let alone = 0
@@ -89,7 +89,7 @@ export const makeGroupCommit = Effect.fnUntraced(function* <W, E>(options: {
     if (++size >= CAPACITY) hasRoom.closeUnsafe()
     if (queues.has(key)) return
     queues.set(key, queue)
-    fork(drain(queue, key))
+    fork(commitQueue(queue, key))
   }
 
   const submit = (entry: Entry<W, E>, key: string): Effect.Effect<unknown, E> =>

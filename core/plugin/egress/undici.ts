@@ -31,14 +31,14 @@ const withCredentials = (url: URL, headers: Readonly<Record<string, string>>): R
         ...headers,
       }
 
-/** One exchange. It settles once; whatever undici reports afterwards is ignored. */
+/** One exchange. It finishes once; whatever undici reports afterwards is ignored. */
 class Exchange implements Dispatcher.DispatchHandler {
   readonly #request: HttpRequest
   readonly #resume: (effect: Effect.Effect<HttpResponse, HttpFailure>) => void
   readonly #chunks: Array<Buffer> = []
   readonly #timer: NodeJS.Timeout
   #controller: Dispatcher.DispatchController | undefined
-  #settled = false
+  #isFinished = false
   #bytes = 0
   #status = 0
   #headers: Readonly<Record<string, string>> = {}
@@ -53,13 +53,13 @@ class Exchange implements Dispatcher.DispatchHandler {
 
   /** Ends the exchange without a result. A request that is still waiting for a connection is never sent. */
   abort() {
-    this.#settle(undefined)
+    this.#finish(undefined)
     this.#controller?.abort(new Error("aborted"))
   }
 
   onRequestStart(controller: Dispatcher.DispatchController) {
     this.#controller = controller
-    if (this.#settled) controller.abort(new Error("aborted"))
+    if (this.#isFinished) controller.abort(new Error("aborted"))
   }
 
   onResponseStart(
@@ -76,7 +76,7 @@ class Exchange implements Dispatcher.DispatchHandler {
   }
 
   onResponseData(_controller: Dispatcher.DispatchController, chunk: Buffer) {
-    if (this.#settled) return
+    if (this.#isFinished) return
     const room = this.#request.maxBytes - this.#bytes
     this.#bytes += chunk.length
     if (chunk.length <= room) this.#chunks.push(chunk)
@@ -93,14 +93,14 @@ class Exchange implements Dispatcher.DispatchHandler {
   }
 
   onResponseError(_controller: Dispatcher.DispatchController, error: Error) {
-    this.#settle(Effect.fail(failureOf(this.#request.url.origin, error)))
+    this.#finish(Effect.fail(failureOf(this.#request.url.origin, error)))
   }
 
   #succeed() {
     // The connection can keep this handler alive, which must not keep a second copy of the body.
     const chunks = this.#chunks.splice(0)
     const body = chunks.length === 1 && chunks[0] !== undefined ? chunks[0] : Buffer.concat(chunks)
-    this.#settle(Effect.succeed({ status: this.#status, headers: this.#headers, body }))
+    this.#finish(Effect.succeed({ status: this.#status, headers: this.#headers, body }))
   }
 
   #tooLarge() {
@@ -108,13 +108,13 @@ class Exchange implements Dispatcher.DispatchHandler {
   }
 
   #fail(kind: HttpFailure["kind"], what: string) {
-    this.#settle(Effect.fail(new HttpFailure({ kind, reason: `${this.#request.url.origin}: ${what}` })))
+    this.#finish(Effect.fail(new HttpFailure({ kind, reason: `${this.#request.url.origin}: ${what}` })))
     this.#controller?.abort(new Error(kind))
   }
 
-  #settle(effect: Effect.Effect<HttpResponse, HttpFailure> | undefined) {
-    if (this.#settled) return
-    this.#settled = true
+  #finish(effect: Effect.Effect<HttpResponse, HttpFailure> | undefined) {
+    if (this.#isFinished) return
+    this.#isFinished = true
     clearTimeout(this.#timer)
     // If resumed now, the fiber would send its next request while this connection still counts as busy.
     if (effect !== undefined) queueMicrotask(() => this.#resume(effect))

@@ -6,7 +6,7 @@ const POLL = "500 millis"
 const QUIET = "200 millis"
 
 /**
- * Returns an effect that waits until `snapshot` has settled on a new value: at first, one other than `initial`. It
+ * Returns an effect that waits until `snapshot` stays at a new value: at first, one other than `initial`. It
  * polls, because file events miss swapped symbolic links, network volumes and many container mounts.
  */
 export const changesOf = <R>(

@@ -21,7 +21,7 @@ export type RunEnd =
 const KEPT_STDERR_BYTES = 4_096
 
 /** How long to wait for the rest of stderr if a process that left the group keeps it open. */
-const DRAIN_MS = 250
+const STDERR_WAIT_MS = 250
 
 const notStarted = (error: NodeJS.ErrnoException): RunEnd => ({ kind: "not-started", code: error.code ?? error.name })
 
@@ -86,9 +86,9 @@ export const run = (options: Run): Effect.Effect<RunEnd> =>
             ? { kind: "signalled", signal: signal ?? "unknown", stderr: stderr() }
             : { kind: "exited", code, stderr: stderr() },
         )
-      const drain = setTimeout(end, DRAIN_MS)
+      const stderrWait = setTimeout(end, STDERR_WAIT_MS)
       child.once("close", () => {
-        clearTimeout(drain)
+        clearTimeout(stderrWait)
         end()
       })
     })
