@@ -1,5 +1,5 @@
 import { Context, Effect, Layer, Option, PubSub, type Scope, Stream } from "effect"
-import { persistently } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../delivery/repeat-forever.ts"
 import { makeHolder } from "../storage/holder.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
@@ -90,7 +90,7 @@ const make = Effect.fnUntraced(function* ({
 
   const { unknownTimeoutMs = UNKNOWN_TIMEOUT_MS } = settings
   for (const store of actions.length === 0 ? [] : stores) {
-    yield* Effect.forkScoped(persistently("announce the actions")(announceActions(store, registry, unknownTimeoutMs)))
+    yield* Effect.forkScoped(repeatForever("announce the actions")(announceActions(store, registry, unknownTimeoutMs)))
   }
 
   const hub = yield* Effect.acquireRelease(PubSub.sliding<DeliveryChange>(CHANGES), PubSub.shutdown)

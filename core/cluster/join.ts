@@ -1,6 +1,6 @@
 import { Context, Effect, Latch, Redacted, Result } from "effect"
 import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
-import { persistently } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../delivery/repeat-forever.ts"
 import { isSecretReference, Secrets } from "../plugin/secrets.ts"
 import { Storage } from "../storage/storage.ts"
 import { Cluster } from "./cluster.ts"
@@ -39,7 +39,7 @@ const followSecret = Effect.fnUntraced(function* (setting: ClusterOptions["secre
   const reload = Effect.map(Effect.delay(read, CHECK_SECRETS_EVERY), (secret) => {
     current = secret
   })
-  if (text.startsWith("file:")) yield* reload.pipe(persistently("read the cluster's secret"), Effect.forkScoped)
+  if (text.startsWith("file:")) yield* reload.pipe(repeatForever("read the cluster's secret"), Effect.forkScoped)
   return () => current
 })
 
@@ -79,7 +79,7 @@ export const join = Effect.fnUntraced(function* ({ address, listen = address, se
 
   yield* Effect.all([leasesRead.wait(), Effect.sync(self.update), trackPeers, checkDeadServers, lead], {
     discard: true,
-  }).pipe(persistently("place the networks"), Effect.forkScoped)
+  }).pipe(repeatForever("place the networks"), Effect.forkScoped)
 
   yield* isRegistered.await.pipe(
     Effect.flatMap(() => Effect.forEach(registered, peers.refresh, { concurrency: "unbounded" })),

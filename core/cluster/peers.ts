@@ -1,5 +1,5 @@
 import { Clock, Effect, FiberMap, Result } from "effect"
-import { persistently } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../delivery/repeat-forever.ts"
 import { serverOf } from "./holder.ts"
 import { Changed, GetReport, type NetworkReport, type Report } from "./messages.ts"
 import { isRefusal } from "./tls.ts"
@@ -76,7 +76,7 @@ export const makePeers = Effect.fnUntraced(function* (self: string, transport: T
     const announce = Effect.ignore(transport.ask(peer.address, Changed, { address: self }))
     return Effect.forEach(
       [Effect.flatMap(poll(peer), pause), Effect.andThen(peer.announce.wait(), announce)],
-      persistently(`follow server ${peer.address}`),
+      repeatForever(`follow server ${peer.address}`),
       { concurrency: 2 },
     )
   }

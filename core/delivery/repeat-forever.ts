@@ -4,7 +4,7 @@ import { Cause, Effect } from "effect"
  * Repeats a background task that the whole process depends on. After a failure or defect it waits a second and
  * continues.
  */
-export const persistently =
+export const repeatForever =
   (what: string) =>
   <E, R>(effect: Effect.Effect<void, E, R>): Effect.Effect<never, never, R> => {
     // Log only the first of consecutive failures. The networks report a database outage too.

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { Storage } from "../storage/storage.ts"
-import { persistently } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../delivery/repeat-forever.ts"
 import type { Announcements } from "./hub.ts"
 import type { LiveLog } from "./live-log.ts"
 import { PageSize, sizeOf } from "./page-size.ts"
@@ -15,7 +15,7 @@ export const runReader = (
     const changed = announcements.changed.next
     yield* readNew(announcements, log, page)
     yield* changed
-  }).pipe(persistently("read the feed"))
+  }).pipe(repeatForever("read the feed"))
 
 /** Announcements during a round wait for the next one, so that a busy network cannot starve the others. */
 const readNew = Effect.fnUntraced(function* (announcements: Announcements, log: LiveLog, page: number) {
@@ -71,4 +71,4 @@ export const runPoller = (announcements: Announcements, wanted: () => boolean): 
       announcements.shown(network, pipeline.feedPosition)
       announcements.checkpoint({ network, cursor: pipeline.checkpoint, updatedAt: pipeline.checkpointAt })
     }
-  }).pipe(persistently("poll for new feed items"))
+  }).pipe(repeatForever("poll for new feed items"))

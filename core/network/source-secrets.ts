@@ -1,6 +1,6 @@
 import { Effect, Result } from "effect"
 import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
-import { persistently } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../delivery/repeat-forever.ts"
 import { buildTrackedSource } from "./source-runner.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
@@ -19,4 +19,4 @@ export const watchSourceSecrets = Effect.gen(function* () {
   yield* Effect.logInfo("a secret file has changed; the source restarts with it")
   condition.secretChanges++
   yield* mailbox.send({ _tag: "Refresh" })
-}).pipe(persistently("check the network's secret files"))
+}).pipe(repeatForever("check the network's secret files"))

@@ -15,7 +15,7 @@ import { Conflict } from "../definitions/error.ts"
 import type { FeedHub } from "../feed/hub.ts"
 import { makeHolder } from "../storage/holder.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
-import { persistently } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../delivery/repeat-forever.ts"
 import { monitorEntry, syncResources } from "../definitions/resource-sync.ts"
 import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
 import { makeSinkPauses } from "../definitions/sink-pauses.ts"
@@ -328,7 +328,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const watchSecrets = Effect.sleep(CHECK_SECRETS_EVERY).pipe(
     Effect.andThen(sinks.withNewSecrets),
     Effect.flatMap(Effect.forEach((id) => writer.withPermits(1)(Effect.uninterruptible(useNewSecrets(id))))),
-    persistently("check the secret files of sinks"),
+    repeatForever("check the secret files of sinks"),
   )
   yield* Effect.forkIn(Effect.andThen(sinks.untilSecretFiles, watchSecrets), scope)
 
@@ -354,7 +354,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     // The owner records effectiveFrom without changing the version, so standbys must poll it.
     Effect.flatMap(() => loadMonitorProgress(isHeldByOther)),
     Effect.map(clearTroubleOfMovedSinks),
-    persistently("apply the changes of other processes"),
+    repeatForever("apply the changes of other processes"),
   )
   yield* Effect.forkIn(follow, scope)
   yield* Effect.forkIn(followPlugins(catalog, sinks, supervisors, writer), scope)

@@ -3,7 +3,7 @@ import type { Catalog } from "../definitions/catalog.ts"
 import { monitorEntry } from "../definitions/resource-sync.ts"
 import type { SinkRegistry } from "../definitions/sink-registry.ts"
 import { logWarnings } from "../definitions/warnings.ts"
-import { persistently } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../delivery/repeat-forever.ts"
 import type { Supervisor } from "../network/supervisor.ts"
 import type { Supervisors } from "../network/supervisors.ts"
 import { type Plugin, Plugins, type PluginUpdate } from "../plugin/registry.ts"
@@ -51,7 +51,7 @@ export const followPlugins = Effect.fnUntraced(function* (
     .updates((plugin) => usersOf(plugin).length > 0)
     .pipe(
       Effect.flatMap((update) => writer.withPermit(Effect.uninterruptible(Effect.suspend(() => apply(update()))))),
-      persistently("reload the plugins"),
+      repeatForever("reload the plugins"),
     )
 })
 

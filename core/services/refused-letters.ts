@@ -1,5 +1,5 @@
 import { Effect, FiberMap } from "effect"
-import { persistently } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../delivery/repeat-forever.ts"
 import { isTransient } from "../delivery/resend/dead-retractions.ts"
 import type { SinkSecret } from "../delivery/resend/sink-secret.ts"
 import type { DeadLetterRow } from "../storage/dead-letter.ts"
@@ -59,7 +59,7 @@ const follow = (network: string, sink: string, secret: SinkSecret) => {
     // The sink is paused, or this process does not run the network at the moment.
     Effect.catchTag(["Conflict", "NotOwner", "NotFound"], () => Effect.void),
     Effect.andThen(Effect.sleep(POLL)),
-    persistently("resend the dead letters of a refused secret"),
+    repeatForever("resend the dead letters of a refused secret"),
     Effect.annotateLogs({ network, sink }),
   )
 }
@@ -84,5 +84,5 @@ export const resendRefusedLetters = Effect.gen(function* () {
         yield* FiberMap.run(followers, `${network} ${sink}`, follower, { onlyIfMissing: true })
       }
     }
-  }).pipe(persistently("look for the dead letters of refused secrets"))
+  }).pipe(repeatForever("look for the dead letters of refused secrets"))
 })

@@ -1,6 +1,6 @@
 import { Clock, Effect, Fiber, FiberSet, Latch, Scope } from "effect"
 import { Shutdown } from "../../storage/shutdown.ts"
-import { persistently } from "../../delivery/repeat-forever.ts"
+import { repeatForever } from "../../delivery/repeat-forever.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
 import { readBacklog } from "../store/views.ts"
@@ -161,11 +161,11 @@ export const startRunner = Effect.fnUntraced(function* (
   const loops = yield* Effect.forkScoped(
     Effect.all(
       [
-        persistently("run actions")(work),
-        persistently("release the deliveries of stopped runners")(
+        repeatForever("run actions")(work),
+        repeatForever("release the deliveries of stopped runners")(
           Effect.andThen(forAll(releaseAbandoned), Effect.sleep(RECOVERY_EVERY)),
         ),
-        persistently("requeue the deliveries that another release left")(
+        repeatForever("requeue the deliveries that another release left")(
           forAll((store) => tryUnreadableAgain(store, registry)).pipe(
             Effect.andThen(forAll((store) => releaseUnkeyed(store, registry))),
             Effect.andThen(Effect.sleep(REQUEUE_EVERY)),
@@ -173,13 +173,13 @@ export const startRunner = Effect.fnUntraced(function* (
         ),
         ...stores.map((store) => {
           const fail = makeFailUnknown(store, options, options.unknownTimeoutMs)
-          return persistently("fail the deliveries of unknown actions")(Effect.delay(fail, RECOVERY_EVERY))
+          return repeatForever("fail the deliveries of unknown actions")(Effect.delay(fail, RECOVERY_EVERY))
         }),
         ...stores.map((store) => {
           const sweep = makeSweep(store, written, options.retentionMs)
-          return persistently("remove expired events")(Effect.andThen(sweep, Effect.sleep(SWEEP_EVERY)))
+          return repeatForever("remove expired events")(Effect.andThen(sweep, Effect.sleep(SWEEP_EVERY)))
         }),
-        persistently("measure the backlog of actions")(Effect.andThen(measureBacklog, Effect.sleep(BACKLOG_EVERY))),
+        repeatForever("measure the backlog of actions")(Effect.andThen(measureBacklog, Effect.sleep(BACKLOG_EVERY))),
       ],
       { concurrency: "unbounded", discard: true },
     ),
