@@ -26,7 +26,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
   const withStorage = Effect.provideService(Storage, storage)
   const { announcements } = yield* FeedHub
   const log = new LiveLog(limits.log)
-  const shared = { log, pages: new RecentPages(), tokens: new RecentTokens() }
+  const shared = { withStorage, log, pages: new RecentPages(), tokens: new RecentTokens() }
   let checkpointReaders = 0
 
   for (const { network, position } of yield* storage.feedStates()) announcements.shown(network, position)
@@ -69,7 +69,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
         Effect.sync(() => {
           log.subscribers++
           const { pull } = new Subscription(shared, filter, accepted, limits.page)
-          return Stream.fromPull(Effect.succeed(withStorage(pull)))
+          return Stream.fromPull(Effect.succeed(pull))
         }),
         () =>
           Effect.sync(() => {

@@ -22,6 +22,8 @@ export interface Acceptance {
 
 /** What all subscribers of a feed share. */
 interface Shared {
+  /** Applied to pages only. Changing the context for every live item would cost CPU time per subscriber. */
+  readonly withStorage: <A, E>(effect: Effect.Effect<A, E, Storage>) => Effect.Effect<A, E>
   readonly log: LiveLog
   readonly pages: RecentPages
   readonly tokens: RecentTokens
@@ -62,7 +64,7 @@ export class Subscription {
   }
 
   /** The next items, at least one; waits until there are some. */
-  readonly pull: Effect.Effect<NonEmptyReadonlyArray<FeedItem>, StalePosition | StorageError, Storage> = Effect.gen(
+  readonly pull: Effect.Effect<NonEmptyReadonlyArray<FeedItem>, StalePosition | StorageError> = Effect.gen(
     { self: this },
     function* () {
       while (true) {
@@ -71,7 +73,8 @@ export class Subscription {
         yield* awaitSlice
         this.#news = (this.#checkpointsAfter === null ? this.#log.grown : this.#log.changed).next
         this.#join()
-        const items = this.#next === null ? yield* this.#pageFromStorage() : this.#takeFromLog(this.#next)
+        const items =
+          this.#next === null ? yield* this.#shared.withStorage(this.#pageFromStorage()) : this.#takeFromLog(this.#next)
         this.#addCheckpoints(items)
         if (isArrayNonEmpty(items)) return items
       }
