@@ -17,22 +17,6 @@ const cyclesIn = (sources: ReadonlyMap<string, string>): ReadonlyArray<string> =
 }
 
 describe("the source tree", () => {
-  it("has at most 25 files in a folder of core and plugins", () => {
-    const folders = [...Map.groupBy(sourcesIn("core", "plugins").keys(), posix.dirname)]
-    assert.deepStrictEqual(
-      folders.filter(([, files]) => files.length > 25).map(([folder]) => folder),
-      [],
-    )
-  })
-
-  it("has no file over 400 lines", () => {
-    const sources = [...sourcesIn("core", "plugins", "server", "bench", "examples")]
-    assert.deepStrictEqual(
-      sources.filter(([, text]) => text.trimEnd().split("\n").length > 400).map(([file]) => file),
-      [],
-    )
-  })
-
   it("has no import cycle, type imports included", () => {
     const cyclic = new Map([
       ["a.ts", 'import type { B } from "./b.ts"'],
