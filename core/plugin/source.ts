@@ -105,6 +105,18 @@ export interface Decoding {
   readonly problem: string | null
 }
 
+/** What a source has found out about one part of a selector. It replaces the last finding with the same subject. */
+export interface Finding {
+  /** A finding about an earlier revision is ignored. */
+  readonly interest: Pick<Interest<unknown>, "id" | "revision">
+  /** The part of the selector, such as a read or an address. */
+  readonly subject: string
+  /** `error` if the monitor cannot see what it should; `warning` if that is only probable, or may pass by itself. */
+  readonly level: "error" | "warning"
+  /** What is wrong and what to do; null if nothing is. */
+  readonly problem: string | null
+}
+
 /**
  * Events and records found at or before the last emitted cursor; anything after it is ignored. `resume` must hold the
  * hash of each one's primary. An item is accepted only if that hash equals the stored anchor, or is stored with it.
@@ -177,6 +189,8 @@ export interface SourceRun<Selector> {
   readonly trouble: (reason: string | null) => Effect.Effect<void>
   /** Reports a normal wait, such as for confirmations (shown as the network's `waitingFor`), or null when there is none. */
   readonly waiting?: (reason: string | null) => Effect.Effect<void>
+  /** Reports why a monitor is or may be blind (shown as its `error` or `warning`). Findings outlast the run. */
+  readonly report?: (finding: Finding) => Effect.Effect<void>
   /**
    * Reports that the chain may have lost everything after `to`, without proof. Returns the command that rewinds the network
    * there, for use in a message. Until the next head or batch, that rewind is accepted even before the network's start.
@@ -299,6 +313,8 @@ export interface SourcePlugin<Config = any, Selector = any> {
   readonly resumable: boolean
   /** Validates a decoded selector and describes its events. Must be pure. */
   readonly describe: (selector: Selector) => SelectorDescription | { readonly problems: ReadonlyArray<Problem> }
+  /** What a valid selector will miss on a network with this config, shown as the monitor's `warning`. Must be pure. */
+  readonly warnings?: (selector: Selector, config: Config) => ReadonlyArray<string>
   /** Builds the source. Validate and acquire resources here, but emit nothing and change nothing external. */
   readonly make: (config: Config) => Effect.Effect<Source<Selector>, PluginRefused, Scope.Scope | Egress | Secrets>
 }
@@ -322,7 +338,7 @@ export const SourcePlugin = {
       Partial<
         Pick<
           SourcePlugin<Config, Selector>,
-          "sensitive" | "fixed" | "address" | "eventTime" | "blockTimes" | "resumable"
+          "sensitive" | "fixed" | "address" | "eventTime" | "blockTimes" | "resumable" | "warnings"
         >
       >,
   ): SourcePlugin<Config, Selector> => ({
