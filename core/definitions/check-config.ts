@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { Effect, Result, type Scope } from "effect"
-import { type Problem, under } from "../model/problem.ts"
+import { type Problem, refusalsOf, under } from "../model/problem.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { PluginRefused } from "../plugin/error.ts"
@@ -21,6 +21,7 @@ export const checkConfig = Effect.fnUntraced(function* (
   written: Config,
   stored: unknown,
   resets: boolean,
+  isStrict: boolean,
 ): Effect.fn.Return<Result.Result<Config, ReadonlyArray<Problem>>, never, Egress | Secrets> {
   const unmasked = unmaskConfig(written, stored, plugin.sensitive)
   const problems: Array<Problem> = Result.isFailure(unmasked) ? [...unmasked.failure] : []
@@ -39,7 +40,7 @@ export const checkConfig = Effect.fnUntraced(function* (
       problems.push(...(made.failure.problems ?? [{ path: "", message: made.failure.reason }]))
     } else if (plugin.kind === "sink" && !isDeepStrictEqual(config, stored)) {
       // An unchanged config passes, because an embedding program saves its sinks again at every start.
-      problems.push(...((made.success as Sink).problems ?? []))
+      problems.push(...refusalsOf((made.success as Sink).problems ?? [], isStrict))
     }
     if (resets && Result.isSuccess(made) && (made.success as Sink).reset === undefined) {
       unsupported.push({ path: "resets", message: `is true, but "${plugin.name}" has no reset function; remove it` })

@@ -50,6 +50,7 @@ export interface CurrentDefinitions {
 
 interface CheckContext extends CurrentDefinitions {
   readonly plugins: Plugins["Service"]
+  readonly isStrict: boolean
 }
 
 type Config = Readonly<Record<string, unknown>>
@@ -75,7 +76,7 @@ interface PluginParts {
 
 /** Checks the module and config of a network or sink; returns the config to store. */
 const checkPlugin = Effect.fnUntraced(function* (
-  plugins: Plugins["Service"],
+  { plugins, isStrict }: CheckContext,
   kind: "source" | "sink",
   { module, config, resets = false }: PluginParts,
   stored: unknown,
@@ -83,27 +84,29 @@ const checkPlugin = Effect.fnUntraced(function* (
   if (module === undefined) return Result.succeed({})
   const plugin = kind === "source" ? plugins.source(module) : plugins.sink(module)
   if (plugin === undefined) return Result.fail([missingPlugin(plugins, kind, module)])
-  return config === undefined ? Result.succeed({}) : yield* checkConfig(plugin, config, stored, resets)
+  return config === undefined ? Result.succeed({}) : yield* checkConfig(plugin, config, stored, resets, isStrict)
 })
 
-const checkNetwork = Effect.fnUntraced(function* ({ catalog, plugins }: CheckContext, input: unknown) {
+const checkNetwork = Effect.fnUntraced(function* (context: CheckContext, input: unknown) {
+  const { catalog } = context
   const { definition, fields, problems: wrong } = decodeDefinition(NetworkDefinition, input)
   const problems: Array<Problem> = [...wrong]
   const { id = "" } = fields
   if (catalog.deleting.has(id)) {
     problems.push({ path: "id", message: `network "${id}" is being deleted; try again when it is gone` })
   }
-  const config = yield* checkPlugin(plugins, "source", fields, catalog.networks.get(id)?.definition.config)
+  const config = yield* checkPlugin(context, "source", fields, catalog.networks.get(id)?.definition.config)
   if (Result.isFailure(config)) problems.push(...config.failure)
   if (definition === null || Result.isFailure(config) || problems.length > 0) return Result.fail(problems)
   const complete = { ...definition, config: config.success }
   return Result.succeed<Stored<NetworkDefinition>>({ definition: complete, revision: revisionOf(complete) })
 })
 
-const checkSink = Effect.fnUntraced(function* ({ sinks, plugins }: CheckContext, input: unknown) {
+const checkSink = Effect.fnUntraced(function* (context: CheckContext, input: unknown) {
+  const { sinks, plugins } = context
   const { definition, fields, problems: wrong } = decodeDefinition(SinkDefinition, input)
   const problems = [...wrong, ...actionsProblems(plugins, fields)]
-  const config = yield* checkPlugin(plugins, "sink", fields, sinks.get(fields.id ?? "")?.definition.config)
+  const config = yield* checkPlugin(context, "sink", fields, sinks.get(fields.id ?? "")?.definition.config)
   if (definition === null || Result.isFailure(config) || problems.length > 0) {
     return Result.fail([...problems, ...(Result.isFailure(config) ? config.failure : [])])
   }
@@ -130,7 +133,7 @@ const sinksNamed = (input: unknown, fields: Partial<MonitorDefinition>): Readonl
 
 /** Checks a monitor against the networks and sinks as they will be. */
 const checkMonitor = (
-  { catalog, plugins }: CheckContext,
+  { catalog, plugins, isStrict }: CheckContext,
   moduleOf: (network: string) => string | null | undefined,
   hasSink: (sink: string) => boolean,
   input: unknown,
@@ -159,10 +162,13 @@ const checkMonitor = (
     return Result.fail(problems)
   }
   const active = compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
-  if (Result.isFailure(active)) problems.push(...active.failure)
-  if (problems.length > 0) return Result.fail(problems)
   const before = catalog.monitors.get(definition.id)
   const matchRevision = matchRevisionOf(definition)
+  if (Result.isFailure(active)) problems.push(...active.failure)
+  else if (isStrict && before?.stored.matchRevision !== matchRevision) {
+    problems.push(...(active.success.compiled.tolerated ?? []))
+  }
+  if (problems.length > 0) return Result.fail(problems)
   // Editing only the sinks keeps the monitor running. A disabled one has missed events, so it starts afresh.
   const continues =
     before !== undefined && before.stored.matchRevision === matchRevision && before.stored.definition.enabled
@@ -179,17 +185,19 @@ const checkMonitor = (
 
 /**
  * Validates a set of definitions against the stored ones and each other, so a monitor may use a network or sink of the
- * same set. Returns all problems.
+ * same set. Returns all problems. A strict check, which is that of the API, also refuses tolerated problems, unless they
+ * are in a sink's config or a monitor's selector, predicate and gate as they are stored.
  */
 export const checkDefinitions = Effect.fnUntraced(function* (
   { catalog, sinks: registry }: CurrentDefinitions,
   set: DefinitionSet,
+  { isStrict }: { readonly isStrict: boolean },
 ): Effect.fn.Return<
   Result.Result<CheckedSet, ReadonlyArray<DefinitionProblems>>,
   StorageError,
   Storage | Plugins | Egress | Secrets
 > {
-  const context: CheckContext = { catalog, sinks: registry, plugins: yield* Plugins }
+  const context: CheckContext = { catalog, sinks: registry, plugins: yield* Plugins, isStrict }
   const refused: Array<DefinitionProblems> = []
   const networks: Array<Stored<NetworkDefinition>> = []
   const sinks: Array<Stored<SinkDefinition>> = []
@@ -224,7 +232,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
     else refused.push({ kind: "monitor", index, problems: checked.failure })
   }
   const ids = set.monitors.map(idOf)
-  const lists = yield* checkLists(catalog, set.lists ?? [], monitors)
+  const lists = yield* checkLists(catalog, set.lists ?? [], monitors, isStrict)
   for (const [index, problems] of lists.ofLists) refused.push({ kind: "list", index, problems })
   for (const [id, problems] of lists.ofMonitors) refused.push({ kind: "monitor", index: ids.indexOf(id), problems })
   for (const [index, input] of set.networks.entries()) {

@@ -2,7 +2,7 @@ import { Array, Effect, Predicate, Result } from "effect"
 import { checkValues, difference, inTurns, type MonitorUse } from "../lists/changes.ts"
 import { List } from "../lists/list.ts"
 import type { ListUse } from "../model/lists.ts"
-import type { Problem } from "../model/problem.ts"
+import { type Problem, refusalsOf } from "../model/problem.ts"
 import { ListDefinition } from "../model/resource.ts"
 import type { ListChange } from "../storage/operations/lists.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
@@ -29,6 +29,18 @@ export const usersOf = (monitors: Iterable<MonitorEntry>, id: string) => {
   }
 }
 
+/** The problems that refuse a definition. The others are logged, because only this check reads a list's values. */
+const refusalsOrWarnings = Effect.fnUntraced(function* (
+  resource: string,
+  problems: ReadonlyArray<Problem>,
+  isStrict: boolean,
+) {
+  const refusals = refusalsOf(problems, isStrict)
+  if (refusals.length > 0) return refusals
+  for (const { path, message } of problems) yield* Effect.logWarning(`${resource}: ${path}: ${message}`)
+  return []
+})
+
 /** Checks a list against the stored monitors and those that are put with it, and returns the change to store. */
 export const checkList = Effect.fnUntraced(function* (
   catalog: Catalog,
@@ -40,7 +52,8 @@ export const checkList = Effect.fnUntraced(function* (
   const { id = "", values = [] } = fields
   const monitors = new Map([...catalog.monitors, ...put.map((entry) => [entry.stored.definition.id, entry] as const)])
   const { networks, uses } = usersOf(monitors.values(), id)
-  const problems = [...wrong, ...(yield* checkValues("values", values, uses))]
+  const found = [...wrong, ...(yield* checkValues("values", values, uses))]
+  const problems = yield* refusalsOrWarnings(`list ${id}`, found, !isSeed)
   if (problems.length > 0) return Result.fail(problems)
   const list = catalog.lists.all.get(id)
   const changed = yield* difference(list ?? new List(), values, isSeed)
@@ -84,6 +97,7 @@ export const checkLists = Effect.fnUntraced(function* (
   catalog: Catalog,
   inputs: ReadonlyArray<unknown>,
   monitors: ReadonlyArray<MonitorEntry>,
+  isStrict: boolean,
 ) {
   const users = monitors.filter((monitor) => usesOf(monitor).length > 0)
   if (inputs.length + users.length > 0) yield* catalog.lists.sync
@@ -100,8 +114,11 @@ export const checkLists = Effect.fnUntraced(function* (
     const missing = usesOf(monitor)
       .filter(({ list }) => !catalog.lists.all.has(list) && !ids.has(list))
       .map(({ list, path }) => ({ path, message: `there is no list "${list}"; create it with putList or in lists/` }))
-    const problems = Array.dedupe([...missing, ...(yield* checkMembers(catalog, monitor, changes))])
-    if (problems.length > 0) ofMonitors.set(monitor.stored.definition.id, problems)
+    const found = Array.dedupe([...missing, ...(yield* checkMembers(catalog, monitor, changes))])
+    const { definition, matchRevision } = monitor.stored
+    const isChanged = catalog.monitors.get(definition.id)?.stored.matchRevision !== matchRevision
+    const problems = yield* refusalsOrWarnings(`monitor ${definition.id}`, found, isStrict && isChanged)
+    if (problems.length > 0) ofMonitors.set(definition.id, problems)
   }
   return { changes, ofLists, ofMonitors }
 })

@@ -22,6 +22,16 @@ export const timeProblems = (plugin: SourcePlugin, gate: WrittenGate): ReadonlyA
   return [{ path: "gate", message: `cannot be used here: ${reason}` }]
 }
 
+/** The members of `each` would share the one alert of a gate without `by`. */
+export const sharedAlertProblems = (gate: WrittenGate, shape: SelectorDescription): ReadonlyArray<Problem> => {
+  const { type, by } = gate
+  const hasMembers = shape.samples === true && "key" in shape.fields.fields
+  if (!hasMembers || typeof by === "string" || (type !== "edge" && type !== "absence")) return []
+  const effect =
+    type === "edge" ? "which each of them fires and resolves" : "so a hit of one hides the silence of another"
+  return [{ path: "gate.by", message: `is missing: all members share one alert, ${effect}; add "by": "key"` }]
+}
+
 /** Checks only the syntax of a gate's expressions, which needs no event shape. */
 export const gateSyntax = (gate: WrittenGate): ReadonlyArray<Problem> =>
   Object.entries(SYNTAX).flatMap(([field, check]) => {
@@ -61,9 +71,6 @@ export const compileGate = (
     return compiled
   }
   const by = expression("by", compileKey)
-  if (gate["type"] === "edge" && by === undefined && shape.samples === true && "key" in shape.fields.fields) {
-    warnings.push('gate: all members share one alert, which each of them fires and resolves; add "by": "key"')
-  }
   const list = Predicate.hasProperty(gate["keys"], "list") ? gate["keys"].list : undefined
   if (by !== undefined && typeof list === "string")
     shape.listScope?.use({ list, path: "gate.keys", ...membersFor(by, shape) })

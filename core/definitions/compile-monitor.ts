@@ -13,7 +13,7 @@ import type { GateExpressions } from "../pipeline/matcher.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { SelectorDescription, SourcePlugin } from "../plugin/source.ts"
 import { type CompiledPredicate, compileMayMatch, compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
-import { compileGate, gateSyntax, timeProblems, type WrittenGate } from "./compile-gate.ts"
+import { compileGate, gateSyntax, sharedAlertProblems, timeProblems, type WrittenGate } from "./compile-gate.ts"
 import { revisionOf } from "./revision.ts"
 
 /** The revision of the fields that decide what a monitor matches. Only a change to these resets `effectiveFrom`. */
@@ -113,6 +113,7 @@ export const compileMonitor = (
       mayMatch: lists.uses.length === 0 ? undefined : mayMatch(shape),
       gate: gate === null ? null : { gate, windowMs: windowOf(gate), ...expressions },
       lists: lists.uses.length === 0 ? undefined : lists,
+      tolerated: [...under("selector", shape.tolerated ?? []), ...sharedAlertProblems(gate ?? {}, shape)],
       samples: shape.samples,
       render: eventRenderer(shape),
       matchId: matchIdDeriver(shape, { network, monitor: id }),

@@ -13,8 +13,9 @@ const sinkWarnings = (sinks: SinkRegistry, id: string): ReadonlyArray<string> =>
 
 const monitorWarnings = ({ active }: MonitorEntry): ReadonlyArray<string> => {
   if (Result.isFailure(active)) return []
-  const { id, predicate, gate } = active.success.compiled
+  const { id, predicate, gate, tolerated = [] } = active.success.compiled
   return [
+    ...tolerated.map(({ path, message }) => `monitor ${id}: ${path}: ${message}`),
     ...(predicate?.warnings ?? []).map((text) => `monitor ${id}: predicate: ${text}`),
     ...(gate?.warnings ?? []).map((text) => `monitor ${id}: ${text}`),
   ]

@@ -2,6 +2,7 @@ import type { MonitorLists } from "../lists/monitor-lists.ts"
 import { type Cursor, isAfter } from "../model/cursor.ts"
 import { type Fields, type JsonObject, unreadOf } from "../model/fields.ts"
 import type { Gate } from "../model/policy.ts"
+import type { Problem } from "../model/problem.ts"
 import { encodePayload } from "../model/sink-event.ts"
 import type { SourceEvent } from "../plugin/source.ts"
 import { type CompiledPredicate, PredicateFailure } from "../predicate/predicate.ts"
@@ -15,6 +16,8 @@ export interface CompiledMonitor {
   readonly matchRevision: string
   readonly predicate: CompiledPredicate | null
   readonly gate: CompiledGate | null
+  /** The problems with which it runs. The API refuses them in a new or changed monitor. */
+  readonly tolerated?: ReadonlyArray<Problem>
   /** Whether its events are samples. */
   readonly samples?: boolean | undefined
   /** Undefined if it uses no list. */

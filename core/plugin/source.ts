@@ -289,6 +289,8 @@ export interface SelectorDescription {
   readonly samples?: boolean
   /** The lists that the selector uses. */
   readonly lists?: ReadonlyArray<ListUse>
+  /** Problems with which the selector still runs. They are treated like a problem that is marked `tolerated`. */
+  readonly tolerated?: ReadonlyArray<Problem>
 }
 
 export interface SourcePlugin<Config = any, Selector = any> {

@@ -188,7 +188,7 @@ const start = Effect.fnUntraced(function* <S>(
     Effect.gen(function* () {
       const conflicts = builtIn.flatMap(({ id }) => idConflicts(engine.sinks.get(id)?.definition))
       if (conflicts.length > 0) return yield* new Refused({ resource: "the set of actions", problems: conflicts })
-      const checked = yield* checkDefinitions(engine, set)
+      const checked = yield* checkDefinitions(engine, set, { isStrict: false })
       if (Result.isSuccess(checked)) {
         yield* checkConflicts(engine, checked.success)
         yield* engine.put(checked.success, [])

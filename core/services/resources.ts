@@ -100,7 +100,8 @@ const makeResources = Effect.fnUntraced(function* () {
   const rewind = yield* makeRewind()
   const recheck = yield* makeRecheck()
   const { catalog, sinks } = engine
-  const check = (set: DefinitionSet) => Effect.provideContext(checkDefinitions(engine, set), context)
+  const check = (set: DefinitionSet) =>
+    Effect.provideContext(checkDefinitions(engine, set, { isStrict: true }), context)
 
   const deadLetterCounts = new Map<string, number>()
   const networkOf = Effect.fnUntraced(function* (stored: Stored<NetworkDefinition>) {

@@ -81,12 +81,16 @@ const makeSeeds = Effect.fnUntraced(function* () {
       list: ofKind("list"),
     }
     const checked = yield* Effect.provideContext(
-      checkDefinitions(engine, {
-        networks: byKind.network.map(({ input }) => input),
-        monitors: byKind.monitor.map(({ input }) => input),
-        sinks: byKind.sink.map(({ input }) => input),
-        lists: byKind.list.map(({ input }) => input),
-      }),
+      checkDefinitions(
+        engine,
+        {
+          networks: byKind.network.map(({ input }) => input),
+          monitors: byKind.monitor.map(({ input }) => input),
+          sinks: byKind.sink.map(({ input }) => input),
+          lists: byKind.list.map(({ input }) => input),
+        },
+        { isStrict: false },
+      ),
       context,
     )
     if (Result.isFailure(checked)) {

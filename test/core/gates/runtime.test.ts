@@ -1,6 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Layer, Result, Schema } from "effect"
-import { compileGate, type WrittenGate } from "../../../core/definitions/compile-gate.ts"
+import { Context, Effect, Layer, Schema } from "effect"
 import { matchRevisionOf } from "../../../core/definitions/compile-monitor.ts"
 import {
   Action,
@@ -12,7 +11,6 @@ import {
   type MatchEvent,
 } from "../../../core/index.ts"
 import { MonitorDefinition } from "../../../core/model/resource.ts"
-import { evmAddress } from "../../../plugins/sources/evm-rpc/wire/address.ts"
 import { networkNow, resourcesOf, waitForCheckpoint } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
 import { type Reading, TimedChain } from "./chain.ts"
@@ -191,14 +189,6 @@ describe("a gate", () => {
       assert.sameMembers(yield* paths(absence, { network: "other", selector: { name: "Transfer" } }), ["gate"])
     }),
   )
-
-  it("of type edge warns if the members of a sample share one key", () => {
-    const shape = { ...new TimedChain().plugin.describe({ samples: true }), address: evmAddress }
-    assert(!("problems" in shape))
-    const warnings = (gate: WrittenGate) => Result.getOrThrow(compileGate(gate, shape)).warnings.join()
-    assert.include(warnings({ type: "edge" }), 'add "by": "key"')
-    assert.isEmpty(warnings(edge.gate))
-  })
 
   it("of the released types keeps its revision", () => {
     const revisions = [
