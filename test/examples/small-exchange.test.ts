@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs"
+import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { type Address, pad, toEventSelector, toHex } from "viem"
@@ -6,6 +7,7 @@ import { afterEach, vi } from "vitest"
 import { Actions, EventStore } from "../../core/index.ts"
 import { postgresServer } from "../core/storage/postgres/server.ts"
 import { databaseFiles } from "../core/storage/sqlite/files.ts"
+import { recorded } from "../released/releases.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
 import { codeBlocks } from "../support/code-blocks.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
@@ -20,16 +22,22 @@ const topics = [toEventSelector("Transfer(address,address,uint256)"), pad(ACCOUN
 /** More than a 64-bit column holds. */
 const UNIT = 10n ** 30n + 1n
 
+const FOLDERS = { today: join(import.meta.dirname, "../../examples"), b9a265b: recorded("b9a265b", "examples") }
+
 const programs = {
-  "small-exchange": Effect.gen(function* () {
-    const { exchange, Withdrawal } = yield* Effect.promise(() => import("../../examples/small-exchange.ts"))
+  "small-exchange": Effect.fnUntraced(function* (path: string) {
+    const { exchange, Withdrawal } = yield* Effect.promise(
+      (): Promise<typeof import("../../examples/small-exchange.ts")> => import(path),
+    )
     const services = yield* Layer.build(exchange)
     const withdraw = (value: bigint) =>
       Effect.orDie(Context.get(services, Actions).emit(Withdrawal, { from: ACCOUNT, value }))
     return { orm: Context.get(services, EventStore).orm, withdraw }
   }),
-  "small-exchange-async": Effect.gen(function* () {
-    const { exchange, Withdrawal } = yield* Effect.promise(() => import("../../examples/small-exchange-async.ts"))
+  "small-exchange-async": Effect.fnUntraced(function* (path: string) {
+    const { exchange, Withdrawal } = yield* Effect.promise(
+      (): Promise<typeof import("../../examples/small-exchange-async.ts")> => import(path),
+    )
     yield* Effect.addFinalizer(() => Effect.promise(exchange.stop))
     const withdraw = (value: bigint) => Effect.promise(() => exchange.emit(Withdrawal, { from: ACCOUNT, value }))
     return { orm: exchange.orm, withdraw }
@@ -54,42 +62,51 @@ describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.
     assert.strictEqual(/effect/i.test(source), name === "small-exchange")
   })
 
-  it.live("credits deposits, reverts an orphaned one, pays withdrawals once and refunds a refused one", () =>
-    Effect.gen(function* () {
-      const node = yield* anvil()
-      const bank = yield* startReceiver()
-      const TOKEN = yield* Effect.promise(() => node.deployEmitter())
-      const DATABASE_URL = yield* postgres.database
-      const variables = { DATABASE_URL, TOKEN, WALLET, BANK_URL: bank.origin, RPC_URL: node.url, DATA: file(name) }
-      for (const [variable, value] of Object.entries(variables)) vi.stubEnv(variable, value)
-      for (const units of [10n, 5n]) {
-        yield* Effect.promise(() => node.emit(TOKEN, [{ topics, data: toHex(units * UNIT, { size: 32 }) }]))
-      }
-      const { orm, withdraw } = yield* programs[name]
-      const settlesAt = (units: bigint) => {
-        const query = `select 1 from account where balance = ${units * UNIT}
+  it.live.each(["today", "b9a265b"] as const)(
+    "credits deposits, reverts an orphaned one, pays withdrawals once and refunds a refused one (%s)",
+    (version) =>
+      Effect.gen(function* () {
+        const node = yield* anvil()
+        const bank = yield* startReceiver()
+        const TOKEN = yield* Effect.promise(() => node.deployEmitter())
+        const DATABASE_URL = yield* postgres.database
+        const variables = {
+          DATABASE_URL,
+          TOKEN,
+          WALLET,
+          BANK_URL: bank.origin,
+          RPC_URL: node.url,
+          DATA: file(`${name}-${version}`),
+        }
+        for (const [variable, value] of Object.entries(variables)) vi.stubEnv(variable, value)
+        for (const units of [10n, 5n]) {
+          yield* Effect.promise(() => node.emit(TOKEN, [{ topics, data: toHex(units * UNIT, { size: 32 }) }]))
+        }
+        const { orm, withdraw } = yield* programs[name](join(FOLDERS[version], `${name}.ts`))
+        const settlesAt = (units: bigint) => {
+          const query = `select 1 from account where balance = ${units * UNIT}
           and not exists (select 1 from blockwatcher_action_deliveries where state <> 'succeeded')`
-        return waitUntil(
-          `the balance is ${units}`,
-          Effect.promise(async () => (await orm.em.getConnection().execute(query)).length === 1),
-        )
-      }
-      yield* settlesAt(15n)
-      yield* Effect.promise(() => node.reorg(1).then(() => node.mine(1)))
-      yield* settlesAt(10n)
+          return waitUntil(
+            `the balance is ${units}`,
+            Effect.promise(async () => (await orm.em.getConnection().execute(query)).length === 1),
+          )
+        }
+        yield* settlesAt(15n)
+        yield* Effect.promise(() => node.reorg(1).then(() => node.mine(1)))
+        yield* settlesAt(10n)
 
-      bank.next(respond(503), respond(200), respond(402))
-      for (const units of [3n, 2n, 8n]) {
-        yield* withdraw(units * UNIT)
-        yield* settlesAt(7n)
-      }
-      const amounts = bank.requests.map(({ body }) => BigInt(JSON.parse(body.toString()).value) / UNIT)
-      assert.deepStrictEqual(amounts, [3n, 3n, 2n])
-      const keys = bank.requests.map(({ headers }) => headers["idempotency-key"])
-      assert.deepStrictEqual(
-        keys.map((key) => keys.indexOf(key)),
-        [0, 0, 2],
-      )
-    }),
+        bank.next(respond(503), respond(200), respond(402))
+        for (const units of [3n, 2n, 8n]) {
+          yield* withdraw(units * UNIT)
+          yield* settlesAt(7n)
+        }
+        const amounts = bank.requests.map(({ body }) => BigInt(JSON.parse(body.toString()).value) / UNIT)
+        assert.deepStrictEqual(amounts, [3n, 3n, 2n])
+        const keys = bank.requests.map(({ headers }) => headers["idempotency-key"])
+        assert.deepStrictEqual(
+          keys.map((key) => keys.indexOf(key)),
+          [0, 0, 2],
+        )
+      }),
   )
 })

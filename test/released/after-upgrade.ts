@@ -1,8 +1,10 @@
-import { Deferred, Effect } from "effect"
+import { Deferred, Effect, Fiber } from "effect"
 import { graphql } from "../support/graphql.ts"
 import { type BeforeUpgrade, CHAIN_AT_UPGRADE } from "./before-upgrade.ts"
 import { type Database, type Program, startProgram } from "./program.ts"
+import { isSince, type Release } from "./releases.ts"
 import { TRANSFER_SINKS } from "./resources.ts"
+import { continueRules, readRules, type RulesDeliveries, servicesAfterUpgrade } from "./rules/steps.ts"
 import { metricsOf } from "./shapes.ts"
 
 /** Replaces blocks that the release delivered, among them the one that created the second pool. */
@@ -85,10 +87,18 @@ const finishActions = Effect.fnUntraced(function* ({ ask, untilActionsDone }: Pr
 })
 
 /** Continues from a recorded database, and returns what each step showed. The release and today's code both run this. */
-export const afterUpgrade = Effect.fnUntraced(function* (storage: Database, before: BeforeUpgrade) {
+export const afterUpgrade = Effect.fnUntraced(function* (
+  release: Release,
+  storage: Database,
+  before: BeforeUpgrade,
+  releasedRules?: RulesDeliveries,
+) {
+  const services = isSince(release, "b9a265b") ? yield* servicesAfterUpgrade : undefined
   const start = yield* Deferred.make<void>()
   const program = yield* startProgram({
+    release,
     storage,
+    secrets: services?.secrets,
     chain: CHAIN_AT_UPGRADE,
     date: "2026-01-02",
     actionsFail: false,
@@ -108,16 +118,19 @@ export const afterUpgrade = Effect.fnUntraced(function* (storage: Database, befo
   })
 
   const stored = yield* readStored(program, before)
+  const storedRules = services && (yield* readRules(program))
 
   yield* Deferred.succeed(start, undefined)
+  const rules = services && (yield* Effect.forkChild(continueRules(program, services, releasedRules)))
   yield* program.untilCheckpoint("main", 8)
   yield* program.untilSent(["down"], 108)
   // Retractions that failed with a transient error may go out unasked, so they belong to this step either way.
   yield* resendRetractions("flaky")
-  const states: unknown = yield* program.until(
+  const { networks } = yield* program.until(
     "{ networks { id state checkpoint { cursor { primary } } } }",
     ({ networks: [main, side] }) => main.state === "RUNNING" && side.checkpoint !== null,
   )
+  const states: unknown = { networks: networks.slice(0, 2) }
   const started = takeDeliveries()
   const errorCodes = yield* readErrorCodes(program)
 
@@ -150,6 +163,8 @@ export const afterUpgrade = Effect.fnUntraced(function* (storage: Database, befo
     deliveries: { started, sinkResumed, replayed, extended, reorganised, networkResumed },
     actions: { counts: actionCounts, providerCalls: program.providerCalls, deposits: yield* program.deposits },
     feeds,
+    storedRules,
+    rules: rules && (yield* Fiber.join(rules)),
     metrics: metricsOf(yield* Effect.promise(async () => (await fetch(new URL("/metrics", program.url))).text())),
   }
 }, Effect.scoped)

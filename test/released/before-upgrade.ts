@@ -1,16 +1,29 @@
 import { Effect } from "effect"
 import { respond } from "../support/receiver.ts"
 import { type Database, startProgram } from "./program.ts"
+import { isSince, type Release } from "./releases.ts"
 import { resources, TRANSFER_SINKS } from "./resources.ts"
+import { resources as ofRules } from "./rules/resources.ts"
+import { fillRules, servicesBeforeUpgrade } from "./rules/steps.ts"
 
 /** The chain when the release stops. Blocks 5 and 6 were replaced once. */
 export const CHAIN_AT_UPGRADE = [0, 1, 2, 3, 4, 105, 106, 107, 108]
 
+const withRules = {
+  networks: [...resources.networks, ...ofRules.networks],
+  lists: ofRules.lists,
+  monitors: [...resources.monitors, ...ofRules.monitors],
+  sinks: [...resources.sinks, ...ofRules.sinks],
+}
+
 /** Fills an empty database, and returns what receivers and clients hold afterwards. Only the release runs this. */
-export const beforeUpgrade = Effect.fnUntraced(function* (storage: Database) {
+export const beforeUpgrade = Effect.fnUntraced(function* (release: Release, storage: Database) {
+  const services = isSince(release, "b9a265b") ? yield* servicesBeforeUpgrade : undefined
   const program = yield* startProgram({
+    release,
     storage,
-    resources,
+    resources: services ? withRules : resources,
+    secrets: services?.secrets,
     chain: [0, 1, 2, 3, 4, 5],
     date: "2026-01-01",
     actionsFail: true,
@@ -66,6 +79,7 @@ export const beforeUpgrade = Effect.fnUntraced(function* (storage: Database) {
     cursors: { matches: cursor("matches"), deadLetters: cursor("deadLetters"), actions: cursor("actionDeliveries") },
     providerCalls: program.providerCalls,
     deliveries: program.takeDeliveries(),
+    rules: services && (yield* fillRules(program, services)),
   }
 }, Effect.scoped)
 

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { concat, type Hex, hexToBytes, keccak256, pad, toEventSelector, toHex } from "viem"
+import { concat, type Hex, hexToBytes, keccak256, pad, toEventSelector, toFunctionSelector, toHex } from "viem"
 import { respond, startReceiver } from "../support/receiver.ts"
 
 // The recorded databases hold this chain's hashes, so it shares no code with the simulated node and must not change.
@@ -16,9 +16,10 @@ export const RECIPIENT = address("1")
 export const TRANSFER = "event Transfer(address indexed from, address indexed to, uint256 value)"
 export const POOL_CREATED = "event PoolCreated(address indexed pool)"
 export const SWAP = "event Swap(uint256 value)"
+export const TOTAL_ASSETS = "function totalAssets() view returns (uint256)"
 
 /** Pools by the label of the block that creates them. Each emits a swap in every even block, created or not. */
-const POOLS = new Map([
+export const POOLS = new Map([
   [1, address("b")],
   [107, address("c")],
 ])
@@ -55,7 +56,14 @@ const makeBlock = (label: number, number: number, parent: number | undefined) =>
   const call = { ...place, from: SENDER, to: TOKEN, type: "0x0" }
   const input = concat(["0xa9059cbb", pad(RECIPIENT), word(label)])
   const gasUsed = "0xc350"
+  const frame = { type: "CALL", gas: gasUsed, gasUsed }
+  const payment = { ...frame, from: TOKEN, to: RECIPIENT, value: toHex(label), input: "0x" }
   return {
+    label,
+    trace: {
+      txHash: transactionHash,
+      result: { ...frame, from: SENDER, to: TOKEN, value: "0x0", input, calls: [payment] },
+    },
     header: {
       number: place.blockNumber,
       hash: place.blockHash,
@@ -111,9 +119,24 @@ const allows = (choice: Choice, value: string | undefined) => {
   return values.length === 0 || values.some((one) => one.toLowerCase() === value)
 }
 
-const answer = (blocks: ReadonlyArray<Block>, { method, params: [first, second] = [] }: Call) => {
+const failure = (message: string) => ({ error: { code: -32_000, message } })
+
+/** This node runs no code. Every contract's assets are the block's label plus the first digit of its address. */
+const callResult = ({ to, data }: { readonly to?: string; readonly data?: string }, { label }: Block) => {
+  if (to === undefined) return { error: { code: -32_602, message: "a call needs the address of a contract" } }
+  if (data !== toFunctionSelector(TOTAL_ASSETS)) return failure("execution reverted")
+  return { result: word(label + Number(to.slice(0, 3))) }
+}
+
+const answer = (blocks: ReadonlyArray<Block>, droppedState: number, { method, params = [] }: Call) => {
+  const [first, second] = params
   const numberOf = (tag = "latest") => (tag.startsWith("0x") ? Number(tag) : tag === "latest" ? blocks.length - 1 : 0)
   const find = (id: unknown) => blocks.find(({ header }) => header.hash === id) ?? blocks[numberOf(String(id))] ?? null
+  const atState = (id: unknown, read: (block: Block) => object) => {
+    const block = find((id as { readonly blockHash?: string }).blockHash ?? id)
+    if (block === null) return failure("header not found")
+    return Number(block.header.number) <= droppedState ? failure("missing trie node") : read(block)
+  }
   switch (method) {
     case "eth_chainId":
       return { result: toHex(31_337) }
@@ -135,10 +158,20 @@ const answer = (blocks: ReadonlyArray<Block>, { method, params: [first, second] 
     case "eth_getLogs": {
       const { blockHash, fromBlock, toBlock, address, topics = [] } = first as Filter
       const range = blockHash ? [find(blockHash)] : blocks.slice(numberOf(fromBlock), numberOf(toBlock) + 1)
-      if (range.includes(null)) return { error: { code: -32_000, message: "unknown block" } }
+      if (range.includes(null)) return failure("unknown block")
       const logs = range.flatMap((block) => block!.receipt.logs).filter((log) => allows(address, log.address))
       return { result: logs.filter((log) => topics.every((topic, i) => allows(topic, log.topics[i]))) }
     }
+    case "eth_call":
+      return atState(second, (block) => callResult(first as object, block))
+    case "eth_getBalance":
+      return atState(second, ({ label }) => ({ result: toHex(1000 + label) }))
+    case "eth_getStorageAt":
+      return atState(params[2], ({ label }) => ({ result: word(2000 + label) }))
+    case "eth_getCode":
+      return atState(second, () => ({ result: "0xfe" }))
+    case "debug_traceBlockByHash":
+      return atState(first, ({ trace }) => ({ result: [trace] }))
     default:
       return { error: { code: -32_601, message: `the method ${method} does not exist` } }
   }
@@ -146,15 +179,23 @@ const answer = (blocks: ReadonlyArray<Block>, { method, params: [first, second] 
 
 const makeBlocks = (labels: ReadonlyArray<number>) => labels.map((label, i) => makeBlock(label, i, labels[i - 1]))
 
-/** A node whose chain is a list of labels. A label decides a block's hash, and is the value of its one transfer. */
+/** A node whose chain is a list of labels. A label decides a block's hash, its state, and the value of its one transfer. */
 export const startNode = Effect.fnUntraced(function* (labels: ReadonlyArray<number>) {
   let blocks = makeBlocks(labels)
+  let droppedState = -1
+  let callsHang = false
   const server = yield* startReceiver()
-  const reply = (call: Call) => ({ jsonrpc: "2.0", id: call.id, ...answer(blocks, call) })
+  const reply = (call: Call) => ({ jsonrpc: "2.0", id: call.id, ...answer(blocks, droppedState, call) })
   server.always((request) => {
+    if (callsHang && request.body.includes("eth_call")) return { kind: "hang" }
     const calls = JSON.parse(request.body.toString()) as Call | Array<Call>
     const body = JSON.stringify(Array.isArray(calls) ? calls.map(reply) : reply(calls))
     return respond(200, { headers: { "content-type": "application/json" }, body })
   })
-  return { url: server.origin, setChain: (next: ReadonlyArray<number>) => void (blocks = makeBlocks(next)) }
+  return {
+    url: server.origin,
+    setChain: (next: ReadonlyArray<number>) => void (blocks = makeBlocks(next)),
+    dropStateUpTo: (block: number) => void (droppedState = block),
+    hangCalls: () => void (callsHang = true),
+  }
 })

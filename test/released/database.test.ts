@@ -9,49 +9,63 @@ import { temporaryFolder } from "../support/process.ts"
 import { isMissing } from "../support/programs.ts"
 import { type AfterUpgrade, afterUpgrade, FINAL_CHAIN } from "./after-upgrade.ts"
 import type { BeforeUpgrade } from "./before-upgrade.ts"
+import { bodyOf } from "./receivers.ts"
+import { isSince, recorded, type Release, RELEASES } from "./releases.ts"
 import { TRANSFER_SINKS } from "./resources.ts"
 import { missing } from "./shapes.ts"
+import { runCommand } from "./surface.ts"
 
-const read = (name: string) => readFileSync(join(import.meta.dirname, "recorded", name))
+const unpack = (release: Release, name: string) => gunzipSync(readFileSync(recorded(release, `${name}.gz`)))
 
-const RESTORE = {
-  sqlite: Effect.map(temporaryFolder, (folder) => {
-    const path = join(folder, "rows.db")
-    writeFileSync(path, gunzipSync(read("sqlite.db.gz")))
+const unpackToFile = Effect.fnUntraced(function* (release: Release, name: string) {
+  const path = join(yield* temporaryFolder, name)
+  writeFileSync(path, unpack(release, name))
+  return path
+})
+
+const OPEN = {
+  "sqlite database": (release: Release) =>
+    Effect.map(unpackToFile(release, "sqlite.db"), (path) => layerSqlite({ path })),
+  "postgres database": Effect.fnUntraced(function* (release: Release) {
+    const server = yield* postgres
+    yield* Effect.promise(() => server.execute("postgres", unpack(release, "postgres.sql").toString()))
+    return layerPostgres({ url: server.url("postgres") })
+  }),
+  "sqlite backup": Effect.fnUntraced(function* (release: Release) {
+    const backup = yield* unpackToFile(release, "sqlite.backup")
+    const path = `${backup}.db`
+    const root = join(import.meta.dirname, "../..")
+    yield* runCommand(root, ["restore", "--move", backup], { BLOCKWATCHER_DATABASE_URL: `sqlite:${path}` }, 0)
     return layerSqlite({ path })
   }),
-  postgres: Effect.flatMap(postgres, (server) =>
-    Effect.promise(async () => {
-      await server.execute("postgres", gunzipSync(read("postgres.sql.gz")).toString())
-      return layerPostgres({ url: server.url("postgres") })
-    }),
-  ),
 }
 
 /** The values of the matches that a receiver holds after these deliveries. */
 const heldAfter = (deliveries: ReadonlyArray<string>): Array<number> => {
   const held = new Map<string, number>()
   for (const delivery of deliveries) {
-    const body = JSON.parse(delivery.slice(delivery.indexOf(" ")))
+    const body = bodyOf(delivery)
     if (body.type === "retracted") held.delete(body.match_id)
     else for (const { id, event } of body.matches ?? [body]) held.set(id, Number(event.args.value))
   }
   return [...held.values()]
 }
 
-const databases: ReadonlyArray<keyof typeof RESTORE> = isMissing("postgres") ? ["sqlite"] : ["sqlite", "postgres"]
+const cases = RELEASES.flatMap((release) => [
+  ["sqlite database", release] as const,
+  ...(isMissing("postgres") ? [] : [["postgres database", release] as const]),
+  ...(isSince(release, "b9a265b") ? [["sqlite backup", release] as const] : []),
+])
 
-describe.each(databases)("a %s database of the release", (name) => {
-  const recording: { before: BeforeUpgrade; after: AfterUpgrade } = JSON.parse(read(`${name}.json`).toString())
-  const { before, after: released } = recording
+describe.each(cases)("a %s of %s", (name, release) => {
+  const recording = readFileSync(recorded(release, `${name.split(" ")[0]}.json`), "utf8")
+  const { before, after: released }: { before: BeforeUpgrade; after: AfterUpgrade } = JSON.parse(recording)
   let today: AfterUpgrade
 
   beforeAll(async () => {
-    today = await RESTORE[name].pipe(
-      Effect.flatMap((storage) => afterUpgrade(storage, before)),
-      Effect.scoped,
-      Effect.runPromise,
-    )
+    today = await Effect.gen(function* () {
+      return yield* afterUpgrade(release, yield* OPEN[name](release), before, released.rules)
+    }).pipe(Effect.scoped, Effect.runPromise)
   })
 
   it("shows the same resources, matches, dead letters, action deliveries and pages", () => {
@@ -103,5 +117,24 @@ describe.each(databases)("a %s database of the release", (name) => {
 
   it("reports metrics with the same types and labels", () => {
     assert.deepStrictEqual(missing(released.metrics, today.metrics), [])
+  })
+
+  if (!isSince(release, "b9a265b")) return
+
+  it("shows the same lists, gates, sums and alerts", () => {
+    assert.deepStrictEqual(today.storedRules, released.storedRules)
+  })
+
+  it.each([
+    ["delivers the deferred events and samples, and only what a web service changed", "started"],
+    ["keeps comparing a web service with what the release saw", "polled"],
+    ["confirms blocks from stored answers, fills the sum and resolves firing alerts", "confirmed"],
+    ["fires an absence that the release opened", "extended"],
+    ["reads rewound blocks from stored answers, with the lists of those blocks", "rewound"],
+    ["retracts sums, alerts, samples and late matches after a reorganisation", "reorganised"],
+    ["resolves the alert of a key that leaves its list", "keyRemoved"],
+  ] as const)("%s, as the release did", (_, step) => {
+    assert.isNotEmpty(today.rules![step])
+    assert.deepStrictEqual(today.rules![step], released.rules![step])
   })
 })

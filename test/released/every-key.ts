@@ -1,5 +1,6 @@
 import { parseAbi } from "viem"
-import { FACTORY, POOL_CREATED, RECIPIENT, SENDER, SWAP, TOKEN, TRANSFER } from "./chain.ts"
+import { FACTORY, POOL_CREATED, RECIPIENT, SENDER, SWAP, TOKEN, TOTAL_ASSETS, TRANSFER } from "./chain.ts"
+import { isSince, type Release } from "./releases.ts"
 
 const FUNCTION = "function transfer(address to, uint256 value)"
 const abi = parseAbi([TRANSFER, FUNCTION])
@@ -70,10 +71,87 @@ const definitions = (url: string) => ({
   ],
 })
 
-/** Seed files, by path, that use every key of the released resources, plugin configs and selectors. */
-export const seedsWithEveryKey = (url: string): Record<string, object> =>
-  Object.fromEntries(
+const list = { list: "addresses" }
+const assets = { address: "$key", function: "function assetsOf(address owner) view returns (uint256)", args: ["$key"] }
+const reads = {
+  call: { address: TOKEN, function: TOTAL_ASSETS },
+  coin: { balance: SENDER },
+  slot: { storage: TOKEN, slot: "0x1", type: "address" },
+}
+const transfers = { kind: "event", address: TOKEN, event: TRANSFER }
+const include = ["transaction", "token"]
+
+const laterSelectors = [
+  { ...transfers, address: list, args: { to: list }, include, reads: { left: { balance: "$args.from" } } },
+  { kind: "event", event: SWAP, address: { factory: { ...factory, address: list, args: { pool: list } } } },
+  { kind: "call", address: list, function: FUNCTION, depth: "any", delegate: true, include, reads },
+  { kind: "transaction", from: list, to: list, include },
+  { kind: "native_transfer", depth: "any", from: SENDER, to: list, min_value: 1, include },
+  { kind: "native_transfer", depth: "transaction" },
+  { kind: "state", every: "1d", reads },
+  ...[list, { factory }, [{ key: TOKEN, column: SENDER }]].map((each) => ({
+    kind: "state",
+    every: 5,
+    each,
+    reads: { assets },
+  })),
+]
+
+const laterGates = [
+  { type: "sum", of: "args.value", above: "100", window: "1h", by: "args.from" },
+  { type: "edge", resolves: "args.value > 2", by: "args.from" },
+  { type: "absence", window: "60s", by: "args.from", keys: list },
+  { type: "absence", window: "60s", opens: "args.value == 1" },
+]
+
+const fields = Object.fromEntries(
+  ["int", "double", "bool", "string", "bytes", "address", "list"].map((type) => [`a_${type}`, type]),
+)
+
+/** Seed files with the keys and formats that b9a265b added. */
+const laterSeeds = (url: string) => ({
+  "lists/addresses.json": { id: "addresses", values: [SENDER] },
+  "lists/lines.txt": `# a comment\n${SENDER}\n\n`,
+  "lists/cells.csv": `address,\n"${SENDER}",\n`,
+  "networks/later.json": [
+    {
+      id: "moved",
+      module: "evm-rpc",
+      config: { ...nodes, start: { primary: 1, secondary: 0, hash: `0x${"1".repeat(64)}` } },
+    },
+    {
+      id: "web",
+      module: "http-json",
+      config: { url, headers: { "x-key": "env:URL" }, every: "1m", items: "", id: "data.id", next: "links.next" },
+    },
+  ],
+  "monitors/later.json": [
+    ...laterSelectors.map((selector) => ({ selector })),
+    ...laterGates.map((gate) => ({ selector: transfers, predicate: "args.to in list('lines')", gate })),
+    { network: "web", selector: { fields: { ...fields, owners: { type: "address", path: "owners.*.address" } } } },
+  ].map((monitor, i) => Object.assign({ id: `later-${i}`, network: "networks-1", sinks: [] }, monitor)),
+  "monitors/documents.yaml": `
+id: first
+network: networks-1
+sinks: []
+selector: { <<: &kind { kind: transaction }, to: ${RECIPIENT}, min_value: 32000000000000000000 }
+---
+{ id: second, network: networks-1, sinks: [], selector: { kind: block } }`,
+  "sinks/comments.jsonc": `{ "id": "comments", /* a comment */ "module": "log", "config": {}, }`,
+  "sinks/later.json": {
+    id: "later",
+    module: "webhook",
+    config: { url, body_secrets: { key: "env:URL" }, body_template: "{{ secrets.key | tojson }}" },
+    resets: true,
+  },
+})
+
+/** Seed files, by path, that use every key of a release's resources, plugin configs and selectors. */
+export const seedsWithEveryKey = (release: Release, url: string): Record<string, unknown> => ({
+  ...Object.fromEntries(
     Object.entries(definitions(url)).flatMap(([kind, all]) =>
       all.map((definition, i) => [`${kind}/${i}.json`, { id: `${kind}-${i}`, ...definition }]),
     ),
-  )
+  ),
+  ...(isSince(release, "b9a265b") && laterSeeds(url)),
+})

@@ -4,17 +4,26 @@ import { layerSqlite } from "blockwatcher"
 import { Effect, Layer } from "effect"
 import { launchNode, temporaryFolder, waitFor } from "../support/process.ts"
 import { startNode, TOKEN } from "./chain.ts"
-import { Bank } from "./recorded/examples/exchange/bank/client.ts"
-import { exchange } from "./recorded/examples/exchange/exchange.ts"
-import { runBank } from "./recorded/examples/exchange/run-bank.ts"
-import { statement } from "./recorded/examples/exchange/statement.ts"
+import { recorded, type Release, RELEASES } from "./releases.ts"
 
-// actions.ts runs in database.test.ts, and the plugins in surface.test.ts.
-describe("the released example", () => {
+type Exchange = typeof import("./recorded/7fd116e/examples/exchange/bank/client.ts") &
+  typeof import("./recorded/7fd116e/examples/exchange/exchange.ts") &
+  typeof import("./recorded/7fd116e/examples/exchange/run-bank.ts") &
+  typeof import("./recorded/7fd116e/examples/exchange/statement.ts")
+
+const loadExchange = (release: Release) =>
+  Effect.promise(async (): Promise<Exchange> => {
+    const files = ["bank/client", "exchange", "run-bank", "statement"]
+    const modules = files.map((file) => import(recorded(release, `examples/exchange/${file}.ts`)))
+    return Object.assign({}, ...(await Promise.all(modules)))
+  })
+
+// actions.ts runs in database.test.ts, the plugins in surface.test.ts, and the small exchanges in examples/small-exchange.test.ts.
+describe.each(RELEASES)("%s's example", (release) => {
   it.live("embed.ts logs a transfer", () =>
     Effect.gen(function* () {
       const node = yield* startNode([0, 424_242])
-      const file = join(import.meta.dirname, "recorded/examples/embed.ts")
+      const file = recorded(release, "examples/embed.ts")
       const { output, waitUntil } = yield* launchNode(["--conditions=blockwatcher-source", file, node.url], {
         cwd: yield* temporaryFolder,
         env: {},
@@ -26,6 +35,7 @@ describe("the released example", () => {
 
   it.live("exchange credits deposits and reverses one after a reorganisation", () =>
     Effect.gen(function* () {
+      const { Bank, exchange, runBank, statement } = yield* loadExchange(release)
       const node = yield* startNode([0, 1, 20])
       const bank = yield* runBank(join(yield* temporaryFolder, "bank.db"))
       const watched = { nodes: [node.url], token: TOKEN, start: 1, confirmations: 0 }
@@ -40,7 +50,7 @@ describe("the released example", () => {
         )
       yield* settledAt("alice 0.000021")
       node.setChain([0, 1, 300, 4000])
-      assert.match(yield* settledAt("alice 0.004301"), /\| 1 taken back .*\| 0 to look at/)
+      assert.match(yield* settledAt("alice 0.004301"), /\| 1 (taken back|reversed) .*\| 0 (to look at|need attention)/)
     }),
   )
 })

@@ -5,18 +5,15 @@ import webhook from "blockwatcher/plugins/webhook"
 import { GraphqlServer } from "blockwatcher/server"
 import { Clock, ConfigProvider, Context, Effect, Layer, Metric, References, Schema } from "effect"
 import { graphqlData, subscribe } from "../support/graphql.ts"
-import { waitFor, waitUntil } from "../support/process.ts"
-import { startReceiver } from "../support/receiver.ts"
+import { waitFor } from "../support/process.ts"
 import { blockHash, startNode } from "./chain.ts"
-import * as example from "./recorded/examples/actions.ts"
+import { PATIENCE_MS, startReceivers } from "./receivers.ts"
+import { isSince, recorded, type Release } from "./releases.ts"
 import { resources } from "./resources.ts"
 
 export type Database = RuntimeOptions<unknown>["storage"]
 
-/** What each sink's receiver accepted, in order, as the delivery id, a space and the body. */
-export type Deliveries = Readonly<Record<string, ReadonlyArray<string>>>
-
-const PATIENCE_MS = 30_000
+type ActionsExample = typeof import("./recorded/7fd116e/examples/actions.ts")
 
 /** Runs at normal speed from a fixed date, so that recorded rows never outlive their retention. */
 const clockFrom = (real: Clock.Clock, date: string): Clock.Clock => {
@@ -63,20 +60,27 @@ const makeActions = (failing: boolean, providerCalls: Array<string>) => {
 }
 
 interface Options extends Pick<RuntimeOptions<unknown>, "storage" | "resources" | "startAfter"> {
+  readonly release: Release
+  /** Besides those of its own node and receivers. */
+  readonly secrets: Readonly<Record<string, string>> | undefined
   readonly chain: ReadonlyArray<number>
   readonly date: string
   readonly actionsFail: boolean
 }
 
 /** A program that embeds the package, with its node and its receivers. */
-export const startProgram = Effect.fnUntraced(function* ({ chain, date, actionsFail, ...options }: Options) {
+export const startProgram = Effect.fnUntraced(function* (given: Options) {
+  const { release, chain, date, actionsFail, secrets, ...options } = given
+  const example: ActionsExample = yield* Effect.promise(() => import(recorded(release, "examples/actions.ts")))
+  const laterPlugins = isSince(release, "b9a265b")
+    ? [(yield* Effect.promise(() => import("blockwatcher/plugins/http-json"))).default]
+    : []
   const node = yield* startNode(chain)
-  const receiver = yield* startReceiver()
-  const secrets = Object.fromEntries(resources.sinks.map(({ id }) => [id, `${receiver.origin}/${id}`]))
+  const receivers = yield* startReceivers(resources.sinks)
   const providerCalls: Array<string> = []
   const runtime = Blockwatcher.layer({
     ...options,
-    plugins: [evmRpc, webhook, log],
+    plugins: [evmRpc, webhook, log, ...laterPlugins],
     seeds: [{ kind: "sink", path: "sinks/seeded.json", text: `{ "id": "seeded", "module": "log", "config": {} }` }],
     actions: [...example.actions, ...makeActions(actionsFail, providerCalls)],
     eventStore: example.eventStore,
@@ -84,7 +88,9 @@ export const startProgram = Effect.fnUntraced(function* ({ chain, date, actionsF
   })
   const services = yield* GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 100 }).pipe(
     Layer.provideMerge(runtime),
-    Layer.provide(ConfigProvider.layer(ConfigProvider.fromUnknown({ ...secrets, NODE: node.url }))),
+    Layer.provide(
+      ConfigProvider.layer(ConfigProvider.fromUnknown({ ...secrets, ...receivers.secrets, NODE: node.url })),
+    ),
     Layer.build,
     Effect.provideService(Clock.Clock, clockFrom(yield* Clock.Clock, date)),
     Effect.provideService(Metric.MetricRegistry, new Map()),
@@ -93,11 +99,10 @@ export const startProgram = Effect.fnUntraced(function* ({ chain, date, actionsF
   const { url } = Context.get(services, GraphqlServer)
   const ask = (query: string) => Effect.promise(() => graphqlData(url, query))
   const until = (query: string, holds: (data: any) => boolean) => waitFor(query, ask(query), holds, PATIENCE_MS)
-  let taken = 0
   return {
+    ...receivers,
     url,
     node,
-    receiver,
     providerCalls,
     ask,
     until,
@@ -114,24 +119,6 @@ export const startProgram = Effect.fnUntraced(function* ({ chain, date, actionsF
         const open = JSON.stringify(data).match(/WAITING|RUNNING/g) ?? []
         return open.length === waiting && open.every((state) => state === "WAITING")
       }),
-    /** Waits until each sink was sent a match of the block with this label. */
-    untilSent: (sinks: ReadonlyArray<string>, label: number) => {
-      const hash = blockHash(label)
-      const wasSent = (sink: string) =>
-        receiver.requests.some(({ path, body }) => path === `/${sink}` && body.includes(hash))
-      return waitUntil(`block ${label} is sent to ${sinks.join(", ")}`, () => sinks.every(wasSent), PATIENCE_MS)
-    },
-    /** What was accepted since the last call. */
-    takeDeliveries: (): Deliveries => {
-      const deliveries: Record<string, Array<string>> = {}
-      for (const { path, headers, body, answer } of receiver.requests.slice(taken)) {
-        if (answer.kind !== "respond" || answer.status !== 200) continue
-        const list = (deliveries[path.slice(1)] ??= [])
-        list.push(`${headers["webhook-id"]} ${body}`)
-      }
-      taken = receiver.requests.length
-      return deliveries
-    },
     /** Reads the feed until each network has shown a match of the block with this label; leaves out that block. */
     readFeed: (args: string, networks: ReadonlyArray<string>, label: number) =>
       Effect.acquireUseRelease(
@@ -148,7 +135,7 @@ export const startProgram = Effect.fnUntraced(function* ({ chain, date, actionsF
             const open = new Set(networks)
             while (open.size > 0) {
               const { network, position, match, matchId, life, late, emission } = (await subscription.next()).feed
-              if (match?.event.block.hash === blockHash(label)) open.delete(network)
+              if (match?.event.block?.hash === blockHash(label)) open.delete(network)
               if (life === undefined || !open.has(network)) continue
               const text = match ? `match ${match.id} ${life} ${late} ${emission}` : `retracted ${matchId} ${life}`
               items.push({ network, position, text })

@@ -4,23 +4,33 @@ import { registerHooks } from "node:module"
 import { join, resolve } from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import { gzipSync } from "node:zlib"
+import type { Effect as Effects } from "effect"
 import { API } from "typescript/unstable/sync"
 import type { Database } from "./program.ts"
+import { isSince, recorded, RELEASES } from "./releases.ts"
 
-const [path, postgresUrl] = process.argv.slice(2)
-if (path === undefined || postgresUrl === undefined) {
-  throw new Error("expected the path of a checkout and the URL of an empty PostgreSQL database; see README.md")
-}
+const [path] = process.argv.slice(2)
+if (path === undefined) throw new Error("expected the path of a checkout of the release; see README.md")
 const checkout = resolve(path)
-const recorded = join(import.meta.dirname, "recorded")
-const write = (name: string, content: string | Buffer) => writeFileSync(join(recorded, name), content)
+const commit = execFileSync("git", ["-C", checkout, "rev-parse", "HEAD"], { encoding: "utf8" })
+const release = RELEASES.find((one) => commit.startsWith(one))
+if (release === undefined) throw new Error(`${checkout} is at ${commit.trim()}; add that commit to releases.ts first`)
+const folder = recorded(release)
+const write = (name: string, content: string | Buffer) => writeFileSync(join(folder, name), content)
 
-rmSync(recorded, { recursive: true, force: true })
-mkdirSync(recorded)
-for (const name of ["schema.graphql", "seeds", "seeds-simulated", "examples"]) {
+const COPIED = {
+  "schema.graphql": "schema.graphql",
+  examples: "examples",
+  seeds: "seeds",
+  "seeds-simulated": isSince(release, "b9a265b") ? "server/devnet/simulated/seeds" : "seeds-simulated",
+}
+
+rmSync(folder, { recursive: true, force: true })
+mkdirSync(folder)
+for (const [name, source] of Object.entries(COPIED)) {
   // The exchange's main.ts imports an internal file for its demo chain.
   const filter = (file: string) => !/(README\.md|exchange\/main\.ts)$/.test(file)
-  cpSync(join(checkout, name), join(recorded, name), { recursive: true, filter })
+  cpSync(join(checkout, source), join(folder, name), { recursive: true, filter })
 }
 
 // From here on the files under test/ take every package from the checkout, `blockwatcher` included.
@@ -35,17 +45,20 @@ registerHooks({
 })
 const { Effect } = await import("effect")
 const { layerPostgres, layerSqlite } = await import("blockwatcher")
+const { postgres } = await import("../support/postgres.ts")
 const { temporaryFolder } = await import("../support/process.ts")
+const { postgresTool } = await import("../support/programs.ts")
 const { afterUpgrade } = await import("./after-upgrade.ts")
 const { beforeUpgrade } = await import("./before-upgrade.ts")
-const { entriesOf, SURFACE } = await import("./surface.ts")
+const { clusterMessages } = await import("./cluster-messages.ts")
+const { entriesOf, runCommand, SURFACE, SURFACE_WITH_SEEDS } = await import("./surface.ts")
 console.log(`recording ${import.meta.resolve("blockwatcher")}`)
 
 /** Writes a file for each entry that compiles only while all its names, values and types, are exported. */
 const recordExports = () => {
   const api = new API({ cwd: checkout })
   const { checker, program } = api.updateSnapshot({ openProject: join(checkout, "tsconfig.json") }).getProjects()[0]!
-  mkdirSync(join(recorded, "exports"))
+  mkdirSync(join(folder, "exports"))
   for (const entry of entriesOf(checkout)) {
     const module = checker.getSymbolAtLocation(program.getSourceFile(fileURLToPath(import.meta.resolve(entry)))!)!
     const names = checker
@@ -57,28 +70,39 @@ const recordExports = () => {
   api.close()
 }
 
-const recordDatabase = Effect.fnUntraced(function* (name: string, storage: Database, save: () => void) {
-  const before = yield* beforeUpgrade(storage)
-  save()
-  write(`${name}.json`, JSON.stringify({ before, after: yield* afterUpgrade(storage, before) }))
+const recordDatabase = Effect.fnUntraced(function* (name: string, storage: Database, save: Effects.Effect<void>) {
+  const before = yield* beforeUpgrade(release, storage)
+  yield* save
+  write(`${name}.json`, JSON.stringify({ before, after: yield* afterUpgrade(release, storage, before) }))
 })
 
-await Effect.gen(function* () {
-  const file = join(yield* temporaryFolder, "rows.db")
-  yield* recordDatabase("sqlite", layerSqlite({ path: file }), () =>
-    write("sqlite.db.gz", gzipSync(readFileSync(file))),
-  )
-  yield* recordDatabase("postgres", layerPostgres({ url: postgresUrl }), () => {
-    const dump = execFileSync("pg_dump", ["--inserts", "--no-owner", "--no-privileges", postgresUrl], {
+const saveSqlite = Effect.fnUntraced(function* (file: string) {
+  write("sqlite.db.gz", gzipSync(readFileSync(file)))
+  if (!isSince(release, "b9a265b")) return
+  yield* runCommand(checkout, ["backup", `${file}.backup`], { BLOCKWATCHER_DATABASE_URL: `sqlite:${file}` }, 0)
+  write("sqlite.backup.gz", gzipSync(readFileSync(`${file}.backup`)))
+}, Effect.scoped)
+
+const savePostgres = (url: string) =>
+  Effect.sync(() => {
+    const dump = execFileSync(postgresTool("pg_dump"), ["--inserts", "--no-owner", "--no-privileges", url], {
       encoding: "utf8",
     })
     // Only psql understands these lines.
     write("postgres.sql.gz", gzipSync(dump.replaceAll(/^\\(un)?restrict .*$/gm, "")))
   })
+
+await Effect.gen(function* () {
+  const file = join(yield* temporaryFolder, "rows.db")
+  yield* recordDatabase("sqlite", layerSqlite({ path: file }), saveSqlite(file))
+  const url = (yield* postgres).url("postgres")
+  yield* recordDatabase("postgres", layerPostgres({ url }), savePostgres(url))
   const surface: Record<string, ReadonlyArray<string>> = {}
   for (const [name, read] of Object.entries(SURFACE)) surface[name] = yield* read(checkout)
+  for (const [name, read] of Object.entries(SURFACE_WITH_SEEDS)) surface[name] = yield* read(checkout, release)
   write("surface.json", JSON.stringify(surface))
 }).pipe(Effect.scoped, Effect.runPromise)
 recordExports()
-write("commit", execFileSync("git", ["-C", checkout, "rev-parse", "HEAD"]))
-execFileSync("npx", ["oxfmt", recorded])
+if (isSince(release, "b9a265b")) write("cluster-messages.txt", `${(await clusterMessages(checkout)).join("\n")}\n`)
+write("commit", commit)
+execFileSync("npx", ["oxfmt", folder])

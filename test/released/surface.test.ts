@@ -3,29 +3,40 @@ import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { buildSchema, DangerousChangeType, findBreakingChanges, findDangerousChanges } from "graphql"
-import recorded from "./recorded/surface.json" with { type: "json" }
+import { recorded, type Release, RELEASES } from "./releases.ts"
 import { missing } from "./shapes.ts"
-import { SURFACE } from "./surface.ts"
+import { SURFACE, SURFACE_WITH_SEEDS } from "./surface.ts"
 
 const root = join(import.meta.dirname, "../..")
 
 const schemaIn = (folder: string) => buildSchema(readFileSync(join(folder, "schema.graphql"), "utf8"))
 
-describe("the package keeps the release's", () => {
+const assertKept = (release: Release, part: string, today: ReadonlyArray<string>) => {
+  const released: ReadonlyArray<string> = JSON.parse(readFileSync(recorded(release, "surface.json"), "utf8"))[part]
+  assert.isNotEmpty(released)
+  assert.deepStrictEqual(missing(released, today), [], release)
+}
+
+describe("the package keeps every release's", () => {
+  for (const [part, read] of Object.entries(SURFACE)) {
+    it.live(part, () =>
+      Effect.gen(function* () {
+        const today = yield* read(root)
+        for (const release of RELEASES) assertKept(release, part, today)
+      }),
+    )
+  }
+})
+
+describe.each(RELEASES)("the package keeps %s's", (release) => {
   it("GraphQL schema", () => {
-    const schemas = [schemaIn(join(import.meta.dirname, "recorded")), schemaIn(root)] as const
+    const schemas = [schemaIn(recorded(release)), schemaIn(root)] as const
     const defaults = findDangerousChanges(...schemas).filter(
       ({ type }) => type === DangerousChangeType.ARG_DEFAULT_VALUE_CHANGE,
     )
     assert.deepStrictEqual([...findBreakingChanges(...schemas), ...defaults], [])
   })
 
-  for (const part of Object.keys(recorded) as Array<keyof typeof recorded>) {
-    it.live(part, () =>
-      Effect.gen(function* () {
-        assert.isNotEmpty(recorded[part])
-        assert.deepStrictEqual(missing(recorded[part], yield* SURFACE[part](root)), [])
-      }),
-    )
-  }
+  for (const [part, read] of Object.entries(SURFACE_WITH_SEEDS))
+    it.live(part, () => Effect.map(read(root, release), (today) => assertKept(release, part, today)))
 })

@@ -6,9 +6,8 @@ import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 import { startReceiver } from "../support/receiver.ts"
 import { startNode } from "./chain.ts"
 import { seedsWithEveryKey } from "./every-key.ts"
+import { recorded, type Release } from "./releases.ts"
 import { distinct, keysOf } from "./shapes.ts"
-
-const RECORDED = join(import.meta.dirname, "recorded")
 
 type Variables = Readonly<Record<string, string>>
 
@@ -28,7 +27,13 @@ const launch = Effect.fnUntraced(function* (root: string, args: ReadonlyArray<st
   })
 })
 
-const run = Effect.fnUntraced(function* (root: string, args: ReadonlyArray<string>, env: Variables, exitCode: number) {
+/** Runs the command of the checkout at `root`, and returns its output. */
+export const runCommand = Effect.fnUntraced(function* (
+  root: string,
+  args: ReadonlyArray<string>,
+  env: Variables,
+  exitCode: number,
+) {
   const { ended, output } = yield* launch(root, args, env)
   assert.equal(yield* ended, exitCode, output.stdout + output.stderr)
   return output.stdout + output.stderr
@@ -50,7 +55,7 @@ const exportedValues = (root: string) =>
 
 /** The completion script lists every command, flag and choice in one run. */
 const commands = Effect.fnUntraced(function* (root: string) {
-  const script = yield* run(root, ["--completions", "fish"], {}, 0)
+  const script = yield* runCommand(root, ["--completions", "fish"], {}, 0)
   const found = script.split("\n").flatMap((line) => {
     const path = [...line.matchAll(/(?<!not )__fish_seen_subcommand_from ([\w-]+)/g)].map(([, name]) => name)
     const flag = /' -l ([\w-]+)/.exec(line)?.[1]
@@ -72,13 +77,18 @@ const metricNames = (root: string) =>
     return distinct(files.flatMap((file) => readFileSync(join(root, file), "utf8").match(name) ?? []))
   })
 
-const validVariables = (folder: string, collector: string): Variables => ({
+const validVariables = (folder: string, plugins: string, collector: string): Variables => ({
   BLOCKWATCHER_DATABASE_URL: `sqlite:${join(folder, "rows.db")}`,
   BLOCKWATCHER_HOST: "127.0.0.1",
   BLOCKWATCHER_PORT: "0",
   BLOCKWATCHER_API_TOKEN: "a-token-of-the-release",
   BLOCKWATCHER_SEEDS_DIR: join(folder, "seeds"),
-  BLOCKWATCHER_PLUGINS_DIR: join(RECORDED, "examples/plugins"),
+  BLOCKWATCHER_PLUGINS_DIR: plugins,
+  BLOCKWATCHER_PLUGINS_RELOAD: "false",
+  BLOCKWATCHER_ALLOWED_ORIGINS: "https://app.example.com",
+  BLOCKWATCHER_HEARTBEAT_URL: `${collector}/heartbeat`,
+  BLOCKWATCHER_LOG_LEVEL: "info",
+  BLOCKWATCHER_LOG_FORMAT: "logfmt",
   BLOCKWATCHER_SCRIPTS_DIR: folder,
   BLOCKWATCHER_EGRESS_ALLOW: "127.0.0.1/32",
   BLOCKWATCHER_JOURNAL_DEPTH: "100",
@@ -106,23 +116,26 @@ const validVariables = (folder: string, collector: string): Variables => ({
   ),
 })
 
+/** Valid values of these need PostgreSQL. */
+const CLUSTER_VARIABLES = ["ADDRESS", "LISTEN", "SECRET"].map((name) => `BLOCKWATCHER_CLUSTER_${name}`)
+
 /** A variable counts as read when `check` reports a wrong value of it. Warnings about unknown names do not count. */
 const variables = Effect.fnUntraced(function* (root: string) {
   const { origin } = yield* startReceiver()
-  const names = Object.keys(validVariables("", origin))
+  const names = [...Object.keys(validVariables("", "", origin)), ...CLUSTER_VARIABLES]
   const wrong = Object.fromEntries(names.map((name) => [name, "not valid"]))
   // The other OTEL_ variables are checked only when there is an endpoint.
   const env = { ...wrong, BLOCKWATCHER_API_TOKEN: "", OTEL_EXPORTER_OTLP_ENDPOINT: origin }
-  const output = yield* run(root, ["check"], env, 1)
+  const output = yield* runCommand(root, ["check"], env, 1)
   const words = new Set(output.replaceAll(/^.*is set but.*$/gm, "").split(/\W+/))
   return names.filter((name) => words.has(name))
 })
 
-const configKeys = Effect.fnUntraced(function* (root: string) {
+const configKeys = Effect.fnUntraced(function* (root: string, release: Release) {
   const folder = yield* temporaryFolder
   const { url } = yield* startNode([0])
-  const seeds = seedsWithEveryKey(url)
-  cpSync(join(RECORDED, "seeds-simulated"), join(folder, "seeds"), { recursive: true })
+  const seeds = seedsWithEveryKey(release, url)
+  cpSync(recorded(release, "seeds-simulated"), join(folder, "seeds"), { recursive: true })
   yield* writeFiles(join(folder, "seeds"), seeds)
   writeFileSync(join(folder, "script.sh"), "#!/bin/sh\n", { mode: 0o755 })
   const env = {
@@ -135,23 +148,23 @@ const configKeys = Effect.fnUntraced(function* (root: string) {
     WS_URL: url.replace("http", "ws"),
     SIGNING_SECRET: `whsec_${Buffer.alloc(32, 1).toString("base64")}`,
   }
-  yield* run(root, ["check"], env, 0)
+  yield* runCommand(root, ["check"], env, 0)
   return distinct(Object.entries(seeds).flatMap(([path, seed]) => keysOf(seed, path.split("/")[0]!)))
 })
 
 /** Serves the released seeds and example plugins with every variable set, and asks each route with and without the token. */
-const routes = Effect.fnUntraced(function* (root: string) {
+const routes = Effect.fnUntraced(function* (root: string, release: Release) {
   const folder = yield* temporaryFolder
   const node = yield* startNode([0, 1])
   const collector = yield* startReceiver()
   const ticks = join(folder, "ticks.jsonl")
-  cpSync(join(RECORDED, "seeds"), join(folder, "seeds"), { recursive: true })
+  cpSync(recorded(release, "seeds"), join(folder, "seeds"), { recursive: true })
   yield* writeFiles(join(folder, "seeds"), {
     "networks/clock.json": { id: "clock", module: "ticker", config: { interval_ms: 200 } },
     "monitors/ticks.json": { id: "ticks", network: "clock", selector: { every: 1 }, sinks: ["file"] },
     "sinks/file.json": { id: "file", module: "file", config: { path: ticks } },
   })
-  const env = validVariables(folder, collector.origin)
+  const env = validVariables(folder, recorded(release, "examples/plugins"), collector.origin)
   const server = yield* launch(root, ["serve"], { ...env, BLOCKWATCHER_DEVNET_URL: node.url })
   const address = () => /http:\S+\/graphql/.exec(server.output.stdout)?.[0]
   yield* server.waitUntil("a tick is delivered", () => address() !== undefined && existsSync(ticks))
@@ -183,12 +196,13 @@ const routes = Effect.fnUntraced(function* (root: string) {
   return distinct(lines).filter((line) => !line.includes("owes[]"))
 })
 
-/** Each lists one part of what the checkout at `root` offers, or fails if the checkout refuses its input. */
+/** Each lists one part of what the checkout at `root` offers. */
 export const SURFACE = {
   "exported values": exportedValues,
   "commands and flags": commands,
   "environment variables": variables,
-  "config keys": configKeys,
-  "HTTP routes": routes,
   "metric names": metricNames,
 }
+
+/** These also fail if the checkout refuses the seeds or plugins of the release. */
+export const SURFACE_WITH_SEEDS = { "config keys": configKeys, "HTTP routes": routes }

@@ -8,6 +8,7 @@ import type { Database } from "../../../core/storage/backup/database.ts"
 import { postgresDatabase } from "../../../core/storage/backup/postgres.ts"
 import { useFile } from "../../../core/storage/backup/sqlite-file.ts"
 import { sqliteDatabase } from "../../../core/storage/backup/sqlite.ts"
+import { recorded } from "../../released/releases.ts"
 import { postgres } from "../../support/postgres.ts"
 import { temporaryFolder } from "../../support/process.ts"
 import { isSoak } from "../../system/seed.ts"
@@ -45,9 +46,9 @@ export const sql = (path: string, ...statements: ReadonlyArray<string>): Array<R
   }
 }
 
-/** Writes the release's SQLite database, which has rows of every kind and a program's table `deposits`. */
+/** Writes the first release's SQLite database, which has rows of every kind and a program's table `deposits`. */
 export const writeReleased = (path: string): void =>
-  writeFileSync(path, gunzipSync(readFileSync(join(import.meta.dirname, "../../released/recorded/sqlite.db.gz"))))
+  writeFileSync(path, gunzipSync(readFileSync(recorded("7fd116e", "sqlite.db.gz"))))
 
 export const released = Effect.tap(newPath, (path) => Effect.sync(() => writeReleased(path)))
 

@@ -1,16 +1,16 @@
 /*
  * What a server of another release sends and expects. If one of these tests fails, a rolling upgrade would break: use a new
- * topic or operation instead. Only new lines and new optional fields may be added to messages.txt.
+ * topic or operation instead. New messages and new optional fields pass.
  */
 import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import type { AddressInfo } from "node:net"
+import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { connect, createServer, type TLSSocket } from "node:tls"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Layer, Redacted, Schema } from "effect"
+import { Effect, Fiber, Layer, Redacted } from "effect"
 import { Cluster, standalone } from "../../../core/cluster/cluster.ts"
-import { Unreachable } from "../../../core/cluster/error.ts"
 import { makeServerHolder } from "../../../core/cluster/holder.ts"
 import { PRESENCE_MS } from "../../../core/cluster/leases.ts"
 import * as messages from "../../../core/cluster/messages.ts"
@@ -24,31 +24,9 @@ import * as operations from "../../../core/services/forwarding/operations.ts"
 import { makeOwners } from "../../../core/services/forwarding/owners.ts"
 import { makePeers, Peers } from "../../../core/services/forwarding/peers.ts"
 import { lockPresence } from "../../../core/storage/cluster/leases.ts"
-import { NotOwner, StorageError } from "../../../core/storage/error.ts"
+import { clusterMessages } from "../../released/cluster-messages.ts"
+import { isSince, recorded, RELEASES } from "../../released/releases.ts"
 import { freePort } from "../../support/free-port.ts"
-
-/** Writes a JSON Schema much like a TypeScript type. */
-const render = (schema: any, definitions: any): string => {
-  const of = (inner: unknown) => render(inner, definitions)
-  if (schema.$ref) return of(definitions[schema.$ref.split("/").at(-1)])
-  if (schema.anyOf) return schema.anyOf.map(of).join(" | ")
-  if (schema.enum) return schema.enum.map((value: unknown) => JSON.stringify(value)).join(" | ")
-  if (schema.type === "array") return `Array<${of(schema.items)}>`
-  if (schema.not) return `not ${of(schema.not)}`
-  if (!schema.properties) return schema.type ?? "any"
-  const fields = Object.keys(schema.properties)
-    .toSorted()
-    .map((name) => `${name}${schema.required?.includes(name) ? "" : "?"}: ${of(schema.properties[name])}`)
-  return `{ ${fields.join(", ")} }`
-}
-
-const shapeOf = (codec: Schema.Top) => {
-  const { schema, definitions } = Schema.toJsonSchemaDocument(codec)
-  return render(schema, definitions)
-}
-
-const linesOf = (name: string, parts: object) =>
-  Object.entries(parts).flatMap(([part, value]) => (Schema.isSchema(value) ? `${name} ${part}: ${shapeOf(value)}` : []))
 
 const TLS = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const
 const SECRET = "the shared secret"
@@ -80,15 +58,18 @@ const request = (id: unknown, topic: string) => ({
 const answer = (requestId: unknown) => ({ _tag: "Exit", requestId, exit: { _tag: "Success", value: '{"a":1}' } })
 
 describe("a server of another release", () => {
-  it("finds the messages and operations that it knows", () => {
-    const current = [
-      ...Object.values(messages).flatMap((one) => (typeof one === "string" ? [] : linesOf(one.topic, one))),
-      ...Object.values(operations).flatMap((one) => (Schema.isSchema(one) ? [] : linesOf(one.name, one))),
-      ...linesOf("error", { Unreachable, Conflict, StorageError, NotOwner }),
-    ]
-    const recorded = readFileSync(new URL("messages.txt", import.meta.url), "utf8")
-    assert.deepStrictEqual(current.toSorted(), recorded.trimEnd().split("\n"))
-  })
+  it.each(RELEASES.filter((one) => isSince(one, "b9a265b")))(
+    "finds the messages and operations that %s knows",
+    async (release) => {
+      const known = readFileSync(recorded(release, "cluster-messages.txt"), "utf8").trimEnd().split("\n")
+      const names = new Set(known.map((line) => line.split(": ")[0]))
+      const today = await clusterMessages(join(import.meta.dirname, "../../.."), known)
+      assert.deepStrictEqual(
+        today.filter((line) => names.has(line.split(": ")[0])),
+        known,
+      )
+    },
+  )
 
   it.effect("agrees on holders, presence, fitness and the refusal that is retried", () =>
     Effect.gen(function* () {

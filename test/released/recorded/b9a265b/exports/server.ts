@@ -1,0 +1,1 @@
+export type { GraphqlServer, GraphqlServerOptions, ListenError } from "blockwatcher/server"
