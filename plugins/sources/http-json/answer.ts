@@ -1,10 +1,11 @@
 import { Effect, Result } from "effect"
 import type { Settings } from "./config.ts"
-import { valueAt } from "./json.ts"
+import { Elements, tooMuch } from "./elements.ts"
+import { nextUrl } from "./links.ts"
 import { type Page, ReadFailed, readPage } from "./page.ts"
+import { valueAt } from "./path.ts"
 
 const MAX_PAGES = 100
-const MAX_ELEMENTS = 10_000
 const MAX_MEBIBYTES = 32
 
 /** A page is retried on its own. Starting again from the first would never get past a rate limit. */
@@ -15,30 +16,18 @@ const RETRY_MS = 1000
 export interface Answer {
   /** By URL. */
   readonly pages: Map<string, Page>
-  /** By id, or a sample under null. Of an element that moved to a later page meanwhile, this holds the newer copy. */
-  readonly elements: Map<string | null, unknown>
+  /** Set if the config has no `items`. */
+  sample: Page | null
+  readonly elements: Elements
+  /** Whether a `Link` header names a further page, and the config does not say whether to read it. */
+  ignoresLink: boolean
   /** Why it is incomplete, or null. */
   failure: ReadFailed | null
 }
 
 const fail = (reason: string) => Effect.fail(new ReadFailed({ reason }))
 
-const tooMuch = (what: string) =>
-  fail(`the answer has more than ${what}, and the rest is not read; narrow the query in url`)
-
-const idOf = (element: unknown, path: string): string | null => {
-  const id = valueAt(element, path)
-  return id !== "" && ["string", "number", "bigint"].includes(typeof id) ? String(id) : null
-}
-
-const nextUrl = (link: unknown, current: URL): Effect.Effect<URL | null, ReadFailed> => {
-  if (link === undefined || link === null || link === "" || link === false) return Effect.succeed(null)
-  const url = typeof link === "string" && /[/?]/.test(link) ? URL.parse(link, current.href) : null
-  if (url === null) return fail("the link to the next page is not a URL; check next")
-  // The headers hold credentials for this origin only.
-  if (url.origin !== current.origin) return fail(`the next page is not at ${current.origin}, so it is not read`)
-  return Effect.succeed(Object.assign(url, { username: current.username, password: current.password }))
-}
+const MAYBE_TOKEN = "if next names a page token, that is not a URL and cannot be followed"
 
 /** Reads all pages. After a failure it returns what it has, because those elements may be gone by the next poll. */
 export const readAnswer = Effect.fnUntraced(function* (
@@ -46,12 +35,16 @@ export const readAnswer = Effect.fnUntraced(function* (
   cache: ReadonlyMap<string, Page>,
   onRetry: (reason: string) => Effect.Effect<void>,
 ) {
-  const { items, id: idPath, next, headers, everyMs } = settings
-  const answer: Answer = { pages: new Map(), elements: new Map(), failure: null }
+  const { items, idPaths, next, next_link: followsLink, headers, everyMs } = settings
+  const answer: Answer = { pages: new Map(), sample: null, elements: new Elements(), ignoresLink: false, failure: null }
+  let mayBeToken = false
 
   const read = Effect.fnUntraced(function* (url: URL) {
+    const known = cache.get(url.href)
+    // An ETag covers only the body, so a 304 may hide that the last page has got a successor.
+    const cached = followsLink === true && known?.link === undefined ? undefined : known
     for (let retries = 0; ; retries++) {
-      const page = yield* Effect.result(readPage(url, headers, cache.get(url.href)))
+      const page = yield* Effect.result(readPage(url, headers, cached))
       if (Result.isSuccess(page)) {
         answer.pages.set(url.href, page.success)
         return page.success
@@ -64,33 +57,33 @@ export const readAnswer = Effect.fnUntraced(function* (
   })
 
   const readAll = Effect.gen(function* () {
-    if (items === undefined || idPath === undefined)
-      return void answer.elements.set(null, (yield* read(settings.url)).json)
+    if (items === undefined) return void (answer.sample = yield* read(settings.url))
+    const check = followsLink === true ? "check next_link" : "check next"
     let total = 0
     for (let url: URL | null = settings.url; url !== null;) {
-      if (answer.pages.has(url.href))
-        return yield* fail("the link to the next page leads to an earlier page; check next")
-      if (answer.pages.size === MAX_PAGES) return yield* tooMuch(`${MAX_PAGES} pages`)
-      if (total > MAX_MEBIBYTES * 2 ** 20) return yield* tooMuch(`${MAX_MEBIBYTES} MiB`)
-      const { json, bytes }: Page = yield* read(url)
-      total += bytes
-      const list = valueAt(json, items)
-      if (!Array.isArray(list)) return yield* fail(`the answer has no list at "${items}"; check items`)
-      for (const element of list) {
-        const id = idOf(element, idPath)
-        if (id === null)
-          answer.failure ??= new ReadFailed({
-            reason: `elements without a string or number at "${idPath}" are skipped; check id`,
-          })
-        else if (answer.elements.size < MAX_ELEMENTS || answer.elements.has(id)) answer.elements.set(id, element)
-        else return yield* tooMuch(`${MAX_ELEMENTS} elements`)
-      }
-      url = next === undefined ? null : yield* nextUrl(valueAt(json, next), url)
+      if (answer.pages.has(url.href)) return yield* fail(`the link to the next page leads to an earlier page; ${check}`)
+      if (answer.pages.size === MAX_PAGES) return yield* fail(tooMuch(`${MAX_PAGES} pages`))
+      if (total > MAX_MEBIBYTES * 2 ** 20) return yield* fail(tooMuch(`${MAX_MEBIBYTES} MiB`))
+      const page: Page = yield* read(url)
+      total += page.bytes
+      const problem = answer.elements.add(page, answer.pages.size, items, idPaths)
+      if (problem !== null) return yield* fail(problem)
+      const link = followsLink === true ? page.link : next === undefined ? null : valueAt(page.json, next)
+      mayBeToken = next !== undefined && typeof link === "string" && /^[^/?]+$/.test(link)
+      const target = nextUrl(link, url)
+      if (Result.isFailure(target)) return yield* fail(`${target.failure}; ${check}`)
+      url = target.success
     }
   })
 
-  return yield* Effect.match(readAll, {
-    onSuccess: () => answer,
-    onFailure: (failure): Answer => ({ ...answer, failure }),
-  })
+  const result = yield* Effect.result(readAll)
+  if (Result.isFailure(result)) {
+    const { reason, waitMs } = result.failure
+    const isSuspect = mayBeToken && waitMs === undefined
+    answer.failure = isSuspect ? new ReadFailed({ reason: `${reason}; ${MAYBE_TOKEN}` }) : result.failure
+  } else {
+    answer.ignoresLink = followsLink === undefined && [...answer.pages.values()].at(-1)!.link !== undefined
+    if (answer.elements.error !== null) answer.failure = new ReadFailed({ reason: answer.elements.error })
+  }
+  return answer
 })

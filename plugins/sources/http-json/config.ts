@@ -5,7 +5,7 @@ import { parseHttpUrl } from "../../../core/plugin/egress/http.ts"
 import { PluginRefused } from "../../../core/plugin/error.ts"
 import { fieldProblems, type ResolvedField, resolveField } from "../../../core/plugin/secrets-field.ts"
 import { isSecretReference } from "../../../core/plugin/secrets.ts"
-import { Path } from "./json.ts"
+import { DottedPath, Path } from "./path.ts"
 
 const Url = Schema.String.check(
   Schema.makeFilter(
@@ -28,16 +28,19 @@ export const Config = Schema.Struct({
   headers: headersSchema(["if-none-match", "accept-encoding"]).pipe(Schema.withDecodingDefault(Effect.succeed({}))),
   every: Every.pipe(Schema.withDecodingDefault(Effect.succeed("60s"))),
   items: Schema.optionalKey(Path),
-  id: Schema.optionalKey(Path),
+  // An array is always several paths, so a single array of keys is written inside one.
+  id: Schema.optionalKey(Schema.Union([DottedPath, Schema.Array(Path).check(Schema.isMinLength(1))])),
   next: Schema.optionalKey(Path),
+  next_link: Schema.optionalKey(Schema.Boolean),
 }).check(
-  Schema.makeFilter(({ items, id, next }) => {
-    if (items !== undefined)
-      return id !== undefined || { path: ["id"], issue: "missing; name the field that identifies an element" }
+  Schema.makeFilter(({ items, id, next, next_link }) => {
+    if (next !== undefined && next_link === true)
+      return { path: ["next_link"], issue: "cannot be combined with next; keep one of the two" }
     return (
-      (id ?? next) === undefined || {
+      items !== undefined ||
+      ((id ?? next) === undefined && next_link !== true) || {
         path: ["items"],
-        issue: 'missing; id and next need the path of a list, or "" if the answer is the list',
+        issue: 'missing; id, next and next_link need the path of the elements, or "" if they are the whole answer',
       }
     )
   }),
@@ -45,11 +48,12 @@ export const Config = Schema.Struct({
 export type Config = typeof Config.Type
 
 /** A config with its secrets resolved. */
-export interface Settings extends Pick<Config, "items" | "id" | "next"> {
+export interface Settings extends Pick<Config, "items" | "next" | "next_link"> {
   readonly url: URL
   /** Names in lower case. */
   readonly headers: Readonly<Record<string, string>>
   readonly everyMs: number
+  readonly idPaths: ReadonlyArray<Path> | undefined
 }
 
 const valueOf = (field: ResolvedField): string => ("value" in field ? field.value : "")
@@ -70,5 +74,6 @@ export const resolveConfig = Effect.fnUntraced(function* (config: Config) {
     url: new URL(valueOf(url)),
     headers: Object.fromEntries(headers.map(({ name, field }) => [name, valueOf(field)])),
     everyMs: durationMs(config.every),
+    idPaths: typeof config.id === "string" ? [config.id] : config.id,
   } satisfies Settings
 })

@@ -2,21 +2,29 @@ import { hash } from "node:crypto"
 import type { Cursor } from "../../../core/model/cursor.ts"
 import type { Fields } from "../../../core/model/fields.ts"
 import type { Decoding, Interest, SourceEvent } from "../../../core/plugin/source.ts"
-import { formatJson, parseJson, valueAt } from "./json.ts"
+import type { Element } from "./elements.ts"
+import { formatJson, parseJson, rounded } from "./json.ts"
 import type { Entry, Memory } from "./memory.ts"
+import { valueAt } from "./path.ts"
 import { selectedFields, type Selector } from "./selector.ts"
 import { convert } from "./values.ts"
 
-const digest = (value: unknown, length: number): string =>
-  hash("sha256", formatJson(value), "base64url").slice(0, length)
+const digest = (text: string, length: number): string => hash("sha256", text, "base64url").slice(0, length)
+
+/** Marks what was remembered with the digits as sent. Anything else is compared after rounding, so an upgrade changes nothing. */
+const EXACT = "exact,"
 
 const timestampOf = ({ primary }: Cursor): number => Math.floor(primary / 1000)
 
 /** Turns one answer into the events of one monitor. */
 export const makeEventReader = ({ id: monitor, selector }: Interest<Selector>, memory: Memory) => {
   // A field is remembered by its path and type, so editing a selector keeps what is known about its other fields.
-  const selected = selectedFields(selector).map((field) => ({ ...field, tag: digest([field.path, field.type], 8) }))
+  const selected = selectedFields(selector).map((field) => ({
+    ...field,
+    tag: digest(formatJson([field.path, field.type]), 8),
+  }))
   const problems = new Map<string, string | null>()
+  const keyOf = (...id: ReadonlyArray<string>) => digest(formatJson([monitor, ...id]), 22)
 
   const read = (json: unknown) =>
     selected.map(({ name, path, type, tag }) => {
@@ -24,9 +32,21 @@ export const makeEventReader = ({ id: monitor, selector }: Interest<Selector>, m
       const value = raw === undefined || raw === null ? null : convert(raw, type)
       if (raw !== null && problems.get(name) !== null) {
         const problem = raw === undefined ? "was not found; check the path" : "does not fit the type"
-        problems.set(name, value === null || value === undefined ? `fields.${name}: "${path}" ${problem}` : null)
+        problems.set(
+          name,
+          value === null || value === undefined ? `fields.${name}: ${JSON.stringify(path)} ${problem}` : null,
+        )
       }
-      return { name, tag, value: value ?? null, isInvalid: value === undefined, compared: value ?? raw }
+      const roundedRaw = rounded(raw)
+      const roundedValue = roundedRaw === raw ? value : convert(roundedRaw, type)
+      return {
+        name,
+        tag,
+        value: value ?? null,
+        isInvalid: value === undefined,
+        text: formatJson(value ?? raw),
+        roundedText: formatJson(roundedValue ?? roundedRaw),
+      }
     })
 
   const event = (cursor: Cursor, values: ReturnType<typeof read>, rest: Fields): SourceEvent => ({
@@ -42,37 +62,53 @@ export const makeEventReader = ({ id: monitor, selector }: Interest<Selector>, m
     }),
   })
 
+  /** Removes and returns what is remembered under an id that was rounded. */
+  const takeRounded = (roundedId: string): string | undefined => {
+    const key = keyOf(roundedId)
+    const text = memory.get(key)?.text
+    if (text?.startsWith(EXACT) === true) return undefined
+    memory.delete(key)
+    return text
+  }
+
   /** Null if the element is known and unchanged. Only hashes are remembered, because there can be many elements. */
-  const element = (id: string, json: unknown, cursor: Cursor): SourceEvent | null => {
-    const key = digest([monitor, id], 22)
+  const element = ({ id, json, roundedId }: Element, cursor: Cursor): SourceEvent | null => {
+    const key = keyOf(id)
     const values = read(json)
-    const marks = values.map(({ tag, compared }) => `${tag}:${digest(compared, 16)}`)
-    const before = memory.get(key)?.text
-    memory.setListed(key, { text: marks.join(), cursor })
+    // A mark begins with the rounded one, which is what earlier releases look for after a downgrade.
+    const marks = values.map(({ tag, text, roundedText }) => {
+      const mark = `${tag}:${digest(roundedText, 16)}`
+      return { rounded: mark, exact: `${mark}${text === roundedText ? "" : digest(text, 16)},` }
+    })
+    const before = memory.get(key)?.text ?? (roundedId === undefined ? undefined : takeRounded(roundedId))
+    memory.setListed(key, { text: EXACT + marks.map(({ exact }) => exact).join(""), cursor })
     if (before === undefined) return event(cursor, values, { kind: "new", id, changed: [], previous: null })
+    const form = before.startsWith(EXACT) ? "exact" : "rounded"
     const changed = values
-      .filter(({ tag }, i) => before.includes(`${tag}:`) && !before.includes(marks[i]!))
+      .filter(({ tag }, i) => before.includes(`${tag}:`) && !before.includes(marks[i]![form]))
       .map(({ name }) => name)
     return changed.length === 0 ? null : event(cursor, values, { kind: "changed", id, changed, previous: null })
   }
 
-  const storedSample = ({ text, cursor }: Entry) => {
+  const storedSample = ({ text, cursor }: Entry, current: ReturnType<typeof read>) => {
     const stored = parseJson(Buffer.from(text, "base64").toString())
-    const fields = selected.map(({ name, tag, type }) => {
-      const value = valueAt(stored, tag) ?? null
-      return [name, value === null ? null : (convert(value, type) ?? null)] as const
+    const fields = selected.map(({ name, tag, type }, i) => {
+      const raw = valueAt(stored, tag) ?? null
+      const value = raw === null ? null : (convert(raw, type) ?? null)
+      const isSame = valueAt(stored, EXACT) === undefined && formatJson(value) === current[i]!.roundedText
+      return [name, isSame ? current[i]!.value : value] as const
     })
     return { fields: Object.fromEntries(fields), timestamp: timestampOf(cursor) }
   }
 
   const sample = (json: unknown, cursor: Cursor): SourceEvent => {
-    const key = digest([monitor], 22)
+    const key = keyOf()
     const values = read(json)
     const before = memory.get(key)
-    const previous = before === undefined ? null : storedSample(before)
+    const previous = before === undefined ? null : storedSample(before, values)
     // An error message with status 200 has none of the fields. It must not become `previous`.
     if (values.some(({ value }) => value !== null) && !values.some(({ isInvalid }) => isInvalid)) {
-      const stored = formatJson(Object.fromEntries(values.map(({ tag, value }) => [tag, value])))
+      const stored = formatJson(Object.fromEntries([[EXACT, true], ...values.map(({ tag, value }) => [tag, value])]))
       memory.set(key, { text: Buffer.from(stored).toString("base64"), cursor })
     }
     const changed = values

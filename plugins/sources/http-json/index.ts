@@ -7,7 +7,7 @@ import { Config, resolveConfig } from "./config.ts"
 import { describeSelector, Selector } from "./selector.ts"
 import { AnswerTimes } from "./time.ts"
 
-/** Polls a web service that answers with JSON. Emits each answer as a sample, or the new and changed elements of a list. */
+/** Polls a web service that answers with JSON. Emits each answer as a sample, or the new and changed elements of a list or an object. */
 export default SourcePlugin.make({
   name: "http-json",
   config: Config,

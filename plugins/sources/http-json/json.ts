@@ -1,23 +1,16 @@
-import { Schema } from "effect"
+import { isTooDeep } from "../../../core/model/nesting.ts"
 
-/** Keys and list indexes, separated by dots. `*` is every element of a list, and the empty path is the value itself. */
-export const Path = Schema.String.check(
-  Schema.isPattern(/^([^.]+(\.[^.]+)*)?$/, { expected: 'a path such as "data.results"' }),
-)
+/** A number whose text a double would not give back, such as `1.50` or `9007199254740993`. */
+export class Digits {
+  readonly text: string
 
-const follow = (value: unknown, [key, ...rest]: ReadonlyArray<string>): unknown => {
-  if (key === undefined || value === null) return value
-  if (key === "*" && Array.isArray(value)) {
-    return value.flatMap((element) => {
-      const found = follow(element, rest) ?? null
-      return found === null ? [] : rest.includes("*") ? found : [found]
-    })
+  constructor(text: string) {
+    this.text = text
   }
-  return typeof value === "object" && Object.hasOwn(value, key) ? follow(Reflect.get(value, key), rest) : undefined
 }
 
-/** The value at a path; undefined if there is none. */
-export const valueAt = (value: unknown, path: string): unknown => follow(value, path === "" ? [] : path.split("."))
+export const isContainer = (value: unknown): value is object =>
+  typeof value === "object" && value !== null && !(value instanceof Digits)
 
 /** The exact value of a decimal number such as `12`, `12.0` or `1.5e21`; undefined if it is no integer. */
 export const parseInteger = (text: string): bigint | undefined => {
@@ -31,22 +24,40 @@ export const parseInteger = (text: string): bigint | undefined => {
 }
 
 /** Parsing with a reviver is several times slower, so it is used only if the text may need it. */
-const MAY_HAVE_LARGE_NUMBER = /(?:^|[:,[])\s*-?(?:\d{16}|[\d.]+e)/i
+const MAY_HAVE_DIGITS = /(?:^|[:,[])\s*(?:-?(?:[\d.]{16}|[\d.]+e|\d+\.\d*0\b|0\.0{6})|-0(?!\.))/i
 
-const keepExact = (_: string, value: unknown, context?: { readonly source: string }): unknown =>
-  typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER
-    ? (parseInteger(context!.source) ?? value)
+const isLarge = (value: number): boolean => Math.abs(value) > Number.MAX_SAFE_INTEGER
+
+const keepDigits = (_: string, value: unknown, context?: { readonly source: string }): unknown =>
+  typeof value === "number" && (isLarge(value) || String(value) !== context!.source)
+    ? new Digits(context!.source)
     : value
 
-/** Like `JSON.parse`, but integers beyond 2^53 become exact bigints. */
-export const parseJson = (text: string): unknown =>
-  JSON.parse(text, MAY_HAVE_LARGE_NUMBER.test(text) ? keepExact : undefined)
+/** Like `JSON.parse`, but no number loses its text. Returns undefined if the value is nested too deep. */
+export const parseJson = (text: string): unknown => {
+  const value: unknown = JSON.parse(text)
+  if (isTooDeep(value)) return undefined
+  return MAY_HAVE_DIGITS.test(text) ? JSON.parse(text, keepDigits) : value
+}
 
 /** The inverse of `parseJson`. Keys are sorted, so that their order in an answer does not count as a change. */
 export const formatJson = (value: unknown): string => {
   if (typeof value === "bigint") return value.toString()
-  if (typeof value !== "object" || value === null) return JSON.stringify(value ?? null)
+  if (value instanceof Digits) return value.text
+  if (!isContainer(value)) return JSON.stringify(value ?? null)
   if (Array.isArray(value)) return `[${value.map(formatJson).join()}]`
   const members = Object.entries(value).map(([key, member]) => `${JSON.stringify(key)}:${formatJson(member)}`)
   return `{${members.toSorted().join()}}`
+}
+
+/** A value as earlier releases read and remembered it: its numbers are doubles, except integers beyond 2^53. */
+export const rounded = (value: unknown): unknown => {
+  if (value instanceof Digits) {
+    const double = Number(value.text)
+    return isLarge(double) ? (parseInteger(value.text) ?? double) : double
+  }
+  if (!isContainer(value)) return value
+  return Array.isArray(value)
+    ? value.map(rounded)
+    : Object.fromEntries(Object.entries(value).map(([key, member]) => [key, rounded(member)]))
 }

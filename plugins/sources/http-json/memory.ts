@@ -54,9 +54,15 @@ export class Memory {
   }
 
   set(key: string, entry: Entry): void {
-    this.#delete(key)
+    this.delete(key)
     this.#entries.set(key, entry)
     for (const record of recordsOf(key, entry)) this.#unsaved.push(record)
+  }
+
+  delete(key: string): void {
+    const entry = this.#entries.get(key)
+    if (entry !== undefined) for (const record of recordsOf(key, entry)) this.#obsolete.push(record)
+    this.#entries.delete(key)
   }
 
   /** Like `set` for an element of the current answer, but writes only if needed. */
@@ -70,7 +76,7 @@ export class Memory {
   expire(now: number | null): void {
     for (const [key, { cursor }] of this.#entries) {
       if ((now === null || now - cursor.primary < KEEP_MS) && this.#entries.size <= MAX_ENTRIES) break
-      if (!this.#listed.has(key)) this.#delete(key)
+      if (!this.#listed.has(key)) this.delete(key)
     }
     this.#listed.clear()
   }
@@ -85,11 +91,5 @@ export class Memory {
       const text = this.#entries.get(key)?.text
       return text === undefined || from > text.length || text.slice(from, from + PART) !== value.slice(DIGITS)
     })
-  }
-
-  #delete(key: string): void {
-    const entry = this.#entries.get(key)
-    if (entry !== undefined) for (const record of recordsOf(key, entry)) this.#obsolete.push(record)
-    this.#entries.delete(key)
   }
 }

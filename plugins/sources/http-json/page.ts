@@ -1,11 +1,16 @@
-import { Clock, Effect, Schema } from "effect"
+import { brotliDecompressSync, gunzipSync, inflateRawSync, inflateSync } from "node:zlib"
+import { Clock, Effect, Predicate, Schema } from "effect"
+import { tooDeep } from "../../../core/model/nesting.ts"
 import { retryAfterMs } from "../../../core/plugin/egress/headers.ts"
 import { Egress } from "../../../core/plugin/egress.ts"
 import type { Settings } from "./config.ts"
 import { parseJson } from "./json.ts"
+import { nextLink } from "./links.ts"
 
 const TIMEOUT_MS = 30_000
-const MAX_PAGE_BYTES = 4 * 2 ** 20
+const MAX_PAGE_MEBIBYTES = 4
+const MAX_PAGE_BYTES = MAX_PAGE_MEBIBYTES * 2 ** 20
+const MAX_ENCODINGS = 3
 const MAX_RETRY_AFTER_MS = 3_600_000
 
 /** `reason` holds neither the URL's path nor the body, because both can contain secrets. */
@@ -17,9 +22,54 @@ export class ReadFailed extends Schema.TaggedError<ReadFailed>()("ReadFailed", {
 
 export interface Page {
   readonly json: unknown
+  readonly text: string
+  /** Its unpacked size. */
   readonly bytes: number
   readonly etag: string | undefined
+  /** The next page, as its `Link` header names it. */
+  readonly link: string | undefined
 }
+
+const BOUNDED = { maxOutputLength: MAX_PAGE_BYTES }
+
+/** Some services send `deflate` without its zlib header. */
+const UNPACKERS = new Map([
+  ["gzip", [gunzipSync]],
+  ["x-gzip", [gunzipSync]],
+  ["deflate", [inflateSync, inflateRawSync]],
+  ["br", [brotliDecompressSync]],
+])
+
+/** Null if the result is too large. A body that is not in this encoding stays as it is, because headers are often wrong. */
+const unpack = (body: Uint8Array | null, encoding: string): Uint8Array | null => {
+  if (body === null) return null
+  for (const unpacker of UNPACKERS.get(encoding.trim().toLowerCase()) ?? []) {
+    try {
+      return unpacker(body, BOUNDED)
+    } catch (error) {
+      if (Predicate.hasProperty(error, "code") && error.code === "ERR_BUFFER_TOO_LARGE") return null
+    }
+  }
+  return body
+}
+
+const parseBody = Effect.fnUntraced(function* (origin: string, body: Uint8Array, header = "") {
+  const failed = (what: string) => new ReadFailed({ reason: `the answer of ${origin} ${what}` })
+  // A `.json.gz` file is served without the header.
+  const encodings = header === "" && body[0] === 0x1f && body[1] === 0x8b ? "gzip" : header
+  const bytes = encodings.split(",", MAX_ENCODINGS).reduceRight(unpack, body)
+  if (bytes === null)
+    return yield* failed(`is larger than ${MAX_PAGE_MEBIBYTES} MiB when unpacked; ask for smaller pages in url`)
+  const text = new TextDecoder().decode(bytes)
+  const orPacked =
+    encodings !== "" && bytes === body ? ", or is damaged, or is not packed with gzip, deflate or br" : ""
+  // The parser's error quotes the body.
+  const json = yield* Effect.try({
+    try: () => parseJson(text),
+    catch: () => failed(`is not JSON${orPacked}; check url`),
+  })
+  return json === undefined ? yield* failed(`${tooDeep()}; check url`) : { json, text, bytes: bytes.length }
+})
 
 const adviceFor = (status: number): string => {
   if (status >= 300 && status < 400) return "redirects are not followed; set url to the final address"
@@ -38,7 +88,13 @@ export const readPage = Effect.fnUntraced(function* (
     .request({
       method: "GET",
       url,
-      headers: { accept: "application/json", "user-agent": "blockwatcher", ...headers, ...condition },
+      headers: {
+        accept: "application/json",
+        "accept-encoding": "gzip, deflate, br",
+        "user-agent": "blockwatcher",
+        ...headers,
+        ...condition,
+      },
       timeoutMs: TIMEOUT_MS,
       maxBytes: MAX_PAGE_BYTES,
       overflow: "fail",
@@ -50,7 +106,9 @@ export const readPage = Effect.fnUntraced(function* (
       ),
     )
   const { status, body } = response
-  if (status === 304 && cached !== undefined) return cached
+  const header = response.headers["link"]
+  const link = nextLink(header ?? "")
+  if (status === 304 && cached !== undefined) return header === undefined ? cached : { ...cached, link }
   if (status >= 300) {
     const reason = `HTTP ${status} from ${url.origin}`
     const wait = retryAfterMs(response.headers["retry-after"], yield* Clock.currentTimeMillis)
@@ -58,10 +116,6 @@ export const readPage = Effect.fnUntraced(function* (
       ? new ReadFailed({ reason, waitMs: Math.min(wait ?? 0, MAX_RETRY_AFTER_MS) })
       : new ReadFailed({ reason: `${reason}; ${adviceFor(status)}` })
   }
-  const json = yield* Effect.try({
-    try: () => parseJson(new TextDecoder().decode(body)),
-    // The parser's error quotes the body.
-    catch: () => new ReadFailed({ reason: `the answer of ${url.origin} is not JSON; check url` }),
-  })
-  return { json, bytes: body.length, etag: response.headers["etag"] }
+  const content = yield* parseBody(url.origin, body, response.headers["content-encoding"])
+  return { ...content, etag: response.headers["etag"], link }
 })

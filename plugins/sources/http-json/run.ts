@@ -15,6 +15,9 @@ const BATCH = 200
 /** A failed poll is repeated after this time, if `every` is longer. */
 const AFTER_FAILURE_MS = 60_000
 
+const IGNORES_LINK =
+  "the service names a further page in a Link header, which is not read; set the network's next_link to true to read it, or to false if the first page is enough"
+
 /** Emits an answer as one primary. The secondary counts its comparisons. */
 const emitAnswer = Effect.fnUntraced(function* (
   run: SourceRun<Selector>,
@@ -29,21 +32,26 @@ const emitAnswer = Effect.fnUntraced(function* (
   const nextCursor = (): Cursor => ({ primary: time, secondary: secondary++ })
   const emit = (upTo: Cursor, content: Partial<SourceBatch>) =>
     run.emit({ events: [], upTo, resume: [], interests: version, times: [block], ...content })
+  const emitEvents = Effect.fnUntraced(function* (events: SourceBatch["events"]) {
+    const records = memory.takeUnsaved()
+    if (events.length + records.length > 0) yield* emit(nextCursor(), { events, records })
+    yield* Effect.yieldNow
+  })
 
   yield* run.head(endOf(time))
   for (const reader of readers) {
-    for (const elements of Arrays.chunksOf(answer.elements, BATCH)) {
-      const events = elements.flatMap(([id, json]) =>
-        id === null ? reader.sample(json, nextCursor()) : (reader.element(id, json, nextCursor()) ?? []),
-      )
-      const records = memory.takeUnsaved()
-      if (events.length + records.length > 0) yield* emit(nextCursor(), { events, records })
-      yield* Effect.yieldNow
-    }
+    if (answer.sample !== null) yield* emitEvents([reader.sample(answer.sample.json, nextCursor())])
+    for (const elements of Arrays.chunksOf(answer.elements.byId.values(), BATCH))
+      yield* emitEvents(elements.flatMap((element) => reader.element(element, nextCursor()) ?? []))
   }
   memory.expire(answer.failure === null ? time : null)
   for (const forget of Arrays.chunksOf(memory.takeObsolete(), BATCH)) yield* emit(nextCursor(), { forget })
   yield* emit(endOf(time), { decoding: readers.flatMap((reader) => reader.decoding()) })
+  const warnings = Object.entries({ id: answer.elements.warning, pages: answer.ignoresLink ? IGNORES_LINK : null })
+  for (const interest of interests) {
+    for (const [subject, problem] of warnings)
+      yield* run.report?.({ interest, subject, level: "warning", problem }) ?? Effect.void
+  }
 })
 
 /** Polls the service until interrupted. */
@@ -65,7 +73,7 @@ export const runPolls = Effect.fnUntraced(function* (settings: Settings, times: 
     const started = yield* Clock.currentTimeMillis
     const answer = yield* readAnswer(settings, cache, report)
     const { failure } = answer
-    if (failure === null || answer.elements.size > 0) {
+    if (failure === null || answer.elements.byId.size > 0) {
       cache = answer.pages
       // The cursor must advance even if the clock was set back.
       time = Math.max(time + 1, yield* Clock.currentTimeMillis)

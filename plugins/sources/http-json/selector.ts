@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import type { FieldType } from "../../../core/model/fields.ts"
 import type { SourcePlugin } from "../../../core/plugin/source.ts"
-import { Path } from "./json.ts"
+import { keysOf, normalPath, Path } from "./path.ts"
 
 const MAX_FIELDS = 50
 
@@ -14,7 +14,7 @@ export type Selector = typeof Selector.Type
 
 export interface SelectedField {
   readonly name: string
-  readonly path: string
+  readonly path: Path
   readonly type: FieldType
 }
 
@@ -24,8 +24,12 @@ export const selectedFields = ({ fields }: Selector): ReadonlyArray<SelectedFiel
   Object.entries(fields).map(([name, field]) => {
     const { type: kind, path } = typeof field === "string" ? { type: field, path: name } : field
     const type: FieldType = kind === "list" ? STRINGS : { kind }
-    return { name, path, type: path.split(".").includes("*") ? { kind: "list", items: type } : type }
+    return { name, path: normalPath(path), type: keysOf(path).includes("*") ? { kind: "list", items: type } : type }
   })
+
+/** A name with a dot can mean two keys or one. */
+const pathsFor = (name: string): string =>
+  (name.includes(".") ? [name, [name]] : [name]).map((path) => JSON.stringify(path)).join(" or ")
 
 export const describeSelector = (selector: Selector): ReturnType<SourcePlugin["describe"]> => {
   const selected = selectedFields(selector)
@@ -33,7 +37,7 @@ export const describeSelector = (selector: Selector): ReturnType<SourcePlugin["d
     .filter(({ name }) => !/^[A-Za-z_]\w*$/.test(name))
     .map(({ name }) => ({
       path: `fields.${name}`,
-      message: `a name has only letters, digits and '_'; write "name": { "type": …, "path": ${JSON.stringify(name)} }`,
+      message: `a name has only letters, digits and '_'; write "name": { "type": …, "path": ${pathsFor(name)} }`,
     }))
   if (selected.length > MAX_FIELDS) problems.push({ path: "fields", message: `select at most ${MAX_FIELDS} fields` })
   if (problems.length > 0) return { problems }

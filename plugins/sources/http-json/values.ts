@@ -11,7 +11,7 @@ export const convert = (value: unknown, type: FieldType): FieldValue | undefined
   const text = typeof value === "string" ? value : formatJson(value)
   switch (type.kind) {
     case "int":
-      // Such a number had a fraction that parsing rounded away.
+      // Such a number has a fraction, or had one before it was rounded.
       if (typeof value === "number" && !Number.isSafeInteger(value)) return undefined
       return /^0x[0-9a-f]{1,240}$/i.test(text) ? BigInt(text) : parseInteger(text)
     case "double":

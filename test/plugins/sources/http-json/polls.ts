@@ -16,7 +16,7 @@ import type { Selector } from "../../../../plugins/sources/http-json/selector.ts
 export interface Reply {
   readonly status?: number
   readonly headers?: Readonly<Record<string, string>>
-  /** A string is sent as it is. */
+  /** A string or a buffer is sent as it is. */
   readonly body?: unknown
 }
 
@@ -27,6 +27,7 @@ export const egressOf = (reply: (request: HttpRequest) => Reply) =>
     request: (request) =>
       Effect.sync(() => {
         const { status = 200, headers = {}, body = "" } = reply(request)
+        if (Buffer.isBuffer(body)) return { status, headers, body }
         return { status, headers, body: Buffer.from(typeof body === "string" ? body : JSON.stringify(body)) }
       }),
     openSocket: () => Effect.die("no socket is expected"),
@@ -45,6 +46,8 @@ export const makePolls = Effect.fnUntraced(function* (config: object, fields: Se
     records: new Map<string, SourceRecord>(),
     cursor: endOf(-1),
     error: null as string | null,
+    /** The monitor's warnings, by subject. */
+    warnings: new Map<string, string>(),
   }
   const egress = egressOf((request) => {
     state.requests.push({ ...request, time: clock.currentTimeMillisUnsafe() })
@@ -77,6 +80,8 @@ export const makePolls = Effect.fnUntraced(function* (config: object, fields: Se
         emit: (batch) => (state.crashesAt(batch) ? Effect.interrupt : Effect.sync(() => store(batch))),
         late: () => Effect.die("no late batch is expected"),
         head: () => Effect.void,
+        report: ({ subject, problem }) =>
+          Effect.sync(() => (problem === null ? state.warnings.delete(subject) : state.warnings.set(subject, problem))),
         trouble: (reason) => {
           state.error = reason
           return --reports === 0 ? Effect.interrupt : Effect.void
@@ -102,3 +107,6 @@ export const makePolls = Effect.fnUntraced(function* (config: object, fields: Se
 
   return Object.assign(state, { run, poll })
 })
+
+export const summary = (events: ReadonlyArray<any>) =>
+  events.map(({ kind, id, changed }) => [kind, id, ...changed].join(" "))

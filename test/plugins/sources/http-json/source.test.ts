@@ -3,14 +3,12 @@ import { Effect, Layer } from "effect"
 import { TestClock } from "effect/testing"
 import { Egress, Secrets, sourceConformance } from "../../../../core/plugin/index.ts"
 import plugin from "../../../../plugins/sources/http-json/index.ts"
-import { egressOf, makePolls, type Reply, secrets } from "./polls.ts"
+import { egressOf, makePolls, type Reply, secrets, summary } from "./polls.ts"
 
 const url = "http://127.0.0.1/list"
 const LIST = { items: "", id: "id" }
 const PAGED = { items: "results", id: "id", next: "next" }
 const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
-
-const summary = (events: ReadonlyArray<any>) => events.map(({ kind, id, changed }) => [kind, id, ...changed].join(" "))
 
 describe.each([
   ["elements", PAGED],
@@ -29,8 +27,12 @@ describe.each([
       ...[
         { every: "0s" },
         { every: "soon" },
-        { items: "a" },
+        { id: "a" },
         { next: "a" },
+        { next_link: true },
+        { ...PAGED, next_link: true },
+        { ...LIST, id: [] },
+        { ...LIST, items: [["a"]] },
         { ...LIST, id: "a..b" },
         { headers: { host: "a" } },
       ].map((wrong) => ({ url, ...wrong })),
@@ -61,6 +63,14 @@ describe("values", () => {
     ["address", `"${USDC.toLowerCase()}"`, USDC],
     ["address", '"0x1"', null],
     ["string", '"\\u0000\\ud800é"', "\0\ud800é"],
+    ["int", "1.0", "1"],
+    ["int", "1.0000000000000000001", null],
+    ["double", "1234.567890123456789012", 1234.567890123457],
+    ["double", "1e21", 1e21],
+    ["list", '[1.10, {"a": 0.30000000000000000001}]', ["1.10", '{"a":0.30000000000000000001}']],
+    ...["1234.567890123456789012", "1.50", "1.0", "0.0000001", "1E3", "1e-400", "1e9999", "-0", "0.1"].map(
+      (digits) => ["string", digits, digits] as const,
+    ),
     ["list", '["a", {"b": 9007199254740993, "a": null}]', ["a", '{"a":null,"b":9007199254740993}']],
     ["list", "{}", null],
   ] as const)("are converted exactly, also as previous after a restart: %s %s", ([type, text, value]) =>
@@ -88,6 +98,23 @@ describe("values", () => {
       )
       const [event] = yield* poll({ "a-b": [{ n: 1 }, {}, { n: 2 }] })
       assert.deepStrictEqual(event.fields, { first: "1", all: ["1", "2"], inherited: null })
+    }),
+  )
+
+  it.effect("are found by arrays of keys, which may hold dots or be empty", () =>
+    Effect.gen(function* () {
+      const { poll } = yield* makePolls(
+        {},
+        {
+          price: { type: "double", path: ["prices", "USDC.e"] },
+          nested: { type: "double", path: "prices.USDC.e" },
+          first: { type: "int", path: ["", 0, "a.b"] },
+          all: { type: "int", path: ["", "*", "a.b"] },
+          inNumber: { type: "string", path: "n.text" },
+        },
+      )
+      const [event] = yield* poll('{"prices": {"USDC.e": 0.93}, "": [{"a.b": 1}, {"a.b": 2}], "n": 1.50}')
+      assert.deepStrictEqual(event.fields, { price: 0.93, nested: null, first: "1", all: ["1", "2"], inNumber: null })
     }),
   )
 
@@ -173,6 +200,7 @@ describe("a poll", () => {
     "redirects are not followed": [0, () => ({ status: 302 })],
     "is not JSON": [0, () => ({ body: "s3cret" })],
     'no list at "results"': [0, () => ({ body: {} })],
+    "nested more than 256 levels": [0, () => ({ body: `{"results":${"[".repeat(50_000)}1.0${"]".repeat(50_000)}}` })],
     "check id": [1, () => ({ body: { results: [null, {}, { id: 0 }] } })],
     "is not a URL": [1, () => ({ body: { results: [{ id: 1 }], next: "token" } })],
     "is not at http://127.0.0.1,": [1, () => ({ body: { results: [{ id: 1 }], next: "https://127.0.0.1/" } })],

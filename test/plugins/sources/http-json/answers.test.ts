@@ -1,0 +1,219 @@
+import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync } from "node:zlib"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { makePolls, type Reply, summary } from "./polls.ts"
+
+const LIST = { items: "", id: "id" }
+
+/** A service with these pages, by path and query. */
+const serving = Effect.fnUntraced(function* (config: object, pages: Record<string, Reply>) {
+  const polls = yield* makePolls(config, {})
+  polls.reply = ({ url }) => pages[url.pathname + url.search] ?? { status: 404 }
+  return polls
+})
+
+describe("an id", () => {
+  it.effect("can have several paths, each of which can be an array of keys", () =>
+    Effect.gen(function* () {
+      const polls = yield* makePolls({ items: "", id: ["tx", ["log.index"]] }, {})
+      const pairs = [
+        ["a", 1],
+        ["a", 2],
+        ["a", null],
+        ['a","b', "c"],
+        ["a", 'b","c'],
+      ]
+      const events = yield* polls.poll(pairs.map(([tx, index]) => ({ tx, "log.index": index })))
+      assert.deepStrictEqual(
+        events.map(({ id }) => JSON.parse(id)),
+        pairs.map(([tx, index]) => [tx, index?.toString() ?? null]),
+      )
+      assert.isNull(polls.error)
+      assert.isEmpty(yield* polls.poll([{ tx: "b" }, { tx: null, "log.index": "" }]))
+      assert.match(polls.error!, /check id/)
+    }),
+  )
+
+  it.effect("keeps numbers apart that round alike, but not the forms of one integer", () =>
+    Effect.gen(function* () {
+      const { poll } = yield* makePolls({ items: "", id: ["id"] }, {})
+      const [a, b] = ["1700000000.123456781", "1700000000.123456782"]
+      assert.deepStrictEqual(summary(yield* poll(`[{"id":${a}}, {"id":10}]`)), [`new ${a}`, "new 10"])
+      assert.deepStrictEqual(summary(yield* poll(`[{"id":${a}}, {"id":${b}}, {"id":1.0e1}]`)), [`new ${b}`])
+    }),
+  )
+
+  it.effect("that different elements of a page share is an error, until they no longer do", () =>
+    Effect.gen(function* () {
+      const polls = yield* makePolls(LIST, { v: "int" })
+      const events = yield* polls.poll([{ id: 1, v: 1 }, { id: "1", v: 2 }, { id: 2 }])
+      assert.deepStrictEqual(
+        events.map(({ fields }) => fields.v),
+        ["2", null],
+      )
+      assert.match(polls.error!, /page 1 .*same id.*several paths/)
+      yield* polls.poll([{ id: 1, v: 2 }])
+      assert.isNull(polls.error)
+    }),
+  )
+
+  it.effect("that equal elements of a page share is a warning", () =>
+    Effect.gen(function* () {
+      const polls = yield* makePolls(LIST, {})
+      yield* polls.poll([{ id: 1 }, { id: 1 }])
+      assert.isNull(polls.error)
+      assert.match(polls.warnings.get("id")!, /page 1 .*same id/)
+      yield* polls.poll([{ id: 1 }])
+      assert.isEmpty(polls.warnings)
+    }),
+  )
+
+  it.effect.each([
+    [1, false],
+    [2, true],
+  ] as const)("that returns on a later page is a warning only if the elements differ: %s", ([v, warns]) =>
+    Effect.gen(function* () {
+      const polls = yield* serving(
+        { items: "list", id: "id", next: "next" },
+        { "/list": { body: { list: [{ id: 1, v: 1 }], next: "?2" } }, "/list?2": { body: { list: [{ v, id: 1 }] } } },
+      )
+      yield* polls.run()
+      assert.isNull(polls.error)
+      assert.strictEqual(/pages 1 and 2/.test(polls.warnings.get("id") ?? ""), warns)
+    }),
+  )
+})
+
+describe("the members of an object", () => {
+  it.effect("are elements, with their keys as ids", () =>
+    Effect.gen(function* () {
+      const polls = yield* makePolls({ items: ["v1.0", "prices"] }, { price: { type: "double", path: "" } })
+      const poll = (prices: unknown) => polls.poll({ "v1.0": { prices } })
+      assert.deepStrictEqual(summary(yield* poll({ "USDC.e": 0.93, DAI: 1 })), ["new USDC.e", "new DAI"])
+      const [event] = yield* poll({ DAI: 1, "USDC.e": 0.9 })
+      assert.deepInclude(event, { kind: "changed", id: "USDC.e", fields: { price: 0.9 } })
+      yield* poll([])
+      assert.isNull(polls.error)
+      assert.isEmpty(yield* poll([0.9]))
+      assert.match(polls.error!, /is a list.*set id/)
+    }),
+  )
+
+  it.effect("can have ids of their own", () =>
+    Effect.gen(function* () {
+      const { poll } = yield* makePolls(LIST, {})
+      assert.deepStrictEqual(summary(yield* poll({ a: { id: 7 } })), ["new 7"])
+    }),
+  )
+
+  it.effect("that share a key are an error", () =>
+    Effect.gen(function* () {
+      const polls = yield* makePolls({ items: "0.prices" }, {})
+      yield* polls.poll('[{"other": {"a": 1, "a": 2}, "prices": {"a": {"a": 1, "b": 2}, "b": 3}}]')
+      assert.isNull(polls.error)
+      assert.deepStrictEqual(summary(yield* polls.poll('[{"prices": {"c": 1, "\\u0063": 2}}]')), ["new c"])
+      assert.match(polls.error!, /same key/)
+    }),
+  )
+})
+
+describe("the next page", () => {
+  const linked = (config: object, link: string) =>
+    serving(
+      { ...LIST, ...config },
+      { "/list": { headers: { link }, body: [{ id: 1 }] }, "/list?after=1,2;3": { body: [{ id: 2 }] } },
+    )
+
+  it.effect.each([
+    '<http://127.0.0.1/list?after=1,2;3>; rel="next"',
+    '</first>; rel="first",<?after=1,2;3#top>;REL=Next, </last>; rel=last',
+    '</no>; title="a, </no>; rel=\\"next\\""; rel=prev, <list?after=1,2;3>; flag; rel = "last next"',
+    '</no>; rel="next-archive", </no>; rel=prev; rel=next, </no>; rel=next; anchor="/other", <?after=1,2;3>; type=application/json; rel=next',
+  ])("is read with next_link from the header %s", (link) =>
+    Effect.gen(function* () {
+      const polls = yield* linked({ next_link: true }, link)
+      assert.deepStrictEqual(summary(yield* polls.run()), ["new 1", "new 2"])
+      assert.isNull(polls.error)
+      assert.isEmpty(polls.warnings)
+    }),
+  )
+
+  it.effect.each([
+    [{}, true],
+    [{ next: "next" }, true],
+    [{ next_link: false }, false],
+  ] as const)("in a header that is not followed is a warning, unless that is chosen: %j", ([config, warns]) =>
+    Effect.gen(function* () {
+      const polls = yield* linked(config, "<?after=1,2;3>; rel=next")
+      assert.lengthOf(yield* polls.run(), 1)
+      assert.strictEqual(/next_link/.test(polls.warnings.get("pages") ?? ""), warns)
+    }),
+  )
+
+  it.effect.each(["//127.0.0.1:81/", "\\\\127.0.0.1:81/", "https://127.0.0.1/"])("is not requested at %s", (link) =>
+    Effect.gen(function* () {
+      const polls = yield* linked({ next_link: true, headers: { key: "env:KEY" } }, `<${link}>; rel=next`)
+      yield* polls.run()
+      assert.lengthOf(polls.requests, 1)
+      assert.include(polls.error, "is not at http://127.0.0.1,")
+    }),
+  )
+
+  it.effect("is found when it appears after an unchanged page, and kept when a 304 omits the header", () =>
+    Effect.gen(function* () {
+      const polls = yield* makePolls({ ...LIST, next_link: true }, {})
+      polls.reply = ({ url, headers }) => {
+        const count = polls.requests.length
+        if (url.search !== "") return { body: [{ id: count }] }
+        if (headers["if-none-match"] === "a") return { status: 304 }
+        return { headers: { etag: "a", ...(count > 1 && { link: "<?2>; rel=next" }) }, body: [{ id: 0 }] }
+      }
+      assert.deepStrictEqual(summary(yield* polls.run(3)), ["new 0", "new 3", "new 5"])
+    }),
+  )
+
+  it.effect("is read from a relative link in the body", () =>
+    Effect.gen(function* () {
+      const page = (id: number, next: string) => ({ body: { list: [{ id }], "odata.next": next } })
+      const polls = yield* serving(
+        { url: "http://127.0.0.1/v1/page-1.json", items: "list", id: "id", next: ["odata.next"] },
+        { "/v1/page-1.json": page(1, "page-2.json"), "/v1/page-2.json": page(2, "3"), "/v1/3": page(3, "") },
+      )
+      assert.lengthOf(yield* polls.run(), 3)
+      assert.isNull(polls.error)
+    }),
+  )
+})
+
+describe("a compressed answer", () => {
+  const read = Effect.fnUntraced(function* (encoding: string, body: Buffer) {
+    const polls = yield* serving(LIST, { "/list": { headers: { "content-encoding": encoding }, body } })
+    return { events: summary(yield* polls.run()), error: polls.error }
+  })
+
+  const PACKERS: ReadonlyArray<readonly [string, (body: Buffer) => Buffer]> = [
+    ["gzip", gzipSync],
+    ["X-Gzip", gzipSync],
+    ["", gzipSync],
+    ["deflate", deflateSync],
+    ["deflate", deflateRawSync],
+    ["br", brotliCompressSync],
+    ["deflate, br", (body) => brotliCompressSync(deflateSync(body))],
+  ]
+
+  it.effect.each(PACKERS)("is unpacked, up to 4 MiB: %s", ([encoding, pack]) =>
+    Effect.gen(function* () {
+      const ofSize = (bytes: number) => read(encoding, pack(Buffer.from('[{"id":1}]'.padEnd(bytes))))
+      assert.deepStrictEqual(yield* ofSize(4 * 2 ** 20), { events: ["new 1"], error: null })
+      assert.include((yield* ofSize(4 * 2 ** 20 + 1)).error, "larger than 4 MiB when unpacked")
+    }),
+  )
+
+  it.effect.each(["gzip", "deflate", "br", "UTF-8"])("that only claims to be %s is read as it is", (encoding) =>
+    Effect.map(read(encoding, Buffer.from('[{"id":1}]')), ({ events }) => assert.deepStrictEqual(events, ["new 1"])),
+  )
+
+  it.effect("that is cut off is refused", () =>
+    Effect.map(read("gzip", gzipSync('[{"id":1}]').subarray(0, -4)), ({ error }) => assert.include(error, "damaged")),
+  )
+})
