@@ -33,6 +33,9 @@ for (const [name, source] of Object.entries(COPIED)) {
   cpSync(join(checkout, source), join(folder, name), { recursive: true, filter })
 }
 
+// A dump loads into newer versions, but not into older ones.
+process.env["BLOCKWATCHER_TEST_POSTGRES_VERSION"] = "15"
+
 // From here on the files under test/ take every package from the checkout, `blockwatcher` included.
 const tests = new URL("..", import.meta.url).href
 const parentURL = pathToFileURL(join(checkout, "package.json")).href
