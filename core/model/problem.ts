@@ -20,3 +20,32 @@ export const under = (prefix: string, problems: ReadonlyArray<Problem>): Readonl
 /** The problems for which an input is refused. Only a strict check, which is that of the API, counts tolerated ones. */
 export const refusalsOf = (problems: ReadonlyArray<Problem>, isStrict: boolean): ReadonlyArray<Problem> =>
   problems.flatMap(({ path, message, tolerated }) => (isStrict || tolerated !== true ? [{ path, message }] : []))
+
+/** How many problems of one input are shown. A wrong file can have a million. */
+export const MAX_PROBLEMS = 20
+
+/** Stands for problems that are not shown. */
+export const moreProblems = (count: number): Problem => ({
+  path: "",
+  message: `${count} more ${count === 1 ? "problem is" : "problems are"} not shown`,
+})
+
+/** How many problems a message stands for, if it is such a count. */
+const countIn = ({ message }: Problem): number | null => {
+  const digits = /^(\d+) more \w+ (?:is|are) /.exec(message)?.[1]
+  return digits === undefined ? null : Number(digits)
+}
+
+/** The first problems and a count of the rest. The parts of an input may have been shortened already. */
+export const firstProblems = (problems: ReadonlyArray<Problem>): ReadonlyArray<Problem> => {
+  if (problems.length <= MAX_PROBLEMS) return problems
+  if (problems.length === MAX_PROBLEMS + 1 && countIn(problems.at(-1)!) !== null) return problems
+  const shown: Array<Problem> = []
+  let rest = 0
+  for (const problem of problems) {
+    const count = countIn(problem)
+    if (count === null && shown.length < MAX_PROBLEMS) shown.push(problem)
+    else rest += count ?? 1
+  }
+  return [...shown, moreProblems(rest)]
+}

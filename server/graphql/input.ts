@@ -28,7 +28,9 @@ export const toPutOptions = (input: {
   ...(input.validateOnly == null ? {} : { validateOnly: input.validateOnly }),
 })
 
-const MAX_PAGE = 1000
+export const MAX_PAGE = 1000
+/** The same for the values of a list. */
+export const MAX_LIST_PAGE = 10_000
 
 /** The size of a page. Throws INVALID outside 1 to 1000; null means the default. */
 export const pageSize = (first: number | null | undefined): number => {

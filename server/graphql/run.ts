@@ -1,6 +1,8 @@
-import { Effect, type Stream } from "effect"
+import { Effect, Semaphore, type Stream } from "effect"
 import { GraphQLError } from "graphql"
 import { awaitSlice } from "../../core/feed/time-slices.ts"
+import { jsonSize } from "../../core/model/json-size.ts"
+import { Budget, tooCostly } from "./budget.ts"
 import { type EngineError, fromCause } from "./errors.ts"
 import { PacedItems } from "./paced.ts"
 import type { Services, WithServices } from "./services.ts"
@@ -15,8 +17,24 @@ export const run = async <A>(
   return outcome
 }
 
-/** Like `run`, for the read of a page. Many of them at once take turns. */
-export const readPage: typeof run = (context, effect) => run(context, Effect.andThen(awaitSlice, effect))
+/** Reads the pages of one operation one after another, and no more of them once they exceed the limit of a result. */
+export class PageReads {
+  readonly #budget = new Budget()
+  readonly #turn = Semaphore.makeUnsafe(1)
+
+  read<A, E, R>(page: Effect.Effect<A, E, R>): Effect.Effect<A, E | GraphQLError, R> {
+    const budget = this.#budget
+    const spend = (value: unknown) =>
+      Effect.try({ try: () => budget.spend(jsonSize(value, budget.left)), catch: tooCostly })
+    return this.#turn.withPermit(spend(null).pipe(Effect.andThen(awaitSlice), Effect.andThen(page), Effect.tap(spend)))
+  }
+}
+
+/** Like `run`, for the read of a page. The pages of all operations take turns. */
+export const readPage = <A>(
+  context: WithServices & { readonly pages: PageReads },
+  effect: Effect.Effect<A, EngineError | GraphQLError, Services>,
+): Promise<A> => run(context, context.pages.read(effect))
 
 /**
  * Runs a subscription's effect and returns its stream as an async iterable. A failure of the effect rejects the

@@ -1,41 +1,83 @@
 import { type Context, Effect } from "effect"
+import type { ListSummary } from "../../core/services/lists.ts"
 import { type MonitorView, type NetworkView, Resources, type SinkView } from "../../core/services/resources.ts"
 import type { StorageError } from "../../core/storage/error.ts"
 import type { Services } from "./services.ts"
 import { run } from "./run.ts"
 
+interface ViewOf {
+  readonly networks: NetworkView
+  readonly monitors: MonitorView
+  readonly sinks: SinkView
+  readonly lists: ListSummary
+}
+
+export type ViewKind = keyof ViewOf
+
+type View = ViewOf[ViewKind]
+
+type ById<K extends ViewKind> = Map<string, ViewOf[K]>
+
 /**
- * Caches the resource lists for one operation, so that a nested query (the monitors of every network, the sinks of
- * every monitor) costs at most three reads.
+ * The resources that one operation has read, by id. Once a kind is read its resolvers are synchronous, because a promise
+ * for each of 10,000 monitors takes several times the memory of its result.
  */
 export class Views {
   readonly #services: Context.Context<Services>
-  #networks: Promise<ReadonlyArray<NetworkView>> | undefined
-  #monitors: Promise<ReadonlyArray<MonitorView>> | undefined
-  #sinks: Promise<ReadonlyArray<SinkView>> | undefined
+  readonly #used = new Set<ViewKind>()
+  readonly #reads = new Map<ViewKind, Promise<void>>()
+  readonly #read = new Map<ViewKind, ById<ViewKind>>()
+  #assumed: Array<readonly [ViewKind, View]> = []
+  #byNetwork: Map<string, ReadonlyArray<MonitorView>> | undefined
 
   constructor(services: Context.Context<Services>) {
     this.#services = services
   }
 
-  get networks(): Promise<ReadonlyArray<NetworkView>> {
-    return (this.#networks ??= this.#read((resources) => resources.networks))
+  use<K extends ViewKind, A>(kind: K, select: (views: ReadonlyMap<string, ViewOf[K]>) => A): A | Promise<A> {
+    const selected = () => select(this.#read.get(kind) as ById<K>)
+    if (this.#read.has(kind)) return selected()
+    this.#used.add(kind)
+    // After a mutation, all kinds that its result needs are read again together.
+    return Promise.allSettled(Array.from(this.#used, (one) => this.#load(one)))
+      .then(() => this.#load(kind))
+      .then(selected)
   }
 
-  get monitors(): Promise<ReadonlyArray<MonitorView>> {
-    return (this.#monitors ??= this.#read((resources) => resources.monitors))
+  monitorsOf(network: string): ReadonlyArray<MonitorView> | Promise<ReadonlyArray<MonitorView>> {
+    return this.use("monitors", (monitors) => {
+      this.#byNetwork ??= Map.groupBy(monitors.values(), (monitor) => monitor.network)
+      return this.#byNetwork.get(network) ?? []
+    })
   }
 
-  get sinks(): Promise<ReadonlyArray<SinkView>> {
-    return (this.#sinks ??= this.#read((resources) => resources.sinks))
+  /** Shows a resource as if it were stored, until `forget`. The cost of a mutation's result depends on it. */
+  assume(kind: ViewKind, view: View): void {
+    this.#assumed.push([kind, view])
+    this.#read.get(kind)?.set(view.id, view)
+    this.#byNetwork = undefined
   }
 
   /** Clears the cache before a mutation. */
   forget(): void {
-    this.#networks = this.#monitors = this.#sinks = undefined
+    this.#reads.clear()
+    this.#read.clear()
+    this.#assumed = []
+    this.#byNetwork = undefined
   }
 
-  #read<A>(select: (resources: Resources["Service"]) => Effect.Effect<A, StorageError>): Promise<A> {
-    return run({ services: this.#services }, Effect.flatMap(Resources, select))
+  #load(kind: ViewKind): Promise<void> {
+    const reading = this.#reads.get(kind) ?? this.#fetch(kind)
+    this.#reads.set(kind, reading)
+    return reading
+  }
+
+  async #fetch(kind: ViewKind): Promise<void> {
+    const stored = await run(
+      { services: this.#services },
+      Effect.flatMap(Resources, (resources): Effect.Effect<ReadonlyArray<View>, StorageError> => resources[kind]),
+    )
+    const assumed = this.#assumed.flatMap(([of, view]) => (of === kind ? [view] : []))
+    this.#read.set(kind, new Map([...stored, ...assumed].map((view) => [view.id, view])))
   }
 }

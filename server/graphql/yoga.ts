@@ -1,10 +1,12 @@
 import { Cause, Context, Effect, Struct, Tracer } from "effect"
+import { GraphQLError } from "graphql"
 import { createYoga, type Plugin, type YogaServerInstance } from "graphql-yoga"
 import { spanOf } from "../../core/actions/runner/trace.ts"
 import type { GraphqlContext } from "./context.ts"
 import type { Services } from "./services.ts"
 import { isExpected, maskDefect } from "./errors.ts"
-import { limits } from "./limits.ts"
+import { DocumentCache, limits, shapeLimits } from "./limits.ts"
+import { PageReads } from "./run.ts"
 import { schema } from "./schema.ts"
 import { serialisedOverSse } from "./serialised.ts"
 import { SharedResults } from "./shared-results.ts"
@@ -24,6 +26,29 @@ const ignoreUnknownProperties: Plugin = {
   },
 }
 
+/** Yoga would report a GET request whose `variables` or `extensions` are not JSON as a bug. */
+const refuseInvalidJson: Plugin = {
+  onRequestParse: ({ request, url }) => {
+    if (request.method !== "GET") return
+    for (const name of ["variables", "extensions"]) {
+      try {
+        JSON.parse(url.searchParams.get(name) || "null")
+      } catch {
+        const extensions = { code: "BAD_REQUEST", http: { status: 400 } }
+        throw new GraphQLError(`The parameter "${name}" is not valid JSON.`, { extensions })
+      }
+    }
+  },
+}
+
+/** Yoga's message for a long request does not name the limit. */
+const withSizeLimit = (error: GraphQLError): GraphQLError =>
+  error.extensions["code"] === "REQUEST_ENTITY_TOO_LARGE"
+    ? new GraphQLError(`The request is larger than ${MAX_MESSAGE_BYTES} bytes, which is the limit.`, {
+        extensions: error.extensions,
+      })
+    : error
+
 /** An operation continues the trace of its request. Operations on a WebSocket have no request. */
 const contextOf = (
   engine: Context.Context<Services>,
@@ -32,7 +57,7 @@ const contextOf = (
 ): GraphqlContext => {
   const parent = spanOf(request?.headers.get("traceparent") ?? null)
   const services = parent === undefined ? engine : Context.add(engine, Tracer.ParentSpan, parent)
-  return { services, views: new Views(services), subscription: { shared } }
+  return { services, views: new Views(services), pages: new PageReads(), subscription: { shared } }
 }
 
 /** GraphQL over HTTP; `getEnveloped` also serves the WebSocket, so that limits and masking are the same on both. */
@@ -42,14 +67,19 @@ export const makeYoga = (services: Context.Context<Services>): Yoga => {
     schema,
     graphqlEndpoint: GRAPHQL_PATH,
     context: ({ request }) => contextOf(services, shared, request),
-    plugins: [ignoreUnknownProperties, limits(), serialisedOverSse],
+    plugins: [ignoreUnknownProperties, refuseInvalidJson, shapeLimits(), limits(), serialisedOverSse],
     maskedErrors: {
       maskError: (error) => {
-        if (isExpected(error)) return error
+        if (isExpected(error)) return withSizeLimit(error)
         const masked = maskDefect(Cause.die(error))
         Effect.runForkWith(services)(masked.log)
         return masked.error
       },
+    },
+    // Errors are not cached: each holds the text of its operation.
+    parserAndValidationCache: {
+      documentCache: new DocumentCache(),
+      errorCache: { get: () => undefined, set: () => {} },
     },
     maxRequestBodySize: MAX_MESSAGE_BYTES,
     // http.ts serves GraphiQL and health checks, and refuses cross-site requests.

@@ -1,10 +1,12 @@
 import type { IncomingMessage } from "node:http"
 import type { Duplex } from "node:stream"
-import { type Context as EffectContext, Cause, Effect } from "effect"
+import { type Context as EffectContext, Cause, Effect, Predicate } from "effect"
 import { type ExecutionArgs, type ExecutionResult, GraphQLError } from "graphql"
 import { CloseCode, type ConnectionInitMessage, handleProtocols, makeServer, type SubscribePayload } from "graphql-ws"
 import { isAsyncIterable } from "graphql-yoga"
 import { type WebSocket, WebSocketServer } from "ws"
+import { isTooDeep, MAX_NESTING, tooDeep } from "../../core/model/nesting.ts"
+import { refusalOf } from "../graphql/limits.ts"
 import { withSerialised } from "../graphql/serialised.ts"
 import type { Services } from "../graphql/services.ts"
 import { isExpected, maskDefect } from "../graphql/errors.ts"
@@ -36,6 +38,17 @@ const headersOf = (payload: SubscribePayload): Record<string, unknown> => {
 const authorizationIn = (fields: Record<string, unknown>): unknown => {
   const name = Object.keys(fields).find((key) => key.toLowerCase() === "authorization")
   return name === undefined ? undefined : fields[name]
+}
+
+/** graphql-ws answers a ping with its payload. An operation gets an error of its own, which keeps the connection. */
+const isTooDeepToEcho = (text: string): boolean => {
+  if (text.length < 2 * MAX_NESTING) return false
+  try {
+    const message: unknown = JSON.parse(text)
+    return !(Predicate.isObject(message) && message["type"] === "subscribe") && isTooDeep(message)
+  } catch {
+    return false // graphql-ws reports it.
+  }
 }
 
 /** Sends messages with one system call. A subscription waits while its client's buffer is full. */
@@ -119,7 +132,7 @@ export const makeWebSocketEndpoint = (options: {
         const document = parse(payload.query)
         const problems = validate(schema, document)
         if (problems.length > 0) return problems
-        return {
+        const args = {
           schema,
           document,
           operationName: payload.operationName,
@@ -127,6 +140,8 @@ export const makeWebSocketEndpoint = (options: {
           contextValue: await contextFactory(),
           rootValue: { execute, subscribe } satisfies Operation,
         }
+        const refusal = await refusalOf(args)
+        return refusal === null ? args : [refusal]
       } catch (error) {
         if (isExpected(error)) return [error]
         const masked = maskDefect(Cause.die(error))
@@ -157,7 +172,9 @@ export const makeWebSocketEndpoint = (options: {
         onMessage: (handle) => {
           socket.on("message", (data) => {
             if (socket.readyState !== socket.OPEN) return
-            handle(String(data)).catch((error: unknown) => {
+            const message = String(data)
+            if (isTooDeepToEcho(message)) return socket.close(CloseCode.BadRequest, `The message ${tooDeep()}`)
+            handle(message).catch((error: unknown) => {
               log(maskDefect(Cause.die(error)).log)
               socket.close(CloseCode.InternalServerError, "Internal server error")
             })

@@ -4,10 +4,10 @@ import type { ListSummary } from "../../../core/services/lists.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toGraphQLError } from "../errors.ts"
+import { MAX_LIST_PAGE } from "../input.ts"
 import { run } from "../run.ts"
 
 const PAGE = 1000
-const MAX_PAGE = 10_000
 
 const refuse = (path: string, message: string) =>
   toGraphQLError(new Refused({ resource: "the page", problems: [{ path, message }] }))
@@ -31,7 +31,7 @@ const ListType = builder.objectRef<ListSummary>("List").implement({
       },
       resolve: (list, args) => {
         const first = args.first ?? PAGE
-        if (first < 1 || first > MAX_PAGE) throw refuse("first", `expected 1 to ${MAX_PAGE}`)
+        if (first < 1 || first > MAX_LIST_PAGE) throw refuse("first", `expected 1 to ${MAX_LIST_PAGE}`)
         const page = list.values({ first, ...(args.after == null ? {} : { after: args.after }) })
         if (page === null) throw refuse("after", "expected the last value of the previous page")
         return page
@@ -40,16 +40,18 @@ const ListType = builder.objectRef<ListSummary>("List").implement({
   }),
 })
 
-const lists = Resources.use((resources) => resources.lists)
-
 builder.queryFields((t) => ({
-  lists: t.field({ type: [ListType], description: "All lists.", resolve: (_, __, context) => run(context, lists) }),
+  lists: t.field({
+    type: [ListType],
+    description: "All lists.",
+    resolve: (_, __, { views }) => views.use("lists", (lists) => [...lists.values()]),
+  }),
   list: t.field({
     type: ListType,
     nullable: true,
     description: "One list, or null if it does not exist.",
     args: { id: t.arg.id({ description: "The list's id." }) },
-    resolve: async (_, { id }, context) => (await run(context, lists)).find((list) => list.id === id),
+    resolve: (_, { id }, { views }) => views.use("lists", (lists) => lists.get(id)),
   }),
 }))
 

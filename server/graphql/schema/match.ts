@@ -4,7 +4,7 @@ import { type MatchView, Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { blockNumber, defined, pageSize, toDefinition } from "../input.ts"
 import { pacedList } from "../paced.ts"
-import { run } from "../run.ts"
+import { readPage } from "../run.ts"
 import { CursorType } from "./cursor.ts"
 import { MonitorInput } from "./monitor.ts"
 import { PageInfoType } from "./page-info.ts"
@@ -95,7 +95,7 @@ builder.queryFields((t) => ({
     },
     resolve: (_, { network, monitor, first, after }, context) => {
       const size = pageSize(first)
-      return run(
+      return readPage(
         context,
         Feed.use((feed) => feed.matches({ ...defined({ network, monitor }), first: size, after: after ?? null })),
       )
@@ -112,7 +112,7 @@ builder.queryFields((t) => ({
     resolve: async (_, { input, block }, context) => {
       const primary = blockNumber("block", block)
       return [
-        ...(await run(
+        ...(await readPage(
           context,
           Resources.use((resources) => resources.testMonitor(toDefinition(input), primary)),
         )),

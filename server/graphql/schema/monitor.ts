@@ -17,11 +17,12 @@ MonitorType.implement({
     network: t.field({
       type: NetworkType,
       description: "The network that it watches.",
-      resolve: async (monitor, _, { views }) => {
-        const network = (await views.networks).find(({ id }) => id === monitor.network)
-        if (network === undefined) throw toGraphQLError(new NotFound({ resource: `network ${monitor.network}` }))
-        return network
-      },
+      resolve: (monitor, _, { views }) =>
+        views.use("networks", (networks) => {
+          const network = networks.get(monitor.network)
+          if (network === undefined) throw toGraphQLError(new NotFound({ resource: `network ${monitor.network}` }))
+          return network
+        }),
     }),
     selector: t.expose("selector", {
       type: "JSON",
@@ -40,10 +41,8 @@ MonitorType.implement({
     sinks: t.field({
       type: [SinkType],
       description: "Where matches are delivered. Without sinks, they appear only in `matches` and the feed.",
-      resolve: async (monitor, _, { views }) => {
-        const sinks = await views.sinks
-        return monitor.sinks.flatMap((id) => sinks.find((sink) => sink.id === id) ?? [])
-      },
+      resolve: (monitor, _, { views }) =>
+        views.use("sinks", (sinks) => monitor.sinks.flatMap((id) => sinks.get(id) ?? [])),
     }),
     enabled: t.exposeBoolean("enabled", { description: "Whether the monitor is active." }),
     revision: t.exposeString("revision", { description: "Changes whenever the definition does; see `ifRevision`." }),
@@ -68,15 +67,15 @@ builder.queryFields((t) => ({
     type: [MonitorType],
     description: "All monitors, or those of one network.",
     args: { network: t.arg.id({ required: false, description: "Only those that watch this network." }) },
-    resolve: async (_, { network }, { views }) =>
-      (await views.monitors).filter((monitor) => network == null || monitor.network === network),
+    resolve: (_, { network }, { views }) =>
+      network == null ? views.use("monitors", (monitors) => [...monitors.values()]) : views.monitorsOf(network),
   }),
   monitor: t.field({
     type: MonitorType,
     nullable: true,
     description: "One monitor, or null if it does not exist.",
     args: { id: t.arg.id({ description: "The monitor's id." }) },
-    resolve: async (_, { id }, { views }) => (await views.monitors).find((monitor) => monitor.id === id),
+    resolve: (_, { id }, { views }) => views.use("monitors", (monitors) => monitors.get(id)),
   }),
 }))
 

@@ -72,8 +72,7 @@ NetworkType.implement({
     monitors: t.field({
       type: [MonitorType],
       description: "The monitors that watch this network.",
-      resolve: async (network, _, { views }) =>
-        (await views.monitors).filter((monitor) => monitor.network === network.id),
+      resolve: (network, _, { views }) => views.monitorsOf(network.id),
     }),
     deadLetterCount: t.exposeInt("deadLetterCount", {
       description: "The number of dead letters in this network.",
@@ -86,14 +85,14 @@ builder.queryFields((t) => ({
   networks: t.field({
     type: [NetworkType],
     description: "All networks.",
-    resolve: async (_, __, { views }) => [...(await views.networks)],
+    resolve: (_, __, { views }) => views.use("networks", (networks) => [...networks.values()]),
   }),
   network: t.field({
     type: NetworkType,
     nullable: true,
     description: "One network, or null if it does not exist.",
     args: { id: t.arg.id({ description: "The network's id." }) },
-    resolve: async (_, { id }, { views }) => (await views.networks).find((network) => network.id === id),
+    resolve: (_, { id }, { views }) => views.use("networks", (networks) => networks.get(id)),
   }),
 }))
 

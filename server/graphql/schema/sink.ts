@@ -146,14 +146,14 @@ builder.queryFields((t) => ({
   sinks: t.field({
     type: [SinkType],
     description: "All sinks.",
-    resolve: async (_, __, { views }) => [...(await views.sinks)],
+    resolve: (_, __, { views }) => views.use("sinks", (sinks) => [...sinks.values()]),
   }),
   sink: t.field({
     type: SinkType,
     nullable: true,
     description: "One sink, or null if it does not exist.",
     args: { id: t.arg.id({ description: "The sink's id." }) },
-    resolve: async (_, { id }, { views }) => (await views.sinks).find((sink) => sink.id === id),
+    resolve: (_, { id }, { views }) => views.use("sinks", (sinks) => sinks.get(id)),
   }),
 }))
 

@@ -1,0 +1,148 @@
+import { Predicate } from "effect"
+import {
+  defaultFieldResolver,
+  type FieldNode,
+  getArgumentValues,
+  getNamedType,
+  getNullableType,
+  type GraphQLField,
+  type GraphQLObjectType,
+  type GraphQLResolveInfo,
+  isAbstractType,
+  isIntrospectionType,
+  isLeafType,
+  isListType,
+  isObjectType,
+  OperationTypeNode,
+} from "graphql"
+import { collectFields, collectSubfields } from "graphql/execution/collectFields.js"
+import { type ExecutionContext, getFieldDef } from "graphql/execution/execute.js"
+import { MAX_PAGE_SIZE } from "../../core/feed/page-size.ts"
+import { jsonSize } from "../../core/model/json-size.ts"
+import { Budget } from "./budget.ts"
+import type { GraphqlContext } from "./context.ts"
+import { MAX_LIST_PAGE, MAX_PAGE } from "./input.ts"
+import type { ViewKind } from "./views.ts"
+
+/** What the executor needs, besides the text: for a field or an item of a list, and for a set of fields. */
+const VALUE_COST = 32
+const SELECTION_COST = 512
+
+/** Stands for a value that only the database, a node or a mutation can tell. */
+const UNKNOWN = Symbol("unknown")
+
+/** What is assumed for unknown values. Queries check their real size when they have read them. */
+const ASSUMED = { scalar: 256, json: 4096, items: 5 }
+
+/** The types whose values are in memory, and whose resolvers have no effects. */
+const KINDS: Readonly<Record<string, ViewKind>> = {
+  Network: "networks",
+  Monitor: "monitors",
+  Sink: "sinks",
+  List: "lists",
+}
+
+type Field = GraphQLField<unknown, unknown>
+type Arguments = Readonly<Record<string, unknown>>
+type Selection = ReadonlyMap<string, ReadonlyArray<FieldNode>>
+
+/** The length of an unknown list. The size of a page is an argument of the field that contains its `edges`. */
+const assumedLength = ({ name }: Field, args: Arguments, outer: Arguments): number => {
+  const [{ first }, max] = name === "edges" ? [outer, MAX_PAGE] : [args, MAX_LIST_PAGE]
+  return first === undefined ? ASSUMED.items : Math.max(0, Math.min(Number(first ?? MAX_PAGE), max))
+}
+
+/** The result of a mutation, as far as its arguments tell. Later fields of the operation see what it stores. */
+const foreseen = ({ views }: GraphqlContext, { type }: Field, { id, input }: Arguments): unknown => {
+  const kind = KINDS[getNamedType(type).name]
+  if (kind === undefined || kind === "lists") return UNKNOWN
+  if (!Predicate.isObject(input)) return { id }
+  if (input["validateOnly"] !== true) views.assume(kind, input as never)
+  return input
+}
+
+/**
+ * Throws TOO_COMPLEX if an operation's result would be too large, before anything is executed. It follows the selection
+ * through the real resources and the schema, and stops at the limit, so it takes less time than any admitted operation.
+ */
+export const checkCost = async (execution: ExecutionContext): Promise<void> => {
+  const { schema, fragments, variableValues, operation } = execution
+  const context = execution.contextValue as GraphqlContext
+  const root = schema.getRootType(operation.operation)!
+  const budget = new Budget()
+  // Nothing checks an item of a subscription later, so its event counts as a very large one.
+  const jsonCost = operation.operation === OperationTypeNode.SUBSCRIPTION ? MAX_PAGE_SIZE : ASSUMED.json
+
+  const resolverOf = (parentType: GraphQLObjectType, field: Field, args: Arguments): ((source: unknown) => unknown) => {
+    const type = getNamedType(field.type)
+    if (parentType === schema.getMutationType()) return () => foreseen(context, field, args)
+    if (parentType === root && !(type.name in KINDS) && !isIntrospectionType(type)) return () => UNKNOWN
+    const { resolve = defaultFieldResolver } = field
+    const info = { schema, parentType, fieldName: field.name } as GraphQLResolveInfo
+    return (source) => (source === UNKNOWN ? UNKNOWN : resolve(source, args, context, info))
+  }
+
+  const addField = async (
+    parentType: GraphQLObjectType,
+    nodes: ReadonlyArray<FieldNode>,
+    sources: ReadonlyArray<unknown>,
+    outer: Arguments,
+  ) => {
+    const field: Field = getFieldDef(schema, parentType, nodes[0]!)!
+    const type = getNamedType(field.type)
+    const [isLeaf, isList] = [isLeafType(type), isListType(getNullableType(field.type))]
+    const args = argumentsOf(field, nodes[0]!)
+    const resolve = resolverOf(parentType, field, args)
+    const unknownCost = type.name === "JSON" ? jsonCost : ASSUMED.scalar
+    const objects: Array<unknown> = []
+    const add = (value: unknown) => {
+      if (isLeaf) budget.spend(value === UNKNOWN ? unknownCost : jsonSize(value, budget.left))
+      else if (value !== null && value !== undefined) objects.push(value)
+    }
+    for (const source of sources) {
+      let value: unknown
+      try {
+        value = resolve(source)
+        if (value instanceof Promise) value = await value
+      } catch {
+        value = UNKNOWN // The executor reports the error.
+      }
+      if (!isList) add(value)
+      else {
+        const items = value === UNKNOWN ? Array(assumedLength(field, args, outer)).fill(UNKNOWN) : value
+        for (const item of (items ?? []) as Iterable<unknown>) {
+          budget.spend(VALUE_COST)
+          add(item)
+        }
+      }
+    }
+    if (objects.length === 0) return
+    for (const one of isAbstractType(type) ? schema.getPossibleTypes(type) : [type].filter(isObjectType)) {
+      await addSelection(one, collectSubfields(schema, fragments, variableValues, one, nodes), objects, args)
+    }
+  }
+
+  const argumentsOf = (field: Field, node: FieldNode): Arguments => {
+    try {
+      return getArgumentValues(field, node, variableValues)
+    } catch {
+      return {} // The executor reports the error.
+    }
+  }
+
+  const addSelection = async (
+    type: GraphQLObjectType,
+    selection: Selection,
+    sources: ReadonlyArray<unknown>,
+    outer: Arguments,
+  ): Promise<void> => {
+    budget.spend(SELECTION_COST)
+    for (const [key, nodes] of selection) {
+      budget.spend((VALUE_COST + key.length) * sources.length + VALUE_COST * nodes.length)
+      await addField(type, nodes, sources, outer)
+    }
+  }
+
+  await addSelection(root, collectFields(schema, fragments, variableValues, root, operation.selectionSet), [null], {})
+  if (operation.operation === OperationTypeNode.MUTATION) context.views.forget()
+}
