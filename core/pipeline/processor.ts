@@ -155,12 +155,19 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     return items
   })
 
-  /** Mints the part of what is pending up to a cursor. */
-  const mintPart = (upTo: Cursor, { matches, states }: Changes, anchors: Progress["anchors"] = []) =>
+  /** Mints the part of what is pending up to a cursor of the batch, with an anchor there for a restart to verify. */
+  const mintPart = (
+    batch: SourceBatch,
+    upTo: Cursor,
+    { matches, states }: Changes,
+    anchors: Progress["anchors"] = [],
+  ) =>
     Effect.suspend(() => {
       const [part, rest] = splitAt(pending!, upTo)
       pending = { ...rest, since: pending!.since }
-      return mint({ ...part, anchors: [...part.anchors, ...anchors] }, matches, states)
+      const hash = batch.hashOf?.(upTo.primary)
+      const last = hash === undefined ? [] : [{ primary: upTo.primary, hash }]
+      return mint({ ...part, anchors: [...part.anchors, ...anchors, ...last] }, matches, states)
     })
 
   const mintLate = Effect.fnUntraced(function* (input: LateMintInput, onFound?: OnFound) {
@@ -261,7 +268,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       const { effective } = pending
       const hasBegun = (monitor: CompiledMonitor) =>
         effectiveFrom(monitor) !== null || effective.some((each) => each.monitor === monitor)
-      last = yield* alerts.batch({ batch, before: before ?? batch.upTo, mint: mintPart }, monitors, hasBegun, matched)
+      const input = { batch, before: before ?? batch.upTo, mint: mintPart.bind(null, batch) }
+      last = yield* alerts.batch(input, monitors, hasBegun, matched)
       yield* reportUndecodable(metrics, matched)
     } else {
       const matched = emptyReport()
@@ -269,7 +277,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
         matchEvents(network, monitors, sinksOf, events, before, matched).matches.splice(0)
       for (const { matches, upTo } of matchInSteps(batch.events, match)) {
         if (upTo === null) last = { matches }
-        else yield* mintPart(upTo, { matches })
+        else yield* mintPart(batch, upTo, { matches })
       }
       yield* report(matched)
     }

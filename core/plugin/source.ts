@@ -65,6 +65,11 @@ export interface SourceBatch {
   /** For plugins with `blockTimes`: the primaries whose time is already known, in order. The last is that of `upTo`. */
   readonly times?: ReadonlyArray<BlockTime>
   readonly resume: ReadonlyArray<Anchor>
+  /**
+   * The hash of a primary that has events but no anchor in `resume`. A large batch is stored in parts, and each needs the
+   * anchor of its last primary, because a restart may resume there.
+   */
+  readonly hashOf?: (primary: number) => string | undefined
   readonly interests: number
   readonly records?: ReadonlyArray<SourceRecord>
   readonly forget?: ReadonlyArray<RecordId>

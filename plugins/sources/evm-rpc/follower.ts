@@ -89,6 +89,8 @@ export class Follower {
   #verified = false
   /** Whether the newest block that was emitted lies deeper than a reorganisation is expected to reach. */
   #isDeep = false
+  /** Whether the emitted blocks must be checked again once the next range has been read. */
+  #isRecheckDue = false
   #lastSeen: Header | undefined = undefined
   #highest = -1
   #unlinkedPolls = 0
@@ -309,17 +311,24 @@ export class Follower {
   #emitNextRange(deepEnd: number): Effect.Effect<SourceOutcome | null, RpcFailure | SourceRefused> {
     return this.#ahead.next({ from: this.#next, to: deepEnd }, this.#routing).pipe(
       Effect.flatMap((read) => {
-        const { parentHash, by } = read.contents
-        return this.#linksToEmitted(this.#next, parentHash) ? this.#emitRange(read) : this.#checkUnlinked(by)
+        const { begin, by } = read.contents
+        if (!this.#continuesEmitted(begin)) return this.#checkUnlinked(by)
+        // A node may answer the range's headers from one fork, and its logs from the next.
+        return Effect.flatMap(this.#isRecheckDue ? this.#forks.check : Effect.succeed(null), (invalidated) => {
+          this.#isRecheckDue = false
+          return invalidated === null ? this.#emitRange(read) : Effect.succeed(invalidated)
+        })
       }),
     )
   }
 
   #emitRange(read: ReadRange): Effect.Effect<null, RpcFailure | SourceRefused> {
     const keptFrom = this.#highest - this.#run.resume.depth
-    const { end } = read.contents
+    const { begin, end } = read.contents
     const deferred = this.deferrals.forBatch({ from: this.#next, to: end.number }, read.routing, false)
-    const batch = deepBatch(deferred.applyTo(this.#chain), read, this.#next, this.#cursor, keptFrom)
+    // A rollback reaches back only to the oldest anchor, so the network's first block needs one.
+    const first = this.#known.newest === undefined ? [begin] : []
+    const batch = deepBatch(deferred.applyTo(this.#chain), read, this.#next, this.#cursor, keptFrom, first)
     return Effect.as(
       Effect.flatMap(batch, (read) => this.#emitRead(read, [end], deferred)),
       null,
@@ -328,7 +337,7 @@ export class Follower {
 
   /** Handles blocks that do not link to the emitted blocks. One of the two is on an orphaned fork. */
   readonly #checkUnlinked = Effect.fnUntraced(function* (this: Follower, by: RpcNode) {
-    const what = `its block ${this.#next} is not a child of the last block that was read`
+    const what = `its block ${this.#next} is not a child of the last block that was read, or differs from its stored part`
     return (yield* this.#forks.checkUnlinked(by, what)) ?? (yield* changed(by, what))
   })
 
@@ -338,6 +347,7 @@ export class Follower {
       const invalidated = yield* this.#forks.check
       if (invalidated !== null) return invalidated
       this.#isDeep = true
+      this.#isRecheckDue = this.#known.newest !== undefined
     }
     this.#factories.forgetAfter(this.#cursor)
     for (let i = 0; i < ROUND_RANGES && this.#next <= Math.min(deepEnd, this.deferrals.limit); i++) {
@@ -356,9 +366,7 @@ export class Follower {
     const from = this.#next
     const to = this.#limit(Math.min(poll.last, from + NEAR_BATCH - 1))
     const confirmed = yield* this.#poller.headers(poll, from, to)
-    const first = confirmed[0]!
-    const isOther = (this.#known.hashOf(first.number) ?? first.hash) !== first.hash
-    if (isOther || !this.#linksToEmitted(first.number, first.parentHash)) {
+    if (!this.#continuesEmitted(confirmed[0]!)) {
       if (++this.#unlinkedPolls > UNLINKED_POLLS) return yield* this.#checkUnlinked(poll.by)
       const invalidated = yield* this.#forks.check
       if (invalidated !== null) return invalidated
@@ -383,8 +391,10 @@ export class Follower {
     return this.#sampler.limit(this.#next, Math.min(to, this.deferrals.limit))
   }
 
-  /** True unless the block before this one was emitted with a hash other than `parentHash`. */
-  #linksToEmitted(block: number, parentHash: string): boolean {
-    return (this.#known.hashOf(block - 1) ?? parentHash) === parentHash
+  /** False if the block's parent was emitted with another hash, or the part of the block that an earlier run stored. */
+  #continuesEmitted({ number, hash, parentHash }: Header): boolean {
+    return (
+      (this.#known.hashOf(number - 1) ?? parentHash) === parentHash && (this.#known.hashOf(number) ?? hash) === hash
+    )
   }
 }

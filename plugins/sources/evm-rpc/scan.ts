@@ -79,7 +79,7 @@ const scanOnce = (
     Stream.unfold(from, (next) => {
       if (next > to) return Effect.undefined
       return ahead.next({ from: next, to: sampler.limit(next, to) }, routing).pipe(
-        Effect.tap((read) => checkLink(last, read.contents.parentHash)),
+        Effect.tap((read) => checkLink(last, read.contents.begin.parentHash)),
         Effect.flatMap((read) =>
           Effect.flatMap(deepBatch(chain, read, next, startOf(next), range.records && from), (deep) =>
             sampler.addTo(deep, startOf(next), [read.contents.end]),

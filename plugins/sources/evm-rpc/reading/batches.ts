@@ -35,6 +35,8 @@ export interface ReadBatch {
 /**
  * Builds the batch of a range far from the head that begins at `from`. Only some block hashes are known. Those from
  * `keptFrom` on become anchors, so that a fork is still detected after a rewind into the range.
+ *
+ * @param anchored blocks that get an anchor in any case, as the last one does
  */
 export const deepBatch = Effect.fnUntraced(function* (
   chain: Chain,
@@ -42,9 +44,12 @@ export const deepBatch = Effect.fnUntraced(function* (
   from: number,
   after: Cursor,
   keptFrom = Number.POSITIVE_INFINITY,
+  anchored: ReadonlyArray<Header> = [],
 ) {
   const { logs, timestamps, end, by, records } = yield* followRange(chain, routing.logs, from, contents)
   const blocks = yield* followCalls(chain, routing.transactions, contents.blocks)
+  let hashes: ReadonlyMap<number, string> | undefined
+  const known = () => (hashes ??= hashesOf(blocks, logs))
   const batch = yield* withTransfersAndInnerCalls(chain, routing, blocks, after, {
     events: inOrder(
       blockEvents(blocks, routing.blocks, after),
@@ -52,7 +57,8 @@ export const deepBatch = Effect.fnUntraced(function* (
     ),
     upTo: endOf(end.number),
     times: [blockTimeOf(end)],
-    resume: hashesFrom(keptFrom, blocks, logs, end),
+    resume: anchorsOf([...anchored, end], end.number >= keptFrom ? known() : [], keptFrom),
+    hashOf: (block) => known().get(block),
     interests: routing.version,
     records,
     pending: routing.pending,
@@ -72,23 +78,23 @@ export const deepBatch = Effect.fnUntraced(function* (
 const completed = (chain: Chain, { details, listed }: Routing, batch: SourceBatch, blocks: ReadonlyArray<Block>) =>
   withDetails(chain, details, { ...batch, events: withFactories(listed, batch.events) }, blocks)
 
-/** The known hashes of the blocks from `first` on, always including that of `end`. */
-const hashesFrom = (
-  first: number,
-  blocks: ReadonlyArray<Block>,
-  logs: ReadonlyArray<Log>,
-  end: Header,
-): ReadonlyArray<Anchor> => {
+/** The hashes of the blocks that were read or have logs. */
+const hashesOf = (blocks: ReadonlyArray<Block>, logs: ReadonlyArray<Log>): ReadonlyMap<number, string> => {
   const hashes = new Map<number, string>()
-  if (end.number >= first) {
-    for (const { header } of blocks) hashes.set(header.number, header.hash)
-    for (const { block, blockHash } of logs) hashes.set(block, blockHash)
-  }
-  hashes.set(end.number, end.hash)
-  return [...hashes]
-    .filter(([primary]) => primary >= first || primary === end.number)
-    .map(([primary, hash]) => ({ primary, hash }))
-    .toSorted((a, b) => a.primary - b.primary)
+  for (const { header } of blocks) hashes.set(header.number, header.hash)
+  for (const { block, blockHash } of logs) hashes.set(block, blockHash)
+  return hashes
+}
+
+/** The anchors of `headers`, and those of `hashes` from `keptFrom` on. */
+const anchorsOf = (
+  headers: ReadonlyArray<Header>,
+  hashes: Iterable<readonly [number, string]>,
+  keptFrom: number,
+): ReadonlyArray<Anchor> => {
+  const kept = new Map([...hashes].filter(([primary]) => primary >= keptFrom))
+  for (const { number, hash } of headers) kept.set(number, hash)
+  return Array.from(kept, ([primary, hash]) => ({ primary, hash })).toSorted((a, b) => a.primary - b.primary)
 }
 
 /** Merges two lists by cursor. */

@@ -48,14 +48,13 @@ const contentsOf = Effect.fnUntraced(function* (
   blocks: ReadonlyArray<Block>,
   read: RangeOfLogs | null,
 ): Effect.fn.Return<RangeContents, RpcFailure> {
-  const { logs, timestamps, end, parentHash } = read ?? {
+  const { logs, timestamps, end } = read ?? {
     logs: NO_LOGS,
     timestamps: new Map<number, number>(),
     end: blocks.at(-1)!.header,
-    parentHash: blocks[0]!.header.parentHash,
   }
   yield* checkSameFork(blocks, logs, end)
-  return { logs, timestamps, end, parentHash, blocks, by }
+  return { logs, timestamps, begin: blocks[0]?.header ?? read!.begin, end, blocks, by }
 })
 
 /** Reads a range from one node. Fails if the node lacks part of it. */

@@ -49,7 +49,7 @@ describe("the way from the past to the head", () => {
       const { driven } = yield* drive(source)
       yield* until("the head is reached", () => driven.upTo === 200)
       const anchors = driven.anchors.map(({ primary }) => primary)
-      assert.deepStrictEqual(anchors.slice(64), [136, 99, 49])
+      assert.deepStrictEqual(anchors.slice(64), [136, 99, 49, 0])
       assert.deepStrictEqual(
         anchors.slice(0, 64),
         Array.from({ length: 64 }, (_, i) => 200 - i),

@@ -109,10 +109,9 @@ export interface RangeOfLogs {
   readonly logs: ReadonlyArray<Log>
   /** Timestamps of blocks whose logs have none; null if the header has none either. */
   readonly timestamps: ReadonlyMap<number, number | null>
-  /** The last block of the range. */
+  /** The first and the last block of the range. */
+  readonly begin: Header
   readonly end: Header
-  /** The parent hash of the first block. */
-  readonly parentHash: string
 }
 
 /** The calls for the last and the first header of a range, which are sent with the calls for its logs. */
@@ -174,7 +173,7 @@ export const logsOfRange = Effect.fnUntraced(function* (
       check: piece.extra[piece.to === to ? ends.length : 0],
     })
   const timestamps = yield* timestampsOf(node, logs, [begin, end])
-  return { logs: yield* renumber(node, logs), timestamps, end, parentHash: begin.parentHash }
+  return { logs: yield* renumber(node, logs), timestamps, begin, end }
 })
 
 /** Fetches the timestamps of blocks whose logs have none, unless their headers are `known`. */
