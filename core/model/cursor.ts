@@ -26,6 +26,8 @@ export const isAfter = (a: Cursor, b: Cursor): boolean => compareCursors(a, b) >
 
 export const minCursor = (a: Cursor, b: Cursor): Cursor => (compareCursors(a, b) <= 0 ? a : b)
 
+export const maxCursor = (a: Cursor, b: Cursor): Cursor => (compareCursors(a, b) >= 0 ? a : b)
+
 /** The cursor after every event of `primary`. */
 export const endOf = (primary: number): Cursor => ({ primary, secondary: MAX_SECONDARY })
 

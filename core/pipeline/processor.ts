@@ -3,7 +3,7 @@ import type { ProgressTracker } from "../delivery/checkpoint-tracker.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
-import { compareCursors, type Cursor, formatCursor, nextOf } from "../model/cursor.ts"
+import { compareCursors, type Cursor, formatCursor, maxCursor, nextOf, startOf } from "../model/cursor.ts"
 import type { LateBatch, SourceBatch, SourceEvent } from "../plugin/source.ts"
 import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
 import { type LateMintInput, type NewMatch, type StateChanges, Storage } from "../storage/storage.ts"
@@ -217,7 +217,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       if (isEffective(monitor) || seen.has(monitor)) continue
       const why = batch.pending?.get(monitor.id)
       if (why === undefined) {
-        effective.push({ monitor, from })
+        const first = batch.begins?.get(monitor.id)
+        effective.push({ monitor, from: first === undefined ? from : maxCursor(from, startOf(first)) })
         continue
       }
       waiting.push(monitor)
@@ -266,10 +267,10 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       const matched = matchEvents(network, monitors, sinksOf, batch.events, before)
       yield* report(matched)
       const { effective } = pending
-      const hasBegun = (monitor: CompiledMonitor) =>
-        effectiveFrom(monitor) !== null || effective.some((each) => each.monitor === monitor)
+      const beginOf = (monitor: CompiledMonitor) =>
+        effectiveFrom(monitor) ?? effective.find((each) => each.monitor === monitor)?.from ?? null
       const input = { batch, before: before ?? batch.upTo, mint: mintPart.bind(null, batch) }
-      last = yield* alerts.batch(input, monitors, hasBegun, matched)
+      last = yield* alerts.batch(input, monitors, beginOf, matched)
       yield* reportUndecodable(metrics, matched)
     } else {
       const matched = emptyReport()

@@ -79,6 +79,11 @@ export interface SourceBatch {
    */
   readonly pending?: ReadonlyMap<string, string>
   /**
+   * The primary with which an interest stops being pending, if that is inside this batch. The interest takes effect
+   * there, as it would with smaller batches.
+   */
+  readonly begins?: ReadonlyMap<string, number>
+  /**
    * Required for lists with `isSearched`: those with a value whose search has not ended, each with its progress. A
    * search has ended once `scan` finds the value's events with the records of this batch and the earlier ones.
    */

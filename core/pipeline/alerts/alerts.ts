@@ -1,7 +1,7 @@
 import { Context, Effect } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
 import { untilStored } from "../../delivery/until-stored.ts"
-import { compareCursors } from "../../model/cursor.ts"
+import { compareCursors, type Cursor } from "../../model/cursor.ts"
 import { expectsKeys, isAlertGate } from "../../model/gate.ts"
 import type { Anchor } from "../../plugin/source.ts"
 import { type LateMintInput, Storage } from "../../storage/storage.ts"
@@ -108,17 +108,21 @@ export const makeAlerts = Effect.fnUntraced(function* (
       yield* removeUnlistedKeys
     }).pipe(Effect.provideContext(services)),
 
-    /** Mints a batch in pieces, and returns the changes of the last one, which the caller mints. */
+    /**
+     * Mints a batch in pieces, and returns the changes of the last one, which the caller mints.
+     *
+     * @param beginOf where a monitor took effect, also if that is in this batch
+     */
     batch: Effect.fnUntraced(function* (
       input: Pick<Pass, "batch" | "before" | "mint">,
       all: Monitors,
-      hasBegun: (monitor: CompiledMonitor) => boolean,
+      beginOf: (monitor: CompiledMonitor) => Cursor | null,
       matched: MatchReport,
     ): Effect.fn.Return<Changes, NetworkFault | ForkGone, Storage | OwnedNetwork> {
       const { batch, before } = input
-      yield* openSeries(all, hasBegun)
+      yield* openSeries(all, (monitor) => beginOf(monitor) !== null)
       blocks.next(batch, before.primary)
-      const clockStartOf = (id: string) => clockStart(input, all.get(id)!, monitors.effectiveFrom(all.get(id)!))
+      const clockStartOf = (id: string) => clockStart(input, all.get(id)!, beginOf(all.get(id)!))
       const pass: Pass = { ...input, fold, blocks, open, clockStartOf, removeUnlisted: removeKeysDuringFold }
       const hasTime = batch.times?.at(-1)?.time != null
       for (const series of open.values()) {

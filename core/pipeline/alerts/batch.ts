@@ -8,6 +8,7 @@ import { Storage } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
 import type { MatchReport } from "../matcher.ts"
 import type { BlockTimes } from "./block-times.ts"
+import type { ClockStart } from "./clock-start.ts"
 import type { Changes, Fold, OpenSeries } from "./fold.ts"
 import { isUnlisted } from "./key-lists.ts"
 import { isObservation, type Item, justBefore, pieces } from "./pieces.ts"
@@ -24,8 +25,7 @@ export interface Pass {
   readonly blocks: BlockTimes
   /** By monitor. */
   readonly open: ReadonlyMap<string, OpenSeries>
-  /** The primary at whose time a monitor's new clocks start. */
-  readonly clockStartOf: (monitor: string) => number
+  readonly clockStartOf: (monitor: string) => ClockStart
   /** Removes the keys that have left their lists, and returns whether there were any. */
   readonly removeUnlisted: (series: OpenSeries) => Effect.Effect<boolean, NetworkFault, Storage | OwnedNetwork>
   /** Stores a part of the batch, with `anchors` in addition to the batch's own. */

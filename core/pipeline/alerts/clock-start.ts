@@ -1,23 +1,31 @@
-import { type Cursor, isAfter } from "../../model/cursor.ts"
+import { type Cursor, isAfter, maxCursor } from "../../model/cursor.ts"
 import type { SourceBatch } from "../../plugin/source.ts"
 import type { CompiledMonitor } from "../matcher.ts"
 
+/** New clocks are stored at `cursor`, and run from the time of `primary`. */
+export interface ClockStart {
+  readonly cursor: Cursor
+  readonly primary: number
+}
+
 /**
- * The primary at whose time a monitor's clocks start in a batch: the one before the batch. If the monitor takes effect
- * with the batch and its first samples were skipped, it is the last of those, because smaller batches would have kept the
- * monitor pending until then.
+ * Where a monitor's clocks start in a batch: before it, or where the monitor takes effect in it. If the source does not
+ * tell that, the clocks of a new monitor run from the last of its first samples that were skipped.
  */
 export const clockStart = (
-  { batch: { events, skipped = [] }, before }: { readonly batch: SourceBatch; readonly before: Cursor },
+  { batch: { events, skipped = [], begins }, before }: { readonly batch: SourceBatch; readonly before: Cursor },
   { id, samples }: CompiledMonitor,
   effectiveFrom: Cursor | null,
-): number => {
-  if (effectiveFrom !== null && isAfter(before, effectiveFrom)) return before.primary
+): ClockStart => {
+  const cursor = maxCursor(before, effectiveFrom ?? before)
+  const start = { cursor, primary: cursor.primary }
+  if (begins !== undefined || isAfter(before, effectiveFrom ?? before)) return start
   const first = events.find(({ interests }) => interests.includes(id))
-  if (samples !== true && first?.sample !== true) return before.primary
+  if (samples !== true && first?.sample !== true) return start
   const until = first?.cursor.primary ?? Infinity
-  return skipped.reduce(
+  const primary = skipped.reduce(
     (last, { interest, to }) => (interest === id && to < until ? Math.max(last, to) : last),
-    before.primary,
+    cursor.primary,
   )
+  return { cursor, primary }
 }

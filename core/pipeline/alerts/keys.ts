@@ -24,14 +24,15 @@ const start = Effect.fnUntraced(function* (
   rows: ReadonlyArray<Pick<KeyState, "key" | "cursor">>,
 ) {
   if (rows.length === 0) return
-  const since = (yield* blocks.atOrNext(clockStartOf(series.monitor))).time ?? batch.times!.at(-1)!.time!
+  const since = (yield* blocks.atOrNext(clockStartOf(series.monitor).primary)).time ?? batch.times!.at(-1)!.time!
   for (const { key, cursor } of rows) fold.start(series, key, cursor, since)
   yield* mint(before, fold.take())
 })
 
 const join = Effect.fnUntraced(function* (pass: Pass, series: OpenSeries, keys: ReadonlyArray<string>) {
   const stored = new Set((yield* statesOf(series, keys)).map(({ key }) => key))
-  const rows = keys.flatMap((key) => (stored.has(key) ? [] : [{ key, cursor: pass.before }]))
+  const { cursor } = pass.clockStartOf(series.monitor)
+  const rows = keys.flatMap((key) => (stored.has(key) ? [] : [{ key, cursor }]))
   yield* start(pass, series, rows)
 })
 

@@ -37,6 +37,7 @@ interface Progress {
   /** The newest sample; undefined until it was looked up. */
   last?: Sample | null | undefined
   isPending: boolean
+  revision?: string | undefined
   /** The head when the monitor was added. It misses nothing by having no samples up to there. */
   readonly addedAt: number
 }
@@ -122,13 +123,20 @@ export class Sampler {
     })
   })
 
-  /** Notes which interests were added or removed. Those of the first call may have been in effect before. */
-  track({ states }: Routing): void {
+  /** Notes which interests were added, changed or removed. Those of the first call may have been in effect before. */
+  track({ states, interests }: Routing): void {
     if (states === this.#states) return
     const ids = new Set(states.map(({ id }) => id))
     for (const id of this.#progress.keys()) if (!ids.has(id)) this.#progress.delete(id)
     const addedAt = this.#states === null ? -1 : Math.max(...this.#chain.nodes.list.map(({ head }) => head))
-    for (const id of ids) if (!this.#progress.has(id)) this.#progress.set(id, { isPending: true, addedAt })
+    for (const id of ids) {
+      const progress: Progress = this.#progress.get(id) ?? { isPending: true, addedAt }
+      const { revision, mustBeOnTime = false } = interests.get(id) ?? {}
+      // The clock of a changed absence waits for the next sample, as it does if the source restarts in between.
+      if (mustBeOnTime && revision !== progress.revision) progress.isPending = true
+      progress.revision = revision
+      this.#progress.set(id, progress)
+    }
     this.#states = states
   }
 
@@ -147,6 +155,13 @@ export class Sampler {
         progress.last = yield* sampleBefore(answers, fork, id, from)
     const plan = yield* this.#plan(routing.states, fork, from)
     const due = yield* this.reader.read(fork, plan.wanted, deferred)
+    const begins = new Map<string, number>()
+    /** Notes a sample that puts a pending interest into effect. */
+    const begin = (id: string, block: number) => {
+      const progress = this.#progress.get(id)!
+      if (progress.isPending) begins.set(id, block)
+      progress.isPending = false
+    }
     const byRoute = Map.groupBy(due, ({ route }) => route)
     for (const { route, block } of plan.wanted) {
       if (byRoute.has(route)) continue
@@ -154,7 +169,7 @@ export class Sampler {
       if (isAfter(sampleCursor(block), after)) {
         deferred?.samples.push({ interest: route.id, block })
         // The runtime ignores the late samples of a monitor that was not in effect.
-        progress.isPending = false
+        begin(route.id, block.number)
       } else {
         // An earlier run emitted this sample. It is newer than `last`, so the next one must look it up.
         progress.last = undefined
@@ -169,7 +184,9 @@ export class Sampler {
       const own = byRoute.get(route) ?? []
       const continued = linkPrevious(progress.last ?? null, own, fork.end.number)
       if (progress.last !== undefined) progress.last = continued.last
-      if (continued.events.length > 0 || own.some(({ isComplete }) => isComplete)) progress.isPending = false
+      const observed = continued.events[0]?.cursor.primary
+      const first = own.find(({ isComplete, sample }) => isComplete || sample.block.number === observed)
+      if (first !== undefined) begin(route.id, first.sample.block.number)
       return continued
     })
     yield* answers.put(byInterest.flatMap(({ changed }) => changed.map(encodeSample)))
@@ -182,6 +199,7 @@ export class Sampler {
       resume: Array.from(hashes, ([primary, hash]) => ({ primary, hash })).toSorted((a, b) => a.primary - b.primary),
       events: [...batch.events, ...samples].toSorted((a, b) => compareCursors(a.cursor, b.cursor)),
       skipped: [...(batch.skipped ?? []), ...skipped],
+      begins,
     } satisfies SourceBatch
   })
 
