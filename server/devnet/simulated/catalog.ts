@@ -112,6 +112,8 @@ export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
   found((random) => transport.lacksMethod(random.pick(["eth_getLogs", "eth_getBlockReceipts", "eth_subscribe"]))),
   found(shapes.leadingZeros),
   found(shapes.missingFields),
+  found((random) => shapes.noWithdrawals(random.pick([undefined, null]))),
+  found((random) => shapes.noTransactions(random.pick([undefined, null, []] as const))),
   found(shapes.unknownTypes),
   found(shapes.upperCase),
   found((random) => shapes.otherTimestamps(random.pick(["hex", "decimal", "number"]), random.pick([0, 3, 6, 9]))),

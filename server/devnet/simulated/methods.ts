@@ -74,6 +74,12 @@ export const rawPending = (pending: PendingTransaction) => ({
   ...bodyOf(pending),
 })
 
+const EMPTY_ROOT = "0x56e81f171bcc55a6ff8345e692c0f86e5b48e01b996cadc001622fb5e363b421"
+
+/** The block's hash stands in for the root of a list that has entries. */
+const rootOf = (block: SimulatedBlock, list: ReadonlyArray<unknown>): string =>
+  list.length === 0 ? EMPTY_ROOT : block.hash
+
 /** A block in JSON-RPC format, with its transactions or their hashes. */
 export const rawBlock = (block: SimulatedBlock, full: boolean): Readonly<Record<string, unknown>> => ({
   number: hex(block.number),
@@ -85,10 +91,12 @@ export const rawBlock = (block: SimulatedBlock, full: boolean): Readonly<Record<
   gasUsed: "0x5208",
   gasLimit: "0x1c9c380",
   baseFeePerGas: "0x7",
+  transactionsRoot: rootOf(block, transactionsOf(block)),
   transactions: transactionsOf(block).map((spec, index) =>
     full ? rawTransaction(block, spec, index) : transactionHash(block, index),
   ),
   ...(block.withdrawals && {
+    withdrawalsRoot: rootOf(block, block.withdrawals),
     withdrawals: block.withdrawals.map(({ to, gwei }) => ({ address: to, amount: hex(gwei) })),
   }),
 })

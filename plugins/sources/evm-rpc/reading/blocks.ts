@@ -51,7 +51,7 @@ const readBlock = Effect.fnUntraced(function* (
   if (header === null) return yield* lacks(node, number)
   if (!isBlock(header)) return { header, found: [], candidates: [] }
   const raw = yield* Effect.fromResult(answer)
-  const transactions = yield* node.client.read(() => readTransactions(raw))
+  const transactions = yield* node.client.read(() => readTransactions(raw, node.chainId))
   const found: Array<Found> = []
   const candidates: Array<Transaction> = []
   for (const transaction of transactions) {

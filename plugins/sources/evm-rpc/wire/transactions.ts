@@ -1,5 +1,6 @@
 import { FIRST_LOG } from "./log-position.ts"
 import { optionalAddress, optionalInteger, optionalQuantity } from "./optional.ts"
+import { EMPTY_ROOT, hasEntries } from "./roots.ts"
 import { areDigits, MalformedAnswer, readAddress, readHash, readObject, show } from "./values.ts"
 
 /**
@@ -28,14 +29,24 @@ export interface Transaction {
 /** Higher indexes would run into the cursors of logs. */
 const MAX_INDEX = FIRST_LOG / 2
 
-/** The root of a block that has no transactions. */
-const EMPTY_ROOT = "0x56e81f171bcc55a6ff8345e692c0f86e5b48e01b996cadc001622fb5e363b421"
+/** Harmony's shards count staking transactions in a block's root and gas, but do not list them. */
+const UNLISTED_STAKING: ReadonlySet<number | null> = new Set([1_666_600_000, 1_666_600_001, 1_666_700_000])
+
+/** The root alone proves nothing: on several chains it also covers transactions outside the EVM. */
+const hasTransactions = (block: Raw, chainId: number | null): boolean =>
+  hasEntries(block["transactionsRoot"]) &&
+  (optionalInteger(block["gasUsed"]) ?? 0n) > 0n &&
+  !UNLISTED_STAKING.has(chainId)
 
 /** Reads the transactions of a block that was asked for with them. Throws `MalformedAnswer`. */
-export const readTransactions = (answer: unknown): ReadonlyArray<Transaction> => {
+export const readTransactions = (answer: unknown, chainId: number | null = null): ReadonlyArray<Transaction> => {
   const block = readObject(answer, "a block")
   const listed = block["transactions"]
   if (Array.isArray(listed)) {
+    if (listed.length === 0 && hasTransactions(block, chainId))
+      throw new MalformedAnswer(
+        `block ${Number(block["number"])} lists no transactions, but its transactionsRoot and gasUsed say that it has some; add another node to urls`,
+      )
     const transactions: Array<Transaction> = []
     for (const one of listed) transactions.push(...readTransaction(one, (transactions.at(-1)?.position ?? -1) + 1))
     return transactions

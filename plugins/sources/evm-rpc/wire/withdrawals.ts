@@ -1,4 +1,5 @@
 import { optionalInteger } from "./optional.ts"
+import { hasEntries } from "./roots.ts"
 import { MalformedAnswer, readAddress, readObject, show } from "./values.ts"
 
 /** Coin that the consensus layer pays to a validator's address. */
@@ -13,11 +14,28 @@ const WEI_PER_GWEI = 1_000_000_000n
 /** Gnosis and Chiado list withdrawals too, but pay them in the token GNO. */
 const PAID_IN_TOKENS: ReadonlySet<number | null> = new Set([100, 10_200])
 
+/** Ethereum, Sepolia, Holesky and Hoodi. */
+const ETHEREUM: ReadonlySet<number | null> = new Set([1, 11_155_111, 17_000, 560_048])
+
+/** The OP Stack pays its fees to this address, and begins each block with a transaction of this type. */
+const OP_STACK = { miner: "0x4200000000000000000000000000000000000011", type: 0x7e } as const
+
+/** Since Isthmus, the OP Stack has the storage root of its bridge in `withdrawalsRoot`. */
+const isOpStack = ({ miner, transactions }: Readonly<Record<string, unknown>>): boolean =>
+  miner === OP_STACK.miner || (Array.isArray(transactions) && Number(transactions[0]?.type) === OP_STACK.type)
+
 /** Reads the withdrawals of a block. Throws `MalformedAnswer`. */
-export const readWithdrawals = (block: unknown, chainId: number | null): ReadonlyArray<Withdrawal> => {
+export const readWithdrawals = (answer: unknown, chainId: number | null): ReadonlyArray<Withdrawal> => {
   if (PAID_IN_TOKENS.has(chainId)) return []
-  const listed = readObject(block, "a block")["withdrawals"] ?? []
+  const block = readObject(answer, "a block")
+  const listed = block["withdrawals"] ?? []
   if (!Array.isArray(listed)) throw new MalformedAnswer("the withdrawals of a block should be a list")
+  // An empty list is wrong only where the root is known to be that of the withdrawals.
+  const isOmitted = listed.length === 0 && (listed !== block["withdrawals"] || ETHEREUM.has(chainId))
+  if (isOmitted && hasEntries(block["withdrawalsRoot"]) && !isOpStack(block))
+    throw new MalformedAnswer(
+      `block ${Number(block["number"])} lists no withdrawals, but its withdrawalsRoot says that it has some; add another node to urls`,
+    )
   return listed.map((one) => {
     const { address, amount } = readObject(one, "a withdrawal")
     const gwei = optionalInteger(amount)

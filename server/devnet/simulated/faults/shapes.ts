@@ -15,10 +15,10 @@ export const leadingZeros = (): NodeFault => ({
   ),
 })
 
-/** What a source needs, and what monitors of transactions and withdrawals read; the rest may be missing. */
+/** What a source needs, what monitors of transactions read, and what reveals withdrawals; the rest may be missing. */
 const REQUIRED = new Set(
   `number hash parentHash timestamp transactions blockHash blockNumber address topics data logIndex
-   transactionHash from to value input status withdrawals amount`.split(/\s+/),
+   transactionHash from to value input status withdrawalsRoot`.split(/\s+/),
 )
 
 /** Leaves out whatever a chain may not have. */
@@ -26,6 +26,21 @@ export const missingFields = (): NodeFault => ({
   name: "missing-fields",
   says: "leaves out every field that is not required",
   answer: onObjects((object) => Object.fromEntries(Object.entries(object).filter(([key]) => REQUIRED.has(key)))),
+})
+
+/** Like a gateway that passes on only the fields that it knows. */
+export const noWithdrawals = (instead?: null | readonly []): NodeFault => ({
+  name: "no-withdrawals",
+  says: "leaves out the withdrawals of blocks",
+  answer: onBlocks((block) => ({ ...block, withdrawals: instead })),
+})
+
+/** Like a node that has the headers of blocks, but not their bodies. */
+export const noTransactions = (instead?: null | readonly []): NodeFault => ({
+  name: "no-transactions",
+  says: "leaves out the transactions of full blocks",
+  answer: (call, view, answer) =>
+    call.params[1] === true ? onBlocks((block) => ({ ...block, transactions: instead }))(call, view, answer) : answer(),
 })
 
 /** Transactions of an unknown type that lack the usual fields. */
