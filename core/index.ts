@@ -49,7 +49,7 @@ export { Conflict, InvalidPosition, NotFound, NotReplayable, Refused, StalePosit
 export { Feed, type FeedItem, type FeedRequest, type MatchPage } from "./services/feed.ts"
 export type { HostSink } from "./definitions/host-sink.ts"
 export type { RecheckRange } from "./services/recheck/range.ts"
-export type { RecheckReport, UncheckedRange } from "./services/recheck/report.ts"
+export type { RecheckedMonitor, RecheckReport, UncheckedRange } from "./services/recheck/report.ts"
 export type { ListEdit, ListSummary } from "./services/lists.ts"
 export type { RewindOptions } from "./services/rewind.ts"
 export { type PutOptions, Resources } from "./services/resources.ts"

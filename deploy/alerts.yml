@@ -43,6 +43,16 @@ groups:
           summary: "No node of {{ $labels.network }} has a new block."
           description: "Compare the head with a block explorer. If the chain moves, all its nodes are stuck."
 
+  - name: blockwatcher-monitors
+    rules:
+      - alert: BlockwatcherMonitorError
+        expr: blockwatcher_monitor_error == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Monitor {{ $labels.monitor }} of {{ $labels.network }} misses events."
+          description: "The monitor's error in the API says why, and what to do."
+
   - name: blockwatcher-sinks
     rules:
       - alert: BlockwatcherSinkSlow

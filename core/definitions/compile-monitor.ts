@@ -6,7 +6,7 @@ import { observesMisses, windowOf } from "../model/gate.ts"
 import { matchIdDeriver } from "../model/match-id.ts"
 import { type Problem, under } from "../model/problem.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
-import { DecodingStatus } from "../pipeline/decoding-status.ts"
+import { Findings } from "../pipeline/findings.ts"
 import { SkippedStatus } from "../pipeline/skipped.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import type { GateExpressions } from "../pipeline/matcher.ts"
@@ -117,7 +117,7 @@ export const compileMonitor = (
       samples: shape.samples,
       render: eventRenderer(shape),
       matchId: matchIdDeriver(shape, { network, monitor: id }),
-      decoding: new DecodingStatus(),
+      findings: new Findings(),
       skipped: new SkippedStatus(),
     },
   }))

@@ -36,6 +36,8 @@ export interface MonitorView extends MonitorDefinition {
   readonly revision: string
   readonly effectiveFrom: Cursor | null
   readonly error: string | null
+  /** Why it may not do what was meant. */
+  readonly warning: string | null
 }
 
 export interface SinkView extends SinkDefinition {

@@ -1,35 +1,99 @@
 import { Effect, Result } from "effect"
+import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
+import { decodeConfig } from "../plugin/decode-config.ts"
+import type { Plugins } from "../plugin/registry.ts"
+import type { SourcePlugin } from "../plugin/source.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import type { CheckedSet } from "./check-definitions.ts"
-import { warnOfDigests } from "./digest-warnings.ts"
+import { faultsOf, joined } from "./monitor-errors.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
+
+/** What a definition is judged against. */
+export interface Surroundings {
+  readonly catalog: Catalog
+  readonly sinks: SinkRegistry
+  readonly plugins: Plugins["Service"]
+}
 
 const sinkWarnings = (sinks: SinkRegistry, id: string): ReadonlyArray<string> => {
   const { problems = [], warnings = [] } = sinks.handle(id).runtime?.sink ?? {}
-  return [...problems.map(({ path, message }) => `${path}: ${message}`), ...warnings].map(
-    (text) => `sink ${id}: ${text}`,
-  )
+  return [...problems.map(({ path, message }) => `${path}: ${message}`), ...warnings]
 }
 
-const monitorWarnings = ({ active }: MonitorEntry): ReadonlyArray<string> => {
-  if (Result.isFailure(active)) return []
-  const { id, predicate, gate, tolerated = [] } = active.success.compiled
-  return [
-    ...tolerated.map(({ path, message }) => `monitor ${id}: ${path}: ${message}`),
-    ...(predicate?.warnings ?? []).map((text) => `monitor ${id}: predicate: ${text}`),
-    ...(gate?.warnings ?? []).map((text) => `monitor ${id}: ${text}`),
+const makesDigests = ({ gate, enabled }: MonitorDefinition): boolean => enabled && gate?.type === "threshold"
+
+/** For a sink that cannot send digests correctly, but will get them from its `aggregate` or from these monitors. */
+const digestWarning = (sinks: SinkRegistry, id: string, monitors: () => ReadonlyArray<MonitorDefinition>) => {
+  const sink = sinks.get(id)?.definition
+  const problem = sink && sinks.handle(id).runtime?.sink.noDigests
+  if (sink === undefined || problem === undefined) return []
+  const gated = monitors().filter((monitor) => makesDigests(monitor) && monitor.sinks.includes(id))
+  const causes = [
+    ...(sink.aggregate === null ? [] : ["it aggregates"]),
+    ...gated.map((monitor) => `monitor ${monitor.id} has a gate`),
   ]
+  return causes.length === 0 ? [] : [`sink ${id} will get digests (${causes.join(", ")}), but its ${problem}`]
+}
+
+/** Decoded once per network, not for each of its monitors. */
+const configs = new WeakMap<NetworkDefinition, { plugin: SourcePlugin; config: Result.Result<unknown, unknown> }>()
+
+const selectorWarnings = ({ catalog, plugins }: Surroundings, id: string, selector: unknown): ReadonlyArray<string> => {
+  const network = catalog.networks.get(id)?.definition
+  const plugin = network && plugins.source(network.module)
+  if (network === undefined || plugin?.warnings === undefined) return []
+  if (configs.get(network)?.plugin !== plugin) {
+    configs.set(network, { plugin, config: decodeConfig(plugin.config, network.config, plugin.sensitive) })
+  }
+  const { config } = configs.get(network)!
+  try {
+    return Result.isSuccess(config) ? plugin.warnings(selector, config.success) : []
+  } catch (error) {
+    return [`the plugin ${plugin.name} threw an error for its selector: ${String(error)}`]
+  }
+}
+
+/** What a monitor's definition shows, without a look at the chain. */
+const monitorWarnings = (around: Surroundings, { stored, active }: MonitorEntry): ReadonlyArray<string> => {
+  if (Result.isFailure(active)) return []
+  const { predicate, gate, tolerated = [] } = active.success.compiled
+  return [
+    ...tolerated.map(({ path, message }) => `${path}: ${message}`),
+    ...selectorWarnings(around, stored.definition.network, active.success.selector),
+    ...(predicate?.warnings ?? []).map((text) => `predicate: ${text}`),
+    ...(gate?.warnings ?? []),
+  ]
+}
+
+/** A monitor's `warning`. */
+export const warningOf = (around: Surroundings, entry: MonitorEntry): string | null => {
+  const { definition } = entry.stored
+  const withDigests = makesDigests(definition) ? definition.sinks : []
+  return joined([
+    ...(Result.getOrUndefined(entry.active)?.compiled.findings.problems("warning") ?? []),
+    ...monitorWarnings(around, entry),
+    ...withDigests.flatMap((id) => digestWarning(around.sinks, id, () => [definition])),
+  ])
 }
 
 /** Logs the probable mistakes in a set of definitions that was just saved, or else in all definitions. */
 export const logWarnings = Effect.fnUntraced(function* (
-  catalog: Catalog,
-  sinks: SinkRegistry,
-  set: Pick<CheckedSet, "sinks" | "monitors"> = { sinks: sinks.all(), monitors: [...catalog.monitors.values()] },
+  around: Surroundings,
+  set: Pick<CheckedSet, "sinks" | "monitors"> = {
+    sinks: around.sinks.all(),
+    monitors: [...around.catalog.monitors.values()],
+  },
 ) {
+  const { catalog, sinks } = around
   const ids = set.sinks.map(({ definition }) => definition.id)
-  const warnings = [...ids.flatMap((id) => sinkWarnings(sinks, id)), ...set.monitors.flatMap(monitorWarnings)]
-  for (const warning of warnings) yield* Effect.logWarning(warning)
-  const concerned = new Set([...ids, ...set.monitors.flatMap(({ stored }) => stored.definition.sinks)])
-  yield* warnOfDigests(catalog, sinks, (sink) => concerned.has(sink))
+  for (const id of ids) for (const text of sinkWarnings(sinks, id)) yield* Effect.logWarning(`sink ${id}: ${text}`)
+  for (const entry of set.monitors) {
+    const { id } = entry.stored.definition
+    for (const text of monitorWarnings(around, entry)) yield* Effect.logWarning(`monitor ${id}: ${text}`)
+    if (Result.isFailure(entry.active)) yield* Effect.logError(`monitor ${id} does not run: ${joined(faultsOf(entry))}`)
+  }
+  const monitors = () => [...catalog.monitors.values()].map(({ stored }) => stored.definition)
+  for (const id of new Set([...ids, ...set.monitors.flatMap(({ stored }) => stored.definition.sinks)])) {
+    for (const text of digestWarning(sinks, id, monitors)) yield* Effect.logWarning(text)
+  }
 })

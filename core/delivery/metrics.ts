@@ -56,7 +56,8 @@ export class NetworkMetrics {
     this.#network = network
     this.#context = context
     // Alerts can only see the first increase if the series already exists.
-    for (const name of ["invalidations", "checkpointKept", "journalGap", "faults"] as const) this.count(name, 0)
+    for (const name of ["invalidations", "checkpointKept", "journalGap", "faults", "undecodable"] as const)
+      this.count(name, 0)
   }
 
   count(name: keyof typeof counters, by: number, labels: Attributes = {}): void {

@@ -10,6 +10,8 @@ export class MonitorLists implements ListScope {
   readonly uses: Array<ListUse> = []
   /** Why blocks cannot be read again for new members, by the kind of read. */
   readonly errors = new Map<string, string>()
+  /** The progress of a search for the events of new members. */
+  searching: string | null = null
   readonly #lists: Lists
   readonly #timeline: Timeline
   readonly #fields: Array<(fields: Fields) => boolean> = []

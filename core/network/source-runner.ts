@@ -6,6 +6,7 @@ import { untilStored } from "../delivery/until-stored.ts"
 import { compareCursors, type Cursor, nextOf } from "../model/cursor.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
 import { withAnswers } from "../pipeline/answers.ts"
+import { noteFinding } from "../pipeline/findings.ts"
 import type { Pipeline } from "../pipeline/pipeline.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import { PluginRefused, type SourceRefused } from "../plugin/error.ts"
@@ -176,7 +177,7 @@ const publish = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
 const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<unknown>) {
   const storage = yield* Storage
   const { owner, status } = yield* OwnedNetwork
-  const { condition, interests } = yield* SupervisedNetwork
+  const { catalog, condition, interests } = yield* SupervisedNetwork
   pipeline.useSource(source)
   // The previous run's batches must be minted before the resume cursor is read.
   status.source = "waits until earlier events are matched and enqueued for the sinks"
@@ -224,6 +225,12 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
       Effect.sync(() => {
         running.offeredRewind = to
         return rewindCommand(owner.network, to, resume.start)
+      }),
+    report: ({ interest, ...finding }) =>
+      Effect.suspend(() => {
+        const entry = catalog.monitors.get(interest.id)
+        const monitor = entry && Result.getOrUndefined(entry.active)?.compiled
+        return monitor && monitor.matchRevision === interest.revision ? noteFinding(monitor, finding) : Effect.void
       }),
     trouble: (reason) =>
       Effect.sync(() => {

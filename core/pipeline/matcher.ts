@@ -7,7 +7,7 @@ import { encodePayload } from "../model/sink-event.ts"
 import type { SourceEvent } from "../plugin/source.ts"
 import { type CompiledPredicate, PredicateFailure } from "../predicate/predicate.ts"
 import type { NewMatch } from "../storage/storage.ts"
-import type { DecodingStatus } from "./decoding-status.ts"
+import type { Findings } from "./findings.ts"
 import type { SkippedStatus } from "./skipped.ts"
 
 /** A monitor as the pipeline runs it: compiled once for each of its revisions. */
@@ -26,7 +26,7 @@ export interface CompiledMonitor {
   readonly mayMatch?: ((fields: Fields) => boolean) | undefined
   readonly render: (fields: Fields) => JsonObject
   readonly matchId: (cursor: Cursor, index: number, fields: Fields) => string
-  readonly decoding: DecodingStatus
+  readonly findings: Findings
   readonly skipped: SkippedStatus
 }
 

@@ -12,7 +12,7 @@ import { BlockTimes, type ForkGone } from "./alerts/block-times.ts"
 import type { Changes } from "./alerts/fold.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks } from "./chunks.ts"
-import { noteDecoding } from "./decoding-status.ts"
+import { noteDecoding } from "./findings.ts"
 import { makeFailureReporter, reportUndecodable } from "./failures.ts"
 import { withoutDuplicates } from "./late-duplicates.ts"
 import { limitToEffective } from "./late-events.ts"
@@ -257,7 +257,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       metrics.age("seen", batch.events.at(-1)!.time, yield* Clock.currentTimeMillis)
     }
     const monitors = interests.take(batch.interests)
-    noteDecoding(monitors, batch)
+    if (batch.decoding !== undefined) yield* noteDecoding(monitors, batch.decoding)
+    if (batch.undecodable) metrics.count("undecodable", batch.undecodable)
     if (position === null && before !== null) yield* skipped.resume(monitors, nextOf(before))
     if (batch.skipped !== undefined) yield* skipped.note(monitors, batch.skipped)
     pending = extend(batch, monitors.values(), before ?? batch.upTo, yield* Clock.currentTimeMillis)

@@ -39,6 +39,7 @@ export {
   type Anchor,
   type ConfiguredStart,
   type Decoding,
+  type Finding,
   type Interest,
   type InterestSet,
   type LateBatch,

@@ -88,8 +88,10 @@ export interface SourceBatch {
    * search has ended once `scan` finds the value's events with the records of this batch and the earlier ones.
    */
   readonly searching?: ReadonlyMap<string, string>
-  /** Whether the selectors decode their events. Pass the same array again until it or the interests change. */
+  /** Whether the selectors decode their events. What is left out stays as it was. */
   readonly decoding?: ReadonlyArray<Decoding>
+  /** How many events were meant for an interest, but are not in `events` because they cannot be decoded. */
+  readonly undecodable?: number
   /** What the batch leaves out for good. Report each primary once, with the batch that passes it. */
   readonly skipped?: ReadonlyArray<Skipped>
 }
@@ -111,7 +113,7 @@ export interface Decoding {
   readonly interest: string
   /** The part of the selector, such as the signature of an event. */
   readonly subject: string
-  /** Why an event did not decode, shown as the monitor's `error`; null if one did, which clears the error permanently. */
+  /** Why an event did not decode, shown as the monitor's `error`; null if one did. After that, it is only a `warning`. */
   readonly problem: string | null
 }
 

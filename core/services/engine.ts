@@ -33,6 +33,7 @@ export class Engine extends Context.Service<
   {
     readonly catalog: Catalog
     readonly sinks: SinkRegistry
+    readonly plugins: Plugins["Service"]
     /** Closes after the networks have drained. */
     readonly scope: Scope.Scope
     readonly activity: (network: string) => NetworkActivity | undefined
@@ -118,7 +119,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   for (const monitor of stored.monitors) {
     catalog.monitors.set(monitor.definition.id, monitorEntry(catalog, plugins, monitor))
   }
-  yield* logWarnings(catalog, sinks)
+  yield* logWarnings({ catalog, sinks, plugins })
   /** The version of the resources that the catalog and the sinks reflect. */
   let version = stored.version
 
@@ -230,7 +231,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       (inner, network) => supervisors.get(network)?.reenableMonitors(inner) ?? inner,
       take,
     )
-    yield* logWarnings(catalog, sinks, set)
+    yield* logWarnings({ catalog, sinks, plugins }, set)
     yield* refresh(concerned)
   })
 
@@ -362,6 +363,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   return Engine.of({
     catalog,
     sinks,
+    plugins,
     scope,
     activity: (network) => supervisors.get(network)?.activity(),
     journalDepth: journalDepthOf,

@@ -1,4 +1,5 @@
 import { Clock, Effect, Result } from "effect"
+import { type MonitorFault, monitorFaults } from "../definitions/monitor-errors.ts"
 import type { NetworkState, SinkState } from "../definitions/views.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
 import type { Orphans } from "../network/orphans.ts"
@@ -16,6 +17,8 @@ export interface Health {
     readonly owes: ReadonlyArray<{ readonly sink: string; readonly deliveries: number; readonly oldestSeconds: number }>
     /** Sinks whose receivers may hold orphaned matches, as of a few seconds ago; absent if there are none. */
     readonly orphans?: ReadonlyArray<Orphans>
+    /** Enabled monitors that miss events; absent if there are none. Normal waits do not count. */
+    readonly monitorErrors?: ReadonlyArray<MonitorFault>
   }>
   readonly sinks: ReadonlyArray<{ readonly id: string; readonly state: SinkState; readonly error: string | null }>
   /** Why the database is unavailable, or null. */
@@ -28,6 +31,7 @@ export const isNetworkReady = ({ state, error }: Health["networks"][number]): bo
 export const networkHealth = (
   id: string,
   activity: NetworkActivity | undefined,
+  monitorErrors: ReadonlyArray<MonitorFault> | undefined,
   now: number,
 ): Health["networks"][number] => {
   // A network that waits for its first monitor is no reason to take the program out of service.
@@ -38,7 +42,9 @@ export const networkHealth = (
     oldestSeconds: Math.max(0, now - since) / 1000,
   }))
   const orphans = activity === undefined || activity.orphans.length === 0 ? {} : { orphans: activity.orphans }
-  return { id, state: activity?.state ?? "STARTING", error, owes, ...orphans }
+  const state = activity?.state ?? "STARTING"
+  // Only the owner reports monitors, so that one fault raises one alert.
+  return { id, state, error, owes, ...orphans, ...(monitorErrors && state !== "STANDBY" && { monitorErrors }) }
 }
 
 /** How long the database may take to answer a health check. */
@@ -54,9 +60,12 @@ export const health: Effect.Effect<Health, never, Engine | Storage> = Effect.gen
     .pipeline("")
     .pipe(Effect.timeoutOrElse({ duration: HEALTH_WAIT, orElse: () => Effect.fail(noAnswer) }), Effect.result)
   const now = yield* Clock.currentTimeMillis
+  const faults = monitorFaults(engine.catalog)
   return {
     sinks: engine.sinks.all().map(({ definition: { id } }) => ({ id, ...sinkActivity(engine.sinks.handle(id)) })),
-    networks: [...engine.catalog.networks.keys()].map((id) => networkHealth(id, engine.activity(id), now)),
+    networks: [...engine.catalog.networks.keys()].map((id) =>
+      networkHealth(id, engine.activity(id), faults.get(id), now),
+    ),
     storage: Result.isFailure(answer) ? answer.failure.message : null,
   }
 })

@@ -31,13 +31,17 @@ export const followPlugins = Effect.fnUntraced(function* (
     if (plugin.kind === "sink") {
       const stored = ids.map((id) => sinks.get(id)!)
       for (const sink of stored) yield* sinks.put(sink)
-      return yield* logWarnings(catalog, sinks, { sinks: stored, monitors: [] })
+      return yield* logWarnings({ catalog, sinks, plugins }, { sinks: stored, monitors: [] })
     }
     // A network builds its source when it runs again.
     for (const { stored, active, effectiveFrom } of ids.flatMap((id) => catalog.monitorsOf(id))) {
       const skipped = active._tag === "Success" ? active.success.compiled.skipped.ranges : (stored.skipped ?? [])
       catalog.monitors.set(stored.definition.id, monitorEntry(catalog, plugins, { ...stored, effectiveFrom, skipped }))
     }
+    yield* logWarnings(
+      { catalog, sinks, plugins },
+      { sinks: [], monitors: ids.flatMap((id) => catalog.monitorsOf(id)) },
+    )
   })
 
   const apply = Effect.fnUntraced(function* ({ added, replacing, commit }: PluginUpdate) {

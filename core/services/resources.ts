@@ -176,7 +176,7 @@ const makeResources = Effect.fnUntraced(function* () {
   return Resources.of({
     ...(yield* makeListCommands()),
     networks: Effect.suspend(() => Effect.forEach(catalog.networks.values(), networkOf)),
-    monitors: Effect.sync(() => [...catalog.monitors.values()].map(monitorView)),
+    monitors: Effect.sync(() => [...catalog.monitors.values()].map((entry) => monitorView(engine, entry))),
     sinks: Effect.sync(() => sinks.all().map(sinkOf)),
     plugins: Effect.sync(() => plugins.reports),
     putNetwork: Effect.fn("Resources.putNetwork")(function* (input, options = {}) {
@@ -199,7 +199,7 @@ const makeResources = Effect.fnUntraced(function* () {
         ({ monitors: [monitor] }) =>
           monitor && { id: monitor.stored.definition.id, revision: monitor.stored.revision, view: monitor },
       )
-      return monitorView(entry)
+      return monitorView(engine, entry)
     }),
     putSink: Effect.fn("Resources.putSink")(function* (input, options = {}) {
       const stored = yield* put(

@@ -4,7 +4,7 @@ import type { JsonObject } from "../model/fields.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
 import { withReadOnlyAnswers } from "../pipeline/answers.ts"
 import { isHit } from "../pipeline/alerts/pieces.ts"
-import { DecodingStatus } from "../pipeline/decoding-status.ts"
+import { Findings } from "../pipeline/findings.ts"
 import { type ActiveMonitor, interestOf } from "../pipeline/interest-versions.ts"
 import { matchEvents } from "../pipeline/matcher.ts"
 import { skippedText } from "../pipeline/skipped.ts"
@@ -59,11 +59,11 @@ export const testMonitor = Effect.fnUntraced(function* (
     const problems = [{ path: failure.path, message: failure.reason }]
     return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems })
   }
-  const decoding = new DecodingStatus()
-  for (const one of batches.flatMap((batch) => batch.decoding ?? [])) decoding.note(one)
-  if (report.matches.length + hits.length === 0 && decoding.error !== null) {
-    const problems = [{ path: "selector", message: decoding.error }]
-    return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems })
+  const findings = new Findings()
+  for (const one of batches.flatMap((batch) => batch.decoding ?? [])) findings.noteDecoding(one)
+  const undecoded = findings.problems("error").map((message) => ({ path: "selector", message }))
+  if (report.matches.length + hits.length === 0 && undecoded.length > 0) {
+    return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems: undecoded })
   }
   const matches = report.matches.map(({ payload, cursor, time }): MatchView => {
     const match: { id: string; monitor: string; network: string; event: JsonObject } = JSON.parse(payload)

@@ -4,6 +4,8 @@ import { maskConfig } from "../plugin/mask.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Stored } from "../storage/stored.ts"
 import type { MonitorEntry } from "../definitions/catalog.ts"
+import { errorOf } from "../definitions/monitor-errors.ts"
+import { type Surroundings, warningOf } from "../definitions/warnings.ts"
 import type { SinkHandle } from "../delivery/sink-handle.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
 import type { MonitorView, NetworkView, SinkView } from "../definitions/views.ts"
@@ -45,21 +47,13 @@ export const networkView = (
   deadLetterCount,
 })
 
-export const monitorView = ({ stored, active, effectiveFrom, waitsFor, error }: MonitorEntry): MonitorView => ({
-  ...stored.definition,
-  selector: stored.definition.selector as JsonObject,
-  revision: stored.revision,
-  effectiveFrom,
-  error:
-    active._tag === "Success"
-      ? [
-          error ?? waitsFor ?? active.success.compiled.decoding.error,
-          active.success.compiled.skipped.error,
-          ...(active.success.compiled.lists?.errors.values() ?? []),
-        ]
-          .filter((text) => text !== null)
-          .join("; ") || null
-      : active.failure.map(({ path, message }) => `${path}: ${message}`).join("; "),
+export const monitorView = (around: Surroundings, entry: MonitorEntry): MonitorView => ({
+  ...entry.stored.definition,
+  selector: entry.stored.definition.selector as JsonObject,
+  revision: entry.stored.revision,
+  effectiveFrom: entry.effectiveFrom,
+  error: errorOf(entry),
+  warning: warningOf(around, entry),
 })
 
 export const sinkView = (

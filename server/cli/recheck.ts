@@ -9,7 +9,7 @@ const range = { from: Schema.String, to: Schema.String }
 const RECHECK = operation(
   `mutation ($id: ID!, $last: Int, $from: BigInt, $to: BigInt) {
     recheckNetwork(id: $id, last: $last, from: $from, to: $to) {
-      from to checked found unchecked { from to monitor reason }
+      from to checked found unchecked { from to monitor reason } monitors { id checkedFrom }
     }
   }`,
   Schema.Struct({
@@ -20,9 +20,13 @@ const RECHECK = operation(
       unchecked: Schema.Array(
         Schema.Struct({ ...range, monitor: Schema.NullOr(Schema.String), reason: Schema.String }),
       ),
+      monitors: Schema.Array(Schema.Struct({ id: Schema.String, checkedFrom: Schema.NullOr(Schema.String) })),
     }),
   }),
 )
+
+const BEFORE_EFFECT =
+  "A monitor is not checked in blocks from before it was created or last changed. To match those, rewind the network."
 
 const optionalInt = (name: string, description: string) =>
   Flag.Int(name).pipe(Flag.withDescription(description), Flag.optional)
@@ -39,9 +43,15 @@ export const recheck = Command.make(
   Effect.fnUntraced(function* ({ url, json, network, ...blocks }) {
     const { recheckNetwork: report } = yield* send(url, RECHECK, { id: Option.some(network), ...blocks })
     const summary = `blocks ${report.from} to ${report.to}: ${report.checked} checked, ${report.found} missed matches found${report.found > 0 ? " and queued for delivery" : ""}`
-    if (report.unchecked.length === 0) return yield* print(json, report, summary)
+    const starts = report.monitors.map(({ id, checkedFrom }) => [id, checkedFrom ?? "not checked"])
     const rows = report.unchecked.map(({ from, to, monitor, reason }) => [`${from} to ${to}`, monitor ?? "*", reason])
-    yield* print(json, report, `${summary}\n\n${table(["UNCHECKED", "MONITOR", "REASON"], rows)}`)
-    return yield* new CommandFailed({ reason: "some blocks could not be checked completely" })
+    const parts = [
+      summary,
+      table(["MONITOR", "CHECKED FROM"], starts),
+      ...(starts.every(([, from]) => from === report.from) ? [] : [BEFORE_EFFECT]),
+      ...(rows.length === 0 ? [] : [table(["UNCHECKED", "MONITOR", "REASON"], rows)]),
+    ]
+    yield* print(json, report, parts.join("\n\n"))
+    if (rows.length > 0) return yield* new CommandFailed({ reason: "some blocks could not be checked completely" })
   }),
 ).pipe(Command.withDescription("Makes a running server read blocks again, with receipts, and deliver missed matches."))

@@ -14,10 +14,17 @@ query Overview {
     id
     state
     error
+    warning
     checkpoint { cursor { primary } updatedAt }
     head { primary }
     lag
-    monitors { id predicate sinks { id module } }
+    monitors {
+      id
+      error
+      warning
+      predicate
+      sinks { id module }
+    }
   }
   matches(first: 5) {
     edges { node { id monitor event time } }

@@ -48,10 +48,20 @@ export const isReady = ({ networks, storage }: Health): boolean => storage === n
 /** The API needs only the database. It must stay reachable while a network has an error, to repair that network. */
 export const canServe = ({ storage }: Health): boolean => storage === null
 
+/** The body needs no token, so its size must not follow the number of monitors. */
+const SHOWN_MONITORS = 20
+
+const isFlawless = ({ orphans, monitorErrors }: Health["networks"][number]): boolean =>
+  orphans === undefined && monitorErrors === undefined
+
 /** The body of every health check. */
 export const healthBody = (health: Health, actions: ActionsHealth) => ({
-  // Orphaned matches leave the process ready: taking it out of service would not help the receiver.
-  status: isReady(health) && health.networks.every(({ orphans }) => orphans === undefined) ? "ok" : "degraded",
+  // Orphaned matches and monitors' errors leave the process ready: taking it out of service would not help.
+  status: isReady(health) && health.networks.every(isFlawless) ? "ok" : "degraded",
   ...health,
+  networks: health.networks.map(({ monitorErrors, ...network }) => ({
+    ...network,
+    ...(monitorErrors && { monitorErrors: monitorErrors.slice(0, SHOWN_MONITORS) }),
+  })),
   ...actions,
 })

@@ -21,6 +21,12 @@ const networkError = (network: string) =>
     attributes: { network },
   })
 
+const monitorError = (network: string, monitor: string) =>
+  Metric.gauge("blockwatcher_monitor_error", {
+    description: "1 while a monitor misses events, as its error says; no series otherwise.",
+    attributes: { network, monitor },
+  })
+
 const deadLetters = (network: string) =>
   Metric.gauge("blockwatcher_dead_letters", {
     description: "Stored dead letters.",
@@ -83,9 +89,10 @@ const ofHealth = Effect.gen(function* () {
   const { health } = yield* Blockwatcher
   const { sinks, networks } = yield* health
   for (const sink of sinks) yield* Metric.update(sinkState(sink.id, sink.state), 1)
-  for (const { id, state: name, error, owes, orphans = [] } of networks) {
+  for (const { id, state: name, error, owes, orphans = [], monitorErrors = [] } of networks) {
     yield* Metric.update(state(id, name), 1)
     yield* Metric.update(networkError(id), error === null ? 0 : 1)
+    for (const { monitor } of monitorErrors) yield* Metric.update(monitorError(id, monitor), 1)
     for (const { sink, matches } of orphans) yield* Metric.update(orphaned(id, sink), matches)
     for (const { sink, deliveries, oldestSeconds } of owes) {
       yield* Metric.update(backlog(id, sink), deliveries)

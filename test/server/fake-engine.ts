@@ -45,6 +45,7 @@ export const monitor = (fields: Partial<MonitorView> = {}): MonitorView => ({
   enabled: true,
   revision: "m1",
   effectiveFrom: { primary: 1, secondary: 2_147_483_647 },
+  warning: null,
   error: null,
   ...fields,
 })

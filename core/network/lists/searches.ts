@@ -3,8 +3,6 @@ import type { Catalog } from "../../definitions/catalog.ts"
 import type { NetworkMarks, OpenMark } from "../../lists/network-marks.ts"
 import type { SourceBatch } from "../../plugin/source.ts"
 
-const SEARCH = "search"
-
 /**
  * The lists whose new values a run must search before it finds their events. Their marks stay open meanwhile, so the
  * blocks that it emits are read again afterwards, also by the next owner. The marks of other lists do not wait.
@@ -55,8 +53,7 @@ export class Searches {
     if (searching === undefined || this.#marks.open.size === 0) return
     for (const { list, lists, effectiveFrom } of this.#uses) {
       // A monitor that has not taken effect shows the search already.
-      if (searching.has(list) && effectiveFrom !== null) lists.errors.set(SEARCH, searching.get(list)!)
-      else lists.errors.delete(SEARCH)
+      lists.searching = effectiveFrom === null ? null : (searching.get(list) ?? null)
     }
     for (const list of this.#unfinished) {
       if (searching.has(list) || revision < this.#catalog.lists.get(list).lastNewValue) continue

@@ -5,6 +5,7 @@ import { compareCursors, type Cursor } from "../../model/cursor.ts"
 import { expectsKeys, isAlertGate } from "../../model/gate.ts"
 import type { Anchor } from "../../plugin/source.ts"
 import { type LateMintInput, Storage } from "../../storage/storage.ts"
+import { noteFinding } from "../findings.ts"
 import type { CompiledMonitor, MatchReport, Observation } from "../matcher.ts"
 import { NetworkMonitors } from "../monitors.ts"
 import { foldBatch, type Pass, readStates } from "./batch.ts"
@@ -126,10 +127,15 @@ export const makeAlerts = Effect.fnUntraced(function* (
       const pass: Pass = { ...input, fold, blocks, open, clockStartOf, removeUnlisted: removeKeysDuringFold }
       const hasTime = batch.times?.at(-1)?.time != null
       for (const series of open.values()) {
-        if (series.gate.gate.type === "absence" && !hasTime) {
-          if (batch.upTo.primary > before.primary) monitors.onPredicateFailure(series.monitor, NO_TIME)
-          continue
+        const needsTime = series.gate.gate.type === "absence"
+        if (needsTime && batch.upTo.primary > before.primary) {
+          yield* noteFinding(all.get(series.monitor)!, {
+            subject: "time",
+            level: "error",
+            problem: hasTime ? null : NO_TIME,
+          })
         }
+        if (needsTime && !hasTime) continue
         if (yield* applyListsBeforeBatch(pass, series)) yield* resolveEnded
         if (series.expectsKeys && !started.has(series)) yield* startClocks(pass, series)
         started.add(series)

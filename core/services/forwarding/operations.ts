@@ -58,8 +58,15 @@ export const NetworkReport = Schema.Struct({
     ),
   }),
   monitors: Schema.Array(
-    Schema.Struct({ id: Schema.String, revision: Schema.String, effectiveFrom: Schema.NullOr(Cursor), error: Text }),
+    Schema.Struct({
+      id: Schema.String,
+      revision: Schema.String,
+      effectiveFrom: Schema.NullOr(Cursor),
+      error: Text,
+      warning: optional(Text),
+    }),
   ),
+  monitorErrors: optional(Schema.Array(Schema.Struct({ monitor: Schema.String, error: Schema.String }))),
 })
 
 const Kind = Schema.Literals(["match", "retracted"])
@@ -158,6 +165,7 @@ export const recheckNetwork = {
     checked: Schema.Int,
     found: Schema.Int,
     unchecked: Schema.Array(Schema.Struct({ from: Schema.Int, to: Schema.Int, monitor: Text, reason: Schema.String })),
+    monitors: optional(Schema.Array(Schema.Struct({ id: Schema.String, checkedFrom: Schema.NullOr(Schema.Int) }))),
   }),
   error: Schema.Union([NotFound, Refused]),
 }

@@ -1,5 +1,6 @@
 import { Clock, Context, Effect } from "effect"
 import type { Server } from "../../cluster/cluster.ts"
+import { monitorFaults } from "../../definitions/monitor-errors.ts"
 import type { MonitorView, NetworkView, SinkView } from "../../definitions/views.ts"
 import { Engine } from "../engine.ts"
 import { type Health, networkHealth } from "../health.ts"
@@ -58,11 +59,20 @@ export const makeStatus = Effect.gen(function* () {
     report,
     Effect.fnUntraced(function* ({ networks: ids, withMonitors }) {
       const monitors = Map.groupBy(withMonitors ? catalog.monitors.values() : [], (m) => m.stored.definition.network)
+      const faults = monitorFaults(catalog)
       const networks: Array<typeof NetworkReport.Type> = []
       for (const id of ids) {
         const activity = engine.activity(id)
         if (activity === undefined || activity.state === "STANDBY") continue
-        networks.push({ id, epoch: yield* epochOf(id), activity, monitors: monitors.get(id)?.map(monitorView) ?? [] })
+        const views = monitors.get(id)?.map((entry) => monitorView(engine, entry)) ?? []
+        const monitorErrors = faults.get(id)
+        networks.push({
+          id,
+          epoch: yield* epochOf(id),
+          activity,
+          monitors: views,
+          ...(monitorErrors && { monitorErrors }),
+        })
       }
       const all = sinks.all().map(({ definition: { id } }) => ({ id, ...sinkActivity(sinks.handle(id)) }))
       return { networks, failedSinks: all.filter(({ state }) => state === "FAILED") }
@@ -110,7 +120,7 @@ export const makeStatus = Effect.gen(function* () {
       const reported = new Map([...networks.values()].flatMap(({ monitors }) => monitors.map((one) => [one.id, one])))
       return local.map((view): MonitorView => {
         const one = reported.get(view.id)
-        return one?.revision === view.revision ? { ...view, effectiveFrom: one.effectiveFrom, error: one.error } : view
+        return one?.revision === view.revision ? { ...view, ...one } : view
       })
     }),
 
@@ -126,7 +136,9 @@ export const makeStatus = Effect.gen(function* () {
         sinks: health.sinks.map((sink) => reports.sink(sink)),
         networks: health.networks.map((network) => {
           const reported = reports.networks.get(network.id)
-          return reported ? networkHealth(network.id, reported.activity, now) : reports.unreported(network)
+          return reported
+            ? networkHealth(network.id, reported.activity, reported.monitorErrors, now)
+            : reports.unreported(network)
         }),
       }
     }),

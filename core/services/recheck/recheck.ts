@@ -170,6 +170,10 @@ export const makeRecheck = Effect.fnUntraced(function* () {
     yield* Effect.logInfo(
       `network ${id}: the recheck found ${report.found} missed matches; ${report.checked} of ${report.to - report.from + 1} blocks were checked completely`,
     )
-    return report
+    const checkedFrom = (from: number) => (from > report.to ? null : Math.max(from, report.from))
+    return {
+      ...report,
+      monitors: reaches.map(({ monitor, from }) => ({ id: monitor, checkedFrom: checkedFrom(from) })),
+    }
   }, Effect.scoped)
 })

@@ -7,15 +7,24 @@ export interface UncheckedRange {
   readonly reason: string
 }
 
+/** A monitor is never checked in the blocks before its revision took effect. */
+export interface RecheckedMonitor {
+  readonly id: string
+  /** The first primary that was read for it; null if none was. */
+  readonly checkedFrom: number | null
+}
+
 export interface RecheckReport {
   /** The requested range, limited to what the network has read. Both ends are included. */
   readonly from: number
   readonly to: number
-  /** How many of its primaries were checked completely, for all monitors. */
+  /** How many of its primaries were checked completely, for all monitors that were in effect there. */
   readonly checked: number
   /** Matches that had been missed. They are stored, and delivered like any others. */
   readonly found: number
   readonly unchecked: ReadonlyArray<UncheckedRange>
+  /** The enabled monitors. Absent if the network's owner runs a release that does not report them. */
+  readonly monitors?: ReadonlyArray<RecheckedMonitor>
 }
 
 const withoutNumbers = (reason: string): string => reason.replaceAll(/0x[0-9a-f]+|\d+/gi, "")

@@ -23,6 +23,7 @@ import type { BackgroundReads } from "./reading/background-reads.ts"
 import { deepBatch, nearBatch, type ReadBatch } from "./reading/batches.ts"
 import { changed } from "./reading/block-reads.ts"
 import type { Chain, Reading } from "./reading/chain.ts"
+import type { CodeCheck } from "./reading/code-check.ts"
 import { prefetchedLogs } from "./reading/head-read.ts"
 import type { BatchDeferrals } from "./reading/batch-deferrals.ts"
 import { NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./reading/near-blocks.ts"
@@ -60,6 +61,7 @@ interface FollowerParts {
   readonly watch: LagWatch
   readonly ahead: RangesAhead
   readonly background: BackgroundReads
+  readonly code: CodeCheck
   readonly run: SourceRun<Selector>
 }
 
@@ -82,6 +84,7 @@ export class Follower {
   readonly #forks: ForkDetector
   readonly #standstill: Standstill
   readonly #ahead: RangesAhead
+  readonly #code: CodeCheck
   readonly agreement: Agreement
   readonly deferrals: Deferrals
   readonly audit: Audit | null
@@ -97,7 +100,7 @@ export class Follower {
   /** Whether every confirmed block was read, and the node has them all. */
   #isCaughtUp = false
 
-  constructor({ chain, nodes, config, announcements, watch, ahead, background, run }: FollowerParts) {
+  constructor({ chain, nodes, config, announcements, watch, ahead, background, code, run }: FollowerParts) {
     this.#chain = chain
     this.#nodes = nodes
     this.#config = config
@@ -129,6 +132,7 @@ export class Follower {
     this.#standstill = new Standstill(config, run, this.#known)
     this.#watch = watch
     this.#ahead = ahead
+    this.#code = code
     this.deferrals = new Deferrals(chain, run, this.#routing, this.#sampler, background)
     this.audit = config.audit === undefined ? null : new Audit(chain, config, run, this.#routing, this.deferrals)
     this.#cursor = run.resume.cursor
@@ -204,6 +208,10 @@ export class Follower {
     const deepEnd = latest.number - nearBlocks(this.#config)
     const before = yield* this.#routing
     const read = yield* this.#past.read(this.#cursor, { deepEnd, hashOf: (block) => this.#known.hashOf(block) })
+    for (const id of before.pending.keys()) {
+      const finding = { subject: "factory", level: "error", problem: this.#past.failure } as const
+      yield* this.#run.report?.({ interest: before.interests.get(id)!, ...finding }) ?? Effect.void
+    }
     const hasRead = read !== null
     if (hasRead) {
       const empty = { events: [], upTo: this.#cursor }
@@ -279,6 +287,7 @@ export class Follower {
   /** Emits a batch with its samples. `headers` are those of its last blocks. */
   #emitRead(read: ReadBatch, headers: ReadonlyArray<Header>, deferred: BatchDeferrals): Reading<void> {
     const [from, after] = [this.#next, this.#cursor]
+    this.#code.noteLogs(read.logs)
     const emitted = Effect.flatMap(this.#sampler.addTo(read, after, headers, deferred), (batch) =>
       this.deferrals.emit(batch, deferred, read.routing, (whole) => this.#emit(whole, "all")),
     )

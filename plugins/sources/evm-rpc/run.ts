@@ -8,6 +8,7 @@ import type { HeadAnnouncements } from "./head/announcements.ts"
 import { makeLagWatch } from "./head/lag-watch.ts"
 import { BackgroundReads } from "./reading/background-reads.ts"
 import type { Chain } from "./reading/chain.ts"
+import type { CodeCheck } from "./reading/code-check.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
 import { waitAfter } from "./rpc/backoff.ts"
 import type { Nodes } from "./rpc/nodes.ts"
@@ -24,6 +25,7 @@ export const runChain = Effect.fnUntraced(function* (
   config: Config,
   announcements: HeadAnnouncements,
   rereads: Rereads,
+  code: CodeCheck,
   run: SourceRun<Selector>,
 ): Effect.fn.Return<SourceOutcome, SourceRefused, Scope.Scope> {
   announcements.runBegins()
@@ -31,7 +33,7 @@ export const runChain = Effect.fnUntraced(function* (
   const ahead = new RangesAhead(chain, nodes, yield* Effect.scope, config.requests_per_second)
   const fibers = yield* FiberSet.make<void, never>()
   const background = new BackgroundReads(fibers, config.requests_per_second)
-  const follower = new Follower({ chain, nodes, config, announcements, watch, ahead, background, run })
+  const follower = new Follower({ chain, nodes, config, announcements, watch, ahead, background, code, run })
   yield* follower.deferrals.resume
   yield* rereads.follow(follower.deferrals)
   let reported: string | null = null
@@ -58,6 +60,7 @@ export const runChain = Effect.fnUntraced(function* (
       }
       const step = result.success
       failures = 0
+      code.wake()
       if (step._tag === "Invalidated" || step._tag === "Completed") return step
       yield* report(step.error)
       if (step._tag === "Idle") yield* Effect.raceFirst(follower.wait, watch.due)
@@ -67,6 +70,7 @@ export const runChain = Effect.fnUntraced(function* (
     follow,
     follower.audit?.compare ?? Effect.never,
     follower.agreement.watch,
+    code.follow(run),
     Effect.andThen(FiberSet.join(fibers), Effect.never),
   ])
 })

@@ -55,9 +55,13 @@ MonitorType.implement({
     error: t.exposeString("error", {
       nullable: true,
       description:
-        "The last run-time error of its predicate or gate; the event that caused it became a dead letter. Also " +
-        "reports why the monitor does not compile, why none of its events decodes, or what its source must find " +
-        "before it takes effect.",
+        "Why it misses events: it does not compile, its events do not decode, a read has no value, blocks were " +
+        "skipped, or its predicate or gate failed on an event. Also what it waits for before it takes effect.",
+    }),
+    warning: t.exposeString("warning", {
+      nullable: true,
+      description:
+        "A probable mistake, such as an address without code, or a predicate that may not do what was meant.",
     }),
   }),
 })

@@ -1,4 +1,4 @@
-import type { RecheckReport, UncheckedRange } from "../../../core/services/recheck/report.ts"
+import type { RecheckedMonitor, RecheckReport, UncheckedRange } from "../../../core/services/recheck/report.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { defined } from "../input.ts"
@@ -14,12 +14,26 @@ const UncheckedRangeType = builder.objectRef<UncheckedRange>("UncheckedRange").i
   }),
 })
 
+const RecheckedMonitorType = builder.objectRef<RecheckedMonitor>("RecheckedMonitor").implement({
+  description: "A monitor in a recheck. It is never checked in blocks before its `effectiveFrom`.",
+  fields: (t) => ({
+    id: t.exposeID("id", { description: "The monitor's id." }),
+    checkedFrom: t.expose("checkedFrom", {
+      type: "BigInt",
+      nullable: true,
+      description: "The first block that was read for it; null if none was.",
+    }),
+  }),
+})
+
 const RecheckReportType = builder.objectRef<RecheckReport>("RecheckReport").implement({
   description: "What a recheck checked, found and could not check.",
   fields: (t) => ({
     from: t.expose("from", { type: "BigInt", description: "The first block, not before the network's start." }),
     to: t.expose("to", { type: "BigInt", description: "The last block, not after the last one that was read." }),
-    checked: t.exposeInt("checked", { description: "How many blocks were checked completely, for all monitors." }),
+    checked: t.exposeInt("checked", {
+      description: "How many blocks were checked completely, for all monitors that were in effect there.",
+    }),
     found: t.exposeInt("found", {
       description: "Matches that had been missed. They are stored, and delivered like any others.",
     }),
@@ -27,6 +41,11 @@ const RecheckReportType = builder.objectRef<RecheckReport>("RecheckReport").impl
       type: [UncheckedRangeType],
       description: "What could not be checked completely.",
       resolve: ({ unchecked }) => [...unchecked],
+    }),
+    monitors: t.field({
+      type: [RecheckedMonitorType],
+      description: "From which block each enabled monitor was checked.",
+      resolve: ({ monitors = [] }) => [...monitors],
     }),
   }),
 })

@@ -69,7 +69,14 @@ describe("a recheck", () => {
     Effect.gen(function* () {
       const { recheck, receives, prune } = yield* setUp(blocks(80), [3, 40, 80])
       yield* prune(1000)
-      assert.deepStrictEqual(yield* recheck({ last: 5 }), { from: 76, to: 80, checked: 5, found: 1, unchecked: [] })
+      assert.deepStrictEqual(yield* recheck({ last: 5 }), {
+        from: 76,
+        to: 80,
+        checked: 5,
+        found: 1,
+        unchecked: [],
+        monitors: [{ id: "all", checkedFrom: 76 }],
+      })
       assert.deepInclude(yield* recheck({ from: 0, to: 999 }), { from: 1, to: 80, checked: 80, found: 2 })
       yield* receives("all:801", "all:31", "all:401")
     }),
@@ -101,7 +108,14 @@ describe("a recheck", () => {
       chain.mine(2, three)
       yield* caughtUp
       received.length = 0
-      assert.deepInclude(yield* recheck({ from: 1 }), { found: 3, unchecked: [] })
+      assert.deepInclude(yield* recheck({ from: 1 }), {
+        found: 3,
+        unchecked: [],
+        monitors: [
+          { id: "all", checkedFrom: 1 },
+          { id: "later", checkedFrom: 6 },
+        ],
+      })
       yield* receives("all:21", "all:71", "later:71")
     }),
   )

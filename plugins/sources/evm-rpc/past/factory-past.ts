@@ -14,6 +14,9 @@ import { type Extent, readPast } from "./factory-scan.ts"
 /** Ranges that are read between two polls of the head. */
 const RANGES = 8
 
+/** More failures in a row are an error of the monitor, not a wait. */
+const SILENT_FAILURES = 3
+
 /** Why the last piece of a factory's past could not be read, and when it is tried again. */
 interface Failure {
   readonly reason: string
@@ -54,6 +57,12 @@ export class FactoryPast {
   get error(): string | null {
     const [factory] = this.#factories.unknown
     return factory === undefined ? null : this.#progressOf(factory)
+  }
+
+  /** The progress of a scan that keeps failing; null if none does. */
+  get failure(): string | null {
+    const failing = this.#factories.unknown.find(({ key }) => (this.#failures.get(key)?.count ?? 0) > SILENT_FAILURES)
+    return failing === undefined ? null : this.#progressOf(failing)
   }
 
   /** The lists that have a factory whose past is not known, with the progress of its scan. */

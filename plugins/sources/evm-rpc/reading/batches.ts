@@ -62,7 +62,7 @@ export const deepBatch = Effect.fnUntraced(function* (
     interests: routing.version,
     records,
     pending: routing.pending,
-    decoding: routing.signatures.check(logs),
+    ...routing.signatures.check(logs, routing.version),
   })
   const read: ReadBatch = {
     batch: yield* completed(chain, routing, batch, blocks),
@@ -143,7 +143,7 @@ const readNear = Effect.fnUntraced(function* (
     interests: routing.version,
     records,
     pending: routing.pending,
-    decoding: routing.signatures.check(logs),
+    ...routing.signatures.check(logs, routing.version),
   })
   return { batch: yield* completed(chain, routing, batch, blocks), selected: batch.events, logs, by, routing }
 })

@@ -1,14 +1,16 @@
 import type { ListView } from "../../../../core/plugin/lists.ts"
-import type { Decoding } from "../../../../core/plugin/source.ts"
+import type { Decoding, SourceBatch } from "../../../../core/plugin/source.ts"
 import type { WatchedCalls } from "../selectors/call.ts"
 import type { WatchedEvents } from "../selectors/event.ts"
 import type { WatchedEvent } from "../selectors/log-event.ts"
-import { compileFit } from "../wire/fit.ts"
+import { evmAddress } from "../wire/address.ts"
+import { compileFit, type Fits } from "../wire/fit.ts"
+import { isBefore } from "../wire/log-position.ts"
 import type { Log } from "../wire/logs.ts"
 import type { Factories } from "./factories.ts"
 import { decodes, fittingSignatures } from "./fitting-signatures.ts"
 import { listOfField } from "./lists.ts"
-import { Bucket, type ListedEvent, type LogShape, type Route } from "./log-bucket.ts"
+import { Bucket, type ListedEvent, type LogShape } from "./log-bucket.ts"
 import { makeShapes } from "./log-matcher.ts"
 
 type Wanted = Omit<ListedEvent, "shape"> & { readonly list?: ListView | null }
@@ -18,85 +20,136 @@ const AFTER_ALL_TOPICS = 4
 
 const TOKEN_EVENTS = new Set(["Transfer(address,address,uint256)", "Approval(address,address,uint256)"])
 
+const namesContracts = ({ addresses, list }: Wanted): boolean => addresses !== null || list != null
+
 /** ERC-20 and ERC-721 share first topics, so a correct monitor of all contracts of one standard also sees the other. */
-const isTokenStandard = ({ addresses, list, event: { signature, parameters } }: Wanted): boolean =>
-  addresses === null &&
-  list == null &&
-  TOKEN_EVENTS.has(signature) &&
-  parameters.every(({ indexed, name }, i) => (i < 2 ? indexed : !indexed || /id$/i.test(name)))
+const isTokenStandard = (wanted: Wanted): boolean =>
+  !namesContracts(wanted) &&
+  TOKEN_EVENTS.has(wanted.event.signature) &&
+  wanted.event.parameters.every(({ indexed, name }, i) => (i < 2 ? indexed : !indexed || /id$/i.test(name)))
 
 const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>): string =>
-  `logs of ${event.signature} arrive, but none decodes as the selector describes it: the log of ${log.address} in block ${log.block} ` +
+  `logs of ${event.signature} from ${evmAddress.format(log.address)} do not decode as the selector describes them: the one in block ${log.block} ` +
   `has ${log.topics.length - 1} indexed arguments and ${(log.data.length - 2) / 2} bytes of data. ` +
   (fitting.length === 0
     ? "No placement of 'indexed' fits it; check the address and the contract's ABI"
-    : `Put 'indexed' where the contract has it. Signatures that would fit: ${fitting.join(" or ")}`)
+    : `Put 'indexed' where the contract has it, or list both forms. Signatures that would fit: ${fitting.join(" or ")}`)
 
-/** The interests in one first topic. */
+/** What the logs of one batch show. */
+class Results {
+  readonly decoding: Array<Decoding> = []
+  undecodable = 0
+  readonly #hasProblem = new Map<string, boolean>()
+
+  add(interest: string, subject: string, problem: string | null): void {
+    const key = `${interest} ${subject}`
+    if (this.#hasProblem.get(key) === (problem !== null)) return
+    this.#hasProblem.set(key, problem !== null)
+    this.decoding.push({ interest, subject, problem })
+  }
+}
+
+/** One way to decode a topic. */
+class Form {
+  readonly event: WatchedEvent
+  readonly #shape: LogShape
+  readonly #fits: Fits
+  /** The last search for other signatures, which costs far more than decoding. */
+  #last = { size: "", fitting: [] as ReadonlyArray<string> }
+
+  constructor(event: WatchedEvent, shape: LogShape) {
+    this.event = event
+    this.#shape = shape
+    this.#fits = compileFit(event.parameters)
+  }
+
+  /** Null if the log decodes. */
+  problem(log: Log): string | null {
+    const isRead = log.topics.length === this.event.topics && decodes(this.#shape.decode, log)
+    // With a misplaced `indexed`, a log may be read as values that their types cannot have.
+    if (isRead && this.#fits(log.topics.slice(1), log.data)) return null
+    const size = `${log.topics.length} ${log.data.length}`
+    if (this.#last.size !== size) this.#last = { size, fitting: fittingSignatures(this.event, log) }
+    const { fitting } = this.#last
+    return isRead && fitting.length === 0 ? null : describe(this.event, log, fitting)
+  }
+}
+
+/** Lists and factories can name millions of addresses. A forgotten one is only checked again. */
+const KEPT_PROOFS = 20_000
+
+/** The interests in one first topic that name their contracts, or those that watch all. The former are judged per address. */
 class TopicCheck {
-  /** Interests of which no log has decoded yet. */
-  readonly unproven: Set<string>
-  /** Addresses of the present batch that have no unproven interest: their other logs cost one lookup. */
-  readonly provenAddresses = new Set<string>()
-  /** The lists of addresses, by interest. */
+  readonly #isPerAddress: boolean
   readonly #lists: ReadonlyMap<string, Wanted["list"]>
   readonly #bucket: Bucket
-  readonly #events: ReadonlyMap<LogShape, WatchedEvent>
-  readonly #proven = new WeakSet<Route<LogShape>>()
-  readonly #reported = new Set<string>()
+  readonly #forms = new Map<LogShape, Form>()
+  /** By count of topics and address: the first log that decoded. Later ones are not checked. */
+  #proofs: Array<Map<string, Pick<Log, "block" | "index">>> = []
+  /** Counts of topics and addresses whose logs in this batch lack or exceed the topics that an interest expects. */
+  readonly #missed = new Set<string>()
 
   constructor(wanted: ReadonlyArray<Wanted>) {
     const shapeOf = makeShapes()
     const listed = wanted.map((one) => ({ ...one, shape: shapeOf(one.event) }))
-    this.unproven = new Set(wanted.map(({ id }) => id))
+    this.#isPerAddress = namesContracts(wanted[0]!)
     this.#lists = new Map(wanted.map(({ id, list }) => [id, list]))
     this.#bucket = new Bucket(listed, AFTER_ALL_TOPICS)
-    this.#events = new Map(listed.map(({ shape, event }) => [shape, event]))
+    for (const { shape, event } of listed) if (!this.#forms.has(shape)) this.#forms.set(shape, new Form(event, shape))
   }
 
-  /** Adds to `news` what a log shows for the first time. */
-  check(log: Log, news: Array<Decoding>): void {
-    if (this.provenAddresses.has(log.address)) return
-    const routes = this.#bucket.routes(log)
-    const isFinal = routes.length > 0 || !this.#bucket.isChild(log.address)
-    if (isFinal && routes.every((route) => this.#proven.has(route))) this.provenAddresses.add(log.address)
-    for (const route of routes) {
-      if (this.#proven.has(route)) continue
-      const unproven = route.interests.filter((id) => this.unproven.has(id))
-      if (unproven.length === 0) this.#proven.add(route)
-      const watching = unproven.filter((id) => this.#lists.get(id)?.has(log.address, log.block) ?? true)
-      if (watching.length > 0) this.#judge(route.shape, watching, log, news)
-    }
+  beginBatch(hasOtherLists: boolean): void {
+    this.#missed.clear()
+    if (hasOtherLists) this.#proofs = []
   }
 
-  #judge(shape: LogShape, interests: ReadonlyArray<string>, log: Log, news: Array<Decoding>): void {
-    const event = this.#events.get(shape)!
-    const subject = event.signature
-    const isRead = log.topics.length === event.topics && decodes(shape.decode, log)
-    // With a misplaced `indexed`, a log may be read as values that their types cannot have.
-    const fits = isRead && compileFit(event.parameters)(log.topics.slice(1), log.data)
-    const unreported = interests.filter((id) => !this.#reported.has(id))
-    if (!fits && unreported.length === 0) return
-    const fitting = fits ? [] : fittingSignatures(event, log)
-    const problem = isRead && fitting.length === 0 ? null : describe(event, log, fitting)
-    for (const interest of problem === null ? interests : unreported) {
-      if (problem === null) this.unproven.delete(interest)
-      else this.#reported.add(interest)
-      news.push({ interest, subject, problem })
+  /** Returns whether an interest gets no event for the log, because it has another count of topics. */
+  check(log: Log, results: Results): boolean {
+    const address = this.#isPerAddress ? log.address : ""
+    const proofs = (this.#proofs[log.topics.length] ??= new Map())
+    const proof = proofs.get(address)
+    // The proof itself is reported again, in case its batch was not emitted.
+    if (proof !== undefined && isBefore(proof, log)) return false
+    if (this.#missed.size > 0 && this.#missed.has(`${log.topics.length} ${address}`)) return true
+    const verdicts = this.#judge(log)
+    if (verdicts.size === 0) return false
+    const failed: Array<Form> = []
+    for (const [interest, { form, problem }] of verdicts) {
+      results.add(interest, `${form.event.signature} ${address}`, problem)
+      if (problem !== null) failed.push(form)
     }
+    const missed = failed.filter(({ event }) => event.topics !== log.topics.length)
+    if (failed.length === 0) {
+      if (proofs.size >= KEPT_PROOFS) proofs.clear()
+      proofs.set(address, { block: log.block, index: log.index })
+    } else if (missed.length === failed.length) this.#missed.add(`${log.topics.length} ${address}`)
+    return missed.length > 0
+  }
+
+  /** By interest. One that lists several forms is judged by the form with the log's count of topics. */
+  #judge(log: Log) {
+    const verdicts = new Map<string, { readonly form: Form; readonly problem: string | null }>()
+    for (const { shape, interests } of this.#bucket.routes(log)) {
+      const form = this.#forms.get(shape)!
+      const judged = interests.filter(
+        (id) =>
+          (!verdicts.has(id) || form.event.topics === log.topics.length) &&
+          (this.#lists.get(id)?.has(log.address, log.block) ?? true),
+      )
+      const problem = judged.length === 0 ? null : form.problem(log)
+      for (const id of judged) verdicts.set(id, { form, problem })
+    }
+    return verdicts
   }
 }
 
-/**
- * Finds event signatures that have the right first topic but decode none of its logs, since `indexed` is not part of
- * that topic. Each signature is checked only until one of its logs decodes.
- */
+/** Finds logs that have the first topic of a watched event but do not decode, since `indexed` is not part of that topic. */
 export class SignatureCheck {
   /** By first topic. */
-  readonly #wanted: Map<string | null, ReadonlyArray<Wanted>>
+  readonly #wanted: ReadonlyMap<string | null, ReadonlyArray<Wanted>>
   /** Made at the first log of a topic. */
-  readonly #checks = new Map<string, TopicCheck>()
-  #found: ReadonlyArray<Decoding> = []
+  readonly #checks = new Map<string, ReadonlyArray<TopicCheck>>()
+  #version = -1
 
   constructor(
     interests: ReadonlyArray<{ readonly id: string; readonly watched: WatchedEvents | WatchedCalls }>,
@@ -116,32 +169,37 @@ export class SignatureCheck {
     this.#wanted = Map.groupBy(checked, ({ event }) => event.topic0)
   }
 
-  /** Returns the findings of these logs and all earlier ones, because an earlier batch may not have been emitted. */
-  check(logs: ReadonlyArray<Log>): ReadonlyArray<Decoding> {
-    const news: Array<Decoding> = []
+  /** @param version that of the interests, which rises when a list changes */
+  check(logs: ReadonlyArray<Log>, version: number): Pick<SourceBatch, "decoding" | "undecodable"> {
+    if (this.#wanted.size === 0 || logs.length === 0) return {}
+    for (const checks of this.#checks.values()) for (const check of checks) check.beginBatch(version !== this.#version)
+    this.#version = version
+    const results = new Results()
     let topic: string | undefined
-    let check: TopicCheck | undefined
+    let checks = NO_CHECKS
     for (const log of logs) {
-      if (this.#wanted.size === 0) break
       if (log.topics[0] !== topic) {
         topic = log.topics[0]
-        check = topic === undefined ? undefined : this.#checkOf(topic.toLowerCase())
+        checks = topic === undefined ? NO_CHECKS : this.#checksOf(topic.toLowerCase())
       }
-      if (check === undefined) continue
-      check.check(log, news)
-      if (check.unproven.size > 0) continue
-      this.#wanted.delete(topic!.toLowerCase())
-      this.#checks.delete(topic!.toLowerCase())
-      check = undefined
+      let isMissed = false
+      for (const check of checks) if (check.check(log, results)) isMissed = true
+      if (isMissed) results.undecodable++
     }
-    for (const { provenAddresses } of this.#checks.values()) provenAddresses.clear()
-    if (news.length > 0) this.#found = [...this.#found, ...news]
-    return this.#found
+    return { decoding: results.decoding, undecodable: results.undecodable }
   }
 
-  #checkOf(topic: string): TopicCheck | undefined {
+  #checksOf(topic: string): ReadonlyArray<TopicCheck> {
     const wanted = this.#wanted.get(topic)
-    if (wanted !== undefined && !this.#checks.has(topic)) this.#checks.set(topic, new TopicCheck(wanted))
-    return this.#checks.get(topic)
+    if (wanted === undefined) return NO_CHECKS
+    if (!this.#checks.has(topic)) {
+      this.#checks.set(
+        topic,
+        Array.from(Map.groupBy(wanted, namesContracts).values(), (some) => new TopicCheck(some)),
+      )
+    }
+    return this.#checks.get(topic)!
   }
 }
+
+const NO_CHECKS: ReadonlyArray<TopicCheck> = []

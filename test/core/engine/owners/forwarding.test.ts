@@ -52,6 +52,7 @@ const setUp = Effect.gen(function* () {
     const engine = Layer.mock(Engine, {
       catalog: new Catalog(),
       sinks: { all: () => [] } as unknown as SinkRegistry,
+      plugins: {} as Engine["Service"]["plugins"],
       scope: yield* Effect.scope,
       journalDepth: () => 0,
       sync: Effect.void,

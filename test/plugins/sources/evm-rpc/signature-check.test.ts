@@ -64,6 +64,24 @@ describe("the error of a monitor", () => {
       assert.isEmpty(yield* errorsAfter(transfer(1, 2, 3, 4)))
       yield* resources.putMonitor(monitorOf("another", at(2, TRANSFER)))
       assert.isEmpty(yield* errorsAfter(transfer721(1, 2, 3, 4)))
+      const warned = (yield* resources.monitors).filter(({ warning }) => warning?.includes("do not decode"))
+      assert.deepStrictEqual(
+        warned.map(({ id }) => id),
+        ["one"],
+      )
+    }),
+  )
+
+  it.live("names the member of a list or the contract of a factory whose logs do not decode, although others do", () =>
+    Effect.gen(function* () {
+      const { errorsAfter, resources } = yield* watch(monitorOf("children", ofChildren()))
+      yield* errorsAfter(created(7), created(8))
+      yield* resources.putList({ id: "tokens", values: [addressOf(7), addressOf(8)] })
+      yield* resources.putMonitor(monitorOf("listed", { kind: "event", address: { list: "tokens" }, event: TRANSFER }))
+      assert.isEmpty(yield* errorsAfter(transfer(7, 2, 3, 4), transfer721(9, 2, 3, 4)))
+      const errors = yield* errorsAfter(transfer721(8, 2, 3, 4), transfer(7, 2, 3, 4))
+      assert.hasAllKeys(errors, ["children", "listed"])
+      for (const error of Object.values(errors)) assert.include(error.toLowerCase(), addressOf(8))
     }),
   )
 

@@ -1,0 +1,226 @@
+import { Clock, Effect, Latch, Result } from "effect"
+import type { Interest, SourceRun } from "../../../../core/plugin/source.ts"
+import type { Nodes } from "../rpc/nodes.ts"
+import type { WatchedEvent } from "../selectors/log-event.ts"
+import { readSelector, type Selector } from "../selectors/selector.ts"
+import { evmAddress } from "../wire/address.ts"
+import { lackingHashes } from "../wire/code.ts"
+import type { Log } from "../wire/logs.ts"
+
+/** Checked of each monitor. A long array is generated, so its first addresses show a wrong chain as well as all would. */
+const MAX_ADDRESSES = 100
+
+/** Addresses per second, or a quarter of `requests_per_second` if that is less. */
+const PER_SECOND = 10
+
+/** An address that looks wrong is asked for again after a quarter of the time since it first did, within these bounds. */
+const SOONEST_MS = 2000
+const AFTER_FAILURE_MS = 60_000
+const LATEST_MS = 600_000
+
+const SHOWN_ADDRESSES = 5
+
+/** What a selector expects of some contracts. */
+interface Expectation {
+  readonly interest: Interest<Selector>
+  readonly addresses: ReadonlyArray<string>
+  readonly what: "event" | "function"
+  /** Signatures by their first topic or their first four bytes. */
+  readonly signatures: ReadonlyMap<string, string>
+  /** An ABI may declare what its contract never uses, so it is wrong only if all of it is lacking. */
+  readonly isAbi: boolean
+}
+
+/** What is known of an address. */
+interface Contract {
+  expectedBy: Array<Expectation>
+  hasCode: boolean
+  /** The hashes that were looked for, and those of them that the code lacks. */
+  readonly checked: Set<string>
+  lacking: Set<string>
+  /** Null before the first request. */
+  firstAskedAt: number | null
+  /** Infinity while nothing is left to find out. */
+  dueAt: number
+}
+
+const ofEvents = (events: ReadonlyArray<WatchedEvent>): Expectation["signatures"] =>
+  new Map(events.flatMap(({ topic0, signature }) => (topic0 === null ? [] : [[topic0, signature]])))
+
+const expectationOf = (interest: Interest<Selector>): Expectation | null => {
+  const watched = readSelector(interest.selector)
+  if ("problems" in watched || !("factory" in watched)) return null
+  const isAbi = "abi" in interest.selector
+  const expect = (addresses: ReadonlyArray<string> | null, rest: Omit<Expectation, "interest" | "addresses">) =>
+    addresses === null ? null : { interest, addresses: addresses.slice(0, MAX_ADDRESSES), ...rest }
+  const { factory } = watched
+  if (factory !== null) {
+    return expect(factory.addresses, { what: "event", signatures: ofEvents([factory.event]), isAbi: false })
+  }
+  if (watched.kind === "event") {
+    return expect(watched.addresses, { what: "event", signatures: ofEvents(watched.events), isAbi })
+  }
+  if (watched.kind !== "call") return null
+  const signatures = new Map(watched.functions.map(({ selector4, signature }) => [selector4, signature]))
+  return expect(watched.addresses, { what: "function", signatures, isAbi })
+}
+
+const listed = (texts: ReadonlyArray<string>): string =>
+  texts.slice(0, SHOWN_ADDRESSES).join(", ") +
+  (texts.length > SHOWN_ADDRESSES ? ` and ${texts.length - SHOWN_ADDRESSES} more` : "")
+
+/**
+ * Warns of monitors whose contracts have no code, or whose code lacks their events or functions. It runs next to the
+ * network and never delays it. Its failed requests count against no node, because many nodes do not serve code.
+ */
+export class CodeCheck {
+  readonly #nodes: Nodes
+  readonly #chainId: number
+  readonly #perSecond: number
+  readonly #due = Latch.makeUnsafe(false)
+  #interests: ReadonlyArray<Interest<Selector>> = []
+  readonly #expectations = new WeakMap<object, Expectation | null>()
+  #contracts = new Map<string, Contract>()
+  /** The contracts that are not known to be right. */
+  #open = new Map<string, Contract>()
+  /** Expectations whose contracts have news. */
+  readonly #unreported = new Set<Expectation>()
+
+  constructor(nodes: Nodes, chainId: number, requestsPerSecond = Infinity) {
+    this.#nodes = nodes
+    this.#chainId = chainId
+    this.#perSecond = Math.min(PER_SECOND, requestsPerSecond / 4)
+  }
+
+  /** Call it after each poll. */
+  wake(): void {
+    this.#due.openUnsafe()
+  }
+
+  /** A log outweighs the code: a chain's own contracts emit logs that no code of theirs makes. */
+  noteLogs(logs: ReadonlyArray<Log>): void {
+    if (this.#open.size === 0) return
+    for (const { address, topics } of logs) {
+      const contract = this.#open.get(address)
+      if (contract === undefined) continue
+      const topic = topics[0]?.toLowerCase() ?? ""
+      if (contract.hasCode && contract.checked.has(topic) && !contract.lacking.has(topic)) continue
+      contract.hasCode = true
+      contract.lacking.delete(topic)
+      contract.checked.add(topic)
+      this.#changed(address, contract)
+    }
+  }
+
+  readonly follow = Effect.fnUntraced(function* (this: CodeCheck, { interests, report }: SourceRun<Selector>) {
+    if (report === undefined) return yield* Effect.never
+    for (;;) {
+      yield* this.#due.await
+      this.#due.closeUnsafe()
+      this.#expect((yield* interests).interests)
+      const now = yield* Clock.currentTimeMillis
+      const due = this.#open
+        .entries()
+        .filter(([, { dueAt }]) => dueAt <= now)
+        .take(Math.ceil(this.#perSecond))
+        .toArray()
+      if (due.length > 0) yield* this.#read(due, now)
+      for (const expectation of this.#unreported) {
+        this.#unreported.delete(expectation)
+        for (const [subject, problem] of Object.entries(this.#problemsOf(expectation)))
+          yield* report({ interest: expectation.interest, subject, level: "warning", problem })
+      }
+      if (due.length === 0) continue
+      yield* Effect.sleep((1000 * due.length) / this.#perSecond)
+      this.wake()
+    }
+  })
+
+  #expect(interests: ReadonlyArray<Interest<Selector>>): void {
+    if (interests === this.#interests) return
+    this.#interests = interests
+    const before = this.#contracts
+    for (const contract of before.values()) contract.expectedBy = []
+    this.#contracts = new Map()
+    this.#open = new Map()
+    for (const interest of interests) {
+      if (!this.#expectations.has(interest.selector)) this.#expectations.set(interest.selector, expectationOf(interest))
+      const known = this.#expectations.get(interest.selector) ?? null
+      if (known === null) continue
+      const expectation = { ...known, interest }
+      this.#unreported.add(expectation)
+      for (const address of expectation.addresses) {
+        const contract = this.#contracts.get(address) ?? before.get(address) ?? unknownContract()
+        this.#contracts.set(address, contract)
+        contract.expectedBy.push(expectation)
+        if (contract.dueAt === Infinity && !contract.checked.isSupersetOf(expectation.signatures)) contract.dueAt = 0
+        if (contract.dueAt < Infinity || contract.lacking.size > 0) this.#open.set(address, contract)
+      }
+    }
+  }
+
+  readonly #read = Effect.fnUntraced(function* (this: CodeCheck, due: ReadonlyArray<[string, Contract]>, now: number) {
+    const codes: Array<string | undefined> = []
+    // Up to the first node that answers.
+    for (const { client } of this.#nodes.ready({})) {
+      const calls = due.map(([address]) => ({ method: "eth_getCode", params: [address, "latest"] }))
+      const answers = yield* Effect.orElseSucceed(client.batch(calls), () => [])
+      for (const [i, answer] of answers.entries())
+        if (Result.isSuccess(answer) && isCode(answer.success)) codes[i] = answer.success
+      if (codes.length > 0) break
+    }
+    for (const [i, [address, contract]] of due.entries()) {
+      contract.firstAskedAt ??= now
+      const code = codes[i]
+      const soonest = code === undefined ? AFTER_FAILURE_MS : SOONEST_MS
+      contract.dueAt = now + Math.min(LATEST_MS, Math.max(soonest, (now - contract.firstAskedAt) / 4))
+      if (code === undefined) continue
+      const hashes = new Set(contract.expectedBy.flatMap(({ signatures }) => [...signatures.keys()]))
+      const proven = contract.checked.difference(contract.lacking)
+      contract.hasCode = code !== "0x" || proven.size > 0
+      contract.lacking = contract.hasCode ? lackingHashes(code, hashes.difference(proven)) : hashes
+      for (const hash of hashes) contract.checked.add(hash)
+      this.#changed(address, contract)
+    }
+  })
+
+  #changed(address: string, contract: Contract): void {
+    const { hasCode, checked, lacking, expectedBy } = contract
+    // Code that lacks a hash will not gain it.
+    if (hasCode && expectedBy.every(({ signatures }) => checked.isSupersetOf(signatures))) contract.dueAt = Infinity
+    if (contract.dueAt === Infinity && lacking.size === 0) this.#open.delete(address)
+    for (const expectation of expectedBy) this.#unreported.add(expectation)
+  }
+
+  #problemsOf({ addresses, what, signatures, isAbi }: Expectation) {
+    const contracts = addresses.map((address) => ({ address, ...this.#contracts.get(address)! }))
+    const { with: deployed = [], without: empty = [] } = Object.groupBy(contracts, ({ hasCode }) =>
+      hasCode ? "with" : "without",
+    )
+    const names = (some: typeof contracts) => listed(some.map(({ address }) => evmAddress.format(address)))
+    const lacking = [...signatures].flatMap(([hash, signature]) =>
+      deployed.length > 0 && deployed.every((contract) => contract.lacking.has(hash)) ? [signature] : [],
+    )
+    const isWrong = lacking.length > 0 && (!isAbi || lacking.length === signatures.size)
+    return {
+      code:
+        empty.length === 0
+          ? null
+          : `there is no code at ${names(empty)} on chain ${this.#chainId}; check the address and the network, unless the contract is deployed later`,
+      signatures: isWrong
+        ? `the code at ${names(deployed)} has no ${what} ${listed(lacking)}; check the name, the types and the address`
+        : null,
+    }
+  }
+}
+
+const isCode = (answer: unknown): answer is string => typeof answer === "string" && answer.startsWith("0x")
+
+const unknownContract = (): Contract => ({
+  expectedBy: [],
+  hasCode: true,
+  checked: new Set(),
+  lacking: new Set(),
+  firstAskedAt: null,
+  dueAt: 0,
+})

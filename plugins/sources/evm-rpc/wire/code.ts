@@ -1,0 +1,48 @@
+const EQ = 0x14
+const XOR = 0x18
+const PUSH1 = 0x60
+const PUSH4 = 0x63
+const PUSH32 = 0x7f
+const LOG1 = 0xa1
+const LOG4 = 0xa4
+const CALLCODE = 0xf2
+const DELEGATECALL = 0xf4
+
+/** Compilers append metadata in CBOR, followed by its length. Its bytes would be taken for instructions. */
+const withoutMetadata = (code: Buffer): Buffer => {
+  const start = code.length < 2 ? -1 : code.length - 2 - code.readUInt16BE(code.length - 2)
+  return start > 0 && code[start]! >= 0xa1 && code[start]! <= 0xa7 ? code.subarray(0, start) : code
+}
+
+/** What the instructions of a contract show. */
+const scan = (code: Buffer) => {
+  const found = { delegates: false, comparesSelectors: false, hasHashes: false, logs: false }
+  for (let i = 0; i < code.length; i++) {
+    const opcode = code[i]!
+    if (opcode === DELEGATECALL || opcode === CALLCODE) found.delegates = true
+    if (opcode >= LOG1 && opcode <= LOG4) found.logs = true
+    if (opcode < PUSH1 || opcode > PUSH32) continue
+    const end = i + 2 + opcode - PUSH1
+    if (opcode === PUSH4)
+      found.comparesSelectors ||= code.subarray(end, end + 2).some((next) => next === EQ || next === XOR)
+    // Masks and texts repeat their bytes.
+    if (opcode === PUSH32) found.hasHashes ||= new Set(code.subarray(i + 1, end)).size > 24
+    i = end - 1
+  }
+  return found
+}
+
+/**
+ * Those of these function selectors and event topics that a contract cannot have, because compiled code holds its own as
+ * constants. None is known to be lacking if the code delegates, as a proxy does, or does not look compiled.
+ */
+export const lackingHashes = (hex: string, hashes: ReadonlySet<string>): Set<string> => {
+  const code = Buffer.from(hex.slice(2), "hex")
+  const { delegates, comparesSelectors, hasHashes, logs } = scan(withoutMetadata(code))
+  if (delegates || !comparesSelectors) return new Set()
+  // Code that logs, but has no constant that could be a topic, gets its topics at run time.
+  const showsTopics = hasHashes || !logs
+  const lacks = (hash: string) =>
+    (hash.length === 10 || showsTopics) && !code.includes(Buffer.from(hash.slice(2).replace(/^(00)+/, ""), "hex"))
+  return new Set(hashes.values().filter(lacks))
+}

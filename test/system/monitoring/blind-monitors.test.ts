@@ -1,0 +1,123 @@
+import { join } from "node:path"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { getAddress, getContractAddress, pad, toEventSelector } from "viem"
+import { ACCOUNT, anvil } from "../../support/anvil.ts"
+import { graphqlData } from "../../support/graphql.ts"
+import { launchNode, startServe, temporaryFolder, waitFor } from "../../support/process.ts"
+import { waitForCheckpoint } from "../network.ts"
+import { checkAlerts, samplesOf } from "./promtool.ts"
+
+const BIN = join(import.meta.dirname, "../../../bin/blockwatcher.js")
+
+const INDEXED = "event AddedOwner(address indexed owner)"
+const PLAIN = "event AddedOwner(address owner)"
+const TOPIC = toEventSelector(PLAIN)
+const indexedLog = { topics: [TOPIC, pad(ACCOUNT)], data: "0x" } as const
+const plainLog = { topics: [TOPIC], data: pad(ACCOUNT) } as const
+
+interface Shown {
+  readonly error: string | null
+  readonly warning: string | null
+}
+
+const setUp = Effect.gen(function* () {
+  const node = yield* anvil()
+  const folder = yield* temporaryFolder
+  const server = yield* startServe({ DATABASE_URL: `sqlite:${folder}/rows.db` })
+  const ask = (query: string, variables = {}) => Effect.promise(() => graphqlData(server.url, query, variables))
+  const config = { chain_id: 31337, url: node.url, confirmations: 0, start: 1, poll_interval_ms: 50 }
+  yield* ask("mutation ($input: NetworkInput!) { putNetwork(input: $input) { id } }", {
+    input: { id: "net", module: "evm-rpc", config },
+  })
+  const put = (id: string, selector: object, rest = {}): Effect.Effect<Shown> =>
+    ask("mutation ($input: MonitorInput!) { putMonitor(input: $input) { error warning } }", {
+      input: { id, network: "net", selector, sinks: [], ...rest },
+    }).pipe(Effect.map(({ putMonitor }) => putMonitor))
+  const monitor = (id: string): Effect.Effect<Shown> =>
+    Effect.map(ask(`{ monitor(id: "${id}") { error warning } }`), (data) => data.monitor)
+  const read = (mining: () => Promise<number>) =>
+    Effect.tap(Effect.promise(mining), (block) => waitForCheckpoint(server.url, "net", block))
+  const get = (path: string) =>
+    Effect.promise(async () => {
+      const response = await fetch(new URL(path, server.url))
+      return { status: response.status, body: await response.text() }
+    })
+  return { node, folder, server, put, monitor, read, get }
+})
+
+describe("a monitor that cannot see", () => {
+  it.live("says so for each address, in its error, the log, health and metrics, and in a recheck afterwards", () =>
+    Effect.gen(function* () {
+      const { node, folder, server, put, monitor, read, get } = yield* setUp
+      const [newer, older] = yield* Effect.promise(async () => [await node.deployEmitter(), await node.deployEmitter()])
+      const safes = { kind: "event", address: [newer, older] }
+      yield* put("owners", { ...safes, event: INDEXED })
+      yield* put("both", { ...safes, event: [INDEXED, PLAIN] })
+      yield* put("waits", { kind: "state", every: 1_000_000, reads: { coin: { balance: ACCOUNT } } })
+
+      yield* read(() => node.emit(newer!, [indexedLog]))
+      yield* read(() => node.emit(older!, [plainLog, plainLog, plainLog, plainLog]))
+      const block = yield* read(() => node.emit(newer!, [indexedLog]))
+
+      const { error } = yield* monitor("owners")
+      assert.include(error, getAddress(older!))
+      assert.include(error, `would fit: ${PLAIN}`)
+      assert.notInclude(error, getAddress(newer!))
+      assert.deepStrictEqual(yield* monitor("both"), { error: null, warning: null })
+      assert.isNotNull((yield* monitor("waits")).error)
+      yield* server.waitUntil("the error is logged", () => /ERROR.*owners.*do not decode/.test(server.output.stdout))
+
+      for (const path of ["/healthz", "/readyz"]) {
+        const { status, body } = yield* get(path)
+        assert.strictEqual(status, 200)
+        assert.deepStrictEqual(JSON.parse(body).networks[0].monitorErrors, [{ monitor: "owners", error }])
+        assert.strictEqual(JSON.parse(body).status, "degraded")
+      }
+      const { body } = yield* get("/metrics")
+      const series = (name: string) => [...samplesOf(body)].filter(([one]) => one.startsWith(`${name}{`))
+      assert.deepStrictEqual(series("blockwatcher_monitor_error"), [
+        ['blockwatcher_monitor_error{network="net",monitor="owners"}', 1],
+      ])
+      assert.deepStrictEqual(series("blockwatcher_undecodable_events_total"), [
+        ['blockwatcher_undecodable_events_total{network="net"}', 4],
+      ])
+      assert.isNull(yield* checkAlerts([body, body], ["MonitorError"]))
+
+      yield* put("owners", { ...safes, event: [INDEXED, PLAIN] })
+      yield* read(() => node.emit(older!, [plainLog]))
+      assert.notInclude((yield* get("/metrics")).body, "blockwatcher_monitor_error")
+      assert.strictEqual(JSON.parse((yield* get("/healthz")).body).status, "ok")
+
+      const args = ["recheck", "--url", server.url, "--network", "net", "--from", `${block - 1}`]
+      const recheck = yield* launchNode([BIN, ...args], { cwd: folder, env: {} })
+      yield* recheck.ended
+      assert.match(recheck.output.stdout, new RegExp(`^owners +${block + 1}$`, "m"))
+      assert.match(recheck.output.stdout, new RegExp(`^both +${block - 1}$`, "m"))
+      assert.match(recheck.output.stdout, /^waits +not checked$/m)
+      assert.include(recheck.output.stdout, "rewind")
+    }),
+  )
+
+  it.live("has a warning while its address has no code, and for what its definition shows", () =>
+    Effect.gen(function* () {
+      const { node, server, put, monitor, get } = yield* setUp
+      const address = getContractAddress({ from: ACCOUNT, nonce: 0n })
+      yield* put("event", { kind: "event", address, event: PLAIN })
+      yield* put("call", { kind: "call", address: [address], function: "function pause()" })
+      for (const id of ["event", "call"]) {
+        const shown = yield* waitFor("there is a warning", monitor(id), ({ warning }) => warning !== null)
+        assert.include(shown.warning, `no code at ${address} on chain 31337`)
+        assert.isNull(shown.error)
+      }
+      yield* server.waitUntil("the warning is logged", () => /WARN.*call.*no code/.test(server.output.stdout))
+      assert.notInclude((yield* get("/metrics")).body, "blockwatcher_monitor_error")
+
+      yield* Effect.promise(() => node.deployEmitter())
+      for (const id of ["event", "call"]) yield* waitFor("it ends", monitor(id), ({ warning }) => warning === null)
+
+      const saved = yield* put("input", { kind: "transaction" }, { predicate: "size(input) > 4" })
+      assert.match(saved.warning!, /^predicate: .*byteLength/)
+    }),
+  )
+})
