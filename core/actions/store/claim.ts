@@ -1,5 +1,5 @@
 import { PREPARED } from "../../storage/postgres/prepared.ts"
-import { IN_LIST, LIST, places, type Session } from "./session.ts"
+import { type Database, IN_LIST, LIST, places, type Session } from "./session.ts"
 
 /** How much longer than the action's timeout a lease lasts, in ms. */
 export const LEASE_MARGIN_MS = 60_000
@@ -54,6 +54,15 @@ export const beginClaim = async (session: Session, lockKeys: boolean): Promise<S
   return prepared
 }
 
+/**
+ * Selects the deliveries of a bound array. If its statistics show an empty table, PostgreSQL takes any index that
+ * contains `pk`, and reads all of it. Only the primary key gives this order.
+ */
+const listed = (database: Database): string =>
+  database === "postgres"
+    ? "ctid = any(array(select ctid from blockwatcher_action_deliveries where pk = any(?) order by pk))"
+    : `pk ${IN_LIST[database]}`
+
 /** A row's value in the object that `byPk` makes. For a join, PostgreSQL could scan the whole table. */
 const OWN_VALUE = { sqlite: "? ->> ('$.' || pk)", postgres: "cast(? as jsonb) ->> cast(pk as text)" }
 
@@ -66,9 +75,11 @@ export interface HeldKey {
   readonly holder: string
 }
 
+/** The order keeps PostgreSQL on the index that begins with `state`. */
 export const readHeldKeys = (session: Session): Promise<ReadonlyArray<HeldKey>> =>
   session.all(
-    `select held_key as "key", holder from blockwatcher_action_deliveries where state = 'running' and held_key is not null`,
+    `select held_key as "key", holder from blockwatcher_action_deliveries
+      where state = 'running' and held_key is not null order by due`,
   )
 
 /** Puts deliveries in the queues of their keys. */
@@ -79,7 +90,7 @@ export const awaitKeys = async (
   if (deliveries.length === 0) return
   await session.run(
     `update blockwatcher_action_deliveries set awaited_key = ${OWN_VALUE[session.database]}
-      where pk ${IN_LIST[session.database]}`,
+      where ${listed(session.database)}`,
     [byPk(deliveries, "key"), deliveries.map(({ pk }) => pk)],
   )
 }
@@ -109,7 +120,7 @@ export const claim = async (
   const rows = await session.all<Row>(
     `update blockwatcher_action_deliveries as d set state = 'running', holder = ?, awaited_key = null,
         lease_until = cast(${OWN_VALUE[database]} as bigint), held_key = ${OWN_VALUE[database]}
-      where pk ${IN_LIST[database]} and state || '' = 'waiting' ${database === "postgres" ? MATCH_IS_FREE : ""}
+      where ${listed(database)} and state || '' = 'waiting' ${database === "postgres" ? MATCH_IS_FREE : ""}
       returning pk`,
     [holder, byPk(leases, "until"), byPk(leases, "key"), leases.map(({ pk }) => pk)],
   )

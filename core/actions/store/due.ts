@@ -24,12 +24,21 @@ const WAITING = {
   postgres: "blockwatcher_action_deliveries w",
 }
 
+/**
+ * Joins one row by its primary key, in a fixed order. If its statistics show an empty table, PostgreSQL would repeat the
+ * search for every event, and take any index that contains the key. Only the right one gives the order of a range.
+ */
+const lookUp = (database: Database, table: string, alias: string, key: string, value: string): string =>
+  database === "postgres"
+    ? `cross join lateral (select * from ${table} where ${key} between ${value} and ${value} order by ${key} limit 1) ${alias}`
+    : `cross join ${table} ${alias} on ${alias}.${key} = ${value}`
+
 /** The oldest deliveries of the action in row `q` that this process can run now. */
 const oldest = (database: Database, awaited: string): string => `
   select w.pk from ${WAITING[database]}
   where w.state = 'waiting' and w.action = q.action and w.awaited_key ${awaited} and w.due <= ?
-    and (select 1 from blockwatcher_events t cross join known k
-      where t.seq = w.event_seq and k.action = w.action and k.type = t.type) = 1
+    and (select 1 from known k ${lookUp(database, "blockwatcher_events", "t", "seq", "w.event_seq")}
+      where k.action = w.action and k.type = t.type) = 1
     and (w.match_id is null or (select 1 from blockwatcher_action_deliveries r
       where r.match_id = w.match_id and r.state = 'running') is null)
   order by w.awaited_key, w.due, w.pk`
@@ -37,12 +46,6 @@ const oldest = (database: Database, awaited: string): string => `
 const nextKey = (database: Database, after: string): string => `(
   select w.awaited_key from ${WAITING[database]}
   where w.state = 'waiting' and w.action = q.action and w.awaited_key > ${after} order by w.awaited_key limit 1)`
-
-/** A join in a fixed order. If its statistics show an empty table, PostgreSQL would repeat the search for every event. */
-const lookUp = (database: Database, table: string, alias: string, on: string): string =>
-  database === "postgres"
-    ? `cross join lateral (select * from ${table} ${alias} where ${on} offset 0) ${alias}`
-    : `cross join ${table} ${alias} on ${on}`
 
 const dueSql = (database: Database, { subscribers, withKeys, withMatches }: DueQuery): string => {
   const free = `${oldest(database, "is null")} limit cast(? as integer)`
@@ -64,8 +67,8 @@ const dueSql = (database: Database, { subscribers, withKeys, withMatches }: DueQ
       ${withMatches ? "coalesce(e.payload, m.payload)" : "e.payload"} as payload,
       ${withMatches ? "coalesce(m.event_time, e.created_at)" : "e.created_at"} as occurred_at
     from (${ofActions} ${withKeys ? ofKeys : ""}) found
-      ${lookUp(database, "blockwatcher_action_deliveries", "d", "d.pk = found.pk")}
-      ${lookUp(database, "blockwatcher_events", "e", "e.seq = d.event_seq")}
+      ${lookUp(database, "blockwatcher_action_deliveries", "d", "pk", "found.pk")}
+      ${lookUp(database, "blockwatcher_events", "e", "seq", "d.event_seq")}
       ${withMatches ? "left join matches m on m.pk = e.match_pk" : ""}`
 }
 

@@ -30,21 +30,24 @@ export const plans = (test: Test): void =>
           return { claimed: (await claim(session, "holder", leases)).size, read: (await read()) - before }
         }),
       )
-      const analyze = sql("vacuum analyze blockwatcher_events, blockwatcher_action_deliveries")
-      yield* analyze
-      yield* claimSome
-      // Three keys have long queues. The deliveries without a key come last.
-      yield* sql(`insert into blockwatcher_events (id, type, version, depth, created_at)
-          select generate_series(1, ${BACKLOG}), 't', 1, 0, 0;
+      const analyze = sql("vacuum (analyze, truncate false) blockwatcher_events, blockwatcher_action_deliveries")
+      // Three keys have long queues. The deliveries without a key come last. Every event has its own time, because
+      // PostgreSQL 18 can skip through a wrong index whose first columns have few values.
+      const fill = sql(`insert into blockwatcher_events (id, type, version, depth, created_at)
+          select n, 't', 1, 0, n from generate_series(1, ${BACKLOG}) n;
         insert into blockwatcher_action_deliveries (event_seq, action, match_id, state, attempts, due, created_at, awaited_key)
-          select seq, 'a', id, 'waiting', 0, 0, 0, nullif((seq - 1) * 4 / ${BACKLOG}, 3) from blockwatcher_events`)
+          select seq, 'a', id, 'waiting', 0, 0, 0, nullif((created_at - 1) * 4 / ${BACKLOG}, 3) from blockwatcher_events`)
+      const empty = sql("delete from blockwatcher_action_deliveries; delete from blockwatcher_events")
+      const claimAfter = (...steps: ReadonlyArray<Effect.Effect<unknown>>) =>
+        Effect.andThen(Effect.all(steps), claimSome)
       const outcomes = {
-        "planned while empty": yield* claimSome,
-        "empty statistics": yield* Effect.andThen(sql("discard plans"), claimSome),
-        "current statistics": yield* Effect.andThen(analyze, claimSome),
+        "planned while empty": yield* claimAfter(analyze, claimSome, fill),
+        "empty statistics": yield* claimAfter(sql("discard plans")),
+        "current statistics": yield* claimAfter(analyze),
+        "statistics of an emptied queue": yield* claimAfter(empty, analyze, fill),
       }
       for (const [when, { claimed, read }] of Object.entries(outcomes)) {
         assert.strictEqual(claimed, 8 + 3, when)
-        assert.isBelow(read, BACKLOG / 2, `pages and rows, ${when}`)
+        assert.isBelow(read, BACKLOG / 3, `pages and rows, ${when}`)
       }
     }))
