@@ -103,6 +103,7 @@ const SUITES: Readonly<Record<string, TestUserConfig>> = {
 export default defineConfig(({ mode }) => ({
   test: {
     silent: "passed-only",
+    ...(process.env["RERUN_LIST"] && { reporters: ["default", "./test/support/rerun-reporter.ts"] }),
     slowTestThreshold: 60_000,
     pool: "forks",
     // Node runs the sources itself, as in production. That takes about a seventh less CPU time.

@@ -1,10 +1,13 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { spawnSync } from "node:child_process"
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { assert, beforeEach, describe, it, vi } from "vitest"
 import { providePrograms } from "../support/install-programs.ts"
-import { findProgram } from "../support/programs.ts"
+import { postgresTests } from "../support/postgres-tests.ts"
+import { choosePostgres, findProgram, INSTALL_FOLDER } from "../support/programs.ts"
 
+const PATH = process.env["PATH"]
 const COMMAND = "blockwatcher-example"
 const MISSING =
   "example is not installed: install example from conda-forge, or set BLOCKWATCHER_TEST_EXAMPLE to its path."
@@ -61,5 +64,62 @@ describe("a program that tests need", () => {
   it("fails the run if it cannot be installed and programs are required", () => {
     vi.stubEnv("BLOCKWATCHER_TEST_REQUIRE_PROGRAMS", "1")
     assert.throws(() => provide("exit 1"), MISSING)
+  })
+})
+
+describe("PostgreSQL", () => {
+  const own = (major: number) => ({ path: `/usr/lib/postgresql/${major}/bin/postgres`, major })
+  const cached = (major: number) => ({ path: `${INSTALL_FOLDER}/postgresql-${major}/bin/postgres`, major })
+
+  it("is the machine's own, whatever an earlier run installed", () => {
+    assert.strictEqual(choosePostgres([cached(18), own(18), own(15), own(14)], undefined), own(15).path)
+    assert.strictEqual(choosePostgres([cached(15), own(17)], undefined), own(17).path)
+    assert.strictEqual(choosePostgres([own(14), cached(18)], undefined), cached(18).path)
+  })
+
+  it("has the version that is asked for, or is missing", () => {
+    assert.strictEqual(choosePostgres([own(15), cached(18)], "18"), cached(18).path)
+    assert.isUndefined(choosePostgres([own(15), cached(18)], "17"))
+  })
+
+  it("is used by the test files that import its starter, also through other files", () => {
+    const sources = new Map([
+      ["test/a/direct.test.ts", 'import { postgres } from "../support/postgres.ts"'],
+      ["test/a/indirect.test.ts", 'await import("./world.ts")'],
+      ["test/a/other.test.ts", 'import "./postgres.ts"'],
+      ["test/a/world.ts", 'export * from "../support/postgres.ts"'],
+    ])
+    assert.deepStrictEqual(postgresTests(sources), ["test/a/direct.test.ts", "test/a/indirect.test.ts"])
+  })
+})
+
+describe(".ci/run", () => {
+  /** Returns the exit code and the runs of `npm test`. The run on the version `failing` fails. */
+  const runCi = (own: number, failing = "none") => {
+    const log = script("log")
+    script("npx", `if [ "$2" = -p ]; then echo ${own}; else echo a.test.ts b.test.ts; fi`)
+    script(
+      "npm",
+      `echo $(env | grep ^BLOCKWATCHER_TEST_ | cut -c19- | sort) "$@" >> "${log}"
+      [ "$BLOCKWATCHER_TEST_POSTGRES_VERSION" != ${failing} ]`,
+    )
+    const env = {
+      PATH: `${folder}:${PATH}`,
+      BLOCKWATCHER_TEST_POSTGRES: "other",
+      BLOCKWATCHER_TEST_POSTGRES_VERSION: "16",
+    }
+    const { status } = spawnSync(join(import.meta.dirname, "../../.ci/run"), { env })
+    return { status, runs: readFileSync(log, "utf8").match(/^.* run test( .*)?$/gm) }
+  }
+  const plain = "REQUIRE_PROGRAMS=1 run test"
+  const on = (version: number) => `POSTGRES_VERSION=${version} ${plain} -- a.test.ts b.test.ts`
+
+  it("runs npm test as a newcomer does, and then PostgreSQL's tests on the versions that this left out", () => {
+    assert.deepStrictEqual(runCi(15), { status: 0, runs: [plain, on(18)] })
+    assert.deepStrictEqual(runCi(17), { status: 0, runs: [plain, on(15), on(18)] })
+  })
+
+  it.each(["15", "18"])("fails if the tests fail only on PostgreSQL %s", (version) => {
+    assert.strictEqual(runCi(17, version).status, 1)
   })
 })

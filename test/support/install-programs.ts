@@ -72,5 +72,3 @@ export const providePrograms = (programs: Readonly<Record<string, Program>>): vo
 
 /** Vitest's global setup. */
 export const setup = (): void => providePrograms(PROGRAMS)
-
-if (import.meta.main) setup()

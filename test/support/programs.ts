@@ -27,21 +27,35 @@ const USUAL_FOLDERS = [`${INSTALL_FOLDER}/*/bin`, "/usr/sbin", "{/opt/homebrew,/
 
 const OLDEST_POSTGRES = 15
 
-/** The major version to test. The default is the newest one installed. */
+/** The major version to test. */
 const POSTGRES_VERSION = process.env["BLOCKWATCHER_TEST_POSTGRES_VERSION"]
 
 const majorVersion = (path: string): number =>
   Number(/\d+/.exec(spawnSync(path, ["--version"], { encoding: "utf8" }).stdout)?.[0])
+
+/**
+ * The `wanted` version, or else the machine's own before one that the tests installed, and the oldest first. So a
+ * version that was installed for one run does not change what later runs test.
+ */
+export const choosePostgres = (
+  found: ReadonlyArray<{ readonly path: string; readonly major: number }>,
+  wanted: string | undefined,
+): string | undefined => {
+  const fitting = found
+    .filter(({ major }) => (wanted ? major === Number(wanted) : major >= OLDEST_POSTGRES))
+    .toSorted((a, b) => a.major - b.major)
+  return (fitting.find(({ path }) => !path.startsWith(INSTALL_FOLDER)) ?? fitting[0])?.path
+}
 
 export const PROGRAMS = {
   postgres: {
     commands: ["postgres"],
     folders: ["/usr/lib/postgresql/*/bin", "{/opt/homebrew,/usr/local}/opt/postgresql*/bin"],
     choose: (paths) =>
-      paths
-        .map((path) => ({ path, major: majorVersion(path) }))
-        .filter(({ major }) => (POSTGRES_VERSION ? major === Number(POSTGRES_VERSION) : major >= OLDEST_POSTGRES))
-        .toSorted((a, b) => b.major - a.major)[0]?.path,
+      choosePostgres(
+        paths.map((path) => ({ path, major: majorVersion(path) })),
+        POSTGRES_VERSION,
+      ),
     apt: POSTGRES_VERSION ? `postgresql-${POSTGRES_VERSION}` : "postgresql",
     conda: POSTGRES_VERSION ? `postgresql=${POSTGRES_VERSION}` : "postgresql",
   },
@@ -111,6 +125,9 @@ export const programPath = (name: ProgramName): string => {
   if (path === undefined) throw new MissingProgram(howToInstall(name, PROGRAMS[name]))
   return path
 }
+
+/** The major version of the PostgreSQL that the tests use. */
+export const postgresVersion = (): number => majorVersion(programPath("postgres"))
 
 /** The path of `initdb`, `pg_dump` or another tool, in the version of the server. */
 export const postgresTool = (tool: string): string => join(realpathSync(programPath("postgres")), "..", tool)
