@@ -117,6 +117,26 @@ it.live("a sample that cannot be evaluated is an error at the monitor, and an el
   }),
 )
 
+it.live("a Link header that is not followed is the monitor's warning, and a repeated id is the network's error", () =>
+  Effect.gen(function* () {
+    const service = yield* startReceiver()
+    service.always(
+      respond(200, { body: '[{"id": 1, "n": 1}, {"id": 1, "n": 2}]', headers: { link: "<?2>; rel=next" } }),
+    )
+    const runtime = yield* startRuntime({
+      plugins: [plugin],
+      resources: resourcesFor({ url: service.origin, items: "", id: "id" }, { n: "int" }),
+    })
+    const { monitors, putNetwork } = resourcesOf(runtime)
+    yield* waitFor("an error", networkNow(runtime, "api"), ({ error }) => /same id/.test(error ?? ""))
+    yield* waitFor("a warning", monitors, ([monitor]) => /next_link/.test(monitor!.warning ?? ""))
+    const config = { url: service.origin, items: "", id: ["id", "n"], next_link: false }
+    yield* putNetwork({ id: "api", module: "http-json", config })
+    yield* untilMatches(runtime, 3)
+    yield* waitFor("no warning", monitors, ([monitor]) => monitor!.warning === null)
+  }),
+)
+
 it.live("the egress policy applies", () =>
   Effect.gen(function* () {
     const service = yield* startReceiver()
