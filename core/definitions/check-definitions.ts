@@ -10,7 +10,7 @@ import type { ListChange } from "../storage/operations/lists.ts"
 import type { Storage } from "../storage/storage.ts"
 import type { ResourceKind, Stored, StoredMonitor } from "../storage/stored.ts"
 import { actionsProblems } from "../actions/sink.ts"
-import { checkLists } from "./check-lists.ts"
+import { checkLists, type Locate } from "./check-lists.ts"
 import { revisionOf } from "./revision.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import { checkConfig } from "./check-config.ts"
@@ -24,6 +24,8 @@ export interface DefinitionSet {
   readonly monitors: ReadonlyArray<unknown>
   readonly sinks: ReadonlyArray<unknown>
   readonly lists?: ReadonlyArray<unknown>
+  /** For the warnings about each of `lists`. */
+  readonly listLocators?: ReadonlyArray<Locate>
 }
 
 /** A set that may be stored and run. */
@@ -232,7 +234,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
     else refused.push({ kind: "monitor", index, problems: checked.failure })
   }
   const ids = set.monitors.map(idOf)
-  const lists = yield* checkLists(catalog, set.lists ?? [], monitors, isStrict)
+  const lists = yield* checkLists(context, set.lists ?? [], monitors, set.listLocators ?? [])
   for (const [index, problems] of lists.ofLists) refused.push({ kind: "list", index, problems })
   for (const [id, problems] of lists.ofMonitors) refused.push({ kind: "monitor", index: ids.indexOf(id), problems })
   for (const [index, input] of set.networks.entries()) {

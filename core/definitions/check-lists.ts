@@ -1,9 +1,12 @@
 import { Array, Effect, Predicate, Result } from "effect"
 import { checkValues, difference, inTurns, type MonitorUse } from "../lists/changes.ts"
 import { List } from "../lists/list.ts"
+import { misfitProblem } from "../lists/monitor-lists.ts"
+import type { AddressFormat } from "../model/fields.ts"
 import type { ListUse } from "../model/lists.ts"
-import { type Problem, refusalsOf } from "../model/problem.ts"
+import { type Problem, refusalsOf, under } from "../model/problem.ts"
 import { ListDefinition } from "../model/resource.ts"
+import type { Plugins } from "../plugin/registry.ts"
 import type { ListChange } from "../storage/operations/lists.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import { decodeDefinition } from "./decode-definition.ts"
@@ -29,33 +32,41 @@ export const usersOf = (monitors: Iterable<MonitorEntry>, id: string) => {
   }
 }
 
-/** The problems that refuse a definition. The others are logged, because only this check reads a list's values. */
-const refusalsOrWarnings = Effect.fnUntraced(function* (
-  resource: string,
-  problems: ReadonlyArray<Problem>,
-  isStrict: boolean,
-) {
-  const refusals = refusalsOf(problems, isStrict)
-  if (refusals.length > 0) return refusals
-  for (const { path, message } of problems) yield* Effect.logWarning(`${resource}: ${path}: ${message}`)
-  return []
-})
+export const addressFormatsOf = (plugins: Plugins["Service"]): ReadonlyArray<AddressFormat> => [
+  ...new Set(plugins.reports.flatMap(({ name }) => plugins.source(name)?.address ?? [])),
+]
 
-/** Checks a list against the stored monitors and those that are put with it, and returns the change to store. */
+/** Says where in its seed or definition each problem of a list is. */
+export type Locate = (problems: ReadonlyArray<Problem>) => ReadonlyArray<Problem>
+
+export interface ListContext {
+  readonly catalog: Catalog
+  readonly plugins: Plugins["Service"]
+  readonly isStrict: boolean
+}
+
+/**
+ * Checks a list against the stored monitors and those that are put with it, and returns the change to store. Unless the
+ * check is strict, the list is a seed, and its tolerated problems are logged: their case is lost once they are stored.
+ */
 export const checkList = Effect.fnUntraced(function* (
-  catalog: Catalog,
+  { catalog, plugins, isStrict }: ListContext,
   put: ReadonlyArray<MonitorEntry>,
   input: unknown,
-  isSeed: boolean,
+  locate?: Locate,
 ): Effect.fn.Return<Result.Result<ListChange, ReadonlyArray<Problem>>> {
   const { fields, problems: wrong } = decodeDefinition(ListDefinition, input)
   const { id = "", values = [] } = fields
   const monitors = new Map([...catalog.monitors, ...put.map((entry) => [entry.stored.definition.id, entry] as const)])
   const { networks, uses } = usersOf(monitors.values(), id)
-  const found = [...wrong, ...(yield* checkValues("values", values, uses))]
-  const problems = yield* refusalsOrWarnings(`list ${id}`, found, !isSeed)
-  if (problems.length > 0) return Result.fail(problems)
   const list = catalog.lists.all.get(id)
+  const rules = { uses, addresses: addressFormatsOf(plugins), stored: isStrict ? list : undefined }
+  const found = [...wrong, ...(yield* checkValues("values", values, rules))]
+  const problems = refusalsOf(found, isStrict)
+  if (problems.length > 0) return Result.fail(problems)
+  for (const { path, message } of locate?.(found) ?? under(`list ${id}`, found))
+    yield* Effect.logWarning(`${path}: ${message}`)
+  const isSeed = !isStrict
   const changed = yield* difference(list ?? new List(), values, isSeed)
   return Result.succeed({ id, ...changed, networks: list === undefined ? [] : networks, isNew: !list, isSeed })
 })
@@ -66,11 +77,7 @@ const misfitsOf = Effect.fnUntraced(function* (list: List, use: ListUse, removed
     if (problems.length === MAX_MISFITS || !list.isMember(index)) return
     const value = list.values.at(index)
     const expected = removed.has(value) ? null : use.check!(value)
-    if (expected === null) return
-    problems.push({
-      path: use.path,
-      message: `list "${use.list}" holds '${value}'; expected ${expected}. Remove it first`,
-    })
+    if (expected !== null) problems.push(misfitProblem(use, value, expected))
   })
   return problems
 })
@@ -94,18 +101,19 @@ const checkMembers = Effect.fnUntraced(function* (
 
 /** Checks the lists of a set of definitions, and the lists that its monitors use. */
 export const checkLists = Effect.fnUntraced(function* (
-  catalog: Catalog,
+  context: ListContext,
   inputs: ReadonlyArray<unknown>,
   monitors: ReadonlyArray<MonitorEntry>,
-  isStrict: boolean,
+  locators: ReadonlyArray<Locate>,
 ) {
+  const { catalog, isStrict } = context
   const users = monitors.filter((monitor) => usesOf(monitor).length > 0)
   if (inputs.length + users.length > 0) yield* catalog.lists.sync
   const changes: Array<ListChange> = []
   const ofLists = new Map<number, ReadonlyArray<Problem>>()
   const ids = new Set(inputs.map((input) => (Predicate.hasProperty(input, "id") ? input.id : undefined)))
   for (const [index, input] of inputs.entries()) {
-    const checked = yield* checkList(catalog, monitors, input, true)
+    const checked = yield* checkList(context, monitors, input, locators[index])
     if (Result.isSuccess(checked)) changes.push(checked.success)
     else ofLists.set(index, checked.failure)
   }
@@ -114,10 +122,11 @@ export const checkLists = Effect.fnUntraced(function* (
     const missing = usesOf(monitor)
       .filter(({ list }) => !catalog.lists.all.has(list) && !ids.has(list))
       .map(({ list, path }) => ({ path, message: `there is no list "${list}"; create it with putList or in lists/` }))
-    const found = Array.dedupe([...missing, ...(yield* checkMembers(catalog, monitor, changes))])
+    const problems = Array.dedupe([...missing, ...(yield* checkMembers(catalog, monitor, changes))])
     const { definition, matchRevision } = monitor.stored
     const isChanged = catalog.monitors.get(definition.id)?.stored.matchRevision !== matchRevision
-    const problems = yield* refusalsOrWarnings(`monitor ${definition.id}`, found, isStrict && isChanged)
+    if (isStrict && isChanged && problems.length === 0)
+      problems.push(...Result.getOrThrow(monitor.active).compiled.lists!.misfits())
     if (problems.length > 0) ofMonitors.set(definition.id, problems)
   }
   return { changes, ofLists, ofMonitors }

@@ -5,7 +5,8 @@ import { type Problem, under } from "../model/problem.ts"
 import type { GateExpressions } from "../pipeline/matcher.ts"
 import type { SelectorDescription, SourcePlugin } from "../plugin/source.ts"
 import { type CompiledKey, compileKey, keyOfText, keySyntax } from "../predicate/key.ts"
-import { compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
+import { type CompiledPredicate, compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
+import { listFormatOf } from "../predicate/shared-lists.ts"
 import { compileSummand, summandSyntax } from "../predicate/summand.ts"
 
 /** A gate as it was written. Its expressions are checked even if other fields are invalid. */
@@ -40,16 +41,18 @@ export const gateSyntax = (gate: WrittenGate): ReadonlyArray<Problem> =>
   })
 
 /** A member that no event can have as its key would fire and never resolve, so it is refused. */
-const membersFor = ({ kind }: CompiledKey, { address }: EventShape): Pick<ListUse, "check" | "encode"> => {
-  switch (kind) {
+const membersFor = ({ type }: CompiledKey, { address }: EventShape): Omit<ListUse, "list" | "path"> => {
+  const format = listFormatOf(type, address) ?? {}
+  const { checkStrictly } = format
+  switch (type.kind) {
     case "address":
-      return { check: (value) => (address.parse(value) === value ? null : "an address") }
+      return format
     case "int":
-      return { check: (value) => (/^(0|-?[1-9]\d*)$/.test(value) ? null : "a decimal integer") }
+      return { check: (value) => (/^(0|-?[1-9]\d*)$/.test(value) ? null : "a decimal integer"), checkStrictly }
     case "bool":
       return { check: (value) => (/^(true|false)$/.test(value) ? null : "true or false") }
     default:
-      return { encode: keyOfText }
+      return { encode: keyOfText, checkStrictly: checkStrictly ?? format.check }
   }
 }
 
@@ -59,7 +62,8 @@ export const compileGate = (
 ): Result.Result<GateExpressions, ReadonlyArray<Problem>> => {
   const problems: Array<Problem> = []
   const warnings: Array<string> = []
-  const expression = <A extends { readonly warnings?: ReadonlyArray<string> }>(
+  const tolerated: Array<Problem> = []
+  const expression = <A extends Pick<CompiledPredicate, "warnings" | "tolerated">>(
     field: keyof typeof SYNTAX,
     compile: (source: string, shape: EventShape) => A | { readonly problems: ReadonlyArray<Problem> },
   ): A | undefined => {
@@ -68,6 +72,7 @@ export const compileGate = (
     const compiled = compile(source, shape)
     if ("problems" in compiled) return void problems.push(...under(`gate.${field}`, compiled.problems))
     warnings.push(...(compiled.warnings ?? []).map((text) => `gate.${field}: ${text}`))
+    tolerated.push(...under(`gate.${field}`, compiled.tolerated ?? []))
     return compiled
   }
   const by = expression("by", compileKey)
@@ -76,11 +81,12 @@ export const compileGate = (
     shape.listScope?.use({ list, path: "gate.keys", ...membersFor(by, shape) })
   const expressions: GateExpressions = {
     keyOf: by?.keyOf ?? (() => ""),
-    formatKey: by?.kind === "address" ? shape.address.format : (key) => key,
+    formatKey: by?.type.kind === "address" ? shape.address.format : (key) => key,
     resolves: expression("resolves", compilePredicate)?.evaluate,
     opens: expression("opens", compilePredicate)?.evaluate,
     amountOf: expression("of", compileSummand)?.evaluate,
     warnings,
+    tolerated,
   }
   return problems.length === 0 ? Result.succeed(expressions) : Result.fail(problems)
 }

@@ -113,7 +113,12 @@ export const compileMonitor = (
       mayMatch: lists.uses.length === 0 ? undefined : mayMatch(shape),
       gate: gate === null ? null : { gate, windowMs: windowOf(gate), ...expressions },
       lists: lists.uses.length === 0 ? undefined : lists,
-      tolerated: [...under("selector", shape.tolerated ?? []), ...sharedAlertProblems(gate ?? {}, shape)],
+      tolerated: [
+        ...under("selector", shape.tolerated ?? []),
+        ...under("predicate", test?.tolerated ?? []),
+        ...(expressions.tolerated ?? []),
+        ...sharedAlertProblems(gate ?? {}, shape),
+      ],
       samples: shape.samples,
       render: eventRenderer(shape),
       matchId: matchIdDeriver(shape, { network, monitor: id }),

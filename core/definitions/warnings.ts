@@ -56,9 +56,9 @@ const selectorWarnings = ({ catalog, plugins }: Surroundings, id: string, select
 /** What a monitor's definition shows, without a look at the chain. */
 const monitorWarnings = (around: Surroundings, { stored, active }: MonitorEntry): ReadonlyArray<string> => {
   if (Result.isFailure(active)) return []
-  const { predicate, gate, tolerated = [] } = active.success.compiled
+  const { predicate, gate, lists, tolerated = [] } = active.success.compiled
   return [
-    ...tolerated.map(({ path, message }) => `${path}: ${message}`),
+    ...[...tolerated, ...(lists?.misfits() ?? [])].map(({ path, message }) => `${path}: ${message}`),
     ...selectorWarnings(around, stored.definition.network, active.success.selector),
     ...(predicate?.warnings ?? []).map((text) => `predicate: ${text}`),
     ...(gate?.warnings ?? []),

@@ -1,9 +1,15 @@
 import type { Fields, FieldValue } from "../model/fields.ts"
 import type { ListScope, ListUse } from "../model/lists.ts"
+import type { Problem } from "../model/problem.ts"
 import type { ListViews } from "../plugin/lists.ts"
 import { type List, PRESENT, type Timeline } from "./list.ts"
 import type { Lists } from "./lists.ts"
-import { someValue, viewOf } from "./view.ts"
+import { firstMisfit, someValue, viewOf } from "./view.ts"
+
+export const misfitProblem = ({ list, path }: ListUse, value: string, expected: string): Problem => ({
+  path,
+  message: `list "${list}" holds '${value}'; expected ${expected}. Remove it first`,
+})
 
 /** Connects one compiled monitor to the lists that it uses. */
 export class MonitorLists implements ListScope {
@@ -58,6 +64,14 @@ export class MonitorLists implements ListScope {
     const list = this.get(use)
     const unbroken = { addsFrom: this.#timeline.addsFrom, removesFrom: PRESENT.removesFrom }
     return someValue(list, text, use.encode, (index) => list.isMemberAt(index, primary, unbroken))
+  }
+
+  /** For each use, a member that can never match there, but that a seed or an earlier release has stored. */
+  misfits(): ReadonlyArray<Problem> {
+    return this.uses.flatMap((use) => {
+      const value = use.checkStrictly && firstMisfit(this.get(use), use.checkStrictly)
+      return value === undefined ? [] : [misfitProblem(use, value, use.checkStrictly!(value)!)]
+    })
   }
 
   get({ list }: ListUse): List {

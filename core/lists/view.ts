@@ -2,26 +2,44 @@ import type { ListUse, ListView } from "../plugin/lists.ts"
 import type { List, Timeline } from "./list.ts"
 
 type Encode = NonNullable<ListUse["encode"]>
+type Check = NonNullable<ListUse["check"]>
 
-/** The values whose encoded text differs from them, by that text. It covers the first `size` values of a list. */
-interface Aliases {
-  size: number
-  readonly indexes: Map<string, ReadonlyArray<number>>
+/** Keeps a summary of a list for each function. Values are only ever appended, so each is visited once. */
+const summaries = <Fn extends object, A>(
+  empty: () => A,
+  add: (summary: A, fn: Fn, value: string, index: number) => void,
+) => {
+  const cache = new WeakMap<List, WeakMap<Fn, { size: number; readonly summary: A }>>()
+  return (list: List, fn: Fn): A => {
+    let ofList = cache.get(list)
+    if (ofList === undefined) cache.set(list, (ofList = new WeakMap()))
+    let known = ofList.get(fn)
+    if (known === undefined) ofList.set(fn, (known = { size: 0, summary: empty() }))
+    for (; known.size < list.values.size; known.size++) add(known.summary, fn, list.values.at(known.size), known.size)
+    return known.summary
+  }
 }
 
-const cache = new WeakMap<List, WeakMap<Encode, Aliases>>()
-
-const aliasesOf = (list: List, encode: Encode): Aliases["indexes"] => {
-  let ofList = cache.get(list)
-  if (ofList === undefined) cache.set(list, (ofList = new WeakMap()))
-  let aliases = ofList.get(encode)
-  if (aliases === undefined) ofList.set(encode, (aliases = { size: 0, indexes: new Map() }))
-  for (; aliases.size < list.values.size; aliases.size++) {
-    const value = list.values.at(aliases.size)
+/** The values whose encoded text differs from them, by that text. */
+const aliasesOf = summaries(
+  () => new Map<string, ReadonlyArray<number>>(),
+  (aliases, encode: Encode, value, index) => {
     const text = encode(value)
-    if (text !== value) aliases.indexes.set(text, [...(aliases.indexes.get(text) ?? []), aliases.size])
-  }
-  return aliases.indexes
+    if (text !== value) aliases.set(text, [...(aliases.get(text) ?? []), index])
+  },
+)
+
+const misfitsOf = summaries(
+  (): Array<number> => [],
+  (misfits, check: Check, value, index) => {
+    if (check(value) !== null) misfits.push(index)
+  },
+)
+
+/** The first member that fails a check. */
+export const firstMisfit = (list: List, check: Check): string | undefined => {
+  const index = misfitsOf(list, check).find((misfit) => list.isMember(misfit))
+  return index === undefined ? undefined : list.values.at(index)
 }
 
 /** Whether a value with this text passes the test. */

@@ -17,9 +17,15 @@ import type { ListScope } from "./lists.ts"
  * | `record`  | object                     | object              | message        |
  */
 export type FieldType =
-  | { readonly kind: ScalarKind; readonly optional?: boolean }
+  | { readonly kind: ScalarKind; readonly optional?: boolean; readonly width?: Width }
   | { readonly kind: "list"; readonly items: FieldType; readonly optional?: boolean }
   | RecordType
+
+/** The exact length of `bytes`, or the range of an `int`. Literals and values of lists outside it are refused. */
+export interface Width {
+  readonly bits: number
+  readonly signed?: boolean
+}
 
 export type ScalarKind = "bool" | "int" | "number" | "double" | "string" | "bytes" | "address"
 

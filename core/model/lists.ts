@@ -15,6 +15,8 @@ export interface ListUse {
   readonly isSearched?: boolean
   /** Returns what was expected if a value cannot be used here, and otherwise null. Such values are refused. */
   readonly check?: (value: string) => string | null
+  /** Like `check`, for values that earlier releases accepted. Only the API refuses them; elsewhere they cause a warning. */
+  readonly checkStrictly?: ((value: string) => string | null) | undefined
   /** Converts a value to the text of the field, if the two can differ. */
   readonly encode?: (value: string) => string
 }

@@ -39,6 +39,7 @@ export interface GateExpressions {
   readonly opens: ((fields: Fields) => boolean) | undefined
   readonly amountOf: ((fields: Fields) => bigint) | undefined
   readonly warnings: ReadonlyArray<string>
+  readonly tolerated?: ReadonlyArray<Problem>
 }
 
 export interface CompiledGate extends GateExpressions {

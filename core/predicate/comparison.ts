@@ -2,7 +2,7 @@ import { type Code, type Compiler, type Expression, type Int, type Scope, imposs
 import { stepsOfList } from "./limits.ts"
 import { isFlexible } from "./literals.ts"
 import { type Node, type NodeOf, excerpt } from "./syntax.ts"
-import { BOOL, type CelType, aTypeNamed, isText, join } from "./types.ts"
+import { BOOL, type CelType, aTypeNamed, fitsWidth, isText, join, nameOfWidth } from "./types.ts"
 import { equality, reader } from "./values.ts"
 
 type Relation = "<" | "<=" | ">" | ">="
@@ -45,6 +45,14 @@ const isInexact = (integer: Expression, double: Expression): boolean =>
 const refuseInexact = (compiler: Compiler, node: Node): Expression =>
   compiler.refuse(node, `${excerpt(node)} is a double and not exact; write the integer with all its digits`)
 
+/** Reports the first constant that the value of `node` can never equal. With `!=` that loses no event, so it only warns. */
+const checkWidth = (compiler: Compiler, op: string, node: Node, type: CelType, constants: ReadonlyArray<unknown>) => {
+  const misfit = constants.find((value) => !fitsWidth(type, value))
+  if (misfit === undefined) return
+  const report = op === "!=" ? compiler.warn : compiler.tolerate
+  report(node, `${String(misfit)} can never equal ${excerpt(node)}; expected ${nameOfWidth(type)}`)
+}
+
 const relation = (op: Relation, left: Code<Int>, right: Code<Int>): Code<boolean> => {
   switch (op) {
     case "<":
@@ -79,6 +87,10 @@ export const comparison = (compiler: Compiler, node: NodeOf<Relation | "==" | "!
   const numeric = isNumeric(left.type) && isNumeric(right.type)
   const type = numeric ? left.type : join(left.type, right.type)
   if (type === null || holdsRecord(type)) return refuseTypes(compiler, node, left.type, right.type)
+  if (node.op === "==" || node.op === "!=") {
+    checkWidth(compiler, node.op, node.args[0], left.type, [right.constant])
+    checkWidth(compiler, node.op, node.args[1], right.type, [left.constant])
+  }
   if (node.op === "==") return { type: BOOL, code: equal(compiler, type, left.code, right.code) }
   if (node.op === "!=") return { type: BOOL, code: different(compiler, type, left.code, right.code) }
   if (!numeric && !isText(type)) return refuseTypes(compiler, node, left.type, right.type)
@@ -135,6 +147,8 @@ export const membership = (compiler: Compiler, node: NodeOf<"in">, scope: Scope)
     )
   }
   const values = list.constant
+  if (Array.isArray(values)) checkWidth(compiler, node.op, itemNode, item.type, values)
+  else checkWidth(compiler, node.op, listNode, list.type.items, [item.constant])
   const code =
     Array.isArray(values) && type.kind !== "list" && type.kind !== "double"
       ? inConstant(type, item.code, values)

@@ -18,6 +18,7 @@ export interface Program {
   readonly code: Code
   readonly budget: Budget
   readonly warnings: ReadonlyArray<string>
+  readonly tolerated: ReadonlyArray<Problem>
 }
 
 const expressionOf = (compiler: Compiler, node: Node, scope: Scope, expected: CelType | undefined): Expression => {
@@ -75,6 +76,7 @@ export const compileTree = (
 ): Program | { readonly problems: ReadonlyArray<Problem> } => {
   const found: Array<{ readonly offset: number; readonly message: string }> = []
   const warnings = new Set<string>()
+  const tolerated: Array<Problem> = []
   let nodes = 0
   let depth = 0
   let tooDeep = false
@@ -84,6 +86,7 @@ export const compileTree = (
     budget: new Budget(),
     nodes: () => nodes,
     warn: (node, message) => void warnings.add(`${positionOf(node)}: ${message}`),
+    tolerate: (node, message) => void tolerated.push(problemAt(root.input, node.pos, message)),
     refuse: (node, message) => {
       found.push({ offset: node.pos, message })
       return impossible
@@ -105,7 +108,7 @@ export const compileTree = (
   if (type.kind !== "unknown" && !accepts(type)) {
     compiler.refuse(root, `${name} is ${aTypeNamed(type)}; it must be ${accepted}`)
   }
-  if (found.length === 0) return { type, code, budget: compiler.budget, warnings: [...warnings] }
+  if (found.length === 0) return { type, code, budget: compiler.budget, warnings: [...warnings], tolerated }
   const inOrder = found.toSorted((a, b) => a.offset - b.offset)
   return { problems: inOrder.map(({ offset, message }) => problemAt(root.input, offset, message)) }
 }

@@ -30,6 +30,8 @@ export interface Compiler {
   readonly compile: (node: Node, scope: Scope, expected?: CelType) => Expression
   /** Records a problem at a node and returns a placeholder expression. */
   readonly refuse: (node: Node, message: string) => Expression
+  /** Records a problem that earlier releases accepted, so that only the API refuses it. */
+  readonly tolerate: (node: Node, message: string) => void
   /** Records that a node is valid but probably not what was meant. */
   readonly warn: (node: Node, message: string) => void
   /** How many nodes were compiled so far. */

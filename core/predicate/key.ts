@@ -11,7 +11,7 @@ export interface CompiledKey {
    * use their canonical form. Throws `PredicateFailure`.
    */
   readonly keyOf: (fields: Fields) => string
-  readonly kind: CelType["kind"]
+  readonly type: CelType
   /** What is valid but probably a mistake, with line and column. */
   readonly warnings?: ReadonlyArray<string>
 }
@@ -48,7 +48,5 @@ export const compileKey = (
   const program = compileProgram(source, shape, PURPOSE, (value) =>
     typeof value === "string" ? keyOfText(value) : String(value),
   )
-  return "problems" in program
-    ? program
-    : { keyOf: program.evaluate, kind: program.type.kind, warnings: program.warnings }
+  return "problems" in program ? program : { keyOf: program.evaluate, type: program.type, warnings: program.warnings }
 }

@@ -2,7 +2,7 @@ import { type Compiler, type Expression, constant } from "./expression.ts"
 import { isWithinBounds } from "./exact-integers.ts"
 import { MAX_INT_BITS } from "./limits.ts"
 import { type Node, type NodeOf, excerpt } from "./syntax.ts"
-import { BOOL, type CelType, DOUBLE, INT, STRING } from "./types.ts"
+import { BOOL, BYTES, type CelType, DOUBLE, INT, STRING } from "./types.ts"
 
 const HEX_BYTES = /^0x(?:[0-9a-f]{2})*$/
 const HEX_PART = /^(?:0x)?[0-9a-f]*$/
@@ -32,7 +32,7 @@ const textLiteral = (compiler: Compiler, node: Node, text: string, expected: Cel
     case "bytes": {
       const hex = text.toLowerCase()
       return HEX_BYTES.test(hex)
-        ? constant(expected, hex)
+        ? constant(BYTES, hex)
         : compiler.refuse(
             node,
             `${excerpt(node)} is compared with bytes; these are written as "0x" and two hex digits per byte`,

@@ -60,7 +60,7 @@ export const arithmetic = (compiler: Compiler, node: NodeOf<Arithmetic>, scope: 
   const type = join(left.type, right.type)
   const where = positionOf(node)
   if (type?.kind === "int") {
-    return { type, code: integerArithmetic(op, left.code as Code<Int>, right.code as Code<Int>, where) }
+    return { type: INT, code: integerArithmetic(op, left.code as Code<Int>, right.code as Code<Int>, where) }
   }
   if (type?.kind === "double" && op !== "%") {
     return { type, code: doubleArithmetic(op, left.code as Code<number>, right.code as Code<number>) }

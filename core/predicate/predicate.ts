@@ -11,6 +11,8 @@ export interface CompiledPredicate {
   readonly evaluate: (fields: Fields) => boolean
   /** What is valid but probably a mistake, with line and column. */
   readonly warnings?: ReadonlyArray<string>
+  /** What only the API refuses. */
+  readonly tolerated?: ReadonlyArray<Problem>
 }
 
 const PURPOSE: Purpose = {

@@ -1,9 +1,9 @@
 import type { EventShape, Fields } from "../model/fields.ts"
 import type { Problem } from "../model/problem.ts"
-import { compileTree } from "./compile.ts"
+import { compileTree, type Program } from "./compile.ts"
 import { PredicateFailure } from "./failure.ts"
 import { parse } from "./syntax.ts"
-import type { CelType, Purpose } from "./types.ts"
+import type { Purpose } from "./types.ts"
 
 const failureOf = (error: unknown): PredicateFailure => {
   if (error instanceof PredicateFailure) return error
@@ -31,13 +31,13 @@ export const compileProgram = <A>(
   purpose: Purpose,
   finish: (value: unknown) => A,
 ):
-  | { readonly evaluate: (fields: Fields) => A; readonly type: CelType; readonly warnings: ReadonlyArray<string> }
+  | ({ readonly evaluate: (fields: Fields) => A } & Pick<Program, "type" | "warnings" | "tolerated">)
   | { readonly problems: ReadonlyArray<Problem> } => {
   const tree = parse(source, purpose)
   if ("problem" in tree) return { problems: [tree.problem] }
   const program = compileTree(tree, shape, purpose)
   if ("problems" in program) return program
-  const { type, code, budget, warnings } = program
+  const { type, code, budget, warnings, tolerated } = program
   const evaluate = (fields: Fields) => {
     budget.reset()
     try {
@@ -46,5 +46,5 @@ export const compileProgram = <A>(
       throw failureOf(error)
     }
   }
-  return { evaluate, type, warnings }
+  return { evaluate, type, warnings, tolerated }
 }

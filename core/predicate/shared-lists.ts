@@ -3,9 +3,9 @@ import { type ListUse, normalValue } from "../model/lists.ts"
 import type { Compiler, Expression, Scope } from "./expression.ts"
 import { NOT_KNOWN } from "./failure.ts"
 import { excerpt, type Node, type NodeOf } from "./syntax.ts"
-import { aTypeNamed, BOOL } from "./types.ts"
+import { aTypeNamed, BOOL, type CelType, fitsWidth, nameOfWidth } from "./types.ts"
 
-type Format = Pick<ListUse, "check" | "encode">
+type Format = Pick<ListUse, "check" | "checkStrictly" | "encode">
 
 const INTEGER = /^(-?\d+|0x[0-9a-f]+)$/i
 
@@ -31,6 +31,23 @@ const formatOfAddress = (address: AddressFormat): Format => {
   return addressFormats.get(address)!
 }
 
+/** By the name of the width, so that a list is checked once. */
+const widthChecks = new Map<string, NonNullable<ListUse["checkStrictly"]>>()
+
+/** How the values of a list are checked and compared with a type; undefined if a list cannot hold that type. */
+export const listFormatOf = (type: CelType, address: AddressFormat): Format | undefined => {
+  const format = type.kind === "address" ? formatOfAddress(address) : FORMATS[type.kind]
+  const expected = nameOfWidth(type)
+  if (format?.check === undefined || expected === null) return format
+  const { check } = format
+  const checkStrictly =
+    widthChecks.get(expected) ??
+    ((value: string) =>
+      check(value) === null && fitsWidth(type, type.kind === "int" ? BigInt(value) : value) ? null : expected)
+  widthChecks.set(expected, checkStrictly)
+  return { ...format, checkStrictly }
+}
+
 export const LIST_USAGE = 'list() takes the id of a list in quotes, and follows in: args.to in list("deposits")'
 
 export const isSharedList = (node: Node): boolean => node.op === "call" && node.args[0] === "list"
@@ -41,7 +58,7 @@ export const inSharedList = (compiler: Compiler, node: NodeOf<"in">, scope: Scop
   const { type, code } = compiler.compile(left, scope)
   const [id, ...more] = (call as NodeOf<"call">).args[1]
   if (id?.op !== "value" || typeof id.args !== "string" || more.length > 0) return compiler.refuse(call, LIST_USAGE)
-  const format = type.kind === "address" ? formatOfAddress(compiler.shape.address) : FORMATS[type.kind]
+  const format = listFormatOf(type, compiler.shape.address)
   if (format === undefined && type.kind !== "unknown") {
     return compiler.refuse(
       left,

@@ -1,11 +1,11 @@
-import type { FieldType, RecordType } from "../model/fields.ts"
+import type { FieldType, RecordType, Width } from "../model/fields.ts"
 
 /**
  * The type of an expression. `bytes` is a string of lower-case 0x hex. `unknown` is the element type of `[]`, and the
  * type of anything already refused, so that one mistake is reported only once.
  */
 export type CelType =
-  | { readonly kind: "bool" | "int" | "double" | "string" | "bytes" | "address" | "unknown" }
+  | { readonly kind: "bool" | "int" | "double" | "string" | "bytes" | "address" | "unknown"; readonly width?: Width }
   | { readonly kind: "list"; readonly items: CelType }
   | { readonly kind: "record"; readonly fields: RecordType["fields"] }
 
@@ -13,6 +13,7 @@ export const BOOL: CelType = { kind: "bool" }
 export const INT: CelType = { kind: "int" }
 export const DOUBLE: CelType = { kind: "double" }
 export const STRING: CelType = { kind: "string" }
+export const BYTES: CelType = { kind: "bytes" }
 export const UNKNOWN: CelType = { kind: "unknown" }
 
 export const listOf = (items: CelType): CelType => ({ kind: "list", items })
@@ -27,7 +28,7 @@ export const typeOfField = (field: FieldType): CelType => {
     case "record":
       return { kind: "record", fields: field.fields }
     default:
-      return { kind: field.kind }
+      return field.width === undefined ? { kind: field.kind } : { kind: field.kind, width: field.width }
   }
 }
 
@@ -38,6 +39,22 @@ export const nameOf = (type: CelType): string =>
 /** The name of a type with its article. */
 export const aTypeNamed = (type: CelType): string =>
   `${type.kind === "int" || type.kind === "address" ? "an" : "a"} ${nameOf(type)}`
+
+/** What the values of a type with a width look like; null for other types. */
+export const nameOfWidth = (type: CelType): string | null => {
+  if (!("width" in type)) return null
+  const { bits, signed = false } = type.width
+  if (type.kind === "bytes") return `0x and ${bits / 4} hex digits`
+  return `${signed ? "a signed" : "an unsigned"} integer of ${bits} bits`
+}
+
+/** False for hex or an integer that is outside the width of a type. */
+export const fitsWidth = (type: CelType, value: unknown): boolean => {
+  if (!("width" in type)) return true
+  const { bits, signed = false } = type.width
+  if (typeof value === "string") return value.length === 2 + bits / 4
+  return typeof value !== "bigint" || value === (signed ? BigInt.asIntN(bits, value) : BigInt.asUintN(bits, value))
+}
 
 /** `bytes` behave like strings, except for how their literals are parsed. */
 export const isText = (type: CelType): boolean => type.kind === "string" || type.kind === "bytes"
@@ -51,7 +68,7 @@ export const join = (a: CelType, b: CelType): CelType | null => {
     return items === null ? null : listOf(items)
   }
   if (a.kind === "record" && b.kind === "record") return a.fields === b.fields ? a : null
-  if (a.kind === b.kind) return a
+  if (a.kind === b.kind) return nameOfWidth(a) === nameOfWidth(b) ? a : ({ kind: a.kind } as CelType)
   return isText(a) && isText(b) ? STRING : null
 }
 

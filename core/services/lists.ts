@@ -1,10 +1,12 @@
 import { Effect, Predicate, Result, Schema } from "effect"
-import { checkList, usersOf } from "../definitions/check-lists.ts"
+import { addressFormatsOf, checkList, usersOf } from "../definitions/check-lists.ts"
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
 import { checkValues, readValue } from "../lists/changes.ts"
 import type { List } from "../lists/list.ts"
+import { refusalsOf } from "../model/problem.ts"
 import { ListValues } from "../model/resource.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
+import { Plugins } from "../plugin/registry.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { ListChange } from "../storage/operations/lists.ts"
 import { Storage } from "../storage/storage.ts"
@@ -65,9 +67,10 @@ const summaryOf = (id: string, list: List): ListSummary => ({
 export const makeListCommands = Effect.fnUntraced(function* (): Effect.fn.Return<
   ListCommands,
   never,
-  Engine | Storage
+  Engine | Storage | Plugins
 > {
   const engine = yield* Engine
+  const plugins = yield* Plugins
   const { catalog } = engine
   const { all } = catalog.lists
   const sync = Effect.provideService(catalog.lists.sync, Storage, yield* Storage)
@@ -86,7 +89,7 @@ export const makeListCommands = Effect.fnUntraced(function* (): Effect.fn.Return
 
   const putList = Effect.fn("Resources.putList")(function* (input: unknown, ifRevision: string | undefined) {
     yield* sync
-    const checked = yield* checkList(catalog, [], input, false)
+    const checked = yield* checkList({ catalog, plugins, isStrict: true }, [], input)
     if (Result.isFailure(checked)) {
       const resource = Predicate.hasProperty(input, "id") ? `list "${String(input.id)}"` : "the list"
       return yield* new Refused({ resource, problems: checked.failure })
@@ -106,7 +109,9 @@ export const makeListCommands = Effect.fnUntraced(function* (): Effect.fn.Return
     if (Result.isFailure(decoded)) return yield* new Refused({ resource, problems: decoded.failure })
     const { add = [], remove = [], since } = decoded.success
     const { networks, uses } = usersOf(catalog.monitors.values(), id)
-    const problems = [...(yield* checkValues("add", add, uses)), ...(yield* checkValues("remove", remove, []))]
+    const rules = { uses, addresses: addressFormatsOf(plugins), stored: list }
+    const found = [...(yield* checkValues("add", add, rules)), ...(yield* checkValues("remove", remove))]
+    const problems = refusalsOf(found, true)
     if (problems.length > 0) return yield* new Refused({ resource, problems })
     const [added, removed] = [new Set(add.map(readValue)), new Set(remove.map(readValue))]
     const both = [...removed].filter((value) => added.has(value))

@@ -35,8 +35,6 @@ export class Seeds extends Context.Service<
   )
 }
 
-const EMPTIED = "is empty; to remove all of its values from the list, leave a # comment in it"
-
 const refuse = (problems: ReadonlyArray<Problem>) => new Refused({ resource: "the set of seed files", problems })
 
 const makeSeeds = Effect.fnUntraced(function* () {
@@ -88,6 +86,7 @@ const makeSeeds = Effect.fnUntraced(function* () {
           monitors: byKind.monitor.map(({ input }) => input),
           sinks: byKind.sink.map(({ input }) => input),
           lists: byKind.list.map(({ input }) => input),
+          listLocators: byKind.list.map(({ locate }) => locate),
         },
         { isStrict: false },
       ),
@@ -103,11 +102,8 @@ const makeSeeds = Effect.fnUntraced(function* () {
     if (!readable) return yield* refuse(problems)
     if (changed.length === 0) return 0
     const set = checked.success
-    // A failed export leaves an empty file, which must not end the watch of every address.
-    const emptied = byKind.list.filter(
-      ({ path }, i) => set.lists[i]!.remove.length > 0 && files.find((file) => file.path === path)?.text.trim() === "",
-    )
-    if (emptied.length > 0) return yield* refuse(emptied.map(({ path }) => ({ path, message: EMPTIED })))
+    const losses = byKind.list.flatMap(({ checkRemoval }, i) => checkRemoval?.(set.lists[i]!.remove) ?? [])
+    if (losses.length > 0) return yield* refuse(losses)
     yield* Effect.provideContext(checkConflicts(engine, set), context)
     if (!store) return changed.length
     const definitions = {

@@ -8,6 +8,8 @@ export interface ParsedLines {
   readonly lines: ReadonlyArray<number>
   readonly errors: ReadonlyArray<string>
   readonly warnings: ReadonlyArray<string>
+  /** Why the file is refused, given the values that it would remove. A failed export must not end their watch. */
+  readonly removalErrors: (removed: ReadonlyArray<string>) => ReadonlyArray<string>
 }
 
 const MAX_ERRORS = 20
@@ -18,14 +20,36 @@ const INVISIBLE = /[\u200B\u200E\u200F\u202A-\u202E\u2060\uFEFF\u001A]/g
 
 /** One value in quotes or without them, between empty cells and before a comment. */
 const QUOTED = /^[\s,;]*=?["“'‘](.*?)["”'’][\s,;]*(?:#.*)?$/
-const EMPTY_CELLS = /^[\s,;]+|[\s,;]+$/g
+const EMPTY_CELLS = /^[\s,;]+|(?<![\s,;])[\s,;]+$/g
 
 const LINE = /([^\r\n]*)(?:\r*\n|\r|$)/g
 
 const NUMBER = /^(?:0x[0-9a-f]+|-?\d+)$/i
 
-const readLine = (written: string): string | Pick<Problem, "message"> => {
-  const line = written.replaceAll(INVISIBLE, "")
+/** What spreadsheets and databases write in place of a value, in any language. Some comments look alike. */
+const ERRORS = [
+  /#(?!TODO|FIXME|NOTE|IMPORTANT|WARNING|ATTENTION|CAUTION)[¡¿]?\p{Lu}[\p{Lu}\d/_.]{1,20}[!?]/u,
+  /#\p{Lu}\/\p{Lu}{1,2}|#(?:NV|YOK|SAKNAS|HIÁNYZIK|NENÍ_K_DISPOZICI|GETTING_DATA)/u,
+  /Err:\d{3}|Loading(?:\.\.\.|…)|N\/A|NULL|null|NaN|undefined|\\N/u,
+]
+const ERROR_CELL = new RegExp(`^=?"?(${ERRORS.map(({ source }) => source).join("|")})"?\\s*(?:[,;\\t]|$)`, "u")
+
+/** A row of `#` is also what a spreadsheet shows for a cell that is too narrow. */
+const COMMENT = /^(?!#{3,}$)(?:#|\/\/)/
+
+const COLUMN_NAME = /^(?:[\p{L} ]+[ _])?(?:address(?:es)?|(?:account|id|key|name|symbol|value|wallet)s?)$/iu
+
+const EMPTIED = "to remove all values from the list, leave only a # comment in the file"
+
+/** Why a row looks as if it had lost its value, or null. */
+const gapOf = (row: string, value: string): string | null => {
+  const error = ERROR_CELL.exec(row)?.[1]
+  if (error !== undefined) return `has ${error} in place of a value`
+  const isEmptyCell = /^[,;]/.test(row) || (value === "" && /^=?["“'‘]/.test(row))
+  return isEmptyCell ? "has a row whose first cell is empty" : null
+}
+
+const readLine = (line: string): string | Pick<Problem, "message"> => {
   if (line.includes("\uFFFD") || line.includes("\0")) return { message: "is not UTF-8; save the file as UTF-8" }
   const quoted = QUOTED.exec(line)?.[1]
   if (quoted !== undefined && !/["”'’]\s*[,;\t]/.test(quoted)) return quoted.replaceAll('""', '"').trim()
@@ -47,10 +71,18 @@ export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.
   const values: Array<string> = []
   const lines: Array<number> = []
   const errors: Array<string> = []
+  const gaps: Array<string> = []
   let words = 0
+  let hasComment = false
   yield* inTurns(text.matchAll(LINE), ([, line = ""], i) => {
     const isPlain = NUMBER.test(line)
-    const read = isPlain ? line : readLine(line)
+    const row = isPlain ? line : line.replaceAll(INVISIBLE, "").trim()
+    const read = isPlain ? line : readLine(row)
+    if (!isPlain && typeof read === "string") {
+      const gap = gapOf(row, read)
+      if (gap === null) hasComment ||= COMMENT.test(row)
+      else if (gaps.length < MAX_ERRORS) gaps.push(`${gap}; export the file again, or delete the row (line ${i + 1})`)
+    }
     if (read === "") return
     if (typeof read === "string") {
       values.push(read)
@@ -63,5 +95,15 @@ export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.
   const headings = areNumbers && values.slice(0, words).every(isHeading) ? words : 0
   const warnings = lines.splice(0, headings).map((line) => `line ${line} is skipped as a heading; start it with #`)
   values.splice(0, headings)
-  return { values, lines, errors, warnings }
+  const isWordsOnly = values.every(isHeading)
+  const isColumnName = values.length === 1 && COLUMN_NAME.test(values[0]!)
+  const [isEmpty, firstLine] = [values.length === 0, lines[0]]
+  const removalErrors = (removed: ReadonlyArray<string>) => {
+    if (gaps.length > 0 && (isEmpty || removed.length > 0)) return gaps
+    if (removed.length === 0) return []
+    if (isEmpty) return hasComment ? [] : [`is empty; ${EMPTIED}`]
+    const isHeadingOnly = isColumnName || (isWordsOnly && removed.every((value) => NUMBER.test(value)))
+    return isHeadingOnly ? [`has only a heading; ${EMPTIED} (line ${firstLine})`] : []
+  }
+  return { values, lines, errors, warnings: [...warnings, ...gaps], removalErrors }
 })

@@ -26,6 +26,8 @@ export interface Seed {
   readonly input: Readonly<Record<string, unknown>>
   /** Adds the file to the definition's problems, and the line and column unless the file is one JSON object. */
   readonly locate: (problems: ReadonlyArray<Problem>) => ReadonlyArray<Problem>
+  /** For a list: why its file may not remove these values, as it looks like a failed export. */
+  readonly checkRemoval?: (removed: ReadonlyArray<string>) => ReadonlyArray<Problem>
 }
 
 export interface ReadSeeds {
@@ -69,7 +71,7 @@ const ignored = ({ path }: SeedFile, reason: string): ReadSeeds => ({
 const idOfFile = (path: string): string => path.replaceAll(/^.*\/|\.\w+$/g, "")
 
 const readLines = Effect.fnUntraced(function* ({ kind, path, text }: SeedFile): Effect.fn.Return<ReadSeeds> {
-  const { values, lines, errors, warnings } = yield* parseLines(text)
+  const { values, lines, errors, warnings, removalErrors } = yield* parseLines(text)
   const digest = createHash("sha256")
   yield* inTurns(text.matchAll(/.{1,4096}/gsu), ([part]) => digest.update(part))
   const locate: Seed["locate"] = (found) =>
@@ -78,8 +80,9 @@ const readLines = Effect.fnUntraced(function* ({ kind, path, text }: SeedFile): 
       const line = lines[Number(field.split(".")[1])]
       return { path, message: line === undefined ? message : `${message} (line ${line})` }
     })
+  const checkRemoval: Seed["checkRemoval"] = (removed) => removalErrors(removed).map((message) => ({ path, message }))
   return {
-    seeds: [{ kind, path, hash: digest.digest("hex"), input: { id: idOfFile(path), values }, locate }],
+    seeds: [{ kind, path, hash: digest.digest("hex"), input: { id: idOfFile(path), values }, locate, checkRemoval }],
     problems: errors.map((message) => ({ path, message })),
     warnings: warnings.map((warning) => `${path}: ${warning}`),
   }

@@ -2,6 +2,7 @@ import { Schema } from "effect"
 import type { RecordType } from "../../../core/model/fields.ts"
 import type { Problem } from "../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../core/plugin/source.ts"
+import { HASH } from "../evm-rpc/wire/abi.ts"
 import { CallSelector, readCalls, signedCall, type WatchedCalls } from "../evm-rpc/selectors/call.ts"
 import { includeKey, readsKey } from "../evm-rpc/selectors/details.ts"
 import { isFactory } from "../evm-rpc/selectors/factory.ts"
@@ -52,7 +53,7 @@ export const readSelector = (
 const transaction: RecordType = {
   kind: "record",
   fields: {
-    hash: { kind: "bytes" },
+    hash: HASH,
     nonce: { kind: "number", optional: true },
     gas: { kind: "int", optional: true },
     gas_price: { kind: "int", optional: true },

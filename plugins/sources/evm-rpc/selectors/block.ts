@@ -1,5 +1,6 @@
 import { Schema } from "effect"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import { HASH } from "../wire/abi.ts"
 import { blockFields } from "./fields.ts"
 
 /** Every block, by its header. */
@@ -21,7 +22,7 @@ export const blockDescription: SelectorDescription = {
         kind: "record",
         fields: {
           ...blockFields.fields,
-          parent_hash: { kind: "bytes" },
+          parent_hash: HASH,
           miner: { kind: "address", optional: true },
           transactions: { kind: "number", optional: true },
           gas_used: { kind: "int", optional: true },

@@ -3,7 +3,7 @@ import { toFunctionSelector, toFunctionSignature } from "viem/utils"
 import type { RecordType } from "../../../../core/model/fields.ts"
 import type { Problem } from "../../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"
-import { formName, type NamedParameter, recordOfAny } from "../wire/abi.ts"
+import { UINT256, formName, type NamedParameter, recordOfAny } from "../wire/abi.ts"
 import { Depth, originFields } from "./depth.ts"
 import { Contracts, readContracts, type WatchedContracts } from "./factory.ts"
 import { blockFields, transactionFields } from "./fields.ts"
@@ -93,7 +93,7 @@ export const signedCall = ({ functions }: WatchedCalls): RecordType["fields"] =>
   signature: { kind: "string" },
   from: { kind: "address", optional: true },
   to: { kind: "address" },
-  value: { kind: "int", optional: true },
+  value: { ...UINT256, optional: true },
   args: recordOfAny(functions),
 })
 

@@ -2,6 +2,7 @@ import { Schema } from "effect"
 import type { FieldHints, FieldType, RecordType } from "../../../../core/model/fields.ts"
 import type { Problem } from "../../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import { UINT256 } from "../wire/abi.ts"
 import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
 
 const Include = Schema.Array(Schema.Literals(["transaction", "token"]))
@@ -26,7 +27,7 @@ export const wantsDetails = (selector: DetailedSelector): boolean =>
 const TRANSACTION: RecordType["fields"] = {
   from: { kind: "address", optional: true },
   to: { kind: "address", optional: true },
-  value: { kind: "int", optional: true },
+  value: { ...UINT256, optional: true },
   nonce: { kind: "number", optional: true },
   gas_used: { kind: "int", optional: true },
   effective_gas_price: { kind: "int", optional: true },

@@ -1,13 +1,14 @@
 import type { RecordType } from "../../../../core/model/fields.ts"
+import { HASH } from "../wire/abi.ts"
 
 /** The transaction of an event. */
 export const transactionFields: RecordType = {
   kind: "record",
-  fields: { hash: { kind: "bytes" }, index: { kind: "number" } },
+  fields: { hash: HASH, index: { kind: "number" } },
 }
 
 /** The block of an event. */
 export const blockFields: RecordType = {
   kind: "record",
-  fields: { number: { kind: "number" }, hash: { kind: "bytes" }, timestamp: { kind: "number", optional: true } },
+  fields: { number: { kind: "number" }, hash: HASH, timestamp: { kind: "number", optional: true } },
 }

@@ -1,6 +1,7 @@
 import { Schema } from "effect"
 import type { Problem } from "../../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import { UINT256 } from "../wire/abi.ts"
 import { Depth, originFields } from "./depth.ts"
 import { blockFields, transactionFields } from "./fields.ts"
 import { readTransactionSelector, TransactionSelector, type WatchedTransactions } from "./transaction.ts"
@@ -40,7 +41,7 @@ export const transferDescription: SelectorDescription = {
       via: originFields.via,
       from: { kind: "address", optional: true },
       to: { kind: "address" },
-      value: { kind: "int" },
+      value: UINT256,
       path: originFields.path,
       transaction: { ...transactionFields, optional: true },
       block: blockFields,

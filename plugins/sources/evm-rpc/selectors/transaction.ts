@@ -2,6 +2,7 @@ import { Schema } from "effect"
 import type { RecordType } from "../../../../core/model/fields.ts"
 import type { Problem } from "../../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import { UINT256 } from "../wire/abi.ts"
 import { Addresses, readAddresses } from "./addresses.ts"
 import { blockFields, transactionFields } from "./fields.ts"
 import { addressList, type WithLists } from "./lists.ts"
@@ -65,7 +66,7 @@ export const signedTransaction: RecordType["fields"] = {
   kind: { kind: "string" },
   from: { kind: "address", optional: true },
   to: { kind: "address", optional: true },
-  value: { kind: "int", optional: true },
+  value: { ...UINT256, optional: true },
   input: { kind: "bytes" },
 }
 

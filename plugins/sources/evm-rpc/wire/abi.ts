@@ -73,6 +73,9 @@ interface Listed {
   readonly parameters: ReadonlyArray<NamedParameter>
 }
 
+const areEqual = (types: ReadonlyArray<FieldType>): boolean =>
+  new Set(types.map((type) => JSON.stringify(type))).size === 1
+
 /**
  * The type of `args` for several events or functions. Predicates can read an argument if it has the same type wherever
  * it occurs. It is optional unless all have it.
@@ -82,8 +85,9 @@ export const recordOfAny = (listed: ReadonlyArray<Listed>): RecordType => {
   if (records.length === 1) return records[0]!
   const fields: Array<readonly [name: string, type: FieldType]> = []
   for (const name of new Set(records.flatMap((record) => Object.keys(record.fields)))) {
-    const types = records.flatMap(({ fields }) => (Object.hasOwn(fields, name) ? [fields[name]!] : []))
-    if (new Set(types.map((type) => JSON.stringify(type))).size > 1) continue
+    const declared = records.flatMap(({ fields }) => (Object.hasOwn(fields, name) ? [fields[name]!] : []))
+    const types = areEqual(declared) ? declared : declared.map(withoutWidths)
+    if (!areEqual(types)) continue
     fields.push([name, types.length === records.length ? types[0]! : { ...types[0]!, optional: true }])
   }
   return {
@@ -95,8 +99,21 @@ export const recordOfAny = (listed: ReadonlyArray<Listed>): RecordType => {
   }
 }
 
+export const HASH = { kind: "bytes", width: { bits: 256 } } as const satisfies FieldType
+export const UINT256 = { kind: "int", width: { bits: 256 } } as const satisfies FieldType
+
+const withoutWidths = (type: FieldType): FieldType => {
+  if (type.kind === "list") return { ...type, items: withoutWidths(type.items) }
+  return type.kind === "record"
+    ? {
+        ...type,
+        fields: Object.fromEntries(Object.entries(type.fields).map(([name, field]) => [name, withoutWidths(field)])),
+      }
+    : { kind: type.kind }
+}
+
 const fieldTypeOf = (parameter: NamedParameter): FieldType => {
-  if (parameter.indexed && !isWord(parameter.type)) return { kind: "bytes" } // the topic holds its hash only
+  if (parameter.indexed && !isWord(parameter.type)) return HASH // the topic holds its hash only
   return valueType(parameter.type, parameter.components)
 }
 
@@ -105,5 +122,8 @@ const valueType = (type: string, components: ReadonlyArray<NamedParameter>): Fie
   if (items !== undefined) return { kind: "list", items: valueType(items, components) }
   if (type === "tuple") return recordOf(components)
   if (type === "bool" || type === "string" || type === "address") return { kind: type }
-  return type.startsWith("bytes") ? { kind: "bytes" } : { kind: "int" }
+  const [, name, size] = /^(bytes|u?int)(\d+)$/.exec(type) ?? []
+  if (name === undefined) return { kind: type === "bytes" ? "bytes" : "int" }
+  if (name === "bytes") return { kind: "bytes", width: { bits: 8 * Number(size) } }
+  return { kind: "int", width: name === "int" ? { bits: Number(size), signed: true } : { bits: Number(size) } }
 }

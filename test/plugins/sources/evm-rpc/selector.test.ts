@@ -46,7 +46,7 @@ describe("selectors", () => {
     assert.deepStrictEqual(described.fields.fields["args"], {
       kind: "record",
       positional: true,
-      fields: { from: { kind: "address" }, to: { kind: "address" }, value: { kind: "int" } },
+      fields: { from: { kind: "address" }, to: { kind: "address" }, value: { kind: "int", width: { bits: 256 } } },
     })
   })
 
@@ -54,14 +54,14 @@ describe("selectors", () => {
     const args = argsOf(
       "event E(uint8 a, int b, bool c, string d, bytes e, bytes4 f, address g, uint256[2][] h, (uint x, (bool y)[] z) i)",
     )
-    const int = { kind: "int" }
+    const int = { kind: "int", width: { bits: 256 } }
     assert.deepStrictEqual(args.fields, {
-      a: int,
-      b: int,
+      a: { kind: "int", width: { bits: 8 } },
+      b: { kind: "int", width: { bits: 256, signed: true } },
       c: { kind: "bool" },
       d: { kind: "string" },
       e: { kind: "bytes" },
-      f: { kind: "bytes" },
+      f: { kind: "bytes", width: { bits: 32 } },
       g: { kind: "address" },
       h: { kind: "list", items: { kind: "list", items: int } },
       i: {
@@ -77,7 +77,8 @@ describe("selectors", () => {
 
   it("yield the hash of indexed values that have no fixed size", () => {
     const args = argsOf("event E(string indexed a, bytes indexed b, uint[] indexed c)")
-    assert.deepStrictEqual(Object.values(args.fields), [{ kind: "bytes" }, { kind: "bytes" }, { kind: "bytes" }])
+    const hash = { kind: "bytes", width: { bits: 256 } }
+    assert.deepStrictEqual(Object.values(args.fields), [hash, hash, hash])
   })
 
   it("number arguments without names", () => {
