@@ -45,6 +45,7 @@ const EMPTIED = "to remove all values from the list, leave only a # comment in t
 const gapOf = (row: string, value: string): string | null => {
   const error = ERROR_CELL.exec(row)?.[1]
   if (error !== undefined) return `has ${error} in place of a value`
+  if (/^"[^"]*$/.test(row)) return "has a cell that is cut off, or continues on the next line"
   const isEmptyCell = /^[,;]/.test(row) || (value === "" && /^=?["“'‘]/.test(row))
   return isEmptyCell ? "has a row whose first cell is empty" : null
 }

@@ -3,6 +3,7 @@ import { Effect } from "effect"
 import { graphql } from "graphql"
 import { parseLines } from "../../../core/definitions/seeds/lines.ts"
 import { schema } from "../../../server/graphql/schema.ts"
+import { Views } from "../../../server/graphql/views.ts"
 import { CREATED } from "../../support/factory.ts"
 import { addresses, makeWorld, monitor, TRANSFERS } from "./world.ts"
 
@@ -68,10 +69,14 @@ describe("lists", () => {
 
   it.live("are put, changed, exported and deleted through GraphQL", () =>
     Effect.gen(function* () {
-      const contextValue = { services: (yield* stopped).runtime }
+      const { runtime: services } = yield* stopped
       const ask = (source: string) =>
         Effect.promise(async () => {
-          const { data, errors } = await graphql({ schema, source, contextValue })
+          const { data, errors } = await graphql({
+            schema,
+            source,
+            contextValue: { services, views: new Views(services) },
+          })
           return errors?.[0]!.message ?? structuredClone(Object.values<any>(data!)[0])
         })
       const put = (more = "") =>

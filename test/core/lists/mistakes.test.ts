@@ -153,7 +153,7 @@ describe("a value that can never equal what it is compared with", () => {
 describe("a failed export", () => {
   const ROWS = [
     ..."#REF! #N/A #DIV/0! #NAME? #VALUE! #SPILL! #ERROR! #GETTING_DATA #BEZUG! #NV #¿NOMBRE? #Н/Д".split(" "),
-    ...`""|,|;;|" "|"#REF!"|#N/A,Alice|,Alice|,${C}|=""|Err:502|Loading...|NULL`.split("|"),
+    ...`""|,|;;|" "|"#REF!"|#N/A,Alice|,Alice|,${C}|=""|"two\nlines"|Err:502|Loading...|NULL`.split("|"),
   ]
 
   it.live("is refused if it would empty or shrink the list, naming the row", () =>
