@@ -1,5 +1,6 @@
 import type { EventShape } from "../model/fields.ts"
 import type { Problem } from "../model/problem.ts"
+import { commentsOf, hidesCondition } from "./comments.ts"
 import { memberAccess, nameAccess, presence } from "./access.ts"
 import { comparison, membership } from "./comparison.ts"
 import { type Code, type Compiler, type Expression, type Scope, impossible } from "./expression.ts"
@@ -68,6 +69,8 @@ const expressionOf = (compiler: Compiler, node: Node, scope: Scope, expected: Ce
   }
 }
 
+const HIDDEN = "this comment holds a condition, which is ignored; if it should count, move it to a new line"
+
 /** Type-checks a tree against an event's fields. Returns the code, or all problems in source order. */
 export const compileTree = (
   root: Node,
@@ -75,8 +78,12 @@ export const compileTree = (
   { name, accepts, accepted, isPartial = false }: Purpose,
 ): Program | { readonly problems: ReadonlyArray<Problem> } => {
   const found: Array<{ readonly offset: number; readonly message: string }> = []
-  const warnings = new Set<string>()
   const tolerated: Array<Problem> = []
+  const warnings = new Set(
+    commentsOf(root.input)
+      .filter(({ text }) => hidesCondition(text))
+      .map(({ offset }) => problemAt(root.input, offset, HIDDEN).message),
+  )
   let nodes = 0
   let depth = 0
   let tooDeep = false

@@ -8,6 +8,7 @@ import { SinkPlugin } from "../../core/plugin/sink.ts"
 import { checkSeeds, followSeeds } from "../../server/seeds.ts"
 import { temporaryFolder, waitFor, writeFiles } from "../support/process.ts"
 import { resourcesOf, startRuntime } from "../support/runtime.ts"
+import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 
 const any = SinkPlugin.make({
   name: "any",
@@ -167,5 +168,57 @@ describe("seed files", () => {
       }
       assert.deepStrictEqual(warnings, [])
     }),
+  )
+})
+
+describe("a // comment in a YAML expression", () => {
+  /** The warnings of `check`, and the monitors that it accepted. */
+  const check = Effect.fnUntraced(function* (fields: string) {
+    const directory = yield* temporaryFolder
+    yield* writeFiles(directory, {
+      "networks/n.yaml": "id: n\nmodule: scripted\nconfig: {}\n",
+      "monitors/m.yaml": `id: m\nnetwork: n\nselector: { name: Transfer }\nsinks: []\n${fields}\n`,
+    })
+    const runtime = yield* startRuntime({ plugins: [scriptedSource(new ScriptedFeed())] })
+    const warnings: Array<string> = []
+    const logger = Logger.layer([Logger.make(({ message }) => void warnings.push(String(message)))])
+    yield* Effect.provide(
+      checkSeeds(directory),
+      Layer.mergeAll(NodeServices.layer, Layer.succeedContext(runtime), logger),
+    )
+    assert.lengthOf(yield* resourcesOf(runtime).monitors, 1)
+    return warnings.join("\n")
+  })
+
+  const sum = "gate:\n  type: sum\n  above: '5'\n  window: 1h\n"
+  it.live.each([
+    ["predicate", "predicate: >\n  args.value > 1 // large\n  && args.value < 9"],
+    ["predicate", "predicate: >-\r\n  args.value > 1 // it's large\r\n  // and\r\n  * 1000\r"],
+    ["predicate", "predicate: args.value > 1 // large\n  && args.value < 9"],
+    ["predicate", `predicate: 'name != ''a//b'' // large\n  && args.value < 9'`],
+    ["predicate", `predicate: "name != \\"a\\" // large\\\n  && args.value < 9"`],
+    ["of", `${sum}  of: >\n    args.value // in wei\n    / 1000`],
+    ["by", `${sum}  of: args.value\n  by: args.value // sizes\n    / 1000`],
+    ["resolves", "gate:\n  type: edge\n  resolves: &low args.value < 1 // low\n    || name == 'x'\npredicate: 'true'"],
+  ])("that hides the next line causes a warning: %s %j", ([key, fields]) =>
+    Effect.map(check(fields!), (warnings) =>
+      assert.match(warnings, new RegExp(`m\\.yaml: ${key}: the lines after a // comment are ignored.*\\(line \\d`)),
+    ),
+  )
+
+  it.live.each([
+    "predicate: |\n  args.value > 1 // large\n  && args.value < 9",
+    "predicate: >\n  args.value > 1\n  && args.value < 9 // small\n  // enough",
+    "predicate: >\n  args.value > 1 // large\n\n  && args.value < 9",
+    "predicate: >\n  args.value > 1 // large\n    && args.value < 9",
+    `predicate: >\n  name != 'https://a' && name != "\\"//" && name != """a"//"""\n  && args.value < 9`,
+    'predicate: "args.value > 1 // large\\n\n  && args.value < 9 // small\n  "',
+    "predicate: args.value > 1 // && args.value < 9",
+  ])("that hides nothing causes none: %j", (fields) => Effect.map(check(fields), assert.isEmpty))
+
+  it.live("also marks the monitor, whose stored text no longer shows the line break", () =>
+    Effect.map(check("predicate: args.value > 1 // large && args.value < 9"), (warnings) =>
+      assert.include(warnings, "monitor m: predicate: line 1, column 16: this comment holds a condition"),
+    ),
   )
 })

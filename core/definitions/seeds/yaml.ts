@@ -1,4 +1,5 @@
-import { type Document, type ErrorCode, isNode, parseAllDocuments, visit } from "yaml"
+import { CST, type Document, type ErrorCode, isAlias, isNode, isPair, isScalar, parseAllDocuments, visit } from "yaml"
+import { commentsOf } from "../../predicate/comments.ts"
 import type { Diagnostic, ParsedFile, SeedDocument } from "./document.ts"
 
 const TAG = 'text that starts with "!" needs quotes'
@@ -17,7 +18,15 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
 export const parse = (text: string): ParsedFile => {
   const documents: Array<SeedDocument> = []
   const errors: Array<Diagnostic> = []
-  const options = { schema: "core", merge: true, stringKeys: true, resolveKnownTags: false, prettyErrors: false }
+  const warnings: Array<Diagnostic> = []
+  const options = {
+    schema: "core",
+    merge: true,
+    stringKeys: true,
+    resolveKnownTags: false,
+    prettyErrors: false,
+    keepSourceTokens: true,
+  }
   for (const document of parseAllDocuments(text.replaceAll(/\r(?!\n)/g, "\n"), options)) {
     const syntax = [...document.errors, ...document.warnings].map(({ code, message, pos }) => ({
       offset: pos[0],
@@ -27,6 +36,7 @@ export const parse = (text: string): ParsedFile => {
     const problems = syntax.length > 0 ? syntax.slice(0, 1) : unsafeNodes(document)
     errors.push(...problems)
     if (problems.length > 0) continue
+    warnings.push(...hiddenLines(document))
     keepExactText(document)
     try {
       // The default of 100 is too low for a list of monitors that share one selector.
@@ -39,7 +49,7 @@ export const parse = (text: string): ParsedFile => {
   return {
     documents,
     errors: errors.map(({ offset, message }) => ({ offset, message: `invalid YAML: ${message}` })),
-    warnings: [],
+    warnings,
   }
 }
 
@@ -64,6 +74,41 @@ const unsafeNodes = (document: Document): ReadonlyArray<Diagnostic> => {
     },
   })
   return found
+}
+
+/** The keys of a monitor that hold CEL, unless they are inside a plugin's own JSON. */
+const EXPRESSIONS = new Set(["predicate", "by", "resolves", "opens", "of"])
+const OF_PLUGINS = new Set(["selector", "config"])
+
+const LINE_START = "\ufdd0"
+
+/** Whether YAML joins a line to a CEL comment in the line before it. */
+const hidesLine = (node: unknown): boolean => {
+  if (!isScalar(node) || !CST.isScalar(node.srcToken) || !node.srcToken.source.includes("//")) return false
+  const source = node.srcToken.source.replaceAll(/\n[ \t]*(?=\S)/g, `$&${LINE_START}`)
+  const { value } = CST.resolveAsScalar({ ...node.srcToken, source }, false, () => {})
+  return commentsOf(value).some(({ text }) => text.split(LINE_START).some((line) => !/^\s*(?:\/\/|$)/.test(line)))
+}
+
+/** Finds the expressions that lose a line to a comment. Earlier releases ran them, so they only cause a warning. */
+const hiddenLines = (document: Document): ReadonlyArray<Diagnostic> => {
+  const anchors = new Map<string, unknown>()
+  const expressions = new Map<unknown, string>()
+  visit(document, {
+    Node: (role, node, parents) => {
+      if (node.anchor !== undefined) anchors.set(node.anchor, node)
+      if (role !== "value") return
+      const keys = parents.filter(isPair).map(({ key }) => String(key))
+      if (!EXPRESSIONS.has(keys.at(-1)!) || keys.some((key) => OF_PLUGINS.has(key))) return
+      expressions.set(isAlias(node) ? anchors.get(node.source) : node, keys.at(-1)!)
+    },
+  })
+  return [...expressions]
+    .filter(([node]) => hidesLine(node))
+    .map(([node, key]) => ({
+      offset: offsetOf(node) ?? 0,
+      message: `${key}: the lines after a // comment are ignored, because YAML joins them to it; write "${key}: |" to keep the line breaks`,
+    }))
 }
 
 const DECIMAL = /^[-+]?(0|[1-9]\d*)?(\.\d*)?(e[-+]?\d+)?$/i
