@@ -169,7 +169,7 @@ const REFUSED_RETRY_MS = 5_000
 export const deliverWithRetry = Effect.fnUntraced(function* <E>(
   sink: Sink,
   event: SinkEvent,
-  { id, body, nonce }: Omit<Delivery, "attempt">,
+  { id, body, nonce, reopens }: Omit<Delivery, "attempt">,
   { trace, retry, earlier, lease, draining, before, onRetry, secret }: Attempts<E>,
 ): Effect.fn.Return<DeliveryResult, E> {
   let made = 0
@@ -185,7 +185,8 @@ export const deliverWithRetry = Effect.fnUntraced(function* <E>(
         if (!lease.covers(sink.timeoutMs)) return { _tag: "GivenUp", attempts: made }
       }
       made++
-      failure = yield* attemptOnceInSpan(sink, event, { attempt: earlier + made, id, body, nonce }, trace)
+      const delivery = { attempt: earlier + made, id, body, nonce }
+      failure = yield* attemptOnceInSpan(sink, event, reopens ? { ...delivery, reopens } : delivery, trace)
     }
     if (failure === null) return { _tag: "Delivered", attempts: made }
     const reason = reasonOf(failure)

@@ -1,18 +1,21 @@
 import { Clock, Effect } from "effect"
 import type { Throttle } from "../model/policy.ts"
+import type { Match } from "../model/sink-event.ts"
+import { Permanent } from "../plugin/error.ts"
 import type { Sink } from "../plugin/sink.ts"
 import { type DeliveryRow, type Outcome, Storage } from "../storage/storage.ts"
 import type { AttemptPolicy } from "./attempt-policy.ts"
-import { deliverWithRetry, type DeliveryResult } from "./attempts.ts"
+import { deliverWithRetry, type DeliveryResult, reasonOf } from "./attempts.ts"
 import type { Draining } from "./draining.ts"
 import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
+import { reopenedBy } from "./reopened.ts"
 import { Resenders } from "./resend/resenders.ts"
 import type { DeliveryServices } from "./services.ts"
 import type { Settlement, Settler } from "./settler.ts"
 import type { SinkHandle, SinkRuntime } from "./sink-handle.ts"
 import { secondsOf } from "./status.ts"
 import { throttleApplies, type Reservation, throttledReason, ThrottleWindow } from "./throttle.ts"
-import { halvesOf, isRetraction, nameOf, offersOf, spansOf, toSent, type Unit, withoutLeft } from "./unit.ts"
+import { halvesOf, isRetraction, nameOf, offersOf, partOf, spansOf, toSent, type Unit, withoutLeft } from "./unit.ts"
 import { untilStored } from "./until-stored.ts"
 
 export interface UnitRunnerOptions {
@@ -120,7 +123,11 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     })
   }
 
-  const attempts = (unit: Unit, runtime: SinkRuntime): Effect.Effect<DeliveryResult, NetworkFault> =>
+  const attempts = (
+    unit: Unit,
+    runtime: SinkRuntime,
+    reopens: Match | undefined,
+  ): Effect.Effect<DeliveryResult, NetworkFault> =>
     Effect.suspend(() => {
       const allowed = policy.next(runtime)
       if (allowed === null) return Effect.succeed(SINK_DOWN)
@@ -149,13 +156,16 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       const trace = { network: owner.network, sink, parents: () => spansOf(unit) }
       const before = (isLast: boolean) => resendBefore(unit, runtime, isLast)
       const terms = { trace, retry, earlier, lease, draining, before, onRetry, secret: runtime.secret }
-      return Effect.onExit(deliverWithRetry(watched, event, delivery, terms), (exit) => {
-        inFlight.delete(own)
-        // No result counts the attempts of an interrupted delivery. One that a drain or a pause cuts off is left out.
-        const isCutOff = own.since !== null && (draining.isBegun || handle.paused !== null)
-        if (exit._tag === "Failure") unit.attempts += isCutOff ? made - 1 : made
-        return Effect.void
-      })
+      return Effect.onExit(
+        deliverWithRetry(watched, event, reopens ? { ...delivery, reopens } : delivery, terms),
+        (exit) => {
+          inFlight.delete(own)
+          // No result counts the attempts of an interrupted delivery. One that a drain or a pause cuts off is left out.
+          const isCutOff = own.since !== null && (draining.isBegun || handle.paused !== null)
+          if (exit._tag === "Failure") unit.attempts += isCutOff ? made - 1 : made
+          return Effect.void
+        },
+      )
     })
 
   const refusal = (): string | null => {
@@ -252,6 +262,27 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     return true
   })
 
+  /** Turns the matches that a sink blames for a digest into dead letters, and leaves the rest as the next unit. */
+  const dropBlamed = Effect.fnUntraced(function* (run: Run, unit: Unit, { failure, attempts: failed }: Dead) {
+    if (failure?._tag !== "Permanent" || failure.matches === undefined) return false
+    const reasons = new Map(failure.matches.map(({ id, reason }) => [id, reasonOf(new Permanent({ reason }))]))
+    const { bad, rest } = Object.groupBy(unit.items, ({ row }) => (reasons.has(row.matchId) ? "bad" : "rest"))
+    if (bad === undefined) return false
+    const blamed = partOf(unit, bad, failed)
+    run.units.splice(run.next, 1, blamed, ...(rest === undefined ? [] : [partOf(unit, rest, failed)]))
+    showError(null, unit)
+    yield* finish(run, blamed, ({ seq, attempts, matchId }) => ({
+      seq,
+      state: "dead",
+      attempts: attempts + blamed.attempts,
+      reason: reasons.get(matchId)!,
+    }))
+    yield* logDeadLetter(blamed, earlierOf(blamed) + blamed.attempts, reasons.get(bad[0]!.row.matchId)!)
+    // Otherwise a restart could find the rows of two digests interleaved, and cut the new one at the end of a page.
+    yield* settler.written
+    return true
+  })
+
   const deliverUpTo = Effect.fnUntraced(function* (
     run: Run,
     admission: Admission,
@@ -265,7 +296,10 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
         continue
       }
       run.units[run.next] = unit
-      const result = yield* attempts(unit, runtime)
+      const { row: first } = unit.items[0]!
+      const mayReopen = first.kind === "retracted" && first.payload !== ""
+      const reopens = mayReopen ? yield* reopenedBy(storage, first).pipe(untilStored(status)) : undefined
+      const result = yield* attempts(unit, runtime, reopens)
       policy.ended(result)
       if (result._tag === "GivenUp") {
         unit.attempts += result.attempts
@@ -289,6 +323,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
         run.units.splice(run.next, 1, ...halvesOf(unit, dead.attempts))
         return "continue"
       }
+      if (dead !== null && (yield* dropBlamed(run, unit, dead))) return "continue"
       // If this delivery used up its retries, the later rows are waiting for a failing sink.
       const waits = dead !== null && !dead.rejected && (run.next + 1 < run.units.length || run.more())
       showError(waits ? dead.reason : null, unit)

@@ -54,14 +54,17 @@ export const unitOfBatch = (items: ReadonlyArray<WorkItem>): Unit => ({
   write: items.length === 1 ? "offered" : "digest",
 })
 
-/** Splits a digest that is too large. Both halves inherit its `failed` attempts. */
-export const halvesOf = ({ items, attempts }: Unit, failed: number): ReadonlyArray<Unit> => {
-  const middle = Math.ceil(items.length / 2)
-  return [items.slice(0, middle), items.slice(middle)].map((half) => ({
-    items: half,
-    attempts: attempts + failed,
-    write: "digest",
-  }))
+/** Some rows of a digest, as a digest of their own. It inherits the `failed` attempts. */
+export const partOf = ({ attempts }: Unit, items: ReadonlyArray<WorkItem>, failed: number): Unit => ({
+  items,
+  attempts: attempts + failed,
+  write: "digest",
+})
+
+/** Splits a digest that is too large. */
+export const halvesOf = (unit: Unit, failed: number): ReadonlyArray<Unit> => {
+  const middle = Math.ceil(unit.items.length / 2)
+  return [unit.items.slice(0, middle), unit.items.slice(middle)].map((half) => partOf(unit, half, failed))
 }
 
 export const isRetraction = ({ items }: Unit): boolean => items[0]!.row.kind === "retracted"

@@ -65,6 +65,8 @@ export class Permanent extends Schema.TaggedError<Permanent>()("Permanent", {
   gone: Schema.optionalKey(Schema.Boolean),
   /** The receiver refused the credentials (HTTP 401, 403). A sink with `file:` secrets then waits for new ones. */
   unauthorized: Schema.optionalKey(Schema.Boolean),
+  /** The matches that are at fault in a digest, of which nothing was sent. The others are then delivered without them. */
+  matches: Schema.optionalKey(Schema.Array(Schema.Struct({ id: Schema.String, reason: Schema.String }))),
 }) {
   override get message() {
     return this.reason

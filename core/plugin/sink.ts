@@ -1,6 +1,6 @@
 import type { Effect, Schema, Scope } from "effect"
 import type { Problem } from "../model/problem.ts"
-import type { ResetEvent, SinkEvent } from "../model/sink-event.ts"
+import type { Match, ResetEvent, SinkEvent } from "../model/sink-event.ts"
 import { type Builder, makeOf } from "./builder.ts"
 import type { Egress } from "./egress.ts"
 import type { DeliveryError, PluginRefused } from "./error.ts"
@@ -16,6 +16,8 @@ export interface Delivery {
   readonly attempt: number
   /** Set for a manual replay, so that the receiver can distinguish it from a duplicate. */
   readonly nonce: string | null
+  /** For the retraction of a resolving match: the firing match of its alert, if that alert is now firing again. */
+  readonly reopens?: Match | undefined
 }
 
 export interface Sink {

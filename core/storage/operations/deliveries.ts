@@ -21,7 +21,7 @@ export interface DeliveryRow {
   readonly attempts: number
   /** Whether the checkpoint waits for this delivery. */
   readonly slot: boolean
-  /** The match's stored payload; empty for a retraction, which is sent without it. */
+  /** The match's stored payload; empty for a retraction, unless the match resolved an alert. */
   readonly payload: string
   /** The payload's event, if it is already parsed. */
   readonly event?: JsonObject

@@ -9,8 +9,8 @@ import { letterKinds, type LetterParts } from "../../tuples/dead-letter.ts"
 const undelivered = `d.settled_at IS NULL AND (d.kind = 'retracted' OR m.ended = 0)`
 const matchOf = `CROSS JOIN matches m ON m.pk = d.match_pk`
 
-/** A retraction is sent without the payload of its match. */
-const sentPayload = `CASE d.kind WHEN 'match' THEN m.payload ELSE '' END`
+/** A retraction needs the payload of its match only if that resolved an alert. */
+const sentPayload = `CASE WHEN d.kind = 'match' OR m.payload LIKE '%"status":"resolved"%' THEN m.payload ELSE '' END`
 const deliveryRow = `d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, d.state, d.attempts, d.slot, d.digest, m.event_time, ${sentPayload}`
 const matchItem = `position, life, emission, late, id, monitor, primary_pos, secondary_pos, event_time, payload`
 const retractedItem = `ended_position, life, id, monitor, primary_pos, secondary_pos`

@@ -1,6 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
+import { encodePayload } from "../../../../core/model/sink-event.ts"
 import type { DeliveryRow } from "../../../../core/storage/storage.ts"
 import { at, batch, late, match, sink } from "../builders.ts"
 import { all, claim, deliveredRange, everything, retractAll, settleAll, started, type Test } from "./support.ts"
@@ -120,6 +121,29 @@ export const retracting = (test: Test): void => {
       // The rows of the match are over: no outcome that comes late is written.
       yield* settleAll(owner, [...of("pending"), ...of("offered")], "too late")
       assert.strictEqual(yield* storage.deadLetterCount({ network: "net" }), 1)
+    }))
+
+  test("a retraction has the payload of its match only if that resolved an alert", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      const payloads = (["firing", "resolved"] as const).map((status) =>
+        encodePayload({
+          id: status,
+          monitor: "m",
+          network: "net",
+          event: {},
+          alert: { status, key: "", since: 1, id: "f" },
+        }),
+      )
+      const { rows } = yield* storage.mint(owner, batch(payloads.map((payload, i) => match(at(i + 1), { payload }))))
+      yield* settleAll(owner, rows)
+      yield* storage.invalidate(owner, reorg(0))
+      yield* retractAll(owner)
+      const owed = yield* storage.owed("net", "log", all)
+      assert.deepStrictEqual(
+        owed.map(({ payload }) => payload),
+        ["", payloads[1]],
+      )
     }))
 
   test("a retraction is delivered or dies like any other row", () =>
