@@ -22,6 +22,11 @@ const BodySecret = Schema.String.check(
 
 const MAX_TIMEOUT_MS = 600_000
 
+const RateLimit = Schema.Struct({
+  max_requests: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 10_000 })),
+  window_ms: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 86_400_000 })),
+})
+
 /**
  * Set either `url` or `url_secret`. Header values may be secret references. `timeout_ms` limits one attempt.
  * `body_template` replaces the canonical JSON, and reads `body_secrets` (values or references) as `secrets.NAME`.
@@ -34,6 +39,7 @@ export const WebhookConfig = Schema.Struct({
   timeout_ms: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: MAX_TIMEOUT_MS })).pipe(
     Schema.withDecodingDefault(Effect.succeed(10_000)),
   ),
+  rate_limit: Schema.optionalKey(RateLimit),
   body_template: Schema.optionalKey(Schema.String),
   body_secrets: Schema.optionalKey(Schema.Record(Schema.String, BodySecret)),
   signing_secrets: Schema.Array(SecretReference).pipe(Schema.withDecodingDefault(Effect.succeed([]))),

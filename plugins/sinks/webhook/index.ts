@@ -8,13 +8,16 @@ import { type Delivery, SinkPlugin } from "../../../core/plugin/sink.ts"
 import { presentTraceparent } from "../../../core/plugin/tracing.ts"
 import { WebhookConfig } from "./config.ts"
 import { outcomeOf, outcomeOfFailure } from "./outcome.ts"
+import { makeRateLimit } from "./rate-limit.ts"
 import { resolveConfig } from "./resolve.ts"
 import { signatureHeader } from "./signature.ts"
+import { blameMatches } from "./template/digest.ts"
+import { BASE_CPU_MS } from "./template/limits.ts"
 
 const MAX_RESPONSE_BYTES = 65_536
 const EXCERPT_LENGTH = 200
 
-/** Extra time on top of `timeout_ms`, for rendering, signing and classifying the response. */
+/** Extra time on top of `timeout_ms`, for signing and classifying the response. */
 const MARGIN_MS = 1_000
 
 const problemsOf = (result: Result.Result<unknown, PluginRefused>): ReadonlyArray<Problem> =>
@@ -73,9 +76,22 @@ export default SinkPlugin.make({
       }
     }
 
+    const bodyOf = Effect.fnUntraced(function* (event: SinkEvent | ResetEvent, { body, reopens }: Delivery) {
+      if (template === null) return body
+      const render = (message: string) => template.render(message, resolved.success)
+      if (event.type !== "digest") return yield* render(reopens ? JSON.stringify({ ...event, reopens }) : body)
+      // No request follows, so the search may use part of its time.
+      const deadline = (yield* Clock.currentTimeMillis) + config.timeout_ms / 2
+      return yield* Effect.catchTag(render(body), "Permanent", (failure) =>
+        blameMatches(event.matches, failure, render, deadline),
+      )
+    })
+
+    const countRequest = config.rate_limit === undefined ? Effect.void : makeRateLimit(config.rate_limit)
+
     const deliver = Effect.fnUntraced(function* (event: SinkEvent | ResetEvent, delivery: Delivery) {
-      const text = template === null ? delivery.body : yield* template.render(delivery.body, resolved.success)
-      const body = Buffer.from(text)
+      const body = Buffer.from(yield* bodyOf(event, delivery))
+      yield* countRequest
       yield* Effect.annotateCurrentSpan({ "http.request.method": "POST", "server.address": url.hostname })
       const response = yield* egress
         .request({
@@ -99,6 +115,8 @@ export default SinkPlugin.make({
       if (failure !== null) return yield* failure
     })
 
-    return { timeoutMs: config.timeout_ms + MARGIN_MS, ...template?.findings, deliver, reset: deliver }
+    // A template that exceeds its time must fail for good, which it would not if the attempt timed out first.
+    const timeoutMs = config.timeout_ms + MARGIN_MS + (template === null ? 0 : 2 * BASE_CPU_MS)
+    return { timeoutMs, ...template?.findings, deliver, reset: deliver }
   }),
 })

@@ -1,8 +1,9 @@
-import { Result } from "effect"
+import * as Result from "effect/Result"
 import type { Problem } from "../../../../core/model/problem.ts"
-import { type Engine, NAME } from "./engine.ts"
+import type { Engine } from "./engine.ts"
 import { codeOf, literalOf } from "./expression.ts"
 import { type Body, isValidJson } from "./json.ts"
+import { EXCEEDS, limitIn, NAME } from "./limits.ts"
 import type { Names, Use } from "./parser.ts"
 
 const FUNCTIONS = new Set(["range", "dict", "namespace", "cycler", "joiner", "debug", "caller", "loop", "super"])
@@ -62,17 +63,25 @@ const sampleMatch = (source: string) => {
   return { id: "a".repeat(64), monitor: "monitor", network: "network", event }
 }
 
-/** Finds probable mistakes. It renders samples to find the types of message that a template does not handle. */
+/**
+ * Finds probable mistakes. It renders samples to find the types of message that a template does not handle, and throws
+ * if one of them exceeds a limit.
+ */
 export const warningsOf = (
   source: string,
   { ambiguousLines }: Names,
-  render: (message: string) => Body,
+  render: (message: object) => Body,
 ): { readonly warnings: ReadonlyArray<string>; readonly noDigests?: string } => {
   const failureOf = (message: object): string | null =>
     Result.match(
-      Result.try(() => render(JSON.stringify(message))),
+      Result.try(() => render(message)),
       {
-        onFailure: messageOf,
+        onFailure: (error) => {
+          const limit = limitIn(messageOf(error))
+          // Without an event, the engine may give up on an empty value, which is no matter of size.
+          if (limit !== undefined && (limit !== EXCEEDS.engine || "event" in message)) throw error
+          return messageOf(error)
+        },
         onSuccess: ({ text, isJson }) => {
           if (text.trim() === "") return "the body is empty"
           return isJson && !isValidJson(text) && !text.trim().split("\n").every(isValidJson)
@@ -82,7 +91,13 @@ export const warningsOf = (
       },
     )
   const match = sampleMatch(source)
-  const retraction = failureOf({ type: "retracted", match_id: match.id })
+  const [single, digest, retraction] = [
+    { type: "match", ...match },
+    { type: "digest", matches: [match, match] },
+    { type: "retracted", match_id: match.id },
+    { type: "match", ...match, alert: { status: "firing", key: "1", since: 1, id: match.id } },
+    { type: "reset", network: match.network, after: { primary: 1, secondary: 1 } },
+  ].map(failureOf)
   const warnings = Array.from(
     ambiguousLines,
     (line) =>
@@ -101,9 +116,7 @@ export const warningsOf = (
     }
   }
   // If the match fails too, the sample may be at fault.
-  const digest =
-    failureOf({ type: "match", ...match }) === null ? failureOf({ type: "digest", matches: [match, match] }) : null
-  return digest === null
+  return digest === null || single !== null
     ? { warnings }
     : { warnings, noDigests: `${NAME} cannot render a digest (${digest}); ${advice}` }
 }

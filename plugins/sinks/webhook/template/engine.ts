@@ -1,15 +1,11 @@
 import { Environment } from "minijinja-js"
 import { numberOf, TESTS } from "./compare.ts"
 import { Refusal } from "./exact.ts"
+import { EXCEEDS, MAX_BODY_BYTES, MAX_STEPS, NAME } from "./limits.ts"
 import { escapeStandIns, NUMBER } from "./marks.ts"
 import { date, inOrder, NUMBER_FILTERS, operate, ordersAmounts, units } from "./number-filters.ts"
 import { Numbers } from "./numbers.ts"
 import { TEXT_FILTERS } from "./text-filters.ts"
-
-export const NAME = "body_template"
-
-// Bounds a template's loops, and is enough for a digest of 10,000 matches.
-const FUEL = 5_000_000
 
 /** A callback that throws breaks the engine. Returning this, which it cannot convert, stops it at the right line. */
 const STOP = 1n << 64n
@@ -18,11 +14,21 @@ const MARKED_NUMBER = new RegExp(`"${NUMBER}([^"]*)"`, "g")
 
 type Callback = (...values: Array<never>) => unknown
 
+/** How the engine reports its own limits. */
+const LIMITS: ReadonlyArray<readonly [RegExp, string]> = [
+  [/^engine ran out of fuel/, EXCEEDS.steps],
+  [/recursion limit|^RangeError: Maximum call stack|^RuntimeError: memory access out of bounds/, EXCEEDS.depth],
+  [/^invalid operation: range has too many/, EXCEEDS.range],
+  [/^RangeError: Invalid string length/, EXCEEDS.memory],
+  [/^RuntimeError: unreachable/, EXCEEDS.engine],
+]
+
 /** The first line of the engine's error, with `(in body_template:2)` rewritten as `line 2`. */
 const refusalOf = (error: unknown, reason?: string): Refusal => {
   const text = String(error)
   const line = / \(in body_template:(\d+)\)$/m.exec(text)
-  const message = reason ?? text.slice(0, line?.index).replace(/^Error: |\n[^]*/g, "")
+  const own = text.slice(0, line?.index).replace(/^Error: |\n[^]*/g, "")
+  const message = reason ?? LIMITS.find(([pattern]) => pattern.test(own))?.[1] ?? own
   return new Refusal(line === null ? message : `line ${line[1]}: ${message}`, { cause: error })
 }
 
@@ -33,9 +39,8 @@ export const checkSyntax = (source: string): void => {
     environment.addTemplate(NAME, source)
   } catch (error) {
     throw refusalOf(error)
-  } finally {
-    environment.free()
   }
+  environment.free()
 }
 
 /** A product or quotient as the engine would compute it. */
@@ -62,16 +67,13 @@ export class Engine {
   }
 
   render(variables: unknown): string {
-    return this.#run((environment) => environment.renderTemplate(NAME, variables))
+    const output = this.#run((environment) => environment.renderTemplate(NAME, variables))
+    if (output.length > MAX_BODY_BYTES) throw new Refusal(EXCEEDS.body)
+    return output
   }
 
   evaluate(expression: string, variables: unknown = {}): unknown {
     return this.#run((environment) => environment.evalExpr(expression, variables))
-  }
-
-  free(): void {
-    this.#environment?.free()
-    this.#environment = null
   }
 
   #run<A>(use: (environment: Environment) => A): A {
@@ -122,7 +124,7 @@ export class Engine {
       filters[name] = (value: unknown, ...rest) => filter(String(value ?? ""), ...rest)
     }
     const environment = new Environment()
-    environment.fuel = FUEL
+    environment.fuel = MAX_STEPS
     for (const [name, filter] of Object.entries(filters)) environment.addFilter(name, this.#guard(filter))
     for (const [names, test] of TESTS) for (const name of names) environment.addTest(name, this.#guard(test))
     environment.addGlobal("__conversion", () => this.#numbers.conversion)

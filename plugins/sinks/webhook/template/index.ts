@@ -1,18 +1,13 @@
-import { Effect, type Scope } from "effect"
+import { Effect, Result, type Scope } from "effect"
+import type { Problem } from "../../../../core/model/problem.ts"
 import { Permanent, PluginRefused, type Transient } from "../../../../core/plugin/error.ts"
 import { excerpt } from "../../../../core/plugin/secrets-excerpt.ts"
 import type { Sink } from "../../../../core/plugin/sink.ts"
 import type { ResolvedConfig } from "../resolve.ts"
-import { messageOf, problemsOf, warningsOf } from "./check.ts"
-import { checkSyntax, NAME } from "./engine.ts"
-import { Renderer } from "./renderer.ts"
-import { rewrite } from "./rewrite.ts"
-import { makeRenderThread } from "./thread.ts"
+import { EXCEEDS, limitIn, MAX_SOURCE_BYTES, NAME } from "./limits.ts"
+import { makeJobRunner } from "./process.ts"
 
 const MAX_REASON_LENGTH = 500
-
-/** About 25 matches. Longer messages would hold the event loop, so a thread renders them. */
-const MAX_INLINE_LENGTH = 16 * 1024
 
 export interface Template {
   /** Renders a message's JSON. The engine sees plain data only; functions and prototypes do not exist in it. */
@@ -23,41 +18,51 @@ export interface Template {
   readonly findings: Pick<Sink, "problems" | "warnings" | "noDigests">
 }
 
-const refusing = <A>(run: () => A) =>
-  Effect.try({ try: run, catch: (error) => PluginRefused.of([{ path: NAME, message: messageOf(error) }]) })
+const withAdvice = (reason: string): string =>
+  limitIn(reason) === undefined ? reason : `${reason}; docs/templates.md lists the limits`
+
+const refusal = (reason: string) => PluginRefused.of([{ path: NAME, message: withAdvice(reason) }])
 
 const variablesOf = (message: string, secrets: ResolvedConfig["bodySecrets"]): string =>
   `{"secrets":${JSON.stringify(secrets)},${message.slice(1)}`
+
+const sizeProblems = (source: string): ReadonlyArray<Problem> => {
+  const bytes = Buffer.byteLength(source)
+  const message = `it has ${bytes} bytes; at most ${MAX_SOURCE_BYTES} are accepted`
+  return bytes > MAX_SOURCE_BYTES ? [{ path: NAME, message, tolerated: true }] : []
+}
+
+/** An example exceeded a limit. What the engine stops at once did no harm in earlier releases. */
+const limitProblem = (reason: string): Problem => {
+  const problem = { path: NAME, message: `it cannot render an example message: ${withAdvice(reason)}` }
+  const isHarmless = [EXCEEDS.depth, EXCEEDS.range, EXCEEDS.engine].includes(limitIn(reason) ?? "")
+  return isHarmless ? { ...problem, tolerated: true } : problem
+}
 
 /** Compiles a template. Syntax errors and, later, rendering errors are reported with their line. */
 export const compileTemplate = Effect.fnUntraced(function* (
   source: string,
   secretNames: ReadonlyArray<string>,
 ): Effect.fn.Return<Template, PluginRefused, Scope.Scope> {
-  const rewritten = yield* refusing(() => {
-    checkSyntax(source)
-    return rewrite(source)
-  })
-  const renderer = yield* Effect.acquireRelease(
-    Effect.sync(() => new Renderer(rewritten.code)),
-    (made) => Effect.sync(() => made.free()),
-  )
-  const renderInThread = yield* makeRenderThread(rewritten.code)
-
-  const problems = yield* refusing(() => problemsOf(renderer.plain, rewritten, secretNames))
-  const sampleSecrets = Object.fromEntries(secretNames.map((name) => [name, "1"]))
-  const renderSample = (message: string) => renderer.render(variablesOf(message, sampleSecrets))
+  const run = yield* makeJobRunner(source)
+  const examine = <Job extends "check" | "trySamples">(job: Job) =>
+    run(job, secretNames).pipe(
+      Effect.retry({ times: 2 }),
+      Effect.mapError(({ reason }) => new PluginRefused({ reason })),
+    )
+  const checked = yield* examine("check")
+  if (Result.isFailure(checked)) return yield* refusal(checked.failure)
+  const tried = yield* examine("trySamples")
+  const problems = [...sizeProblems(source), ...checked.success]
   return {
-    findings: { problems, ...warningsOf(source, rewritten, renderSample) },
-    render: (message, { bodySecrets, hidden }) => {
-      const variables = variablesOf(message, bodySecrets)
-      const failure = (error: unknown) => {
-        const reason = excerpt(messageOf(error), { secrets: hidden, limit: MAX_REASON_LENGTH, keep: "start" })
-        return new Permanent({ reason: `${NAME}: ${reason}` })
-      }
-      return message.length > MAX_INLINE_LENGTH
-        ? Effect.filterOrFail(renderInThread(variables), (answer) => typeof answer === "string", failure)
-        : Effect.try({ try: () => renderer.render(variables).text, catch: failure })
-    },
+    findings: Result.isSuccess(tried)
+      ? { problems, ...tried.success }
+      : { problems: [...problems, limitProblem(tried.failure)] },
+    render: Effect.fnUntraced(function* (message, { bodySecrets, hidden }) {
+      const body = yield* run("render", variablesOf(message, bodySecrets))
+      if (Result.isSuccess(body)) return body.success
+      const reason = excerpt(withAdvice(body.failure), { secrets: hidden, limit: MAX_REASON_LENGTH, keep: "start" })
+      return yield* new Permanent({ reason: `${NAME}: ${reason}` })
+    }),
   }
 })

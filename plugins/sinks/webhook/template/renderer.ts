@@ -25,9 +25,4 @@ export class Renderer {
     }
     return assemble(this.plain.render(JSON.parse(json)))
   }
-
-  free(): void {
-    this.plain.free()
-    this.#protecting.free()
-  }
 }

@@ -105,11 +105,18 @@ const marked = (tag: Tag, { code, own }: Expression): string => {
   return before + mark + withCode(tag, code) + END + after
 }
 
+/** A rewritten template. `code` consists of `parts`, one for each of the source's `tags` and texts. */
+export interface Rewritten extends Names {
+  readonly code: string
+  readonly tags: ReadonlyArray<Tag | string>
+  readonly parts: ReadonlyArray<string>
+}
+
 /**
  * Rewrites a template of valid syntax. Operators and numeric filters become calls of exact ones, because MiniJinja
  * cannot override operators. Output tags get the marks that `assemble` reads.
  */
-export const rewrite = (source: string): Names & { readonly code: string } => {
+export const rewrite = (source: string): Rewritten => {
   const names: Names = { variables: new Map(), uses: [], ambiguousLines: new Set() }
   let openCaptures = 0
   const tags = tokenize(source)
@@ -127,5 +134,5 @@ export const rewrite = (source: string): Names & { readonly code: string } => {
     const value = new Parser(part, names).expression()
     return openCaptures > 0 || reusesOutput ? withCode(part, value.code) : marked(part, value)
   })
-  return { ...names, code: parts.join("") }
+  return { ...names, code: parts.join(""), tags, parts }
 }

@@ -16,7 +16,7 @@ it.live("large messages render off the event loop, each with its own body or err
     const failure = Effect.map(Effect.flip(render(0)), ({ _tag, reason }) => `${_tag} ${reason}`)
     assert.deepStrictEqual(yield* Effect.all([render(3), failure, render(4)], { concurrency: 3 }), [
       "4",
-      "Permanent body_template: line 1: division by zero",
+      "Permanent body_template: line 1: division by zero, in {{ 12 // n }}",
       "3",
     ])
   }),

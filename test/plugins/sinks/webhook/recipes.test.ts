@@ -1,12 +1,17 @@
 import { readFileSync } from "node:fs"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
+import { TestClock } from "effect/testing"
 import { formatUnits } from "viem"
 import { parse } from "yaml"
 import type { Match } from "../../../../core/model/sink-event.ts"
+import { endOf } from "../../../../core/model/cursor.ts"
 import webhook from "../../../../plugins/sinks/webhook/index.ts"
 import { compileTemplate } from "../../../../plugins/sinks/webhook/template/index.ts"
+import { TimedChain } from "../../../core/gates/chain.ts"
 import { respond, startReceiver } from "../../../support/receiver.ts"
+import { resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
+import { waitUntil } from "../../../support/scripted-source.ts"
 import { aMatch, digestDelivery, makeSink, matchDelivery, pluginServices, retractedDelivery } from "../sink.ts"
 import { ROUTING_KEY, SERVICES } from "./services.ts"
 import { rendered } from "./templates.ts"
@@ -105,7 +110,92 @@ describe.each(["Slack", "Discord", "Telegram", "Teams", "PagerDuty"] as const)("
   )
 })
 
+describe.each(["Slack", "Discord", "Telegram", "Teams"] as const)("the recipe for %s and alerts", (name) => {
+  it.live("tells firing, resolved and firing again apart, also without arguments", () =>
+    Effect.gen(function* () {
+      const { sink, seen } = yield* start(name)
+      const alert = { status: "firing", key: NAMES[4]!, since: 1, id: "firing" } as const
+      const firing = { ...aMatch("firing"), event: { kind: "absence" }, alert }
+      const resolved = { ...matchOf(1), alert: { ...alert, key: "", status: "resolved" } } as const
+      const [event, delivery] = retractedDelivery(resolved.id)
+      yield* sink.deliver(...matchDelivery(firing))
+      yield* sink.deliver(...digestDelivery([resolved, matchOf(2)]))
+      yield* sink.deliver(event, { ...delivery, reopens: firing })
+      assert.lengthOf(seen.lines, 4)
+      assert.match(seen.lines[0]!, /^large-transfers is firing for .*EVIL.* \(match firing\)$/)
+      assert.strictEqual(seen.lines[1], "large-transfers is resolved (match 1fffffff)")
+      assert.strictEqual(seen.lines[3], "Retracted: match 1fffffff. large-transfers is firing again (match firing)")
+    }).pipe(services),
+  )
+})
+
+describe.each([
+  { predicate: "value < 10", gate: { type: "edge", by: "key" }, breach: [{ key: "a", value: 1 }] },
+  { gate: { type: "absence", window: "10s" }, breach: [] },
+])("the recipe for PagerDuty with $gate.type", ({ breach, ...rule }) => {
+  it.live.each([
+    { undone: "the resolving match", to: 1, expected: ["trigger F", "resolve F", "trigger F"] },
+    { undone: "both matches", to: 0, expected: ["trigger F", "resolve F", "resolve F", "resolve R"] },
+  ])("has an open incident exactly while the alert fires, also after retracting $undone", ({ to, expected }) =>
+    Effect.gen(function* () {
+      const [chain, receiver] = [new TimedChain(), yield* startReceiver()]
+      const config = {
+        ...recipeOf("PagerDuty").config,
+        url: receiver.origin,
+        body_secrets: { routing_key: ROUTING_KEY },
+      }
+      const runtime = yield* startRuntime({
+        plugins: [webhook, chain.plugin],
+        resources: {
+          networks: [{ id: "net", module: "timed", config: {} }],
+          sinks: [{ id: "s", module: "webhook", buffer: "DURABLE", config }],
+          monitors: [{ id: "m", network: "net", selector: {}, sinks: ["s"], ...rule }],
+        },
+      })
+      const received = (count: number) => waitUntil(`${count} requests`, () => receiver.requests.length >= count)
+      chain.add(20, breach)
+      yield* received(1)
+      chain.add(21, [{ key: "a", value: 50 }])
+      yield* received(2)
+      yield* waitForCheckpoint(runtime, "net", 2)
+      yield* resourcesOf(runtime).pauseNetwork("net")
+      yield* resourcesOf(runtime).rewindNetwork("net", endOf(to))
+      yield* received(expected.length)
+
+      for (const { body } of receiver.requests)
+        assert.isTrue(Option.isSome(SERVICES.PagerDuty.read(`${body}`)), `${body}`)
+      const events = receiver.requests.map(({ body }) => JSON.parse(`${body}`))
+      assert.deepStrictEqual(
+        events.map(({ event_action, dedup_key }) => `${event_action} ${dedup_key === events[0].dedup_key ? "F" : "R"}`),
+        expected,
+      )
+    }),
+  )
+})
+
 describe("the page on templates", () => {
+  it.effect("has a Teams recipe that never posts more than 25 times in 300 s, whatever the throttle exempts", () =>
+    Effect.gen(function* () {
+      const { sink, receiver } = yield* start("Teams")
+      receiver.always(SERVICES.Teams.accepted)
+      const retract = (count: number) =>
+        Effect.forEach(Array.from({ length: count }), (_, i) =>
+          Effect.result(sink.deliver(...retractedDelivery(`${i}`))),
+        )
+      yield* retract(4)
+      yield* TestClock.adjust("200 seconds")
+      const last = (yield* retract(30)).at(-1)!
+      assert.lengthOf(receiver.requests, 24)
+      assert.include<object>(last._tag === "Failure" ? last.failure : {}, {
+        _tag: "RateLimited",
+        retryAfterMs: 100_000,
+      })
+      yield* TestClock.adjust("100 seconds")
+      yield* retract(30)
+      assert.lengthOf(receiver.requests, 28)
+    }).pipe(services),
+  )
+
   it.live("has a Teams recipe that counts what does not fit into a card", () =>
     Effect.gen(function* () {
       const { sink, seen } = yield* start("Teams")

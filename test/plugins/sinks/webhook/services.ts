@@ -121,7 +121,7 @@ const Teams: Service = {
       fits: bytes <= 28_000,
     }),
   ),
-  perMinute: 240,
+  perMinute: 5,
   accepted: respond(202),
   // A workflow accepts the request, and then fails to post it.
   tooLong: respond(202),

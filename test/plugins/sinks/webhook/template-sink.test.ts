@@ -1,5 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Logger } from "effect"
+import { Context, Effect, Logger } from "effect"
+import { DeadLetters } from "../../../../core/index.ts"
+import { digestId } from "../../../../core/model/sink-event.ts"
 import webhook from "../../../../plugins/sinks/webhook/index.ts"
 import { allTransfers, databaseFile } from "../../../core/engine/faults/support.ts"
 import { respond, startReceiver } from "../../../support/receiver.ts"
@@ -48,8 +50,8 @@ describe("saving a template", () => {
       const warningsOf = (source: string) =>
         Effect.map(resources.putSink({ ...sinkWith(source), aggregate: {} }), () => lines.splice(0).join("\n"))
       const both = yield* warningsOf("{{ matches | default([]) | length }} {{ event.args.value | units(6) }}")
-      assert.include(both, "sink s: body_template cannot render a retraction (line 1: undefined value)")
-      assert.include(both, "(it aggregates), but its body_template cannot render a digest (line 1: undefined value)")
+      assert.include(both, "sink s: body_template cannot render a retraction (line 1: event is undefined, in {{")
+      assert.include(both, "(it aggregates), but its body_template cannot render a digest (line 1: event is undefined")
       assert.include(yield* warningsOf('{"n": {{ event.block.number if event }}}'), "(the body is not valid JSON)")
       assert.notInclude(yield* warningsOf("{{ [id, match_id, matches] | tojson }}"), "body_template")
     }).pipe(logTo(lines))
@@ -75,6 +77,59 @@ describe("saving a template", () => {
       assert.include(lines.join("\n"), 'sink s: body_template: line 1: unknown filter "nope"')
     }).pipe(logTo(lines))
   })
+})
+
+describe("a digest in which some matches do not render", () => {
+  const LINES = "{% for m in matches %}{{ m.id }} {{ 0 // m.event.args.value }},{% endfor %}"
+
+  /** Delivers one digest through a throttle that would turn a second request into dead letters. */
+  const deliver = Effect.fnUntraced(function* (source: string, values: ReadonlyArray<bigint>, maxDeliveries = 1) {
+    const [receiver, feed] = [yield* startReceiver(), new ScriptedFeed()]
+    feed.append(values.map((value) => ({ name: "Transfer", value })))
+    const sink = {
+      ...sinkWith(source, { url: receiver.origin, timeout_ms: 120_000 }),
+      aggregate: { maxBatch: values.length },
+      throttle: { maxDeliveries, windowMs: 3_600_000 },
+    }
+    const runtime = yield* startRuntime({
+      plugins: [webhook, scriptedSource(feed)],
+      resources: { networks, sinks: [sink], monitors: [allTransfers(["s"])] },
+    })
+    yield* waitForCheckpoint(runtime, "test", 1)
+    const { items } = yield* Context.get(runtime, DeadLetters).list({ network: "test", first: 200, after: null })
+    return { requests: receiver.requests, letters: items.map(({ node }) => node) }
+  })
+
+  it.live("is sent without them, under the id of its members, and their reasons name the field", () =>
+    Effect.gen(function* () {
+      const values = Array.from({ length: 100 }, (_, i) => ([0, 41, 42, 99].includes(i) ? 0n : BigInt(i)))
+      const { requests, letters } = yield* deliver(LINES, values)
+      assert.lengthOf(requests, 1)
+      const sent = `${requests[0]!.body}`.match(/\w{64}/g)!
+      assert.lengthOf(sent, 96)
+      assert.strictEqual(requests[0]!.headers["webhook-id"], digestId(sent.map((matchId) => ({ matchId, life: 1 }))))
+      assert.lengthOf(letters, 4)
+      for (const { matchId, reason } of letters) {
+        assert.notInclude(sent, matchId)
+        assert.strictEqual(
+          reason,
+          "permanent: body_template: line 1: division by zero, in {{ 0 // m.event.args.value }}",
+        )
+      }
+    }),
+  )
+
+  it.live("sends nothing if none renders", () =>
+    Effect.map(deliver(LINES, [0n, 0n, 0n]), ({ requests, letters }) =>
+      assert.deepStrictEqual([requests.length, letters.length], [0, 3]),
+    ),
+  )
+
+  it.live("is split if they fail only together", () =>
+    Effect.map(deliver("{{ 4 // (4 - matches | length) }}", [1n, 2n, 3n, 4n], 2), ({ requests, letters }) =>
+      assert.deepStrictEqual([requests.map(({ body }) => `${body}`), letters], [["2", "2"], []]),
+    ),
+  )
 })
 
 describe("a secret in the body", () => {

@@ -103,9 +103,37 @@ describe("amounts in a template", () => {
     ({ code, a, says }) =>
       Effect.gen(function* () {
         const render = yield* renderer(`{{ 1 +\n 1 }}\n{{ ${code} }}`)
-        assert.strictEqual((yield* Effect.flip(render({ a }))).reason, `body_template: line 3: ${says}`)
+        assert.strictEqual(
+          (yield* Effect.flip(render({ a }))).reason,
+          `body_template: line 3: ${says}, in {{ ${code} }}`,
+        )
         assert.match(yield* render({ a: "1" }), /^2\n./)
       }),
+  )
+})
+
+describe("a template that fails", () => {
+  const long = "x".repeat(300)
+  it.effect.each([
+    ["{{ id }} {{ nope.x }}", "line 1: nope is undefined, in {{ nope.x }}"],
+    [
+      "{{ event.args.c or event.reads.x.y }}",
+      "line 1: event.reads is undefined, in {{ event.args.c or event.reads.x.y }}",
+    ],
+    ["{{ event['args'].list[0] }}", "line 1: event['args'].list is undefined, in {{ event['args'].list[0] }}"],
+    ["{% macro f(v) %}\n{{- v.c.d }}{% endmacro %}\n{{ f(event) }}", "line 2: v.c is undefined, in {{- v.c.d }}"],
+    [
+      "{% set x = {'n': 1} %}{% if b %}\n{% elif a.b.c\n %}{% endif %}",
+      "line 2: a.b is undefined, in {% elif a.b.c %}",
+    ],
+    [
+      `{{ ['${long}', event.args.c | units(6)] }}`,
+      "line 1: units needs a number, but the value is missing, near event.args.c",
+    ],
+  ])("names the field: %s", ([source, says]) =>
+    Effect.map(Effect.flip(rendered(source!, { a: '"' })), ({ reason }) =>
+      assert.strictEqual(reason, `body_template: ${says}`),
+    ),
   )
 })
 

@@ -303,22 +303,25 @@ describe("a webhook's template", () => {
   )
 
   it.live.each([
-    { body_template: "fine\n\n{{ event.no.such }}", says: "body_template: line 3: undefined value" },
+    {
+      body_template: "fine\n\n{{ event.no.such }}",
+      says: "body_template: line 3: event.no is undefined, in {{ event.no.such }}",
+    },
     {
       body_template: "{{ type.constructor('return 1')() }}",
-      says: "body_template: line 1: unknown method: string has no method named constructor",
+      says: "body_template: line 1: unknown method: string has no method named constructor, in {{ type.constructor('return 1')() }}",
     },
     {
       body_template: "{% for i in range(9999) %}{% for j in range(9999) %}x{% endfor %}{% endfor %}",
-      says: "body_template: line 1: engine ran out of fuel",
+      says: "body_template: line 1: engine ran out of fuel after 5000000 steps; docs/templates.md lists the limits",
     },
     {
       body_template: "{% macro a() %}{{ a() }}{% endmacro %}{{ a() }}",
-      says: "body_template: line 1: invalid operation: recursion limit exceeded",
+      says: "body_template: line 1: recursion limit exceeded: it is nested too deeply; docs/templates.md lists the limits",
     },
     {
       body_template: "{% include '/etc/passwd' %}",
-      says: 'body_template: line 1: template not found: tried to include non-existing template "/etc/passwd"',
+      says: "body_template: line 1: template not found: tried to include non-existing template \"/etc/passwd\", in {% include '/etc/passwd' %}",
     },
   ])("that fails is Permanent with its line, and nothing is sent: $body_template", ({ body_template, says }) =>
     Effect.gen(function* () {

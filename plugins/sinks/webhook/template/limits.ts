@@ -1,0 +1,32 @@
+export const NAME = "body_template"
+
+const MIB = 1024 * 1024
+
+export const MAX_SOURCE_BYTES = 64 * 1024
+export const MAX_BODY_BYTES = 16 * MIB
+
+/** Bounds a template's loops, and is enough for a digest of 10,000 matches. */
+export const MAX_STEPS = 5_000_000
+
+export const BASE_CPU_MS = 2_000
+
+/** What one rendering may take. It grows with the length of the template and its message. */
+export const allowanceFor = (length: number) => {
+  const mib = Math.min(length / MIB, 12)
+  return { cpuMs: BASE_CPU_MS + 500 * mib, bytes: (128 + 32 * mib) * MIB }
+}
+
+/** The reasons for exceeding a limit. */
+export const EXCEEDS = {
+  time: "it needs too much time",
+  memory: "it needs too much memory",
+  steps: `engine ran out of fuel after ${MAX_STEPS} steps`,
+  body: `its body is larger than ${MAX_BODY_BYTES / MIB} MiB`,
+  depth: "recursion limit exceeded: it is nested too deeply",
+  range: "a range has more than 100000 numbers",
+  engine: "the engine gave up, as it does on a value of gigabytes or on [::-1] of an empty one",
+}
+
+/** The limit that a reason names, if any. */
+export const limitIn = (reason: string): string | undefined =>
+  Object.values(EXCEEDS).find((limit) => reason.replace(/^line \d+: /, "").startsWith(limit))
