@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { Effect, References, Schedule, Schema } from "effect"
 import type { Conflict, Refused } from "../core/definitions/error.ts"
-import { Problem } from "../core/model/problem.ts"
+import { firstProblems, Problem } from "../core/model/problem.ts"
 import { changesOf } from "../core/plugin/loader/changes.ts"
 import { Resources } from "../core/services/resources.ts"
 import { type SeedFile, Seeds } from "../core/services/seeds.ts"
@@ -42,7 +42,7 @@ const filesOf = Effect.fnUntraced(function* ({ files, problems }: SeedsDirectory
     Effect.as([]),
     Effect.catchTag("SeedsRefused", (refused) => Effect.succeed(refused.problems)),
   )
-  return yield* new SeedsRefused({ problems: [...problems, ...others] })
+  return yield* new SeedsRefused({ problems: firstProblems([...problems, ...others]) })
 })
 
 /** Reads the directory, and logs the ignored files that are not `known` yet. */

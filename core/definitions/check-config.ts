@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { Effect, Result, type Scope } from "effect"
-import { type Problem, refusalsOf, under } from "../model/problem.ts"
+import { firstProblems, type Problem, refusalsOf, under } from "../model/problem.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { PluginRefused } from "../plugin/error.ts"
@@ -24,7 +24,7 @@ export const checkConfig = Effect.fnUntraced(function* (
   isStrict: boolean,
 ): Effect.fn.Return<Result.Result<Config, ReadonlyArray<Problem>>, never, Egress | Secrets> {
   const unmasked = unmaskConfig(written, stored, plugin.sensitive)
-  const problems: Array<Problem> = Result.isFailure(unmasked) ? [...unmasked.failure] : []
+  const problems: Array<Problem> = Result.isFailure(unmasked) ? [...firstProblems(unmasked.failure)] : []
   const config = Result.isSuccess(unmasked) ? unmasked.success : written
   const decode = (input: Config) => decodeConfig<unknown>(plugin.config, input, plugin.sensitive)
   const unsupported: Array<Problem> = []
@@ -37,10 +37,10 @@ export const checkConfig = Effect.fnUntraced(function* (
     const built: Effect.Effect<unknown, PluginRefused, Scope.Scope | Egress | Secrets> = plugin.make(decoded.success)
     const made = yield* Effect.result(Effect.scoped(makeInTime(built)))
     if (Result.isFailure(made)) {
-      problems.push(...(made.failure.problems ?? [{ path: "", message: made.failure.reason }]))
+      problems.push(...firstProblems(made.failure.problems ?? [{ path: "", message: made.failure.reason }]))
     } else if (plugin.kind === "sink" && !isDeepStrictEqual(config, stored)) {
       // An unchanged config passes, because an embedding program saves its sinks again at every start.
-      problems.push(...refusalsOf((made.success as Sink).problems ?? [], isStrict))
+      problems.push(...firstProblems(refusalsOf((made.success as Sink).problems ?? [], isStrict)))
     }
     if (resets && Result.isSuccess(made) && (made.success as Sink).reset === undefined) {
       unsupported.push({ path: "resets", message: `is true, but "${plugin.name}" has no reset function; remove it` })

@@ -1,7 +1,7 @@
-import { Effect, Result } from "effect"
+import { Effect, Result, Schema } from "effect"
 import { MonitorLists } from "../lists/monitor-lists.ts"
-import type { Problem } from "../model/problem.ts"
-import { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
+import { firstProblems, type Problem } from "../model/problem.ts"
+import { MonitorDefinition, NetworkDefinition, ResourceId, SinkDefinition } from "../model/resource.ts"
 import type { Egress } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
@@ -127,6 +127,8 @@ const partsOf = (input: unknown, { selector, predicate = null }: Partial<Monitor
   return { selector: selector ?? null, predicate, gate: typeof gate === "object" && gate !== null ? { ...gate } : null }
 }
 
+const isId = Schema.is(ResourceId)
+
 /** The sinks that a monitor lists, including invalid ids. */
 const sinksNamed = (input: unknown, fields: Partial<MonitorDefinition>): ReadonlyArray<unknown> => {
   const written = fields.sinks ?? fieldOf(input, "sinks")
@@ -142,12 +144,13 @@ const checkMonitor = (
 ): Result.Result<MonitorEntry, ReadonlyArray<Problem>> => {
   const { definition, fields, problems: wrong } = decodeDefinition(MonitorDefinition, input)
   const problems: Array<Problem> = [...wrong]
-  const named = sinksNamed(input, fields)
-  named.forEach((sink, i) => {
+  const named = new Set<string>()
+  sinksNamed(input, fields).forEach((sink, i) => {
     const path = `sinks.${i}`
-    if (typeof sink !== "string" || wrong.some((problem) => problem.path === path)) return
+    if (!isId(sink)) return
     if (!hasSink(sink)) problems.push({ path, message: `there is no sink "${sink}"` })
-    if (named.indexOf(sink) < i) problems.push({ path, message: `"${sink}" is named twice` })
+    if (named.has(sink)) problems.push({ path, message: `"${sink}" is named twice` })
+    named.add(sink)
   })
   const { network } = fields
   const module = network === undefined ? null : moduleOf(network)
@@ -187,7 +190,7 @@ const checkMonitor = (
 
 /**
  * Validates a set of definitions against the stored ones and each other, so a monitor may use a network or sink of the
- * same set. Returns all problems. A strict check, which is that of the API, also refuses tolerated problems, unless they
+ * same set. Returns the first problems of each. A strict check, which is that of the API, also refuses tolerated problems, unless they
  * are in a sink's config or a monitor's selector, predicate and gate as they are stored.
  */
 export const checkDefinitions = Effect.fnUntraced(function* (
@@ -223,31 +226,33 @@ export const checkDefinitions = Effect.fnUntraced(function* (
       refused.push({ kind: "sink", index, problems: checked.failure })
     }
   }
+  const modules = new Map(networks.map(({ definition }) => [definition.id, definition.module]))
+  const sinkIds = new Set(sinks.map(({ definition }) => definition.id))
   const moduleOf = (id: string) =>
-    networks.find(({ definition }) => definition.id === id)?.definition.module ??
-    (brokenNetworks.has(id) ? brokenNetworks.get(id) : storedModuleOf(context, id))
-  const hasSink = (id: string) =>
-    sinks.some(({ definition }) => definition.id === id) || context.sinks.get(id) !== undefined || brokenSinks.has(id)
+    modules.get(id) ?? (brokenNetworks.has(id) ? brokenNetworks.get(id) : storedModuleOf(context, id))
+  const hasSink = (id: string) => sinkIds.has(id) || context.sinks.get(id) !== undefined || brokenSinks.has(id)
   for (const [index, input] of set.monitors.entries()) {
     const checked = checkMonitor(context, moduleOf, hasSink, input)
     if (Result.isSuccess(checked)) monitors.push(checked.success)
     else refused.push({ kind: "monitor", index, problems: checked.failure })
   }
-  const ids = set.monitors.map(idOf)
+  const ids = new Map(set.monitors.map((input, index) => [idOf(input), index]))
   const lists = yield* checkLists(context, set.lists ?? [], monitors, set.listLocators ?? [])
   for (const [index, problems] of lists.ofLists) refused.push({ kind: "list", index, problems })
-  for (const [id, problems] of lists.ofMonitors) refused.push({ kind: "monitor", index: ids.indexOf(id), problems })
+  for (const [id, problems] of lists.ofMonitors) refused.push({ kind: "monitor", index: ids.get(id)!, problems })
   for (const [index, input] of set.networks.entries()) {
     const module = sourceOf(context, input)
-    if (module === null) continue
-    const { fitting, problems } = recompileMonitors(context, { id: String(idOf(input)), module }, ids)
+    const id = idOf(input)
+    if (module === null || typeof id !== "string") continue
+    const { fitting, problems } = recompileMonitors(context, { id, module }, ids)
     monitors.push(...fitting)
     if (problems.length === 0) continue
     const known = refused.findIndex((one) => one.kind === "network" && one.index === index)
     const before = known < 0 ? [] : refused.splice(known, 1)[0]!.problems
     refused.push({ kind: "network", index, problems: [...before, ...problems] })
   }
-  return refused.length > 0 ? Result.fail(refused) : Result.succeed({ networks, monitors, sinks, lists: lists.changes })
+  if (refused.length > 0) return Result.fail(refused.map((one) => ({ ...one, problems: firstProblems(one.problems) })))
+  return Result.succeed({ networks, monitors, sinks, lists: lists.changes })
 })
 
 const idOf = (input: unknown): unknown =>
@@ -273,7 +278,7 @@ const sourceOf = ({ plugins }: CheckContext, input: unknown): string | null =>
 const recompileMonitors = (
   { catalog, plugins }: CheckContext,
   network: Pick<NetworkDefinition, "id" | "module">,
-  put: ReadonlyArray<unknown>,
+  put: ReadonlyMap<unknown, number>,
 ): { readonly fitting: ReadonlyArray<MonitorEntry>; readonly problems: ReadonlyArray<Problem> } => {
   const plugin = plugins.source(network.module)
   const fitting: Array<MonitorEntry> = []
@@ -281,7 +286,7 @@ const recompileMonitors = (
   const moved = catalog.networks.get(network.id)?.definition.module !== network.module
   for (const entry of plugin === undefined ? [] : catalog.monitorsOf(network.id)) {
     const { definition } = entry.stored
-    if (put.includes(definition.id)) continue
+    if (put.has(definition.id)) continue
     if (!moved && Result.isSuccess(entry.active)) continue
     const active = compileMonitor(plugin!, definition, new MonitorLists(catalog.lists, network.id))
     if (Result.isSuccess(active)) fitting.push({ ...entry, active })

@@ -4,7 +4,7 @@ import { eventRenderer } from "../model/event-json.ts"
 import type { EventShape } from "../model/fields.ts"
 import { observesMisses, windowOf } from "../model/gate.ts"
 import { matchIdDeriver } from "../model/match-id.ts"
-import { type Problem, under } from "../model/problem.ts"
+import { firstProblems, type Problem, under } from "../model/problem.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 import { Findings } from "../pipeline/findings.ts"
 import { SkippedStatus } from "../pipeline/skipped.ts"
@@ -55,7 +55,7 @@ const readSelector = (
   const selector = decodeConfig<unknown>(plugin.selector, written)
   if (Result.isFailure(selector)) return Result.fail(under("selector", selector.failure))
   const description = describe(plugin, selector.success)
-  if ("problems" in description) return Result.fail(under("selector", description.problems))
+  if ("problems" in description) return Result.fail(under("selector", firstProblems(description.problems)))
   for (const use of description.lists ?? []) lists?.use({ ...use, path: `selector.${use.path}` })
   return Result.succeed({
     selector: selector.success,

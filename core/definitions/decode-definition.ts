@@ -1,5 +1,8 @@
-import { Result, Schema } from "effect"
+import { Predicate, Result, Schema } from "effect"
+import { jsonSize } from "../model/json-size.ts"
+import { isTooDeep, tooDeep } from "../model/nesting.ts"
 import type { Problem } from "../model/problem.ts"
+import { MAX_DEFINITION_BYTES, tooLarge } from "../model/resource.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 
 /** A definition that may be only partly valid. */
@@ -13,11 +16,21 @@ export interface DecodedDefinition<D> {
 
 type DefinitionSchema<D> = Schema.Codec<D, any> & { readonly fields: Readonly<Record<string, Schema.Codec<any, any>>> }
 
+/** The plugin's own JSON is passed on as it is, so no Schema limits it. */
+const limitProblems = (input: unknown): ReadonlyArray<Problem> =>
+  ["config", "selector"].flatMap((path) => {
+    const value = Predicate.hasProperty(input, path) ? input[path] : null
+    if (isTooDeep(value)) return [{ path, message: tooDeep() }]
+    const isLarge = jsonSize(value, MAX_DEFINITION_BYTES) > MAX_DEFINITION_BYTES
+    return isLarge ? [{ path, message: tooLarge(MAX_DEFINITION_BYTES) }] : []
+  })
+
 /** Decodes a definition, and keeps the valid fields of an invalid one so that later checks can report on them too. */
 export const decodeDefinition = <D>(schema: DefinitionSchema<D>, input: unknown): DecodedDefinition<D> => {
   const whole = decodeConfig(schema, input)
-  if (Result.isSuccess(whole)) return { definition: whole.success, fields: whole.success, problems: [] }
-  const problems = whole.failure
+  const problems = [...limitProblems(input), ...(Result.isFailure(whole) ? whole.failure : [])]
+  if (Result.isSuccess(whole) && problems.length === 0)
+    return { definition: whole.success, fields: whole.success, problems }
   if (typeof input !== "object" || input === null) return { definition: null, fields: {}, problems }
   const wrong = new Set(problems.map(({ path }) => path.split(".", 1)[0]))
   const readable = new Map(Object.entries(input).filter(([name]) => !wrong.has(name)))

@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import { Problem } from "../model/problem.ts"
 
-/** A resource was refused; nothing was changed. Holds every problem. */
+/** A resource was refused; nothing was changed. Holds the first 20 problems, and a count of the rest. */
 export class Refused extends Schema.TaggedError<Refused>()("Refused", {
   resource: Schema.String,
   problems: Schema.Array(Problem),

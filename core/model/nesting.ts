@@ -25,3 +25,36 @@ export const isTooDeep = (value: unknown, limit = MAX_NESTING): boolean => {
   }
   return false
 }
+
+/** Whether a text has more than `limit` opening brackets. Most answers have fewer, and counting is much faster. */
+const hasManyBrackets = (text: string, limit: number): boolean => {
+  let count = 0
+  for (const bracket of "[{") {
+    for (let at = text.indexOf(bracket); at !== -1 && count <= limit; at = text.indexOf(bracket, at + 1)) count++
+  }
+  return count > limit
+}
+
+const [QUOTE, BACKSLASH, OPEN, CLOSE] = [0x22, 0x5c, 0x7b, 0x7d]
+
+const endOfString = (text: string, start: number): number => {
+  for (let end = text.indexOf('"', start + 1); end !== -1; end = text.indexOf('"', end + 1)) {
+    let before = end - 1
+    while (text.charCodeAt(before) === BACKSLASH) before--
+    if ((end - before) % 2 === 1) return end
+  }
+  return text.length
+}
+
+/** The same for JSON that is not parsed yet. Parsing megabytes of brackets takes fifty times their size. */
+export const isTextTooDeep = (text: string, limit = MAX_NESTING): boolean => {
+  if (!hasManyBrackets(text, limit)) return false
+  for (let at = 0, depth = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    // The codes of square brackets and braces differ in one bit.
+    if (code === QUOTE) at = endOfString(text, at)
+    else if ((code | 0x20) === CLOSE) depth--
+    else if ((code | 0x20) === OPEN && ++depth > limit) return true
+  }
+  return false
+}

@@ -8,6 +8,14 @@ export const ResourceId = Schema.String.check(
   }),
 )
 
+/** The most bytes of a definition as JSON, and of a seed file. */
+export const MAX_DEFINITION_BYTES = 64 * 2 ** 20
+/** The same for lists. A million addresses take 43 MB. */
+export const MAX_LIST_BYTES = 256 * 2 ** 20
+
+/** What to say about an input above such a limit, after its name. */
+export const tooLarge = (limit: number): string => `is larger than ${limit / 2 ** 20} MiB, which is the limit`
+
 /** JSON that core stores unchanged and the plugin's Schema decodes. */
 const PluginJson = Schema.Record(Schema.String, Schema.Unknown)
 

@@ -1,5 +1,5 @@
 import { Result, Schema, type SchemaAST, type SchemaIssue } from "effect"
-import type { Problem } from "../model/problem.ts"
+import { firstProblems, MAX_PROBLEMS, moreProblems, type Problem } from "../model/problem.ts"
 import { alternatives, discriminator, expected } from "./decode-expected.ts"
 import { unknownKey } from "./decode-keys.ts"
 import { isSensitive, maskString } from "./mask.ts"
@@ -7,7 +7,7 @@ import { SecretReference } from "./secrets.ts"
 
 /**
  * Decodes user-written JSON: a plugin's config or selector, or a resource definition. Refuses unknown keys and reports
- * all problems at once, in plain words. Values at `sensitive` paths never appear in a message.
+ * its first 20 problems and a count of the rest, in plain words. Values at `sensitive` paths never appear in a message.
  */
 export const decodeConfig = <A>(
   schema: Schema.Codec<A, any>,
@@ -61,8 +61,11 @@ const explain = (issue: SchemaIssue.Issue, place: Place): ReadonlyArray<Found> =
       return explain(issue.issue, { ...place, path: [...path, ...issue.path.map(String)] })
     case "Encoding":
       return explain(issue.issue, { ...place, ast: issue.ast, hidden: place.hidden || isSecret(issue.ast) })
-    case "Composite":
-      return issue.issues.flatMap((inner) => explain(inner, { ...place, ast: issue.ast }))
+    case "Composite": {
+      const first = issue.issues.slice(0, MAX_PROBLEMS).flatMap((inner) => explain(inner, { ...place, ast: issue.ast }))
+      const rest = countOf(issue.issues.slice(MAX_PROBLEMS))
+      return rest === 0 ? first : [...first, { ...moreProblems(rest), path }]
+    }
     case "Filter":
       return explainFilter(issue, place)
     case "AnyOf":
@@ -83,6 +86,13 @@ const explain = (issue: SchemaIssue.Issue, place: Place): ReadonlyArray<Found> =
       return [worded(place, issue.annotations) ?? { path, message: "cannot be checked" }]
   }
 }
+
+/** About as many as `explain` would find, without the cost of their messages. */
+const countOf = (issues: ReadonlyArray<SchemaIssue.Issue>): number =>
+  issues.reduce((count, issue) => {
+    if (issue._tag === "Pointer" || issue._tag === "Encoding") return count + countOf([issue.issue])
+    return count + (issue._tag === "Composite" ? countOf(issue.issues) : 1)
+  }, 0)
 
 const explainFilter = (issue: SchemaIssue.Filter, place: Place): ReadonlyArray<Found> => {
   const { path } = place
@@ -176,8 +186,9 @@ const annotated = (annotations: object | undefined, key: "message" | "expected")
 }
 
 /** Removes duplicates: several checks of one value can give the same message. */
-const distinct = (problems: ReadonlyArray<Found>): ReadonlyArray<Problem> => [
-  ...new Map(
-    problems.map(({ path, message }) => [`${path.join("\0")}\0${message}`, { path: path.join("."), message }]),
-  ).values(),
-]
+const distinct = (problems: ReadonlyArray<Found>): ReadonlyArray<Problem> =>
+  firstProblems([
+    ...new Map(
+      problems.map(({ path, message }) => [`${path.join("\0")}\0${message}`, { path: path.join("."), message }]),
+    ).values(),
+  ])

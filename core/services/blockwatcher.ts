@@ -9,7 +9,7 @@ import { withOutbox } from "../actions/with-outbox.ts"
 import { Cluster } from "../cluster/cluster.ts"
 import { layerCluster } from "../cluster/layer.ts"
 import type { ClusterOptions } from "../cluster/options.ts"
-import { under } from "../model/problem.ts"
+import { firstProblems, under } from "../model/problem.ts"
 import { Egress, type EgressPolicy, type EgressPolicyInvalid } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
@@ -199,7 +199,7 @@ const start = Effect.fnUntraced(function* <S>(
         return
       }
       const problems = checked.failure.flatMap(({ kind, index, problems: own }) => under(`${kind}s.${index}`, own))
-      return yield* new Refused({ resource: "the set of resources", problems })
+      return yield* new Refused({ resource: "the set of resources", problems: firstProblems(problems) })
     }),
   )
   if (options.seeds !== undefined) yield* (yield* Seeds).apply(options.seeds)

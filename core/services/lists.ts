@@ -3,7 +3,7 @@ import { addressFormatsOf, checkList, usersOf } from "../definitions/check-lists
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
 import { checkValues, readValue } from "../lists/changes.ts"
 import type { List } from "../lists/list.ts"
-import { refusalsOf } from "../model/problem.ts"
+import { firstProblems, MAX_PROBLEMS, refusalsOf } from "../model/problem.ts"
 import { ListValues } from "../model/resource.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import { Plugins } from "../plugin/registry.ts"
@@ -92,7 +92,7 @@ export const makeListCommands = Effect.fnUntraced(function* (): Effect.fn.Return
     const checked = yield* checkList({ catalog, plugins, isStrict: true }, [], input)
     if (Result.isFailure(checked)) {
       const resource = Predicate.hasProperty(input, "id") ? `list "${String(input.id)}"` : "the list"
-      return yield* new Refused({ resource, problems: checked.failure })
+      return yield* new Refused({ resource, problems: firstProblems(checked.failure) })
     }
     if (ifRevision === undefined) return yield* store(checked.success)
     const { id } = checked.success
@@ -111,12 +111,13 @@ export const makeListCommands = Effect.fnUntraced(function* (): Effect.fn.Return
     const { networks, uses } = usersOf(catalog.monitors.values(), id)
     const rules = { uses, addresses: addressFormatsOf(plugins), stored: list }
     const found = [...(yield* checkValues("add", add, rules)), ...(yield* checkValues("remove", remove))]
-    const problems = refusalsOf(found, true)
+    const problems = firstProblems(refusalsOf(found, true))
     if (problems.length > 0) return yield* new Refused({ resource, problems })
     const [added, removed] = [new Set(add.map(readValue)), new Set(remove.map(readValue))]
     const both = [...removed].filter((value) => added.has(value))
     if (both.length > 0) {
-      const message = `'${both.join("', '")}' cannot be both added and removed`
+      const rest = both.length > MAX_PROBLEMS ? ` and ${both.length - MAX_PROBLEMS} more` : ""
+      const message = `'${both.slice(0, MAX_PROBLEMS).join("', '")}'${rest} cannot be both added and removed`
       return yield* new Refused({ resource, problems: [{ path: "remove", message }] })
     }
     const isMember = (value: string) => list.isMember(list.values.indexOf(value))

@@ -1,5 +1,5 @@
 import { Context, Effect, Layer, Result } from "effect"
-import type { Problem } from "../model/problem.ts"
+import { firstProblems, type Problem } from "../model/problem.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
@@ -35,7 +35,8 @@ export class Seeds extends Context.Service<
   )
 }
 
-const refuse = (problems: ReadonlyArray<Problem>) => new Refused({ resource: "the set of seed files", problems })
+const refuse = (problems: ReadonlyArray<Problem>) =>
+  new Refused({ resource: "the set of seed files", problems: firstProblems(problems) })
 
 const makeSeeds = Effect.fnUntraced(function* () {
   const engine = yield* Engine

@@ -1,5 +1,5 @@
 import { Effect, FileSystem, Path } from "effect"
-import { isJsonSeed, isLinesSeed, type SeedFile } from "../../core/definitions/seeds/read.ts"
+import { isJsonSeed, isLinesSeed, type SeedFile, sizeProblem } from "../../core/definitions/seeds/read.ts"
 import type { Problem } from "../../core/model/problem.ts"
 import { stampOf } from "../../core/plugin/loader/stamp.ts"
 import type { ResourceKind } from "../../core/storage/stored.ts"
@@ -58,10 +58,13 @@ export const readDirectory = Effect.fnUntraced(function* (
   const { found, problems, ignored } = yield* list(directory)
   const files: Array<SeedFile> = []
   for (const { kind, path, location } of found) {
-    yield* Effect.match(fileSystem.readFile(location), {
-      onSuccess: (bytes) => files.push({ kind, path, text: decodeText(bytes) }),
-      onFailure: (error) => problems.push({ path, message: `cannot be read: ${error.message}` }),
-    })
+    yield* Effect.gen(function* () {
+      const large = sizeProblem({ kind, path }, Number((yield* fileSystem.stat(location)).size))
+      if (large !== null) problems.push(large)
+      else files.push({ kind, path, text: decodeText(yield* fileSystem.readFile(location)) })
+    }).pipe(
+      Effect.catch((error) => Effect.sync(() => problems.push({ path, message: `cannot be read: ${error.message}` }))),
+    )
   }
   return { files, problems, ignored }
 })

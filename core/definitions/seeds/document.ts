@@ -18,7 +18,28 @@ export interface ParsedFile {
   readonly warnings: ReadonlyArray<Diagnostic>
 }
 
-export const withPosition = (text: string, { offset, message }: Diagnostic): string => {
-  const lines = text.slice(0, offset).split(/\r\n?|\n/)
-  return `${message} (line ${lines.length}, column ${lines.at(-1)!.length + 1})`
+/** Ends the reading of a file. */
+export class Unreadable extends Error implements Diagnostic {
+  override readonly name = "Unreadable"
+  readonly offset: number
+
+  constructor(offset: number, message: string) {
+    super(message)
+    this.offset = offset
+  }
+}
+
+/** Returns a function that adds the line and column to a message. It searches the text for line ends only once. */
+export const positionsIn = (text: string): ((diagnostic: Diagnostic) => string) => {
+  let starts: ReadonlyArray<number> | undefined
+  return ({ offset, message }) => {
+    starts ??= [0, ...text.matchAll(/\r\n?|\n/g).map((end) => end.index + end[0].length)]
+    let [line, after] = [0, starts.length]
+    while (after - line > 1) {
+      const middle = (line + after) >> 1
+      if (starts[middle]! <= offset) line = middle
+      else after = middle
+    }
+    return `${message} (line ${line + 1}, column ${offset - starts[line]! + 1})`
+  }
 }

@@ -1,45 +1,65 @@
-import {
-  findNodeAtLocation,
-  getNodeValue,
-  type Node,
-  type ParseError,
-  parseTree,
-  printParseErrorCode,
-} from "jsonc-parser"
-import type { Diagnostic, ParsedFile } from "./document.ts"
+import { findNodeAtLocation, type Node, type ParseErrorCode, parseTree, printParseErrorCode, visit } from "jsonc-parser"
+import { MAX_NESTING, tooDeep } from "../../model/nesting.ts"
+import { type Diagnostic, type ParsedFile, Unreadable } from "./document.ts"
 
-/** Parses JSON that may have comments and trailing commas. */
+/** Parses JSON that may have comments and trailing commas. It stops at the first error; later ones mostly follow from it. */
 export const parse = (text: string): ParsedFile => {
-  const errors: Array<ParseError> = []
-  const root = parseTree(text, errors, { allowTrailingComma: true, allowEmptyContent: text.trim() !== "" })
-  // Later errors mostly follow from the first.
-  if (errors.length > 0 || root === undefined)
-    return { documents: [], errors: errors.slice(0, 1).map(describe), warnings: [] }
-  // The parser's objects have no prototype, which plugins do not expect.
-  const value: unknown = structuredClone(getNodeValue(root))
-  return {
-    documents: [{ value, offsetOf: (path) => findNodeAtLocation(root, [...path])?.offset }],
-    errors: [],
-    warnings: duplicateKeys(root),
+  const options = { allowTrailingComma: true, allowEmptyContent: text.trim() !== "" }
+  const values: Array<unknown> = []
+  const warnings: Array<Diagnostic> = []
+  /** The arrays and objects that are not closed yet, each with the key of its next value. */
+  const open: Array<{ readonly members: Array<unknown> | Map<string, unknown>; key: string }> = []
+
+  const add = (value: unknown): void => {
+    const { members = values, key = "" } = open.at(-1) ?? {}
+    if (Array.isArray(members)) members.push(value)
+    else members.set(key, value)
   }
+  const begin = (members: (typeof open)[number]["members"], offset: number): void => {
+    if (open.push({ members, key: "" }) > MAX_NESTING) throw new Unreadable(offset, `the JSON ${tooDeep()}`)
+  }
+  const end = (): void => {
+    const { members } = open.pop()!
+    add(Array.isArray(members) ? members : Object.fromEntries(members))
+  }
+
+  try {
+    visit(
+      text,
+      {
+        onObjectBegin: (offset) => begin(new Map(), offset),
+        onArrayBegin: (offset) => begin([], offset),
+        onObjectEnd: end,
+        onArrayEnd: end,
+        onLiteralValue: add,
+        onObjectProperty: (key, offset) => {
+          const object = open.at(-1)!
+          object.key = key
+          if (object.members instanceof Map && object.members.has(key))
+            warnings.push({ offset, message: `the key "${key}" is repeated; the last value is used` })
+        },
+        onError: (code, offset) => {
+          throw new Unreadable(offset, describe(code))
+        },
+      },
+      options,
+    )
+  } catch (error) {
+    if (error instanceof Unreadable) return { documents: [], errors: [error], warnings: [] }
+    throw error
+  }
+  // The tree takes several times the memory of the values, and only problems need it.
+  let tree: Node | undefined
+  const offsetOf = (path: ReadonlyArray<string | number>) =>
+    findNodeAtLocation((tree ??= parseTree(text, [], options)!), [...path])?.offset
+  // The parser's strings are slices that keep the whole text alive.
+  return { documents: values.map((value) => ({ value: structuredClone(value), offsetOf })), errors: [], warnings }
 }
 
-const describe = ({ error, offset }: ParseError): Diagnostic => {
-  const words = printParseErrorCode(error)
+const describe = (code: ParseErrorCode): string => {
+  const words = printParseErrorCode(code)
     .replaceAll(/\B[A-Z]/g, " $&")
     .toLowerCase()
   const hint = words === "invalid symbol" ? '; put keys and text in straight double quotes (")' : ""
-  return { offset, message: `invalid JSON: ${words}${hint}` }
-}
-
-const duplicateKeys = ({ type, children = [] }: Node): ReadonlyArray<Diagnostic> => {
-  const keys = type === "object" ? children.map((property) => property.children![0]!) : []
-  const repeated = [...Map.groupBy(keys, ({ value }): unknown => value).values()].flatMap((same) => same.slice(1))
-  return [
-    ...repeated.map(({ offset, value }) => ({
-      offset,
-      message: `the key "${value}" is repeated; the last value is used`,
-    })),
-    ...children.flatMap(duplicateKeys),
-  ]
+  return `invalid JSON: ${words}${hint}`
 }

@@ -2,9 +2,10 @@ import { createHash, hash } from "node:crypto"
 import { Effect, Predicate } from "effect"
 import { inTurns } from "../../lists/changes.ts"
 import { canonicalJson } from "../../model/canonical.ts"
-import { type Problem, under } from "../../model/problem.ts"
+import { firstProblems, type Problem, under } from "../../model/problem.ts"
+import { MAX_DEFINITION_BYTES, MAX_LIST_BYTES, tooLarge } from "../../model/resource.ts"
 import type { ResourceKind } from "../../storage/stored.ts"
-import { type SeedDocument, withPosition } from "./document.ts"
+import { type Diagnostic, type SeedDocument, positionsIn } from "./document.ts"
 import { toDefinition } from "./keys.ts"
 import { parseLines } from "./lines.ts"
 
@@ -42,10 +43,19 @@ export const isJsonSeed = ({ path }: Pick<SeedFile, "path">): boolean => path.en
 export const isLinesSeed = ({ kind, path }: Omit<SeedFile, "text">): boolean =>
   kind === "list" && /\.(txt|csv)$/i.test(path)
 
+/** The problem of a file that is too large to be read; null if it is not. */
+export const sizeProblem = ({ kind, path }: Omit<SeedFile, "text">, bytes: number): Problem | null => {
+  const limit = kind === "list" ? MAX_LIST_BYTES : MAX_DEFINITION_BYTES
+  const advice = kind === "list" ? "" : "; split it, or move its addresses to a list"
+  return bytes > limit ? { path, message: `${tooLarge(limit)}${advice}` } : null
+}
+
 /** Parses seed files into definitions. The definitions of a file with problems are included where possible. */
 export const readSeedFiles = Effect.fnUntraced(function* (files: ReadonlyArray<SeedFile>): Effect.fn.Return<ReadSeeds> {
   const jsonPaths = new Set(files.filter(isJsonSeed).map(({ path }) => path))
   const read = yield* Effect.forEach(files, (file) => {
+    const large = sizeProblem(file, file.text.length)
+    if (large !== null) return Effect.succeed<ReadSeeds>({ seeds: [], problems: [large], warnings: [] })
     if (isLinesSeed(file)) return readLines(file)
     // Some deployments generate their JSON from YAML in the same folder.
     const generated = file.path.replace(/\.\w+$/, ".json")
@@ -99,7 +109,9 @@ const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<
   )
   const text = file.text.replace(/^\uFEFF/, "")
   const { documents, errors, warnings } = parse(text)
-  const problems: Array<Problem> = errors.map((error) => ({ path: file.path, message: withPosition(text, error) }))
+  const withPosition = positionsIn(text)
+  const inFile = (diagnostic: Diagnostic): Problem => ({ path: file.path, message: withPosition(diagnostic) })
+  const problems = errors.map(inFile)
   const items = documents.flatMap((document) => itemsOf(withListId(file, document)))
   const hasResources = isJsonSeed(file) ? items.length > 0 : items.some(({ value }) => resemblesResource(value))
   if (problems.length === 0 && !hasResources) return ignored(file, `it defines no ${file.kind}`)
@@ -115,7 +127,7 @@ const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<
           ? found
           : found.map(({ path, message }) => ({
               path,
-              message: withPosition(text, { offset: nearestOffset(item, path), message }),
+              message: withPosition({ offset: nearestOffset(item, path), message }),
             })),
       )
     if (!Predicate.isObject(item.value)) {
@@ -130,7 +142,11 @@ const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<
     const content = isWholeJsonFile ? file.text : canonicalJson(input)
     seeds.push({ kind: file.kind, path, hash: hash("sha256", content, "hex"), input, locate })
   }
-  return { seeds, problems, warnings: warnings.map((warning) => `${file.path}: ${withPosition(text, warning)}`) }
+  return {
+    seeds,
+    problems,
+    warnings: firstProblems(warnings.map(inFile)).map(({ message }) => `${file.path}: ${message}`),
+  }
 })
 
 const itemsOf = (document: SeedDocument): ReadonlyArray<SeedDocument> =>

@@ -1,13 +1,14 @@
-import { CST, type Document, type ErrorCode, isAlias, isNode, isPair, isScalar, parseAllDocuments, visit } from "yaml"
+import { Composer, CST, type Document, type ErrorCode, isAlias, isMap, isNode, isPair, isScalar, visit } from "yaml"
 import { commentsOf } from "../../predicate/comments.ts"
-import type { Diagnostic, ParsedFile, SeedDocument } from "./document.ts"
+import { type Diagnostic, type ParsedFile, type SeedDocument, Unreadable } from "./document.ts"
+import { tokensOf, YamlValues } from "./yaml-values.ts"
 
 const TAG = 'text that starts with "!" needs quotes'
+const REPEATED = "this key is repeated; remove one, or separate resources with a line of ---"
 
 /** Replaces messages that quote the file or do not say what to do. */
 const MESSAGES: Partial<Record<ErrorCode, string>> = {
   TAG_RESOLVE_FAILED: TAG,
-  DUPLICATE_KEY: "this key is repeated; remove one, or separate resources with a line of ---",
   NON_STRING_KEY: 'text that starts with "{" or "[" needs quotes',
   BLOCK_AS_IMPLICIT_KEY: 'check the indentation; text that contains ": " needs quotes',
   MULTILINE_IMPLICIT_KEY: 'expected "key: value", with an ordinary space after the colon',
@@ -27,24 +28,28 @@ export const parse = (text: string): ParsedFile => {
     prettyErrors: false,
     keepSourceTokens: true,
   }
-  for (const document of parseAllDocuments(text.replaceAll(/\r(?!\n)/g, "\n"), options)) {
+  const values = new YamlValues()
+  const read = (document: Document.Parsed): void => {
     const syntax = [...document.errors, ...document.warnings].map(({ code, message, pos }) => ({
       offset: pos[0],
       message: MESSAGES[code] ?? message,
     }))
     // Later syntax errors mostly follow from the first.
     const problems = syntax.length > 0 ? syntax.slice(0, 1) : unsafeNodes(document)
-    errors.push(...problems)
-    if (problems.length > 0) continue
+    for (const problem of problems) errors.push(problem)
+    if (problems.length > 0) return
     warnings.push(...hiddenLines(document))
     keepExactText(document)
-    try {
-      // The default of 100 is too low for a list of monitors that share one selector.
-      const value: unknown = document.toJS({ maxAliasCount: 100_000 })
-      if (value !== null) documents.push({ value, offsetOf: (path) => offsetOf(document.getIn(path, true)) })
-    } catch (error) {
-      errors.push({ offset: document.range[0], message: (error as Error).message })
-    }
+    const value = values.of(document.contents)
+    if (value !== null) documents.push({ value, offsetOf: (path) => offsetOf(document.getIn(path, true)) })
+  }
+  try {
+    // The library's check for repeated keys takes quadratic time.
+    const composer = new Composer({ ...options, uniqueKeys: false })
+    for (const document of composer.compose(tokensOf(text.replaceAll(/\r(?!\n)/g, "\n")))) read(document)
+  } catch (error) {
+    if (!(error instanceof Unreadable)) throw error
+    errors.push(error)
   }
   return {
     documents,
@@ -65,6 +70,10 @@ const unsafeNodes = (document: Document): ReadonlyArray<Diagnostic> => {
       if (node.anchor !== undefined) anchors.set(node.anchor, node)
       // `predicate: ! args.approved` would lose its negation.
       if (node.tag === "!") report(node, TAG)
+      const keys = new Set<unknown>()
+      for (const { key } of isMap(node) ? node.items : []) {
+        if (isScalar(key) && keys.size === keys.add(key.value).size) report(key, REPEATED)
+      }
     },
     Alias: (_, node, parents) => {
       const target = anchors.get(node.source)

@@ -97,6 +97,7 @@ export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
   found((random) => capacity.namedRangeLimit(random.between(1, 20))),
   found(transport.html),
   found(transport.empty),
+  found(transport.deepJson),
   found(transport.badGateway),
   found(transport.drops),
   found(transport.hangs),

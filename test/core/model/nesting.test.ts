@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import { isTooDeep, MAX_NESTING } from "../../../core/model/nesting.ts"
+import { isTextTooDeep, isTooDeep, MAX_NESTING } from "../../../core/model/nesting.ts"
 
 const arrays = (depth: number): unknown => JSON.parse("[".repeat(depth) + "]".repeat(depth))
 const objects = (depth: number): unknown => JSON.parse(`${'{"a":1,"b":'.repeat(depth)}null${"}".repeat(depth)}`)
@@ -12,6 +12,13 @@ describe("the check of nesting", () => {
       true,
     ])
     expect([3, 4].map((depth) => isTooDeep(nested(depth), 3))).toEqual([false, true])
+  })
+
+  it("gives the same answer for text, whatever its strings contain", () => {
+    for (const text of ["", "[[[[{{", "]]]]", '"[[[[', "\\", '\\"]]]]']) {
+      const json = JSON.stringify([text, { [text]: [text, [], []] }, text])
+      expect([3, 4].map((limit) => isTextTooDeep(json, limit))).toEqual([true, false])
+    }
   })
 
   it("ends on a value that contains itself, and on one that is shared by 2^100 paths", () => {

@@ -1,5 +1,12 @@
 import { randomUUID } from "node:crypto"
 import { Predicate } from "effect"
+import { isTextTooDeep } from "../../../../core/model/nesting.ts"
+
+/** A trace has two levels for each of 1,024 nested calls. Writing a value as text overflows the stack from about 3,000. */
+export const MAX_ANSWER_NESTING = 2500
+
+/** What a body that exceeds this limit is parsed as. */
+export const TOO_DEEP = Symbol("too deep")
 
 /** Bytes of a long list that are parsed at once. This is below V8's threshold for large objects. */
 const PIECE = 32 * 1024
@@ -39,6 +46,7 @@ const hasRoundedValue = (parsed: unknown): boolean => {
 }
 
 const parseText = (text: string): unknown => {
+  if (isTextTooDeep(text, MAX_ANSWER_NESTING)) return TOO_DEEP
   try {
     return JSON.parse(text)
   } catch {

@@ -1,4 +1,5 @@
 import { Effect, Metric, Redacted, Schema, type Scope } from "effect"
+import { isTextTooDeep } from "../../../../core/model/nesting.ts"
 import type { Egress, OpenSocket } from "../../../../core/plugin/egress.ts"
 import { excerpt } from "../../../../core/plugin/secrets-excerpt.ts"
 import type { Endpoint } from "../config.ts"
@@ -51,6 +52,7 @@ const isOpen = Metric.gauge("blockwatcher_rpc_socket_open", {
 
 /** Parses a message; undefined if it is malformed or irrelevant. */
 const readMessage = <A>(text: string, read: (message: Readonly<Record<string, unknown>>) => A): A | undefined => {
+  if (isTextTooDeep(text)) return undefined
   try {
     return read(readObject(JSON.parse(text), "a message"))
   } catch {

@@ -1,8 +1,9 @@
 import { Clock, Effect, Predicate, Redacted, Result } from "effect"
+import { tooDeep } from "../../../../core/model/nesting.ts"
 import type { Egress, HttpResponse } from "../../../../core/plugin/egress.ts"
 import type { Endpoint } from "../config.ts"
 import { Allowance } from "./allowance.ts"
-import { parseBody, releaseBody } from "./body.ts"
+import { MAX_ANSWER_NESTING, parseBody, releaseBody, TOO_DEEP } from "./body.ts"
 import { separateCredentials } from "./credentials.ts"
 import { classify, RpcFailure } from "./errors.ts"
 
@@ -146,6 +147,8 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
   ): Result.Result<ReadonlyArray<Answer>, RpcFailure> => {
     const body = parse(response.body)
     const { method } = calls[0]!
+    if (body === TOO_DEEP)
+      return Result.fail(failure("malformed", `${method}: the answer ${tooDeep(MAX_ANSWER_NESTING)}`))
     if (calls.length === 1) {
       const item: unknown = Array.isArray(body) && body.length === 1 ? body[0] : body
       return Result.succeed([readAnswer(response, item, first, calls[0]!, now)])

@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import type { Problem } from "../../../../core/model/problem.ts"
+import { MAX_PROBLEMS, type Problem } from "../../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"
 import { formName, recordOfAny } from "../wire/abi.ts"
 import { ArgumentFilter } from "./arguments.ts"
@@ -56,7 +56,13 @@ export const readEvents = (selector: EventSelector): WatchedEvents | { readonly 
   const problems: Array<Problem> = []
   const contracts = readContracts(selector.address, problems)
   const items = readItems("event", { signatures: selector.event, abi: selector.abi }, problems)
-  const read = items.map((item) => readEvent(item, selector.args ?? {}, problems))
+  const read: Array<WatchedEvent> = []
+  const before = problems.length
+  for (const item of items) {
+    // Every event would repeat the problems of `args`.
+    if (problems.length - before > MAX_PROBLEMS && selector.args !== undefined) break
+    read.push(readEvent(item, selector.args ?? {}, problems))
+  }
   const events = distinct(items, read, problems)
   const anonymous = events.find(({ topic0 }) => topic0 === null)
   if (anonymous !== undefined && selector.address === undefined)

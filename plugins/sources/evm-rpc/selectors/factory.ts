@@ -1,6 +1,6 @@
 import { Schema } from "effect"
 import { keccak256, stringToHex } from "viem/utils"
-import { type Problem, under } from "../../../../core/model/problem.ts"
+import { firstProblems, type Problem, under } from "../../../../core/model/problem.ts"
 import type { ListUse } from "../../../../core/plugin/lists.ts"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"
 import { recordOf } from "../wire/abi.ts"
@@ -80,7 +80,7 @@ export const readFactory = (path: string, factory: Factory, problems: Array<Prob
     else if (type !== "address")
       wrong.push({ path: "param", message: `'${param}' is of type ${type}, not address; ${those}` })
   }
-  problems.push(...under(path, wrong))
+  problems.push(...under(path, firstProblems(wrong)))
   if (event === null || wrong.length > 0) return null
   const ofAddress = addressList("address", factory.address).map((use) => ({ ...use, isSearched: true }))
   const lists = [...ofAddress, ...event.lists].map((use) => ({

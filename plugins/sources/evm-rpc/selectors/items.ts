@@ -3,7 +3,7 @@ import type { Problem } from "../../../../core/model/problem.ts"
 import { type NamedParameter, nameParameters, parameterProblems } from "../wire/abi.ts"
 import { entriesOf, looksLikeJson } from "./abi-entries.ts"
 import { readJsonItem } from "./json-abi.ts"
-import type { DeclaredTypes } from "./parameters.ts"
+import { DeclaredTypes } from "./parameters.ts"
 import {
   type AbiItem,
   expectedSignature,
@@ -74,7 +74,7 @@ export const readItems = <Kind extends ItemKind>(
 }
 
 const readSignature = <Kind extends ItemKind>(kind: Kind, written: unknown): AbiItem<Kind> | string => {
-  if (typeof written === "string" && !looksLikeJson(written)) return parseSignature(kind, written, new Map())
+  if (typeof written === "string" && !looksLikeJson(written)) return parseSignature(kind, written, new DeclaredTypes())
   const entries = entriesOf(written)
   if (typeof entries === "string" && typeof written === "string") return entries
   const [item] = entries
@@ -89,7 +89,7 @@ const TYPES = new Set(["struct", "enum", "type", "contract", "interface"])
 const OTHERS = new Set(["event", "function", "error", "constructor", "fallback", "receive", "pragma", "import"])
 
 const declaredTypes = (abi: ReadonlyArray<unknown>): DeclaredTypes =>
-  new Map(
+  new DeclaredTypes(
     abi.flatMap((item) => {
       if (typeof item !== "string" || item.length > MAX_SIGNATURE) return []
       const tokens = new Tokens(item)

@@ -1,5 +1,5 @@
 import type { AbiParameter } from "viem"
-import { elementary, MAX_DEPTH } from "./parameters.ts"
+import { elementary, MAX_DEPTH, TOO_DEEP } from "./parameters.ts"
 import { type AbiItem, type ItemKind, makeItem } from "./signatures.ts"
 import { isName } from "./solidity.ts"
 
@@ -10,7 +10,7 @@ const show = (value: unknown): string => JSON.stringify(value)?.slice(0, 60) ?? 
 
 export const readParameters = (raw: unknown, what: string, depth = 0): ReadonlyArray<AbiParameter> | string => {
   if (!Array.isArray(raw)) return `the ${what} should be a list of parameters, not ${show(raw)}`
-  if (depth > MAX_DEPTH) return "its tuples are nested too deep"
+  if (depth > MAX_DEPTH) return TOO_DEEP
   const parameters: Array<AbiParameter> = []
   for (const item of raw as ReadonlyArray<unknown>) {
     const parameter = readParameter(item, what, depth)

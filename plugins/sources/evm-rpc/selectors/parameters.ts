@@ -1,8 +1,12 @@
 import type { AbiParameter } from "viem"
+import { MAX_LEVELS } from "../wire/abi.ts"
 import { isName, SignatureError, Tokens } from "./solidity.ts"
 
 /** The declarations of structs, enums, value types and contracts by their names. */
-export type DeclaredTypes = ReadonlyMap<string, string>
+export class DeclaredTypes extends Map<string, string> {
+  /** How many parameters were read with them. */
+  parameters = 0
+}
 
 const INTEGER = /^u?int(\d*)$/
 const OTHER = /^(address|bool|string|function|bytes([1-9]|[12]\d|3[0-2])?)$/
@@ -18,9 +22,11 @@ export const elementary = (type: string): string | null => {
 
 /** Protects the stack. A much lower limit is checked after parsing. */
 export const MAX_DEPTH = 64
+export const TOO_DEEP = `its tuples are nested too deep (the limit is ${MAX_LEVELS} levels)`
 
 /** Nested structs can expand a short text exponentially. */
 const MAX_PARAMETERS = 10_000
+const MAX_PARAMETERS_OF_ABI = 200_000
 
 const LOCATIONS = new Set(["memory", "calldata", "storage"])
 
@@ -88,8 +94,10 @@ export class ParameterReader {
   }
 
   #type(tokens: Tokens, depth: number): AbiParameter {
-    if (depth > MAX_DEPTH) throw new SignatureError("its tuples are nested too deep, or a struct contains itself")
+    if (depth > MAX_DEPTH) throw new SignatureError(`${TOO_DEEP}, or a struct contains itself`)
     if (++this.#count > MAX_PARAMETERS) throw new SignatureError(`it has more than ${MAX_PARAMETERS} parameters`)
+    if (++this.#types.parameters > MAX_PARAMETERS_OF_ABI)
+      throw new SignatureError(`the ABI has more than ${MAX_PARAMETERS_OF_ABI} parameters, which is the limit`)
     if (tokens.accept("tuple") || tokens.peek() === "(") {
       const components = this.list(tokens, false, depth + 1)
       if (components.length === 0) throw new SignatureError("a tuple needs at least one component")

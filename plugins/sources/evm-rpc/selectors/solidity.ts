@@ -3,7 +3,7 @@ export class SignatureError extends Error {
   override readonly name = "SignatureError"
 }
 
-const COMMENT_OR_STRING = /\/\/.*|\/\*[^]*?(?:\*\/|$)|"(?:[^"\\\n]|\\.)*"/g
+const COMMENT_OR_STRING = /\/\/.*|\/\*[^]*?(?:\*\/|$)|"(?:[^"\\\n]|\\.)*"?/g
 
 const withoutComments = (text: string): string =>
   text.replaceAll(COMMENT_OR_STRING, (found) => (found.startsWith('"') ? '""' : " "))
@@ -78,7 +78,7 @@ export const splitDeclarations = (text: string): ReadonlyArray<string> => {
   for (const part of withoutComments(text).split(/([(){};\n])/)) {
     if (depth === 0 && NEW_DECLARATION.test(part)) end()
     // The members of an interface are declarations of their own.
-    const isInterface = part === "{" && /^\s*interface\b/.test(current)
+    const isInterface = depth === 0 && part === "{" && /^\s*interface\b/.test(current)
     if (depth === 0 && (isInterface || part === ";" || part === "}")) {
       end()
       continue

@@ -29,7 +29,7 @@ export const nameParameters = (
 }
 
 /** The most levels of nested tuples and arrays. Real ABIs have only a few. */
-const MAX_DEPTH = 16
+export const MAX_LEVELS = 16
 
 /** What is wrong with parameters that parsed: repeated names, types without a field type, too many levels. */
 export const parameterProblems = (parameters: ReadonlyArray<NamedParameter>, depth = 0): ReadonlyArray<string> => {
@@ -40,8 +40,8 @@ export const parameterProblems = (parameters: ReadonlyArray<NamedParameter>, dep
     names.add(name)
     if (type.startsWith("function")) problems.push(`the type of '${name}' (function) is not supported`)
     const levels = depth + type.split("[").length
-    if (levels > MAX_DEPTH) problems.push(`'${name}' is nested deeper than ${MAX_DEPTH} levels of tuples and arrays`)
-    else problems.push(...parameterProblems(components, levels))
+    if (levels > MAX_LEVELS) problems.push(`'${name}' is nested deeper than ${MAX_LEVELS} levels of tuples and arrays`)
+    else for (const problem of parameterProblems(components, levels)) problems.push(problem)
   }
   return problems
 }
@@ -84,8 +84,12 @@ export const recordOfAny = (listed: ReadonlyArray<Listed>): RecordType => {
   const records = listed.map(({ parameters }) => recordOf(parameters))
   if (records.length === 1) return records[0]!
   const fields: Array<readonly [name: string, type: FieldType]> = []
-  for (const name of new Set(records.flatMap((record) => Object.keys(record.fields)))) {
-    const declared = records.flatMap(({ fields }) => (Object.hasOwn(fields, name) ? [fields[name]!] : []))
+  const byName = Map.groupBy(
+    records.flatMap((record) => Object.entries(record.fields)),
+    ([name]) => name,
+  )
+  for (const [name, entries] of byName) {
+    const declared = entries.map(([, type]) => type)
     const types = areEqual(declared) ? declared : declared.map(withoutWidths)
     if (!areEqual(types)) continue
     fields.push([name, types.length === records.length ? types[0]! : { ...types[0]!, optional: true }])

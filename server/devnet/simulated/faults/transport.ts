@@ -8,6 +8,11 @@ export const html = (): NodeFault =>
 export const empty = (): NodeFault =>
   always("empty", "returns nothing with status 200", { http: { status: 200, body: "" } })
 
+export const deepJson = (): NodeFault =>
+  always("deep-json", "returns JSON that is nested 10,000 levels deep", {
+    http: { status: 200, body: `{"error":${"[".repeat(10_000)}${"]".repeat(10_000)}}` },
+  })
+
 export const badGateway = (): NodeFault =>
   always("bad-gateway", "returns 502", { http: { status: 502, body: "<html>502 Bad Gateway</html>" } })
 

@@ -127,6 +127,7 @@ describe("answers that are refused", () => {
     limits.tooLarge(10, "html"),
     transport.html(),
     transport.empty(),
+    transport.deepJson(),
     transport.badGateway(),
     transport.drops(),
     transport.cutBodies(),

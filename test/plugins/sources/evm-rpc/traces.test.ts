@@ -10,8 +10,9 @@ import { staysBehind } from "../../../../server/devnet/simulated/faults/chain.ts
 import { upperCase } from "../../../../server/devnet/simulated/faults/shapes.ts"
 import * as faults from "../../../../server/devnet/simulated/faults/traces.ts"
 import { neverRan } from "../../../../server/devnet/simulated/faults/transactions.ts"
-import { badGateway, lacksMethod } from "../../../../server/devnet/simulated/faults/transport.ts"
+import { badGateway, deepJson, lacksMethod } from "../../../../server/devnet/simulated/faults/transport.ts"
 import { type Fault, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
+import type { TransactionSpec } from "../../../../server/devnet/simulated/pool.ts"
 import { flatTraces, nestedTraces } from "../../../../server/devnet/simulated/traces.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { CREATED, created, FACTORY } from "../../../support/factory.ts"
@@ -54,6 +55,31 @@ const follow = Effect.fnUntraced(function* (chain: SimulatedChain, ...nodes: Rea
 const error = (message: string, code = -32_000): Fault => ({ error: { code, message } })
 const onTraces = (answer: () => Fault | undefined) => (method: string) =>
   method.includes("trace") ? answer() : undefined
+
+describe("a deeply nested answer", () => {
+  live(
+    "is read if it is the trace of 1,024 nested calls",
+    Effect.gen(function* () {
+      let call: NonNullable<TransactionSpec["calls"]>[number] = { to: DEPOSIT, value: 7 }
+      for (let depth = 1; depth < 1024; depth++) call = { to: WALLET, calls: [call] }
+      const chain = new SimulatedChain().mine(1, [], () => [{ to: WALLET, calls: [call] }])
+      const events = yield* scanned(yield* nodeWith(chain), TRANSFERS, 1, 1)
+      assert.deepStrictEqual(
+        events.map((event) => event.fields()["value"]),
+        [7n],
+      )
+    }),
+  )
+
+  live(
+    "is a fault of the node if it is deeper than any trace",
+    Effect.gen(function* () {
+      const chain = payingChain(1)
+      const { driven } = yield* follow(chain, yield* nodeWith(chain, deepJson()))
+      yield* until("the limit is named", () => driven.trouble?.includes("nested more than 2500 levels") === true)
+    }),
+  )
+})
 
 describe("native transfers", () => {
   for (const own of [

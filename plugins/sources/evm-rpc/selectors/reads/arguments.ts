@@ -61,10 +61,13 @@ const canonicalOf = (type: string, value: string | number | boolean): unknown =>
   return typeof value === "string" && type !== "string" ? value.toLowerCase() : value
 }
 
+const MAX_NAMES = 50
+
 const placeholderProblem = (name: string, parameter: NamedParameter, placeholders: Placeholders): string | null => {
   const type = placeholders.get(name)
   if (type === undefined) {
-    const known = [...placeholders.keys()].map((one) => `$${one}`).join(", ")
+    const names = [...Iterator.from(placeholders.keys()).take(MAX_NAMES + 1)]
+    const known = names.map((one, i) => (i < MAX_NAMES ? `$${one}` : "and more")).join(", ")
     return `'$${name}' is not a placeholder of this selector, which has ${known || "none"}; write $$ for a dollar sign`
   }
   if (type === null) return null

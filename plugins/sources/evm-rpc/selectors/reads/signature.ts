@@ -4,7 +4,7 @@ import type { Problem } from "../../../../../core/model/problem.ts"
 import { entriesOf, looksLikeJson } from "../abi-entries.ts"
 import { readItems, type Signature } from "../items.ts"
 import { type JsonItem, readParameters } from "../json-abi.ts"
-import { ParameterReader } from "../parameters.ts"
+import { DeclaredTypes, ParameterReader } from "../parameters.ts"
 import { expectedSignature, orMessage } from "../signatures.ts"
 import { Tokens } from "../solidity.ts"
 import { type NamedParameter, nameParameters, parameterProblems } from "../../wire/abi.ts"
@@ -34,7 +34,7 @@ const returnsOfText = (text: string): Returns => {
   for (tokens.skipGroup("(", ")"); tokens.peek() !== ""; tokens.skipGroup("(", ")")) {
     const word = tokens.take()
     if (word === "returns")
-      return { isView, outputs: orMessage(() => new ParameterReader(new Map()).list(tokens, false)) }
+      return { isView, outputs: orMessage(() => new ParameterReader(new DeclaredTypes()).list(tokens, false)) }
     isView ||= VIEW.has(word)
   }
   return { isView, outputs: [] }
@@ -51,22 +51,22 @@ export const parseFunction = (
   written: typeof Signature.Type,
   problems: Array<Problem>,
 ): ReadFunction | null => {
-  const refuse = (...messages: ReadonlyArray<string>) => {
+  const refuse = (messages: ReadonlyArray<string>) => {
     for (const message of messages) problems.push({ path, message })
     return null
   }
   const found: Array<Problem> = []
   const [item] = readItems("function", { signatures: written, abi: undefined }, found)
   if (item === undefined)
-    return refuse(...found.map(({ message }) => message.replace(expectedSignature("function"), EXPECTED)))
+    return refuse(found.map(({ message }) => message.replace(expectedSignature("function"), EXPECTED)))
   const returns =
     typeof written === "string" && !looksLikeJson(written)
       ? returnsOfText(written)
       : returnsOfJson(entriesOf(written)[0] as JsonItem)
-  if (typeof returns.outputs === "string") return refuse(returns.outputs)
-  if (returns.outputs.length === 0) return refuse(`the return type is missing; ${EXPECTED}`)
+  if (typeof returns.outputs === "string") return refuse([returns.outputs])
+  if (returns.outputs.length === 0) return refuse([`the return type is missing; ${EXPECTED}`])
   const outputs = nameParameters(returns.outputs)
   const wrong = parameterProblems(outputs)
-  if (wrong.length > 0) return refuse(...wrong)
+  if (wrong.length > 0) return refuse(wrong)
   return { selector4: toFunctionSelector(item.abi), inputs: item.parameters, outputs, isView: returns.isView }
 }
