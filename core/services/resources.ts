@@ -38,7 +38,7 @@ type Change<A> = Effect.Effect<A, Conflict | NotFound | NotOwner | StorageError>
 type Delete = Effect.Effect<void, Conflict | NotFound | StorageError | NotOwner>
 
 /**
- * Reads and changes networks, monitors, sinks and lists. Inputs are untyped JSON in camelCase, and all their problems are
+ * Reads and changes networks, monitors, sinks and lists. Inputs are untyped JSON in camelCase, and their problems are
  * reported at once. A call returns once its change is stored and queued; watch `state` to see it take effect.
  */
 export class Resources extends Context.Service<

@@ -128,7 +128,7 @@ describe("input above a limit", () => {
   it.live("is refused by the size of its file, without being read", () =>
     Effect.gen(function* () {
       const files = { "monitors/m.json": "", "lists/l.txt": "" }
-      const problems = yield* problemsOf(files, (folder) => {
+      const problems = yield* problemsOf(files, (folder: string) => {
         for (const path of Object.keys(files)) truncateSync(join(folder, path), 2 ** 30)
       })
       assert.match(

@@ -118,7 +118,7 @@ export const MonitorInput = builder.inputType("MonitorInput", {
 builder.mutationFields((t) => ({
   putMonitor: t.field({
     type: MonitorType,
-    description: "Creates or replaces a monitor. Invalid input returns INVALID with all its problems.",
+    description: "Creates or replaces a monitor. Invalid input returns INVALID with its problems.",
     args: { input: t.arg({ type: MonitorInput, description: "The monitor's complete definition." }) },
     resolve: (_, { input }, context) => {
       context.views.forget()

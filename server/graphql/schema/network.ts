@@ -123,7 +123,7 @@ const NetworkInput = builder.inputType("NetworkInput", {
 builder.mutationFields((t) => ({
   putNetwork: t.field({
     type: NetworkType,
-    description: "Creates or replaces a network. Invalid input returns INVALID with all its problems.",
+    description: "Creates or replaces a network. Invalid input returns INVALID with its problems.",
     args: { input: t.arg({ type: NetworkInput, description: "The network's complete definition." }) },
     resolve: (_, { input }, context) => {
       context.views.forget()

@@ -16,7 +16,10 @@ const RefusedSeedsType = builder.objectRef<RefusedSeeds>("RefusedSeeds").impleme
     "Changed seed files that were not applied. The next start fails on them, or omits them if they are YAML.",
   fields: (t) => ({
     since: t.expose("since", { type: "DateTime", description: "When they were first refused." }),
-    problems: t.expose("problems", { type: [SeedProblem], description: "All problems of the current files." }),
+    problems: t.expose("problems", {
+      type: [SeedProblem],
+      description: "The first 20 problems of the current files, and a count of the rest.",
+    }),
   }),
 })
 

@@ -200,7 +200,7 @@ const SinkInput = builder.inputType("SinkInput", {
 builder.mutationFields((t) => ({
   putSink: t.field({
     type: SinkType,
-    description: "Creates or replaces a sink. Invalid input returns INVALID with all its problems.",
+    description: "Creates or replaces a sink. Invalid input returns INVALID with its problems.",
     args: { input: t.arg({ type: SinkInput, description: "The sink's complete definition." }) },
     resolve: (_, { input }, context) => {
       context.views.forget()

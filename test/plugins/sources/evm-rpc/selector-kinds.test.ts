@@ -186,7 +186,7 @@ describe("selectors that make no sense", () => {
         ],
       },
       /^abi.0: 't' is nested deeper than 16 levels/,
-      /^abi.1: event F: its tuples are nested too deep$/,
+      /^abi.1: event F: its tuples are nested too deep \(the limit is 16 levels\)$/,
     ],
     [
       "arrays without end",
