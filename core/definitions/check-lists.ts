@@ -18,17 +18,32 @@ const usesOf = ({ stored, active }: MonitorEntry): ReadonlyArray<MonitorUse> =>
     ? (active.success.compiled.lists?.uses.map((use) => ({ ...use, monitor: stored.definition.id })) ?? [])
     : []
 
-/** The monitors that use a list. One that does not compile here may in another process, so it counts if it has the id. */
-export const usersOf = (monitors: Iterable<MonitorEntry>, id: string) => {
-  const mentions = ({ stored: { definition } }: MonitorEntry) =>
-    JSON.stringify([definition.selector, definition.predicate, definition.gate]).includes(id)
-  const users = [...monitors].filter((entry) =>
-    Result.isSuccess(entry.active) ? usesOf(entry).some(({ list }) => list === id) : mentions(entry),
+/**
+ * Finds the monitors that use a list, after one pass over them. One that does not compile here may in another process, so
+ * it counts if it has the id.
+ */
+export const usersAmong = (monitors: Iterable<MonitorEntry>) => {
+  const all = [...monitors]
+  const byList = Map.groupBy(
+    all.flatMap((entry) => usesOf(entry).map((use) => ({ use, entry }))),
+    ({ use }) => use.list,
   )
-  return {
-    monitors: users.map(({ stored }) => stored.definition.id),
-    networks: [...new Set(users.map(({ stored }) => stored.definition.network))],
-    uses: users.flatMap(usesOf).filter(({ list }) => list === id),
+  const broken = all
+    .filter(({ active }) => Result.isFailure(active))
+    .map((entry) => {
+      const { selector, predicate, gate } = entry.stored.definition
+      return { entry, text: JSON.stringify([selector, predicate, gate]) }
+    })
+  return (id: string) => {
+    const found = byList.get(id) ?? []
+    const users = [...found, ...broken.filter(({ text }) => text.includes(id))].map(
+      ({ entry }) => entry.stored.definition,
+    )
+    return {
+      monitors: [...new Set(users.map((user) => user.id))],
+      networks: [...new Set(users.map(({ network }) => network))],
+      uses: found.map(({ use }) => use),
+    }
   }
 }
 
@@ -46,19 +61,18 @@ export interface ListContext {
 }
 
 /**
- * Checks a list against the stored monitors and those that are put with it, and returns the change to store. Unless the
+ * Checks a list against the monitors that use it, and returns the change to store. Unless the
  * check is strict, the list is a seed, and its tolerated problems are logged: their case is lost once they are stored.
  */
 export const checkList = Effect.fnUntraced(function* (
   { catalog, plugins, isStrict }: ListContext,
-  put: ReadonlyArray<MonitorEntry>,
+  usersOf: ReturnType<typeof usersAmong>,
   input: unknown,
   locate?: Locate,
 ): Effect.fn.Return<Result.Result<ListChange, ReadonlyArray<Problem>>> {
   const { fields, problems: wrong } = decodeDefinition(ListDefinition, input)
   const { id = "", values = [] } = fields
-  const monitors = new Map([...catalog.monitors, ...put.map((entry) => [entry.stored.definition.id, entry] as const)])
-  const { networks, uses } = usersOf(monitors.values(), id)
+  const { networks, uses } = usersOf(id)
   const list = catalog.lists.all.get(id)
   const rules = { uses, addresses: addressFormatsOf(plugins), stored: isStrict ? list : undefined }
   const found = [...wrong, ...(yield* checkValues("values", values, rules))]
@@ -71,33 +85,38 @@ export const checkList = Effect.fnUntraced(function* (
   return Result.succeed({ id, ...changed, networks: list === undefined ? [] : networks, isNew: !list, isSeed })
 })
 
-const misfitsOf = Effect.fnUntraced(function* (list: List, use: ListUse, removed: ReadonlySet<string>) {
-  const problems: Array<Problem> = []
+type Check = NonNullable<ListUse["check"]>
+
+const misfitsOf = Effect.fnUntraced(function* (list: List, check: Check, removed: ReadonlySet<string>) {
+  const misfits: Array<string> = []
   yield* inTurns(list.changedAfter(0), (index) => {
-    if (problems.length === MAX_MISFITS || !list.isMember(index)) return
+    if (misfits.length === MAX_MISFITS || !list.isMember(index)) return
     const value = list.values.at(index)
-    const expected = removed.has(value) ? null : use.check!(value)
-    if (expected !== null) problems.push(misfitProblem(use, value, expected))
+    if (!removed.has(value) && check(value) !== null) misfits.push(value)
   })
-  return problems
+  return misfits
 })
 
 /** Checks that the stored members of a monitor's lists fit it, apart from those that `changes` remove. */
-const checkMembers = Effect.fnUntraced(function* (
-  catalog: Catalog,
-  monitor: MonitorEntry,
-  changes: ReadonlyArray<ListChange>,
-) {
-  const problems: Array<Problem> = []
-  for (const use of usesOf(monitor)) {
-    const list = catalog.lists.all.get(use.list)
-    if (list === undefined || use.check === undefined) continue
-    const isChecked = usersOf(catalog.monitors.values(), use.list).uses.some(({ check }) => check === use.check)
-    if (isChecked) continue
-    problems.push(...(yield* misfitsOf(list, use, new Set(changes.find(({ id }) => id === use.list)?.remove))))
-  }
-  return problems
-})
+const makeMemberCheck = (catalog: Catalog, changes: ReadonlyArray<ListChange>) => {
+  const storedUsers = usersAmong(catalog.monitors.values())
+  const removals = new Map(changes.map(({ id, remove }) => [id, remove]))
+  /** By list and check, which monitors share. The members fit the checks of stored monitors. */
+  const known = new Map<string, Map<ListUse["check"], ReadonlyArray<string>>>()
+  return Effect.fnUntraced(function* (monitor: MonitorEntry) {
+    const problems: Array<Problem> = []
+    for (const use of usesOf(monitor)) {
+      const { list: id, check } = use
+      const list = catalog.lists.all.get(id)
+      if (list === undefined || check === undefined) continue
+      const ofList = known.get(id) ?? new Map(storedUsers(id).uses.map((stored) => [stored.check, []]))
+      const misfits = ofList.get(check) ?? (yield* misfitsOf(list, check, new Set(removals.get(id))))
+      known.set(id, ofList.set(check, misfits))
+      problems.push(...misfits.map((value) => misfitProblem(use, value, check(value)!)))
+    }
+    return problems
+  })
+}
 
 /** Checks the lists of a set of definitions, and the lists that its monitors use. */
 export const checkLists = Effect.fnUntraced(function* (
@@ -108,21 +127,25 @@ export const checkLists = Effect.fnUntraced(function* (
 ) {
   const { catalog, isStrict } = context
   const users = monitors.filter((monitor) => usesOf(monitor).length > 0)
-  if (inputs.length + users.length > 0) yield* catalog.lists.sync
   const changes: Array<ListChange> = []
   const ofLists = new Map<number, ReadonlyArray<Problem>>()
+  const ofMonitors = new Map<string, ReadonlyArray<Problem>>()
+  if (inputs.length + users.length === 0) return { changes, ofLists, ofMonitors }
+  yield* catalog.lists.sync
+  const put = monitors.map((entry) => [entry.stored.definition.id, entry] as const)
+  const usersOf = usersAmong(inputs.length === 0 ? [] : new Map([...catalog.monitors, ...put]).values())
   const ids = new Set(inputs.map((input) => (Predicate.hasProperty(input, "id") ? input.id : undefined)))
   for (const [index, input] of inputs.entries()) {
-    const checked = yield* checkList(context, monitors, input, locators[index])
+    const checked = yield* checkList(context, usersOf, input, locators[index])
     if (Result.isSuccess(checked)) changes.push(checked.success)
     else ofLists.set(index, checked.failure)
   }
-  const ofMonitors = new Map<string, ReadonlyArray<Problem>>()
+  const checkMembers = makeMemberCheck(catalog, changes)
   for (const monitor of users) {
     const missing = usesOf(monitor)
       .filter(({ list }) => !catalog.lists.all.has(list) && !ids.has(list))
       .map(({ list, path }) => ({ path, message: `there is no list "${list}"; create it with putList or in lists/` }))
-    const problems = Array.dedupe([...missing, ...(yield* checkMembers(catalog, monitor, changes))])
+    const problems = Array.dedupe([...missing, ...(yield* checkMembers(monitor))])
     const { definition, matchRevision } = monitor.stored
     const isChanged = catalog.monitors.get(definition.id)?.stored.matchRevision !== matchRevision
     if (isStrict && isChanged && problems.length === 0)

@@ -1,13 +1,10 @@
 import { Effect } from "effect"
 import type { AddressFormat } from "../model/fields.ts"
 import { type ListUse, normalValue } from "../model/lists.ts"
-import type { Problem } from "../model/problem.ts"
+import { MAX_PROBLEMS, type Problem } from "../model/problem.ts"
 import type { List } from "./list.ts"
 
 const MAX_LENGTH = 256
-
-/** A wrong file can have a million wrong values. */
-const MAX_PROBLEMS = 20
 
 const TURN_MS = 5
 

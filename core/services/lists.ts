@@ -1,5 +1,5 @@
 import { Effect, Predicate, Result, Schema } from "effect"
-import { addressFormatsOf, checkList, usersOf } from "../definitions/check-lists.ts"
+import { addressFormatsOf, checkList, usersAmong } from "../definitions/check-lists.ts"
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
 import { checkValues, readValue } from "../lists/changes.ts"
 import type { List } from "../lists/list.ts"
@@ -89,7 +89,7 @@ export const makeListCommands = Effect.fnUntraced(function* (): Effect.fn.Return
 
   const putList = Effect.fn("Resources.putList")(function* (input: unknown, ifRevision: string | undefined) {
     yield* sync
-    const checked = yield* checkList({ catalog, plugins, isStrict: true }, [], input)
+    const checked = yield* checkList({ catalog, plugins, isStrict: true }, usersAmong(catalog.monitors.values()), input)
     if (Result.isFailure(checked)) {
       const resource = Predicate.hasProperty(input, "id") ? `list "${String(input.id)}"` : "the list"
       return yield* new Refused({ resource, problems: firstProblems(checked.failure) })
@@ -108,7 +108,7 @@ export const makeListCommands = Effect.fnUntraced(function* (): Effect.fn.Return
     const decoded = decodeConfig(ListEdit, edit)
     if (Result.isFailure(decoded)) return yield* new Refused({ resource, problems: decoded.failure })
     const { add = [], remove = [], since } = decoded.success
-    const { networks, uses } = usersOf(catalog.monitors.values(), id)
+    const { networks, uses } = usersAmong(catalog.monitors.values())(id)
     const rules = { uses, addresses: addressFormatsOf(plugins), stored: list }
     const found = [...(yield* checkValues("add", add, rules)), ...(yield* checkValues("remove", remove))]
     const problems = firstProblems(refusalsOf(found, true))
@@ -135,7 +135,7 @@ export const makeListCommands = Effect.fnUntraced(function* (): Effect.fn.Return
 
   const deleteList = Effect.fn("Resources.deleteList")(function* (id: string) {
     yield* known(id)
-    const { monitors } = usersOf(catalog.monitors.values(), id)
+    const { monitors } = usersAmong(catalog.monitors.values())(id)
     if (monitors.length > 0) {
       const reason = `list "${id}" is used by the monitors ${monitors.join(", ")}; remove it from them first`
       return yield* new Conflict({ reason })

@@ -70,11 +70,12 @@ describe("an input with very many problems", () => {
         "monitors/a.yaml": many(3000, (i) => `- ${JSON.stringify(monitor({}, { id: `m${i}`, sinks: ["x"] }))}`).join(
           "\n",
         ),
+        "lists/k.csv": "a,b\n".repeat(50),
         "lists/l.json": many(1000, (i) => i),
         ...Object.fromEntries(many(100, (i) => [`sinks/s${i}.json`, { id: `s${i}`, module: "none", config: {} }])),
       })
       assert.lengthOf(problems, 21)
-      assert.include(problems[20], "4080 more problems")
+      assert.include(problems[20], "4130 more problems")
       const [, second] = yield* problemsOf({ "monitors/a.yaml": "- id: a\r\n- id: a\r\n\r\n-   7" })
       assert.match(second!, /\(line 1, column 7\)/)
     }),

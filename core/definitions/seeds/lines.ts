@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { inTurns } from "../../lists/changes.ts"
-import type { Problem } from "../../model/problem.ts"
+import { MAX_PROBLEMS, moreProblems, type Problem } from "../../model/problem.ts"
 
 export interface ParsedLines {
   readonly values: ReadonlyArray<string>
@@ -11,8 +11,6 @@ export interface ParsedLines {
   /** Why the file is refused, given the values that it would remove. A failed export must not end their watch. */
   readonly removalErrors: (removed: ReadonlyArray<string>) => ReadonlyArray<string>
 }
-
-const MAX_ERRORS = 20
 
 /** Zero-width and direction marks come with text from web pages and chats, and Ctrl-Z ends files from DOS. */
 // oxlint-disable-next-line no-control-regex
@@ -73,7 +71,7 @@ export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.
   const lines: Array<number> = []
   const errors: Array<string> = []
   const gaps: Array<string> = []
-  let words = 0
+  let [words, errorCount, gapCount] = [0, 0, 0]
   let hasComment = false
   yield* inTurns(text.matchAll(LINE), ([, line = ""], i) => {
     const isPlain = NUMBER.test(line)
@@ -82,15 +80,17 @@ export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.
     if (!isPlain && typeof read === "string") {
       const gap = gapOf(row, read)
       if (gap === null) hasComment ||= COMMENT.test(row)
-      else if (gaps.length < MAX_ERRORS) gaps.push(`${gap}; export the file again, or delete the row (line ${i + 1})`)
+      else if (++gapCount <= MAX_PROBLEMS) gaps.push(`${gap}; export the file again, or delete the row (line ${i + 1})`)
     }
     if (read === "") return
     if (typeof read === "string") {
       values.push(read)
       lines.push(i + 1)
       if (!isPlain && !NUMBER.test(read)) words++
-    } else if (errors.length < MAX_ERRORS) errors.push(`${read.message} (line ${i + 1})`)
+    } else if (++errorCount <= MAX_PROBLEMS) errors.push(`${read.message} (line ${i + 1})`)
   })
+  if (errorCount > MAX_PROBLEMS) errors.push(moreProblems(errorCount - MAX_PROBLEMS).message)
+  if (gapCount > MAX_PROBLEMS) gaps.push(moreProblems(gapCount - MAX_PROBLEMS).message)
   // A name can consist of digits, so appending one must not turn the names above it into headings.
   const areNumbers = 2 * words <= values.length || /^0x/i.test(values[words] ?? "")
   const headings = areNumbers && values.slice(0, words).every(isHeading) ? words : 0
