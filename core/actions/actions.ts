@@ -9,6 +9,7 @@ import { type Emit, makeEmit } from "./emit.ts"
 import { EventStore } from "./event-store.ts"
 import { MatchStateUnavailable } from "./match-states.ts"
 import { makeCommands, type Commands } from "./commands.ts"
+import { trustsAction } from "./provider/rules.ts"
 import { makeRegistry } from "./registry.ts"
 import { shownId } from "./runner/job.ts"
 import { ActionMetrics } from "./runner/metrics.ts"
@@ -61,6 +62,15 @@ export class Actions extends Context.Service<
     Layer.effect(Actions, make(options) as Effect.Effect<Actions["Service"], StorageError | DefinitionInvalid, any>)
 }
 
+const warnOfMissingRefusals = Effect.fnUntraced(function* ({ name, calls }: Action) {
+  for (const operation of Object.values(calls).filter(trustsAction)) {
+    yield* Effect.logWarning(
+      `action ${name}: the keyed operation ${operation.name} has no "refusal", so a fallback after one of its errors can pay twice; ` +
+        'set "refusal" to the schema of the errors with which the provider declines a call',
+    )
+  }
+})
+
 const make = Effect.fnUntraced(function* ({
   actions,
   settings,
@@ -72,6 +82,7 @@ const make = Effect.fnUntraced(function* ({
   const storage = yield* Storage
   const services = yield* Effect.context<never>()
   const registry = yield* makeRegistry(actions)
+  yield* Effect.forEach(actions, warnOfMissingRefusals)
   const own = yield* Effect.serviceOption(EventStore)
   const runtime = Option.match(own, {
     onSome: (store) => (store.name === RUNTIME ? Effect.succeed(store.orm) : storage.orm(NO_ENTITIES)),

@@ -6,8 +6,8 @@ const MAX_CAUSES = 8
 /** An error followed by its causes. */
 export const causeChain = (error: unknown): ReadonlyArray<unknown> => {
   const chain = [error]
-  for (let at = error; at instanceof Error && chain.length < MAX_CAUSES; chain.push(at)) {
-    at = at instanceof AggregateError ? at.errors[0] : at.cause
+  for (let at = error; Predicate.isObject(at) && chain.length < MAX_CAUSES; chain.push(at)) {
+    at = at instanceof AggregateError ? at.errors[0] : at["cause"]
     if (at === undefined) break
   }
   return chain

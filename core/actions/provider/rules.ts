@@ -1,12 +1,9 @@
 /* Decides when a call may be sent, and with which key. */
-import { Cause, Predicate } from "effect"
 import { nextKey } from "../keys.ts"
 import { diverged, unknownOutcome, type Verdict } from "../runner/verdict.ts"
 import type { RecordedCall } from "../store/calls.ts"
-import { NothingDone } from "./error.ts"
 import type { Operation } from "./operation.ts"
 import { NO_RESULT } from "./outcome.ts"
-import { causeChain } from "./reason.ts"
 
 /** A call that a run makes. */
 export interface Request {
@@ -68,31 +65,3 @@ export const hasKeyExpired = ({ keyLastsMs }: Operation, { sentAt }: RecordedCal
 
 /** Without a `refusal` schema, only the action knows which errors of a `keyed` call are refusals. */
 export const trustsAction = ({ repeat, refusal }: Operation): boolean => repeat === "keyed" && refusal === undefined
-
-/** Names, codes and statuses of errors after which a request may have taken effect. */
-const NO_ANSWER =
-  /^(\w*(Timeout|Connection)Error|(Abort|Syntax|Schema|Decode)Error|ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|UND_ERR_(SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT)|HTTP 5(?!03)\d\d)$/
-
-/** Those of errors that say nothing about an earlier request with the same key. */
-const NOT_PROCESSED =
-  /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(HOST|NET)UNREACH|UND_ERR_CONNECT_TIMEOUT|TransportError|HTTP (401|403|404|408|409|429|503))$/
-
-const fieldsOf = (value: unknown, ...names: ReadonlyArray<string>): ReadonlyArray<unknown> =>
-  names.flatMap((name) => (Predicate.hasProperty(value, name) ? [value[name]] : []))
-
-/** How common HTTP clients identify an error. */
-const labelsOf = (error: unknown): ReadonlyArray<string> => [
-  ...fieldsOf(error, "name", "_tag", "type", "code").filter(Predicate.isString),
-  ...[error, ...fieldsOf(error, "response")]
-    .flatMap((value) => fieldsOf(value, "status", "statusCode"))
-    .filter(Predicate.isNumber)
-    .map((status) => `HTTP ${status}`),
-]
-
-/** @param repeated whether an earlier request with the same key may have taken effect */
-export const mayBeRefusal = (cause: Cause.Cause<unknown>, repeated: boolean): boolean =>
-  !causeChain(Cause.squash(cause)).some(
-    (error) =>
-      error instanceof NothingDone ||
-      labelsOf(error).some((label) => NO_ANSWER.test(label) || (repeated && NOT_PROCESSED.test(label))),
-  )

@@ -12,15 +12,8 @@ import {
   replayOf,
 } from "../provider/outcome.ts"
 import { causeChain, describeError } from "../provider/reason.ts"
-import {
-  hasKeyExpired,
-  isSameCall,
-  keyAfter,
-  mayBeRefusal,
-  nextStep,
-  type Request,
-  trustsAction,
-} from "../provider/rules.ts"
+import { hasKeyExpired, isSameCall, keyAfter, nextStep, type Request, trustsAction } from "../provider/rules.ts"
+import { mayBeRefusal } from "../provider/uncertain.ts"
 import { type RecordedCall, recordCall } from "../store/calls.ts"
 import { holdNumber, Overtaken, type RunId } from "../store/records.ts"
 import type { Store } from "../store/store.ts"

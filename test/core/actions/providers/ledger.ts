@@ -35,7 +35,7 @@ export const FATES = [
   "hang after",
   "answer late",
 ] as const
-export type Fate = (typeof FATES)[number]
+export type Fate = (typeof FATES)[number] | { readonly error: unknown }
 
 const KEY_LASTS_MS = 24 * HOUR_MS
 
@@ -114,6 +114,7 @@ export class Ledger {
   #receive(request: Request): Effect.Effect<number, Error> {
     this.#requests.get(request.order)!.push(request)
     const fate = this.#fates.get(request.order)![request.step]?.shift() ?? "succeed"
+    if (typeof fate === "object") return Effect.fail(fate.error as Error)
     const hang = Effect.andThen(expire, Effect.never)
     if (fate === "unreachable") return unavailable()
     if (fate === "down") return failure({ code: "ECONNREFUSED" })

@@ -1,5 +1,5 @@
 import { assert, layer } from "@effect/vitest"
-import { Context, Effect, Layer, Schema } from "effect"
+import { Context, Effect, Layer, Logger, Schema } from "effect"
 import { Action, type Calls } from "../../../../core/actions/action.ts"
 import { EventStore } from "../../../../core/actions/event-store.ts"
 import { layerSqlite } from "../../../../core/storage/sqlite/layer.ts"
@@ -55,7 +55,12 @@ const makeShop = Effect.gen(function* () {
     storage: layerSqlite({ path: ":memory:" }),
     store: EventStore.layerRuntime({ entities, prepare: (orm) => prepare(watch(orm, { statement })) }),
   }
-  const { actions, sql } = yield* clock.use(start(world, [action], { settings: { retentionMs: 1_000 * HOUR_MS } }))
+  const logged: Array<string> = []
+  const logger = Logger.make(({ logLevel, message }) => void (logLevel === "Warn" && logged.push(String(message))))
+  const { actions, sql } = yield* clock
+    .use(start(world, [action], { settings: { retentionMs: 1_000 * HOUR_MS } }))
+    .pipe(Effect.provide(Logger.layer([logger])))
+  const warnings = [...logged]
   yield* sql(`insert into credits (id, amount) values ('${TAKEN}', '')`)
 
   const order = Effect.fnUntraced(function* (
@@ -92,7 +97,7 @@ const makeShop = Effect.gen(function* () {
           .join(", "),
     }
   })
-  return { order, actions, sql, clock, outages }
+  return { order, actions, sql, clock, outages, warnings }
 })
 
 class Shop extends Context.Service<Shop, Effect.Success<typeof makeShop>>()("test/Shop") {}
@@ -156,6 +161,54 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
       }
     }
   })
+
+  test("an error that names a 5xx is an unknown outcome, and one with an amount or id is not", function* ({ order }) {
+    const withFields = (fields: object) => Object.assign(new Error("the request failed"), fields)
+    const unknown = [
+      ...[
+        "HTTP 502",
+        "HTTP/1.1 500",
+        "Bad Gateway",
+        "Request failed with status code 503",
+        "charge failed: 500",
+        "the gateway responded with a 520",
+        '{"statusCode":504}',
+        "507 Insufficient Storage",
+        "502: <html>",
+        "POST /v1/charges -> 502",
+      ].map((message) => new Error(message)),
+      ...[{ status: 503 }, { statusCode: "502" }, { response: { status: 503 } }, { code: "BAD_GATEWAY" }].map(
+        withFields,
+      ),
+      new Error("cannot charge", { cause: { cause: "HTTP 502" } }),
+      new AggregateError([new Error("declined"), new Error("HTTP 504")]),
+      "HTTP 502",
+    ]
+    const refusals = [
+      "insufficient funds: 500",
+      "HTTP 402: order 502 was declined",
+      "charge failed: 500.00 is over the limit",
+      "charge failed: 500 USD is over the limit",
+      "500 is more than the balance",
+      "decline code 530",
+      "error 5003",
+    ].map((message) => new Error(message))
+    for (const error of [...unknown, ...refusals, withFields({ status: 402, amount: 500 })]) {
+      const { sent, retry } = yield* order([[{ error }]], ({ call }) =>
+        call("plain", 0).pipe(Effect.catch(() => call("bank", 1))),
+      )
+      const isUnknown = unknown.includes(error)
+      if (isUnknown) yield* retry
+      assert.strictEqual(sent(), isUnknown ? "plain 0, plain 0 paid" : "plain 0, bank 1 paid", String(error))
+    }
+  })
+
+  it.effect("an action warns at the start about each keyed operation without a refusal", () =>
+    Shop.useSync(({ warnings }) => {
+      assert.lengthOf(warnings, 1)
+      assert.match(warnings[0]!, /^action order: the keyed operation plain has no "refusal"/)
+    }),
+  )
 
   test("an action may ignore an unanswered last call only if it has no refusal schema", function* ({ order }) {
     const ignoring = (provider: "plain" | "bank") =>
