@@ -19,9 +19,13 @@ export const migrationsOf = async (client: NativeClient, prefix = "") =>
     ? column(client, `SELECT name FROM ${prefix}${MIGRATIONS_TABLE} ORDER BY id`)
     : []
 
+/** Makes a query of this transaction fail if row-level security applies to it, instead of leaving rows out. */
+export const SEE_ALL_ROWS = "SET LOCAL row_security = off"
+
 /** Copies the tables that are about to be migrated. The copy stays in the database, because the process may have no disk. */
 export const keepBeforeUpgrade = async (client: NativeClient): Promise<void> => {
   await query(client, "BEGIN ISOLATION LEVEL REPEATABLE READ")
+  await query(client, SEE_ALL_ROWS)
   const existing = await tablesOf(client)
   for (const table of [...TABLES, MIGRATIONS_TABLE]) {
     await query(client, `DROP TABLE IF EXISTS ${BEFORE_UPGRADE}${table}`)

@@ -10,7 +10,8 @@ import { checkDowngrade } from "./downgrade.ts"
 import { attempt, inUse, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
 import { writeBackup } from "./file.ts"
 import { paceWrites } from "./pace.ts"
-import { column, migrationsOf, query, tablesOf } from "./postgres-client.ts"
+import { column, migrationsOf, query, SEE_ALL_ROWS, tablesOf } from "./postgres-client.ts"
+import { checkPrivileges } from "./postgres-privileges.ts"
 import { exportRows, importRows } from "./postgres-rows.ts"
 import { tablesOf as tablesOfFile, useFile } from "./sqlite-file.ts"
 import { BEFORE_UPGRADE, CLUSTER_TABLES, isForeign, TABLES } from "./tables.ts"
@@ -46,11 +47,19 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     ),
   )
 
-  const copyTo = Effect.fnUntraced(function* (client: NativeClient, prefix: string, work: string, pace = () => {}) {
-    const executed = yield* attempt(`read ${name}`, async () => {
-      await query(client, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
+  /** Fails unless the role sees all that a backup holds. */
+  const readMigrations = (client: NativeClient, prefix = "") =>
+    attempt(`read ${name}`, async () => {
+      await checkPrivileges(client, prefix)
       return migrationsOf(client, prefix)
     })
+
+  const copyTo = Effect.fnUntraced(function* (client: NativeClient, prefix: string, work: string, pace = () => {}) {
+    yield* attempt(`read ${name}`, async () => {
+      await query(client, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
+      await query(client, SEE_ALL_ROWS)
+    })
+    const executed = yield* readMigrations(client, prefix)
     if (executed.length === 0) return yield* prefix === "" ? missing(name) : neverUpgraded(name)
     const found = unknownMigration(executed)
     if (found !== undefined) return yield* tooNew(name, found)
@@ -69,7 +78,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     keepAs: string,
   ): Effect.fn.Return<Target, MaintenanceError, Scope.Scope> {
     const { orm, client } = yield* lock
-    const isEmpty = (yield* attempt(`read ${name}`, () => migrationsOf(client))).length === 0
+    const isEmpty = (yield* readMigrations(client)).length === 0
     if (!isEmpty) {
       yield* writeBackup(keepAs, (work) => copyTo(client, "", work)).pipe(
         Effect.mapError((cause) => {
@@ -117,7 +126,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     }, Effect.scoped),
     downgrade: Effect.fnUntraced(function* (file) {
       const { orm, client } = yield* lock
-      yield* checkDowngrade(name, yield* attempt(`read ${name}`, () => migrationsOf(client)))
+      yield* checkDowngrade(name, yield* readMigrations(client))
       yield* writeBackup(file, (work) => copyTo(client, "", work))
       yield* attempt(`downgrade ${name}`, async () => {
         await query(client, `DROP TABLE IF EXISTS ${CLUSTER_TABLES.join()}`)

@@ -8,6 +8,7 @@ import { column, useFile } from "../../../core/storage/backup/sqlite-file.ts"
 import { isForeign, TABLES } from "../../../core/storage/backup/tables.ts"
 import { Storage } from "../../../core/storage/storage.ts"
 import webhook from "../../../plugins/sinks/webhook/index.ts"
+import { POSTGRES_PASSWORD } from "../../support/postgres.ts"
 import { resourcesOf } from "../../support/runtime.ts"
 import { nameIn } from "../storage/postgres/databases.ts"
 import { postgresServer } from "../storage/postgres/server.ts"
@@ -71,6 +72,38 @@ describe("a backup", () => {
       const numbers = "SELECT name, value FROM counters UNION ALL SELECT * FROM sqlite_sequence ORDER BY 1"
       const moved = sql(to, numbers)
       sql(from, numbers).forEach(({ name, value }, i) => assert.isAtLeast(moved[i]!["value"], value, name))
+    }),
+  )
+
+  it.live("by a PostgreSQL role that does not see everything is refused with the grant that helps", () =>
+    Effect.gen(function* () {
+      const url = yield* postgres.database
+      const run = (text: string) => Effect.promise(() => postgres.server.execute(nameIn(url), text))
+      yield* restore(onPostgres(url), yield* released, "move")
+      const whole = yield* backUp(onPostgres(url))
+      yield* run(`CREATE ROLE reader LOGIN PASSWORD '${POSTGRES_PASSWORD}';
+        GRANT SELECT ON ALL TABLES IN SCHEMA public TO reader`)
+      const reader = onPostgres(url.replace("//postgres:", "//reader:"))
+      const hide = (table: string) => `ALTER ROLE reader NOBYPASSRLS; ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY`
+      for (const [change, grant] of [
+        ["", "GRANT SELECT ON ALL SEQUENCES IN SCHEMA public TO reader"],
+        ["REVOKE ALL ON blockwatcher_events_seq_seq FROM reader", "GRANT SELECT ON ALL SEQUENCES"],
+        ["REVOKE ALL ON matches FROM reader; GRANT SELECT (id) ON matches TO reader", "GRANT SELECT ON ALL TABLES"],
+        [hide("deliveries"), "ALTER ROLE reader BYPASSRLS"],
+        [hide("mikro_orm_migrations"), "ALTER ROLE reader BYPASSRLS"],
+        ["REVOKE USAGE ON SCHEMA public FROM PUBLIC", "GRANT USAGE ON SCHEMA public TO reader"],
+      ] as const) {
+        yield* run(change)
+        const file = yield* newPath
+        const message = yield* failure(reader.backUp(file, { beforeUpgrade: false }))
+        assert.include(message, grant)
+        assert.deepStrictEqual(readdirSync(dirname(file)), [])
+        yield* run(message.split("run: ")[1]!)
+      }
+      const granted = yield* backUp(reader)
+      assert.deepStrictEqual(contents(granted), contents(whole))
+      const numbers = "SELECT name, value FROM counters UNION ALL SELECT * FROM sqlite_sequence ORDER BY 1"
+      assert.deepStrictEqual(sql(granted, numbers), sql(whole, numbers))
     }),
   )
 
