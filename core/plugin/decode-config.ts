@@ -21,7 +21,7 @@ export const decodeConfig = <A>(
   }
   return Result.mapError(
     Schema.decodeUnknownResult(schema)(input, { errors: "all", onExcessProperty: "error" }),
-    ({ issue }) => distinct(explain(issue, place)),
+    ({ issue }) => distinct(explain(issue, place).map((problem) => withoutValueInKey(problem, sensitive))),
   )
 }
 
@@ -155,6 +155,8 @@ const found = (place: Place): string => {
   if (place.hidden || isSecret(place.ast) || isSensitive(place.path, place.sensitive))
     return typeof value === "string" ? "this string (hidden)" : `this ${typeof value} (hidden)`
   if (typeof value !== "string") return String(value)
+  // This may be a whole config that was sent as text.
+  if (/^\s*[{[]\s*["'{]/.test(value) || place.path.at(-1) === "config") return "this string (hidden)"
   const shown = value.includes("://") ? maskString(value) : value
   return JSON.stringify(shown.length > LONGEST ? `${shown.slice(0, LONGEST)}…` : shown)
 }
@@ -173,6 +175,7 @@ const valueAt = ({ input, path }: Place): unknown => {
 /** Whether a schema holds a secret. References count too, because users paste the secret itself by mistake. */
 const isSecret = (ast: SchemaAST.AST): boolean => {
   if (ast._tag === "Union") return ast.types.some(isSecret)
+  if (ast._tag === "Arrays") return ast.rest.some(isSecret)
   const representation = ast.annotations?.["representation"] as { readonly id?: unknown } | undefined
   return (
     representation?.id === "effect/schema/Redacted" ||
@@ -184,6 +187,12 @@ const annotated = (annotations: object | undefined, key: "message" | "expected")
   const value = (annotations as { readonly [key: string]: unknown } | undefined)?.[key]
   return typeof value === "string" ? value : undefined
 }
+
+/** A header or variable may be written as one key, such as `Authorization: Bearer KEY`. */
+const withoutValueInKey = (problem: Found, sensitive: ReadonlyArray<string>): Found =>
+  isSensitive(problem.path, sensitive)
+    ? { ...problem, path: problem.path.map((key) => key.replace(/(?<=[:=]).+/s, "***")) }
+    : problem
 
 /** Removes duplicates: several checks of one value can give the same message. */
 const distinct = (problems: ReadonlyArray<Found>): ReadonlyArray<Problem> =>

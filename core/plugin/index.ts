@@ -33,6 +33,7 @@ export {
 } from "./error.ts"
 export { excerpt } from "./secrets-excerpt.ts"
 export { fieldProblems, resolveField, type ResolvedField } from "./secrets-field.ts"
+export { secretsOf, type Sent } from "./secrets-sent.ts"
 export { isBrokenReference, isSecretReference, SecretReference, Secrets, SecretUnavailable } from "./secrets.ts"
 export { type Delivery, type Plugin, type Sink, SinkPlugin } from "./sink.ts"
 export {

@@ -5,6 +5,7 @@ import { spanOf } from "../../core/actions/runner/trace.ts"
 import type { GraphqlContext } from "./context.ts"
 import type { Services } from "./services.ts"
 import { isExpected, maskDefect } from "./errors.ts"
+import { hideInput, withoutInput } from "./hide-input.ts"
 import { DocumentCache, limits, shapeLimits } from "./limits.ts"
 import { PageReads } from "./run.ts"
 import { schema } from "./schema.ts"
@@ -67,10 +68,10 @@ export const makeYoga = (services: Context.Context<Services>): Yoga => {
     schema,
     graphqlEndpoint: GRAPHQL_PATH,
     context: ({ request }) => contextOf(services, shared, request),
-    plugins: [ignoreUnknownProperties, refuseInvalidJson, shapeLimits(), limits(), serialisedOverSse],
+    plugins: [ignoreUnknownProperties, refuseInvalidJson, shapeLimits(), limits(), hideInput, serialisedOverSse],
     maskedErrors: {
       maskError: (error) => {
-        if (isExpected(error)) return withSizeLimit(error)
+        if (isExpected(error)) return withSizeLimit(withoutInput(error))
         const masked = maskDefect(Cause.die(error))
         Effect.runForkWith(services)(masked.log)
         return masked.error

@@ -1,5 +1,7 @@
 import { Effect, Predicate, Redacted, Result, Schema } from "effect"
 import { type Problem, under } from "../../model/problem.ts"
+import { maskSecrets } from "../../plugin/secrets-excerpt.ts"
+import { secretsOf } from "../../plugin/secrets-sent.ts"
 import { refuseInvalid } from "../definition-invalid.ts"
 import { payloadProblems } from "../payload-problems.ts"
 import { describeResponse, NothingDone, ProviderFailed, ProviderRefused, type ProviderResponse } from "./error.ts"
@@ -34,8 +36,8 @@ const CONFLICT = 409
 
 const MAX_RESPONSE_BYTES = 1_000_000
 
-/** Shorter words of a header's value, such as `Bearer`, are not masked. */
-const MIN_SECRET_LENGTH = 8
+/** The words of an API's paths also occur in its error codes, which actions compare. */
+const PATH_WORD = /^[a-z_-]{1,15}$/
 
 const neverConnected = (error: unknown): boolean =>
   causeChain(error).some(
@@ -64,6 +66,25 @@ const parseBody = (text: string): Schema.Json =>
         Result.try(() => JSON.parse(text) as Schema.Json),
         () => text,
       )
+
+const secretsOfRequest = (url: URL, headers: ReadonlyArray<readonly [string, string]>): ReadonlyArray<string> => {
+  const words = new Set(url.pathname.split("/").filter((segment) => PATH_WORD.test(segment)))
+  return [
+    ...secretsOf({ url }).filter((secret) => !words.has(secret)),
+    ...secretsOf({ values: Object.fromEntries(headers) }),
+  ]
+}
+
+/** Error responses often quote the credentials or the path of the request. */
+const maskBody = (body: Schema.Json, secrets: ReadonlyArray<string>): Schema.Json => {
+  if (typeof body === "string") return maskSecrets(body, secrets)
+  if (typeof body === "number") return secrets.includes(`${body}`) ? maskSecrets(`${body}`, secrets) : body
+  if (body === null || typeof body === "boolean") return body
+  if (Array.isArray(body)) return body.map((item) => maskBody(item, secrets))
+  return Object.fromEntries(
+    Object.entries(body).map(([key, value]) => [maskSecrets(key, secrets), maskBody(value, secrets)]),
+  )
+}
 
 const urlProblems = (url: URL | null): ReadonlyArray<Problem> =>
   url !== null && /^https?:$/.test(url.protocol) && url.username === "" && url.password === ""
@@ -95,19 +116,19 @@ export const post = <In = Schema.Json, Out = Schema.Json>({
   const failed = (reason: string, response: ProviderResponse | null = null) =>
     new ProviderFailed({ operation: name, reason, response })
 
-  /** Error responses often quote the credentials or the path of the request. */
-  const masked = (text: string): string => {
-    const { pathname, searchParams } = new URL(url)
-    return [pathname, ...searchParams.values(), ...ownHeaders.flatMap(([, value]) => value.split(/\s/))]
-      .filter((secret) => secret.length >= MIN_SECRET_LENGTH)
-      .reduce((rest, secret) => rest.replaceAll(secret, "***"), text)
-  }
+  const spentKeys = new WeakSet<PostError>()
 
-  const errorOf = (response: ProviderResponse): PostError => {
-    const { status } = response
+  /** The definition's functions see the response as it came. Errors are stored, so theirs is masked. */
+  const errorOf = (original: ProviderResponse): PostError => {
+    const { status } = original
+    const response = { status, body: maskBody(original.body, secretsOfRequest(new URL(url), ownHeaders)) }
     const reason = describeResponse(response)
-    if (needsNewKey?.(response)) return failed(reason, response)
-    if (isRefusal(response)) return new ProviderRefused({ operation: name, ...response })
+    if (needsNewKey?.(original)) {
+      const error = failed(reason, response)
+      spentKeys.add(error)
+      return error
+    }
+    if (isRefusal(original)) return new ProviderRefused({ operation: name, ...response })
     return status >= 400 && status < 500 && status !== CONFLICT
       ? new NothingDone({ reason: `${name}: ${reason}` })
       : failed(reason, response)
@@ -136,7 +157,7 @@ export const post = <In = Schema.Json, Out = Schema.Json>({
           ? new NothingDone({ reason: `${name}: ${describeError(error)}` })
           : failed(describeError(error)),
     })
-    if (!ok) return yield* errorOf({ status, body: parseBody(masked(text)) })
+    if (!ok) return yield* errorOf({ status, body: parseBody(text) })
     return yield* Effect.mapError(decode(parseBody(text), { errors: "all" }), ({ issue }) => {
       const problems = under("body", payloadProblems(issue)).map(({ path, message }) => `${path}: ${message}`)
       return failed(`the response (HTTP ${status}) does not fit the output schema: ${problems.join("; ")}`)
@@ -151,9 +172,7 @@ export const post = <In = Schema.Json, Out = Schema.Json>({
     refusal: ProviderRefused,
     keyLastsMs,
     call,
-    ...(needsNewKey && {
-      needsNewKey: (error) => error._tag === "ProviderFailed" && error.response !== null && needsNewKey(error.response),
-    }),
+    ...(needsNewKey && { needsNewKey: (error) => spentKeys.has(error) }),
   }
   refuseInvalid(`provider operation "${name}"`, [
     ...operationProblems(operation),

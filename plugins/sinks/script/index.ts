@@ -2,6 +2,7 @@ import { Config, Effect } from "effect"
 import { type DeliveryError, Permanent, PluginRefused, Transient } from "../../../core/plugin/error.ts"
 import { excerpt } from "../../../core/plugin/secrets-excerpt.ts"
 import { fieldProblems, resolveField } from "../../../core/plugin/secrets-field.ts"
+import { secretsOf } from "../../../core/plugin/secrets-sent.ts"
 import { type Delivery, SinkPlugin } from "../../../core/plugin/sink.ts"
 import { ScriptConfig } from "./config.ts"
 import { ScriptsDirectory } from "./directory.ts"
@@ -50,11 +51,9 @@ const resolveVariables = Effect.fnUntraced(function* (variables: ScriptConfig["e
   const values = fields.flatMap(({ name, field }) =>
     "value" in field ? [{ name, value: field.value, isSecret: field.isSecret }] : [],
   )
-  return {
-    problems,
-    env: Object.fromEntries(values.map(({ name, value }) => [name, value])),
-    hidden: values.flatMap(({ value, isSecret }) => (isSecret ? [value] : [])),
-  }
+  const env = Object.fromEntries(values.map(({ name, value }) => [name, value]))
+  const secrets = values.flatMap(({ value, isSecret }) => (isSecret ? [value] : []))
+  return { problems, env, hidden: secretsOf({ values: env, secrets }) }
 })
 
 /**

@@ -105,13 +105,11 @@ export default SinkPlugin.make({
         })
         .pipe(Effect.mapError(outcomeOfFailure))
       yield* Effect.annotateCurrentSpan("http.response.status_code", response.status)
-      const output = excerpt(Buffer.from(response.body).toString(), {
-        secrets: hidden,
-        limit: EXCERPT_LENGTH,
-        keep: "start",
-      })
-      const reason = `HTTP ${response.status} from ${url.origin}${output === "" ? "" : `: ${output}`}`
-      const failure = outcomeOf(response, reason, yield* Clock.currentTimeMillis, event.type === "digest")
+      const explain = (body: string) => {
+        const output = excerpt(body, { secrets: hidden, limit: EXCERPT_LENGTH, keep: "start" })
+        return `HTTP ${response.status} from ${url.origin}${output === "" ? "" : `: ${output}`}`
+      }
+      const failure = outcomeOf(response, explain, yield* Clock.currentTimeMillis, event.type === "digest")
       if (failure !== null) return yield* failure
     })
 

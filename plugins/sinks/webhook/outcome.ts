@@ -21,13 +21,14 @@ const waitInBody = (text: string): number | null => {
 /** Classifies a response: null for success, otherwise the delivery error. */
 export const outcomeOf = (
   response: HttpResponse,
-  reason: string,
+  explain: (body: string) => string,
   now: number,
   isDigest: boolean,
 ): DeliveryError | null => {
   const text = Buffer.from(response.body).toString()
   const status = response.status === 200 ? Number(TEAMS_STATUS.exec(text)?.[1] ?? 200) : response.status
   if (status >= 200 && status < 300) return null
+  const reason = explain(text)
   const wait = retryAfterMs(response.headers["retry-after"], now) ?? waitInBody(text)
   if (status === 429 || (status === 503 && wait !== null)) return new RateLimited({ reason, retryAfterMs: wait })
   if (status >= 500 || TRANSIENT_BELOW_500.has(status)) return new Transient({ reason })

@@ -3,38 +3,11 @@ import { isHeaderValue } from "../../../core/plugin/egress/headers.ts"
 import { parseHttpUrl } from "../../../core/plugin/egress/http.ts"
 import { PluginRefused } from "../../../core/plugin/error.ts"
 import { fieldProblems, resolveField, type ResolvedField } from "../../../core/plugin/secrets-field.ts"
+import { secretsOf } from "../../../core/plugin/secrets-sent.ts"
 import type { WebhookConfig } from "./config.ts"
 import { signingKey } from "./signature.ts"
 
-/** Parts of a URL and plain header values shorter than this are words (`v1`, `hooks`), not secrets. */
-const MIN_SECRET_LENGTH = 6
-
 const valueOf = (field: ResolvedField): string => ("value" in field ? field.value : "")
-const isLong = (text: string): boolean => text.length >= MIN_SECRET_LENGTH
-
-const decoded = (text: string): string => {
-  try {
-    return decodeURIComponent(text)
-  } catch {
-    return text
-  }
-}
-
-/** The parts of a URL that must be masked if a receiver echoes them. */
-const urlSecrets = (url: URL): ReadonlyArray<string> => {
-  const parts = [...url.pathname.split("/"), ...url.search.split(/[?&=]/), url.username, url.password]
-  return [url.pathname + url.search, url.pathname, url.search, ...parts]
-    .flatMap((part) => [part, decoded(part)])
-    .filter(isLong)
-}
-
-/** A receiver may echo a body in any escaping. That leaves runs of letters and digits intact, so they are masked too. */
-const echoesOf = (secret: string): ReadonlyArray<string> => [
-  secret,
-  JSON.stringify(secret).slice(1, -1),
-  encodeURIComponent(secret.toWellFormed()),
-  ...secret.split(/[^A-Za-z0-9]+/).filter(isLong),
-]
 
 /** A webhook's config with its references resolved. The strings in `hidden` must never be shown. */
 export interface ResolvedConfig {
@@ -68,18 +41,14 @@ export const resolveConfig = Effect.fnUntraced(function* (config: WebhookConfig)
   if (problems.length > 0) return yield* PluginRefused.of(problems)
 
   const target = new URL(valueOf(url))
+  const values = Object.fromEntries(headers.map(({ name, field }) => [name, valueOf(field)]))
+  const referenced = headers.map(({ field }) => field).filter((field) => "isSecret" in field && field.isSecret)
+  const secrets = [...referenced, ...signing, ...body.map(({ field }) => field)].map(valueOf)
   return {
     url: target,
-    headers: Object.fromEntries(headers.map(({ name, field }) => [name, valueOf(field)])),
+    headers: values,
     keys: signing.flatMap((field) => signingKey(valueOf(field)) ?? []),
     bodySecrets: Object.fromEntries(body.map(({ name, field }) => [name, valueOf(field)])),
-    hidden: [
-      ...body.flatMap(({ field }) => echoesOf(valueOf(field))),
-      ...urlSecrets(target),
-      ...signing.map(valueOf),
-      ...headers.flatMap(({ field }) =>
-        "value" in field && (field.isSecret || isLong(field.value)) ? [field.value] : [],
-      ),
-    ],
+    hidden: secretsOf({ url: target, values, secrets }),
   } satisfies ResolvedConfig
 })

@@ -2,6 +2,7 @@ import { Effect, Redacted, Schema } from "effect"
 import { Cursor, nextOf } from "../../../core/model/cursor.ts"
 import type { Problem } from "../../../core/model/problem.ts"
 import { PluginRefused } from "../../../core/plugin/error.ts"
+import { secretsOf } from "../../../core/plugin/secrets-sent.ts"
 import { SecretReference, Secrets } from "../../../core/plugin/secrets.ts"
 
 const orElse =
@@ -86,21 +87,9 @@ export type Config = typeof Config.Type
 export interface Endpoint {
   readonly label: string
   readonly url: Redacted.Redacted<URL>
-  /** Parts of the URL that may be API keys. They are redacted from all messages. */
+  /** What must be masked in all messages. */
   readonly secrets: ReadonlyArray<string>
 }
-
-/** A path segment or query value of this length may be a key. */
-const KEY_LENGTH = 8
-
-const secretsOf = (url: URL, hideHost: boolean): ReadonlyArray<string> =>
-  [
-    url.username,
-    url.password,
-    ...url.pathname.split("/").filter((segment) => segment.length >= KEY_LENGTH),
-    ...[...url.searchParams.values()].filter((value) => value.length >= KEY_LENGTH),
-    ...(hideHost ? [url.host, url.hostname] : []),
-  ].filter((secret) => secret !== "")
 
 const resolveEndpoint = Effect.fnUntraced(function* (
   path: string,
@@ -109,7 +98,7 @@ const resolveEndpoint = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Endpoint, Problem, Secrets> {
   if (!isReference(text)) {
     const url = new URL(text)
-    return { label: url.host, url: Redacted.make(url), secrets: secretsOf(url, false) }
+    return { label: url.host, url: Redacted.make(url), secrets: secretsOf({ url }) }
   }
   const secrets = yield* Secrets
   const value = yield* secrets.resolve(text).pipe(Effect.mapError(({ message }) => ({ path, message })))
@@ -117,7 +106,7 @@ const resolveEndpoint = Effect.fnUntraced(function* (
   if (!isUrl(kind, plain))
     return yield* Effect.fail({ path, message: `the secret ${text} does not hold ${kind.words}` })
   const url = new URL(plain)
-  return { label: text, url: Redacted.make(url), secrets: secretsOf(url, true) }
+  return { label: text, url: Redacted.make(url), secrets: secretsOf({ secrets: [url.href] }) }
 })
 
 export interface Endpoints {

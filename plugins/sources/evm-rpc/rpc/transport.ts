@@ -1,6 +1,7 @@
 import { Clock, Effect, Predicate, Redacted, Result } from "effect"
 import { tooDeep } from "../../../../core/model/nesting.ts"
 import type { Egress, HttpResponse } from "../../../../core/plugin/egress.ts"
+import { excerpt } from "../../../../core/plugin/secrets-excerpt.ts"
 import type { Endpoint } from "../config.ts"
 import { Allowance } from "./allowance.ts"
 import { MAX_ANSWER_NESTING, parseBody, releaseBody, TOO_DEEP } from "./body.ts"
@@ -30,6 +31,10 @@ const TIMEOUT_MS = 30_000
 const MAX_BYTES = 256 * 2 ** 20
 const MAX_REASON = 400
 
+/** Of a body that is not JSON-RPC. */
+const READ_BYTES = 8_192
+const QUOTED_BYTES = 200
+
 /** These tell the cause, whatever the body says. */
 const NAMED_STATUSES = new Set([401, 403, 429])
 
@@ -52,8 +57,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
   let nextId = 1
 
   const clean = (text: string): string => {
-    let out = text
-    for (const secret of endpoint.secrets) out = out.replaceAll(secret, "***")
+    const out = excerpt(text, { secrets: endpoint.secrets, limit: MAX_REASON + 1, keep: "start" })
     return out.length > MAX_REASON ? `${out.slice(0, MAX_REASON)}…` : out
   }
 
@@ -106,16 +110,18 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
   /** The failure for a response whose body is not JSON-RPC. */
   const transportError = (response: HttpResponse, method: string, now: number): RpcFailure => {
     const { status } = response
-    const start = new TextDecoder().decode(response.body.subarray(0, 200)).trim()
+    const read = (bytes: number) => new TextDecoder().decode(response.body.subarray(0, bytes)).trim()
+    // Secrets are masked before the cut, which could fall inside one.
+    const start = clean(read(READ_BYTES)).slice(0, QUOTED_BYTES)
     if (status >= 200 && status < 300)
       return failure("malformed", `${method}: the answer is not JSON-RPC: ${start === "" ? "it is empty" : start}`)
-    const found = classify({ status, code: null, message: start })
+    const found = classify({ status, code: null, message: read(QUOTED_BYTES) })
     const kind = found.kind === "refused" ? "unreachable" : found.kind
     const wait = retryAfter(response, now)
     return new RpcFailure({
       ...found,
       kind,
-      reason: `${label}: ${method}: HTTP ${status}${start === "" ? "" : `: ${clean(start)}`}`,
+      reason: `${label}: ${method}: HTTP ${status}${start === "" ? "" : `: ${start}`}`,
       ...(wait === undefined ? {} : { retryAfterMs: wait }),
     })
   }

@@ -155,6 +155,14 @@ describe("a script", () => {
     }).pipe(services({ KEY: "hunter2" })),
   )
 
+  it.live("does not show the literal values of its variables, except ordinary ones", () =>
+    Effect.gen(function* () {
+      const env = { HEADER: "Bearer sk_4eC39HqLyj", DATABASE: "postgres://me:pw@db/x", DEBUG: "true" }
+      const { reason } = yield* runShell('echo "${HEADER#* } $DATABASE $DEBUG" >&2; exit 1', { config: { env } })
+      assert.strictEqual(reason, "script run.sh: exit code 1: *** postgres://***@db/x true")
+    }).pipe(services()),
+  )
+
   it.live("may ignore its input or close it early, however large the event is", () =>
     Effect.gen(function* () {
       const delivery = matchDelivery(aMatch("m1", { data: "x".repeat(3_000_000) }))

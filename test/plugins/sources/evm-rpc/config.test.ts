@@ -71,12 +71,13 @@ describe("endpoints", () => {
         { "env:NODE": " https://c.example/secretkey\n", "env:SOCKET": "wss://d.example/secretkey" },
       )
       assert.strictEqual(socket!.label, "env:SOCKET")
-      assert.deepStrictEqual(socket!.secrets, ["secretkey", "d.example", "d.example"])
+      assert.includeMembers([...socket!.secrets], ["secretkey", "d.example"])
       assert.deepStrictEqual(
         endpoints.map(({ label }) => label),
         ["a.example", "env:NODE", "b.example"],
       )
-      assert.deepStrictEqual(endpoints[0]!.secrets, ["user", "pass", "0123456789abcdef", "fedcba98765"])
+      assert.includeMembers([...endpoints[0]!.secrets], ["user", "pass", "0123456789abcdef", "fedcba98765"])
+      for (const shown of ["a.example", "v2", "key"]) assert.notInclude(endpoints[0]!.secrets, shown)
       assert.include(endpoints[1]!.secrets, "c.example")
       assert.strictEqual(Redacted.value(endpoints[1]!.url).href, "https://c.example/secretkey")
     }),

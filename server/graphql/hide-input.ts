@@ -1,0 +1,50 @@
+/* The parser and the type checks quote what they refuse, which may be a whole config with its secrets. */
+import { GraphQLError } from "graphql"
+import type { Plugin } from "graphql-yoga"
+
+const MASK = "***"
+
+/** Booleans, null and short numbers stay. */
+const VALUE = String.raw`(?!(?:-?[\d.]{1,12}|true|false|null)\.?$).*?`
+
+/** Each has two groups: the text before the input, and the text after it. */
+const QUOTING = [
+  String.raw`^(Syntax Error: .*?\b(?:Name|Int|Float|String|BlockString) )".*"(\.)$`,
+  String.raw`^((?:\w+|Enum "\w+") cannot represent [\w -]*value: )${VALUE}(\. Did you mean the enum value [\w", ]+\?|)$`,
+  String.raw`^(Expected value of type "[^"]+", found |Argument "\w+" has invalid value |BigInt: .*? and got )${VALUE}(\.?)$`,
+  String.raw`^(Value )".*"( does not exist in "\w+" enum\..*)$`,
+].map((source) => new RegExp(source, "s"))
+
+const INVALID_VARIABLE = /^Variable "\$\w+" got invalid value/
+
+const hideIn = ({ message, originalError }: GraphQLError): string => {
+  const variable = INVALID_VARIABLE.exec(message)?.[0]
+  if (variable === undefined) return QUOTING.reduce((text, pattern) => text.replace(pattern, `$1${MASK}$2`), message)
+  if (!(originalError instanceof GraphQLError)) return `${variable} ${MASK}`
+  const [place = ""] = / at "[\w.[\]]+"$/.exec(message.slice(0, -`; ${originalError.message}`.length)) ?? []
+  return `${variable} ${MASK}${place}; ${hideIn(originalError)}`
+}
+
+/** The error without the values that it quotes. Its path and locations say where they are. */
+export const withoutInput = (error: GraphQLError): GraphQLError => {
+  const message = hideIn(error)
+  // For a body that is not JSON, this holds the parser's quote of it.
+  const { originalError, ...extensions } = error.extensions
+  if (message === error.message && originalError === undefined) return error
+  const { nodes = null, source, positions, path } = error
+  return new GraphQLError(message, { nodes, source, positions, path, extensions })
+}
+
+/** Covers parsing and validation, whose errors do not pass `maskError` on every transport. */
+export const hideInput: Plugin = {
+  onParse:
+    () =>
+    ({ result, replaceParseResult }) => {
+      if (result instanceof GraphQLError) replaceParseResult(withoutInput(result))
+    },
+  onValidate:
+    () =>
+    ({ valid, result, setResult }) => {
+      if (!valid) setResult(result.map((error) => (error instanceof GraphQLError ? withoutInput(error) : error)))
+    },
+}
