@@ -53,11 +53,10 @@ const resetSink = Effect.fnUntraced(function* (sink: string, event: ResetEvent) 
  */
 export const sendResets = Effect.fnUntraced(function* (after: Cursor) {
   const storage = yield* Storage
-  const { catalog } = yield* SupervisedNetwork
+  const { sinks } = yield* SupervisedNetwork
   const { network, owner, status } = yield* OwnedNetwork
-  const monitors = [...catalog.monitors.values()].map(({ stored }) => stored.definition)
-  const sinks = new Set(monitors.flatMap((monitor) => (monitor.network === network ? monitor.sinks : [])))
-  yield* Effect.forEach(sinks, (sink) => resetSink(sink, { type: "reset", network, after }), {
+  // Any sink may have had a monitor of this network after the backup.
+  yield* Effect.forEach(sinks.all(), ({ definition }) => resetSink(definition.id, { type: "reset", network, after }), {
     concurrency: "unbounded",
   })
   status.source = null

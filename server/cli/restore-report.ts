@@ -25,6 +25,9 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   if (takenOver !== null && takenOver.added.length > 0) {
     yield `Resources that were created after the backup are kept: ${takenOver.added.join(", ")}.`
   }
+  if (takenOver !== null && takenOver.resumed.length > 0) {
+    yield `Alerts that a change after the backup resolved fire again, with new ids. Monitors: ${takenOver.resumed.join(", ")}.`
+  }
   if (leftOut.length > 0) yield `Tables of other programs were not restored: ${leftOut.join(", ")}.`
   if (paused.length > 0) yield `Paused until you resume them: ${paused.join(", ")}.`
   for (const { network, after } of forgotten) {
@@ -41,6 +44,8 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   yield '  Matches that were orphaned since are not retracted. Sinks with "resets": true get a reset.'
   if (takenOver === null)
     yield "  Networks that were created after the backup get no reset. Receivers must check all their matches."
+  yield "  Alerts that fired after the backup may never be resolved. Before you start the server, close all open alerts at each receiver"
+  yield `  that gets no reset${takenOver === null ? "" : ", for the networks that read again"}. The server then sends again every alert that is firing.`
   yield "  Subscribers get STALE_POSITION for their old positions."
   yield '  If your program has actions, their deliveries that could repeat a provider call are parked as "restored".'
 }

@@ -40,6 +40,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   waitingKeys: [],
   activeKeys: [],
   firingKeys: [],
+  unsentKeys: [],
   settle: ["offer", "settle"],
   checkpoint: ["checkpoint"],
   pause: ["pause"],

@@ -5,6 +5,7 @@ import { compareCursors, type Cursor } from "../../model/cursor.ts"
 import { expectsKeys, isAlertGate } from "../../model/gate.ts"
 import type { Anchor } from "../../plugin/source.ts"
 import { type LateMintInput, Storage } from "../../storage/storage.ts"
+import { MINT } from "../chunks.ts"
 import { noteFinding } from "../findings.ts"
 import type { CompiledMonitor, MatchReport, Observation } from "../matcher.ts"
 import { NetworkMonitors } from "../monitors.ts"
@@ -36,6 +37,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
   const services = Context.pick(Storage, OwnedNetwork)(yield* Effect.context<Storage | OwnedNetwork>())
   const fold = new Fold(network, monitors)
   const started = new WeakSet<OpenSeries>()
+  const sent = new WeakSet<OpenSeries>()
   const gated = new WeakMap<Monitors, ReadonlyArray<CompiledMonitor>>()
   let open: ReadonlyMap<string, OpenSeries> = new Map()
   /** False once the database is known to have no series. */
@@ -81,8 +83,21 @@ export const makeAlerts = Effect.fnUntraced(function* (
     open = next
   })
 
-  const removeUnlistedKeys = Effect.gen(function* () {
+  /** Sends the alerts that a restore left unsent. Call it after unlisted keys are removed, and before any observation. */
+  const sendRestored = Effect.gen(function* () {
+    for (const series of open.values()) {
+      while (!sent.has(series)) {
+        const unsent = yield* storage.unsentKeys(network, series.id, MINT).pipe(untilStored(status))
+        for (const state of unsent) fold.send(series, state, storage.outbox?.sink)
+        if (unsent.length > 0) yield* mintLate({ anchors: [], matches: [], alerts: fold.take() })
+        if (unsent.length < MINT) sent.add(series)
+      }
+    }
+  })
+
+  const updateKeys = Effect.gen(function* () {
     for (const series of open.values()) if (yield* removeKeysBetweenBatches(series)) yield* resolveEnded
+    yield* sendRestored
   })
 
   /** Keeps the observations whose block has the stored hash, as a late mint does with matches. */
@@ -106,7 +121,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
     /** Resolves the alerts of changed monitors and removed keys between batches. */
     resolveEnded: Effect.gen(function* () {
       yield* openSeries(monitors.interests.peek(monitors.interests.current.version), () => false)
-      yield* removeUnlistedKeys
+      yield* updateKeys
     }).pipe(Effect.provideContext(services)),
 
     /**
@@ -140,6 +155,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
         if (series.expectsKeys && !started.has(series)) yield* startClocks(pass, series)
         started.add(series)
       }
+      yield* sendRestored
       for (const [monitor, hits] of Map.groupBy(matched.observations.filter(isHit), (hit) => hit.monitor)) {
         metrics.count("gateHits", hits.length, { monitor })
       }
@@ -156,7 +172,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
     ) {
       yield* openSeries(all, (monitor) => monitors.effectiveFrom(monitor) !== null)
       // A key that is back in its list must be forgotten before it is observed again.
-      yield* removeUnlistedKeys
+      yield* updateKeys
       const found = yield* withoutOutdated(open, yield* canonical(observations, anchors))
       for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
         const [from, to] = [items[0]!.cursor.primary, items.at(-1)!.cursor.primary]

@@ -128,11 +128,22 @@ export class Fold {
 
   /** Resolves an alert of an ended series, at the cursor and with the event of its firing match. */
   close(series: Series, state: KeyState): void {
-    const { alert, event, time, sinks } = state.firing!
+    const { alert, event, time, sinks, unsent } = state.firing!
+    this.#put.set(rowName(state), { ...state, ...EMPTY })
+    if (unsent === "new") return
     const resolved: Alert = { ...alert, status: "resolved", reason: series.endReason! }
     const id = idOf("resolved", alert.id)
     this.#emit(series, id, state.cursor, { alert: resolved, event, time, sinks: sinks.filter(this.#sinks.hasSink) })
-    this.#put.set(rowName(state), { ...state, ...EMPTY })
+  }
+
+  /** Adds the firing match of an alert that a restore left unsent. The records of actions were restored with it. */
+  send(series: Series, state: KeyState, outbox: string | undefined): void {
+    const { unsent, ...stored } = state.firing!
+    const isRepeat = unsent === "repeat"
+    const firing = isRepeat ? stored : { ...stored, sinks: this.#sinksOf(series) }
+    const sinks = firing.sinks.filter((sink) => this.#sinks.hasSink(sink) && !(isRepeat && sink === outbox))
+    this.#matches.push({ ...this.#match(series, firing.alert.id, state.cursor, { ...firing, sinks }), isRepeat })
+    this.#put.set(rowName(state), { ...state, firing })
   }
 
   /** Returns what an observation changes in a state, and adds its match. */
@@ -179,9 +190,13 @@ export class Fold {
     return this.#sinks.sinksOf(monitor) ?? []
   }
 
-  #emit({ id: series, monitor, revision }: Series, id: string, cursor: Cursor, { alert, event, time, sinks }: Firing) {
+  #emit(series: Series, id: string, cursor: Cursor, firing: Firing): void {
+    this.#matches.push(this.#match(series, id, cursor, firing))
+  }
+
+  #match({ id: series, monitor, revision }: Series, id: string, cursor: Cursor, { alert, event, time, sinks }: Firing) {
     const payload = encodePayload({ id, monitor, network: this.#network, event, alert })
-    this.#matches.push({ id, monitor, revision, cursor, time, payload, sinks, series })
+    return { id, monitor, revision, cursor, time, payload, sinks, series } satisfies NewMatch
   }
 
   #write(series: OpenSeries, state: KeyState): void {

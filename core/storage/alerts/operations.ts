@@ -21,4 +21,5 @@ export const alertOperations = (
   waitingKeys: (network, series, limit) => read("waitingKeys", () => statesByStatus("waiting", network, series, limit)),
   activeKeys: (...input) => read("activeKeys", () => statesByStatus("active", ...input)),
   firingKeys: (network, series, limit) => read("firingKeys", () => statesByStatus("firing", network, series, limit)),
+  unsentKeys: (network, series, limit) => read("unsentKeys", () => statesByStatus("unsent", network, series, limit)),
 })

@@ -44,6 +44,8 @@ export const alertSql = (database: Dialect["database"]) => {
       ORDER BY since, gate_key LIMIT $3`,
     firing: `${states} WHERE network = $1 AND series = $2 AND status = 'firing'
       ORDER BY primary_pos, secondary_pos LIMIT $3`,
+    unsent: `${states} WHERE network = $1 AND series = $2 AND status = 'firing' AND firing LIKE '{"unsent":%'
+      ORDER BY primary_pos, secondary_pos LIMIT $3`,
     active: `${states} WHERE network = $1 AND series = $2 AND gate_key >= $3 AND expires IS NULL
       ORDER BY gate_key, primary_pos, secondary_pos LIMIT $4`,
     after: `${states} WHERE network = $1 AND (last_primary, last_secondary) > ($2, $3)

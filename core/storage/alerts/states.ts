@@ -54,7 +54,7 @@ export function* newestStates(network: string, keys: ReadonlyArray<SeriesKey>): 
 }
 
 export function* statesByStatus(
-  status: "waiting" | "firing" | "active",
+  status: "waiting" | "firing" | "unsent" | "active",
   ...values: ReadonlyArray<string | number>
 ): Queries<ReadonlyArray<KeyState>> {
   return (yield* query<StateTuple>(status, ...values)).map(decode)

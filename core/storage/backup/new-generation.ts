@@ -43,6 +43,13 @@ export const markRestored = (native: Native, network: string): void => {
   native
     .prepare("UPDATE deliveries SET state = 'offered' WHERE network = ? AND settled_at IS NULL AND state = 'pending'")
     .run(network)
+  // These may have been resolved since, by a change that is lost.
+  native
+    .prepare(
+      `UPDATE alert_states SET firing = '{"unsent":"repeat",' || substr(json_remove(firing, '$.unsent'), 2)
+      WHERE network = ? AND status = 'firing'`,
+    )
+    .run(network)
   native.prepare("DELETE FROM source_records WHERE network = ? AND record_key = ?").run(network, RESET_RECORD)
   const { primary, secondary } = startOf(0)
   native

@@ -3,6 +3,7 @@
  * database knows what receivers got after the backup, so its progress wins. The backup's definitions win.
  */
 import type { Native } from "../sqlite/native.ts"
+import { readOpenSeries, resumeSeries } from "./resume-alerts.ts"
 import { column, raiseLastKey } from "./sqlite-file.ts"
 import { ACTION_RECORD_TABLES, GENERATED_KEYS, NETWORK_TABLES, RESOURCE_TABLES } from "./tables.ts"
 
@@ -11,6 +12,8 @@ export interface TakenOver {
   readonly networks: ReadonlyArray<string>
   /** The networks with monitors that were changed or deleted after the backup, and so may have missed events. */
   readonly changed: ReadonlyArray<string>
+  /** The monitors whose alerts such a change resolved, and that continue with them. */
+  readonly resumed: ReadonlyArray<string>
   /** The resources that were created after the backup. They stay, because they may have undelivered matches. */
   readonly added: ReadonlyArray<string>
 }
@@ -63,6 +66,8 @@ const TAKE_LISTS = `DELETE FROM main.list_entries WHERE list IN (SELECT list FRO
 
 export const takeOver = (native: Native): TakenOver => {
   native.exec(`CREATE TEMP TABLE deleted AS ${DELETED}`)
+  const taken = () => column(native, "SELECT id FROM main.networks WHERE id NOT IN temp.deleted")
+  const series = readOpenSeries(native, taken())
   takeProgress(native)
   native.exec(TAKE_LISTS)
   const added = RESOURCE_TABLES.flatMap((table) =>
@@ -78,7 +83,8 @@ export const takeOver = (native: Native): TakenOver => {
       WHERE json_valid(definition) AND definition ->> 'enabled')`)
   native.exec("INSERT OR IGNORE INTO main.seeds SELECT * FROM replaced.seeds")
   return {
-    networks: column(native, "SELECT id FROM main.networks WHERE id NOT IN temp.deleted"),
+    networks: taken(),
+    resumed: series.filter((one) => resumeSeries(native, one)).map(({ monitor }) => monitor),
     changed: column(
       native,
       `SELECT DISTINCT network FROM main.monitors b WHERE ${TAKEN} AND NOT EXISTS (

@@ -25,6 +25,11 @@ export interface Series extends NewSeries {
 
 /** What it takes to resolve an alert, even after its match is pruned and its monitor is deleted. */
 export interface Firing {
+  /**
+   * Set by a restore, until the owner has minted the firing match. It is `new`, or a `repeat` for receivers that may
+   * have closed the alert. It must be the first field of the stored JSON.
+   */
+  readonly unsent?: "new" | "repeat"
   readonly alert: Alert
   readonly event: JsonObject
   readonly time: number
@@ -79,4 +84,6 @@ export interface AlertOperations {
   readonly activeKeys: (network: string, series: number, from: string, limit: number) => Read<ReadonlyArray<KeyState>>
   /** Keys with a firing alert, in cursor order. */
   readonly firingKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
+  /** Those of them whose alert is `unsent`. */
+  readonly unsentKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
 }

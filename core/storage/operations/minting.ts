@@ -30,6 +30,8 @@ export interface NewMatch {
   readonly gate?: { readonly gate: Gate; readonly key: string; readonly amount?: bigint | undefined }
   /** Set for a match that fires or resolves an alert. */
   readonly series?: number
+  /** Set to start a new life, and so to deliver it again, even if the match is canonical. */
+  readonly isRepeat?: boolean
 }
 
 export interface MintInput extends Partial<EventTerms> {

@@ -38,7 +38,7 @@ describe.each(["SQLite", "PostgreSQL"] as const)("a restore on %s", (name) => {
       )
       chain.reorg(2, { length: 3, logs })
       const { takenOver } = yield* restore(database, file, "auto")
-      assert.deepStrictEqual(takenOver, { networks: ["net"], changed: ["net"], added: ["sinks/later"] })
+      assert.deepStrictEqual(takenOver, { networks: ["net"], resumed: [], changed: ["net"], added: ["sinks/later"] })
       assert.lengthOf((yield* run(database, pageAfter(position))).items, 3)
       assert.deepStrictEqual(faults("plain"), [])
       assert.lengthOf(messages("plain", "match"), 13)

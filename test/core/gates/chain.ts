@@ -85,6 +85,8 @@ export class TimedChain {
         start: Effect.succeed(endOf(0)),
         blockAt: this.blockAt,
         scan: ({ from, to, interests }) => Stream.succeed(this.batch(endOf(from - 1), to, interests)),
+        recheck: ({ from, to, interests }) =>
+          Stream.succeed({ to, batch: this.batch(endOf(from - 1), to, interests), problem: null }),
         run: (run) =>
           Effect.gen({ self: this }, function* () {
             for (let after = run.resume.cursor; ;) {

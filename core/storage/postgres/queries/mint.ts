@@ -44,7 +44,7 @@ const lives = Effect.fnUntraced(function* (
     matches.flatMap((match, i): ReadonlyArray<readonly [NewMatch, number]> => {
       const last = known.get(i)
       if (last === undefined) return [[match, network.firstLife(match.cursor)]]
-      return last.ended === 1 ? [[match, network.lifeAfter(last.life)]] : []
+      return last.ended === 1 || match.isRepeat === true ? [[match, network.lifeAfter(last.life)]] : []
     }),
   )
 })

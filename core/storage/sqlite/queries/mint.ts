@@ -45,7 +45,7 @@ export const makeMint = (native: Native) => {
     const { cursor, id } = match
     const newest = newestLife.get(network.id, cursor.primary, cursor.secondary, id)
     if (newest === undefined) return network.firstLife(match.cursor)
-    return newest[1] === 1 ? network.lifeAfter(newest[0]) : null
+    return newest[1] === 1 || match.isRepeat === true ? network.lifeAfter(newest[0]) : null
   }
 
   /** Selects the distinct matches that start a new life and pass their gate. */
