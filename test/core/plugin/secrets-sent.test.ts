@@ -136,6 +136,25 @@ describe("an answer that quotes the request leaks nothing", () => {
     }),
   )
 
+  it.live("of a node that answers with it as a result, which is cut", () =>
+    Effect.gen(function* () {
+      const receiver = yield* startReceiver()
+      const result = `refused:  ${KEY} ${"·".repeat(35)} ${KEY}`
+      receiver.always(({ body }) => respond(200, { body: JSON.stringify({ id: JSON.parse(`${body}`).id, result }) }))
+      assertMasked(yield* shownBy("evm-rpc", { chain_id: 1, url: `${receiver.origin}/${KEY}` }, transfers, /refused/))
+    }),
+  )
+
+  it.live("of a web service, whose answers are not quoted at all", () =>
+    Effect.gen(function* () {
+      const receiver = yield* startReceiver()
+      receiver.always(respond(401, { body: quote(0) }))
+      const config = { url: `${withLogin(receiver.origin)}/?key=${KEY}` }
+      const watching = { ...monitor, selector: { fields: { price: "int" } } }
+      assert.notMatch(yield* shownBy("http-json", config, watching, /HTTP 401/), /refused|alice|sk_4/)
+    }),
+  )
+
   it.live("of a node's WebSocket", () =>
     Effect.gen(function* () {
       const node = yield* simulatedNode(new SimulatedChain().mine(1))

@@ -29,7 +29,8 @@ export const ZERO_ADDRESS = `0x${"0".repeat(40)}`
 
 export const show = (value: unknown): string => {
   const text = JSON.stringify(value) ?? "nothing"
-  return text.length > 80 ? `${text.slice(0, 80)}…` : text
+  // The start of a word may be too little of a secret to be masked.
+  return text.length > 80 ? `${text.slice(0, 80).replace(/(?<=[\s"=:/])[^\s"=:/]{1,15}$/, "")}…` : text
 }
 
 /** Reads a hex quantity as a safe integer. Leading zeros are accepted. */
