@@ -1,6 +1,6 @@
 import { Clock, Effect, Exit, Latch, Result, Scope } from "effect"
 import type { SinkDefinition } from "../model/resource.ts"
-import { SinkSecret } from "../delivery/resend/sink-secret.ts"
+import { SinkSecret } from "../delivery/sink-secret.ts"
 import { SinkHandle, type SinkRuntime } from "../delivery/sink-handle.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { Egress } from "../plugin/egress.ts"

@@ -7,7 +7,7 @@ import { inSpan, isTraced, type SpanOptions } from "../plugin/tracing.ts"
 import { backoffMs } from "./backoff.ts"
 import type { Draining } from "./draining.ts"
 import type { HeldLease } from "./held-lease.ts"
-import { isUnauthorized, type SinkSecret } from "./resend/sink-secret.ts"
+import { isUnauthorized, type SinkSecret } from "./sink-secret.ts"
 
 /** How the attempts of one delivery ended. */
 export type DeliveryResult =

@@ -1,7 +1,7 @@
 import { Deferred, Effect } from "effect"
 import type { Aggregate, Retry, Throttle } from "../model/policy.ts"
 import type { Sink } from "../plugin/sink.ts"
-import type { SinkSecret } from "./resend/sink-secret.ts"
+import type { SinkSecret } from "./sink-secret.ts"
 
 /** A built sink with its policies, shared by the workers of all networks. */
 export interface SinkRuntime {

@@ -1,5 +1,5 @@
 import { Clock, Effect, Stream } from "effect"
-import { deadRetractionsOf, isResendable, sinksWithDeadRetractions } from "../delivery/resend/dead-retractions.ts"
+import { deadRetractionsOf, isResendable, sinksWithDeadRetractions } from "../delivery/dead-retractions.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
-import { type DeliveryError, Permanent } from "../../plugin/error.ts"
-import type { Sink } from "../../plugin/sink.ts"
+import { type DeliveryError, Permanent } from "../plugin/error.ts"
+import type { Sink } from "../plugin/sink.ts"
 
 /** How long deliveries wait for a new secret after the receiver has refused the current one. */
 const WAIT_MS = 60_000

@@ -1,7 +1,7 @@
 import { Effect, Option, Stream } from "effect"
-import type { DeadRetraction } from "../../storage/dead-retraction.ts"
-import type { StorageError } from "../../storage/error.ts"
-import { Storage } from "../../storage/storage.ts"
+import type { DeadRetraction } from "../storage/dead-retraction.ts"
+import type { StorageError } from "../storage/error.ts"
+import { Storage } from "../storage/storage.ts"
 
 /** Rows per read, which keeps it to a few ms. */
 const PAGE = 256
