@@ -12,7 +12,7 @@ export interface Slot {
  * Slots are ordered by registration. If a delivery is lost, its slot never finishes, so the checkpoint stalls visibly
  * and never skips it.
  */
-export class ProgressTracker {
+export class CheckpointTracker {
   #slots: Array<Slot> = []
   #front = 0
   #openSlots = 0

@@ -1,12 +1,12 @@
 import type { Aggregate } from "../model/policy.ts"
-import { type Unit, unitOfBatch } from "./unit.ts"
+import { type Unit, unitOfDigest } from "./unit.ts"
 import type { WorkItem } from "./work-item.ts"
 
 /**
  * Collects matches for the next digest. A gate's emissions, rows that were already offered and retractions do not join:
  * they are sent separately, after the matches collected so far. Times are in ms.
  */
-export class OpenBatch {
+export class OpenDigest {
   #items: Array<WorkItem> = []
   #openedAt = 0
 
@@ -42,7 +42,7 @@ export class OpenBatch {
     if (this.isEmpty) return []
     const items = this.#items
     this.#items = []
-    return [unitOfBatch(items)]
+    return [unitOfDigest(items)]
   }
 }
 

@@ -2,7 +2,7 @@ import { Cause, Clock, Deferred, Effect, Exit, FiberSet } from "effect"
 import { type DeliveryRow, Storage } from "../storage/storage.ts"
 import { InFlight } from "./in-flight.ts"
 import { Intake } from "./intake.ts"
-import { OpenBatch } from "./open-digest.ts"
+import { OpenDigest } from "./open-digest.ts"
 import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
 import type { DeliveryServices } from "./services.ts"
 import { secondsOf } from "./status.ts"
@@ -63,7 +63,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
     isDurable ? "pulled" : options.readsBacklog ? "backlog" : "enqueued",
     options.toItem,
   )
-  const digest = new OpenBatch()
+  const digest = new OpenDigest()
   const inFlight = new InFlight()
   let waiting = true
   let gaveUp = false

@@ -48,7 +48,7 @@ export const toUnits = (items: ReadonlyArray<WorkItem>): Array<Unit> => {
 }
 
 /** The unit for collected matches: a digest, or a plain match if there is only one. */
-export const unitOfBatch = (items: ReadonlyArray<WorkItem>): Unit => ({
+export const unitOfDigest = (items: ReadonlyArray<WorkItem>): Unit => ({
   items,
   attempts: 0,
   write: items.length === 1 ? "offered" : "digest",

@@ -1,5 +1,5 @@
 import { Clock, Effect, Latch } from "effect"
-import type { ProgressTracker } from "../delivery/checkpoint-tracker.ts"
+import type { CheckpointTracker } from "../delivery/checkpoint-tracker.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import { compareCursors, type Cursor } from "../model/cursor.ts"
@@ -21,7 +21,7 @@ export interface CheckpointWriter {
 const COALESCE = "20 millis"
 
 export const makeCheckpointWriter = Effect.fnUntraced(function* (options: {
-  readonly tracker: ProgressTracker
+  readonly tracker: CheckpointTracker
   readonly initial: Cursor | null
   /** Called after each stored checkpoint. */
   readonly onStored: (cursor: Cursor, at: number) => Effect.Effect<void>

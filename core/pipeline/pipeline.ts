@@ -1,7 +1,7 @@
 import { Cause, Context, Deferred, Effect, Exit, Fiber, FiberSet, Option, Scope } from "effect"
 import { byDefinition } from "../delivery/attempt-policy.ts"
 import { makeBufferAge } from "../delivery/buffer-age.ts"
-import { ProgressTracker, type Slot } from "../delivery/checkpoint-tracker.ts"
+import { CheckpointTracker, type Slot } from "../delivery/checkpoint-tracker.ts"
 import { Draining } from "../delivery/draining.ts"
 import { exposeBuffer } from "../delivery/metrics.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
@@ -54,7 +54,7 @@ export const makePipeline = Effect.fnUntraced(function* (
   const storage = yield* Storage
   const { network, owner, sinkHandle } = yield* OwnedNetwork
   const fault = yield* Deferred.make<never, NetworkFault>()
-  const tracker = new ProgressTracker()
+  const tracker = new CheckpointTracker()
   const row = yield* storage.pipeline(network)
   let minted = row?.minted ?? null
   const draining = new Draining()

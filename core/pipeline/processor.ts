@@ -1,5 +1,5 @@
 import { type Cause, Clock, Deferred, Effect, Latch, Option, Queue, type Tracer } from "effect"
-import type { ProgressTracker } from "../delivery/checkpoint-tracker.ts"
+import type { CheckpointTracker } from "../delivery/checkpoint-tracker.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import { untilStored } from "../delivery/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
@@ -78,7 +78,7 @@ interface Pending extends Progress {
 }
 
 export const makeProcessor = Effect.fnUntraced(function* (options: {
-  readonly tracker: ProgressTracker
+  readonly tracker: CheckpointTracker
   readonly checkpoints: CheckpointWriter
   /** How many rows a sink's worker takes at once: 0 while it is busy, null when it never does. */
   readonly room: (sink: string) => number | null

@@ -1,5 +1,5 @@
 import type { Tracer, Types } from "effect"
-import type { ProgressTracker } from "../delivery/checkpoint-tracker.ts"
+import type { CheckpointTracker } from "../delivery/checkpoint-tracker.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { compareCursors } from "../model/cursor.ts"
 import type { DeliveryRow } from "../storage/storage.ts"
@@ -7,7 +7,7 @@ import type { DeliveryRow } from "../storage/storage.ts"
 /** Turns minted rows into work items. Rows that the checkpoint waits for get one slot per cursor, in cursor order. */
 export const toWorkItems = (
   rows: ReadonlyArray<DeliveryRow>,
-  tracker: ProgressTracker,
+  tracker: CheckpointTracker,
   span: Tracer.Span | null,
 ): ReadonlyArray<WorkItem> => {
   const items = rows.map((row): Types.Mutable<WorkItem> => ({ row, slot: null, span }))

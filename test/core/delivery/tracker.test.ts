@@ -1,20 +1,20 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { describe } from "vitest"
-import { ProgressTracker } from "../../../core/delivery/checkpoint-tracker.ts"
+import { CheckpointTracker } from "../../../core/delivery/checkpoint-tracker.ts"
 
 const at = (primary: number) => ({ primary, secondary: 0 })
 
 describe("the progress tracker", () => {
   it("advances over positions without matches at once", () => {
-    const tracker = new ProgressTracker()
+    const tracker = new CheckpointTracker()
     for (let i = 1; i <= 10_000; i++) tracker.begin(at(i), 0)
     assert.deepStrictEqual(tracker.watermark, at(10_000))
     assert.strictEqual(tracker.inFlight, 0)
   })
 
   it("is held by a middle position until its last delivery is done", () => {
-    const tracker = new ProgressTracker()
+    const tracker = new CheckpointTracker()
     const first = tracker.begin(at(1), 1)
     const middle = tracker.begin(at(2), 2)
     const last = tracker.begin(at(3), 1)
@@ -28,7 +28,7 @@ describe("the progress tracker", () => {
   })
 
   it("stalls for good behind a delivery that never completes", () => {
-    const tracker = new ProgressTracker()
+    const tracker = new CheckpointTracker()
     tracker.begin(at(1), 0)
     tracker.begin(at(2), 1)
     for (let i = 3; i <= 5_000; i++) tracker.complete(tracker.begin(at(i), 1))
@@ -41,7 +41,7 @@ describe("the progress tracker", () => {
     { opens: Schema.Array(Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 3 }))), seed: Schema.Int },
     ({ opens, seed }) =>
       Effect.sync(() => {
-        const tracker = new ProgressTracker()
+        const tracker = new CheckpointTracker()
         const left = [...opens]
         const slots = opens.map((open, i) => tracker.begin(at(i + 1), open))
         const pending = slots.flatMap((slot, i) => Array.from({ length: opens[i]! }, () => ({ slot, i })))

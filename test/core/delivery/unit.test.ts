@@ -1,14 +1,14 @@
 import { assert, describe, it } from "vitest"
 import { deliveryId, digestId } from "../../../core/model/sink-event.ts"
 import { beforeAll, Draining } from "../../../core/delivery/draining.ts"
-import { OpenBatch } from "../../../core/delivery/open-digest.ts"
+import { OpenDigest } from "../../../core/delivery/open-digest.ts"
 import {
   halvesOf,
   offersOf,
   toSent,
   toUnits,
   type Unit,
-  unitOfBatch,
+  unitOfDigest,
   withoutLeft,
 } from "../../../core/delivery/unit.ts"
 import { owedItem } from "./items.ts"
@@ -33,7 +33,7 @@ describe("units", () => {
     const items = range(1, 600).map((seq) => owedItem(seq))
     const digest = digestId(items.map(({ row }) => row))
     const single = toUnits([owedItem(700), owedItem(701, { state: "offered" })])
-    const pieces = offersOf([unitOfBatch(items), ...single])
+    const pieces = offersOf([unitOfDigest(items), ...single])
     assert.deepStrictEqual(pieces, [
       { offered: [700], digests: [] },
       { offered: [], digests: [{ digest, seqs: range(1, 256) }] },
@@ -43,7 +43,7 @@ describe("units", () => {
   })
 
   it("that are too large are halved, each half a digest of its own", () => {
-    const halves = halvesOf(unitOfBatch(range(1, 5).map((seq) => owedItem(seq, { digest: "whole" }))), 2)
+    const halves = halvesOf(unitOfDigest(range(1, 5).map((seq) => owedItem(seq, { digest: "whole" }))), 2)
     assert.deepStrictEqual(seqsOf(halves), [
       [1, 2, 3],
       [4, 5],
@@ -55,12 +55,12 @@ describe("units", () => {
     const ids = offersOf(halves).flatMap(({ digests }) => digests.map(({ digest }) => digest))
     assert.strictEqual(new Set([...ids, "whole"]).size, 3)
     // One alone is a plain match.
-    const [one] = halvesOf(unitOfBatch([owedItem(1), owedItem(2)]), 1)
+    const [one] = halvesOf(unitOfDigest([owedItem(1), owedItem(2)]), 1)
     assert.strictEqual(toSent(one!).delivery.id, deliveryId("m1", 1, "match"))
   })
 
   it("lose what a drain leaves, and then have the id of the rest", () => {
-    const unit = unitOfBatch(range(1, 3).map((seq) => owedItem(seq)))
+    const unit = unitOfDigest(range(1, 3).map((seq) => owedItem(seq)))
     const draining = new Draining()
     assert.strictEqual(withoutLeft(unit, draining), unit)
     draining.begin({ primary: 2, secondary: 0 })
@@ -83,7 +83,7 @@ describe("an open batch", () => {
   const by = { windowMs: 100, maxBatch: 3 }
 
   it("takes matches, and goes out when it is full or before anything that does not join it", () => {
-    const batch = new OpenBatch()
+    const batch = new OpenDigest()
     const units = toUnits([
       ...range(1, 4).map((seq) => owedItem(seq)),
       owedItem(5, { kind: "retracted" }),
@@ -101,7 +101,7 @@ describe("an open batch", () => {
   })
 
   it("is due a window after its first match, and at once when the sink does not gather any more", () => {
-    const batch = new OpenBatch()
+    const batch = new OpenDigest()
     batch.gather(toUnits([owedItem(1)]), by, 1_000)
     batch.gather(toUnits([owedItem(2)]), by, 1_060)
     assert.strictEqual(batch.restMs(by, 1_060), 40)

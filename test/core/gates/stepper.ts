@@ -1,6 +1,6 @@
 import { Effect, Fiber, Result, Schema } from "effect"
 import { compileMonitor } from "../../../core/definitions/compile-monitor.ts"
-import { ProgressTracker } from "../../../core/delivery/checkpoint-tracker.ts"
+import { CheckpointTracker } from "../../../core/delivery/checkpoint-tracker.ts"
 import { NetworkMetrics } from "../../../core/delivery/metrics.ts"
 import { type NetworkFault, OwnedNetwork } from "../../../core/delivery/owned-network.ts"
 import { NetworkStatus } from "../../../core/delivery/status.ts"
@@ -55,7 +55,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
   let mintsLeft = Infinity
   const open = Effect.gen(function* () {
     const processor = yield* makeProcessor({
-      tracker: new ProgressTracker(),
+      tracker: new CheckpointTracker(),
       checkpoints: { wake: () => {}, stored: () => Effect.void, flush: Effect.void, run: Effect.void },
       room: () => null,
       dispatch: () => Effect.void,

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Scheduler } from "effect"
 import { describe } from "vitest"
-import { ProgressTracker } from "../../../../core/delivery/checkpoint-tracker.ts"
+import { CheckpointTracker } from "../../../../core/delivery/checkpoint-tracker.ts"
 import { HeldLease, instant } from "../../../../core/delivery/held-lease.ts"
 import { NetworkMetrics } from "../../../../core/delivery/metrics.ts"
 import { OwnedNetwork } from "../../../../core/delivery/owned-network.ts"
@@ -128,7 +128,7 @@ describe("a source", () => {
       const yieldAfter = 64
       for (let steps = 0; steps <= yieldAfter; steps++) {
         const processor = yield* makeProcessor({
-          tracker: new ProgressTracker(),
+          tracker: new CheckpointTracker(),
           checkpoints: { wake: () => {}, stored: () => Effect.void, flush: Effect.void, run: Effect.never },
           room: () => 0,
           dispatch: () => Effect.void,
