@@ -18,6 +18,7 @@ import { runChain } from "./run.ts"
 import { scanChain } from "./scan.ts"
 import { describeSelector, Selector } from "./selectors/selector.ts"
 import { configuredStart, resolveStart } from "./start.ts"
+import { missedPayments } from "./traces/dialects.ts"
 import { evmAddress } from "./wire/address.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 
@@ -31,6 +32,7 @@ export default SourcePlugin.make({
   address: evmAddress,
   blockTimes: true,
   describe: describeSelector,
+  warnings: (selector, config) => missedPayments(selector, config.chain_id),
   make: Effect.fn("evm-rpc.make")(function* (config) {
     const egress = yield* Egress
     const { nodes: endpoints, socket } = yield* resolveEndpoints(config)

@@ -60,6 +60,12 @@ export const canonicalCalls = (chain: ChainView, from = 0, to = chain.head.numbe
 
 const MOVING = new Set<PlacedCall["type"]>(["CALL", "CREATE", "CREATE2", "SELFDESTRUCT", "WITHDRAWAL"])
 
+const isPayment = ({ type, from, to, value }: Pick<PlacedCall, "type" | "from" | "to" | "value">): boolean =>
+  MOVING.has(type) && value > 0n && from !== to
+
+/** The payments of a call and of those inside it that took effect. */
+export const paymentsOf = (root: CallTree): ReadonlyArray<CallTree> => effective(root).filter(isPayment)
+
 /** The native transfers of blocks `from` to `to` in chain order: what a correct watcher must see. */
 export const canonicalTransfers = (chain: ChainView, from?: number, to?: number): ReadonlyArray<PlacedCall> =>
-  canonicalCalls(chain, from, to).filter((call) => MOVING.has(call.type) && call.value > 0n && call.from !== call.to)
+  canonicalCalls(chain, from, to).filter(isPayment)

@@ -1,5 +1,5 @@
 import type { PendingTransaction, TransactionSpec } from "./pool.ts"
-import { flatTraces, nestedTraces } from "./traces.ts"
+import { type Dialect, flatTraces, nestedTraces, prestateDiff, replayedDiff } from "./traces.ts"
 import { SENDER, transactionHash, transactionsOf } from "./transactions.ts"
 import { answerState } from "./state.ts"
 import type { ChainView, LogSpec, SimulatedBlock } from "./view.ts"
@@ -22,6 +22,7 @@ export interface View {
   /** Whether logs carry `blockTimestamp`. */
   readonly blockTimestamps: boolean
   readonly tags: boolean
+  readonly dialect?: Dialect | undefined
 }
 
 export const hex = (number: number | bigint): string => `0x${number.toString(16)}`
@@ -213,19 +214,26 @@ export const answer = (view: View, method: string, params: ReadonlyArray<any>): 
     }
     case "debug_traceBlockByHash": {
       const found = visible(chain.byHash(params[0]))
-      return found === undefined ? failure(-32000, `block ${params[0]} not found`) : result(nestedTraces(found))
+      return found === undefined
+        ? failure(-32000, `block ${params[0]} not found`)
+        : result(nestedTraces(found, view.dialect))
     }
     case "trace_block": {
       const found = find(params[0])
-      return result(found === undefined ? [] : flatTraces(found).flat())
+      return result(found === undefined ? [] : flatTraces(found, view.dialect).flat())
     }
     case "debug_traceTransaction": {
       const found = findTransaction(view, params[0])
-      return result(found && nestedTraces(found.block)[found.index]!.result)
+      if (params[1]?.tracer === "prestateTracer") return result(found && prestateDiff(found.spec))
+      return result(found && nestedTraces(found.block, view.dialect)[found.index]!.result)
     }
     case "trace_transaction": {
       const found = findTransaction(view, params[0])
-      return result(found && flatTraces(found.block)[found.index])
+      return result(found && flatTraces(found.block, view.dialect)[found.index])
+    }
+    case "trace_replayTransaction": {
+      const found = findTransaction(view, params[0])
+      return result(found && replayedDiff(found.spec))
     }
     case "eth_call":
     case "eth_getBalance":

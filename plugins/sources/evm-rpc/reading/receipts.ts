@@ -9,13 +9,15 @@ import { changed } from "./block-reads.ts"
 import { NEAR_BLOCKS } from "./near-blocks.ts"
 import { type Listing, type MissingReceipts, neverRan } from "./never-ran.ts"
 
+type Hashed = Pick<Transaction, "hash">
+
 export interface TransactionsOfBlock {
   readonly header: Header
-  readonly transactions: ReadonlyArray<Transaction>
+  readonly transactions: ReadonlyArray<Hashed>
 }
 
 /** The receipt of each transaction. One that never ran in its block has no entry. */
-export type Receipts = ReadonlyMap<Transaction, Receipt>
+export type Receipts = ReadonlyMap<Hashed, Receipt>
 
 /** The search for the receipts of one block. */
 interface Search extends TransactionsOfBlock, MissingReceipts {
@@ -70,7 +72,7 @@ export const receiptsOf = Effect.fnUntraced(function* (
   if (searches.some(isOpen)) yield* resolveMissing(node, searches.filter(isOpen), learned)
   if (node.blockReceipts === "unknown" && searches.some(({ listing }) => listing === "refused"))
     node.blockReceipts = "lacks"
-  const receipts = new Map<Transaction, Receipt>()
+  const receipts = new Map<Hashed, Receipt>()
   for (const { transactions, found } of searches)
     for (const transaction of transactions) {
       const receipt = found.get(transaction.hash)

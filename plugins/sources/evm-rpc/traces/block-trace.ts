@@ -1,6 +1,9 @@
 import { Schema } from "effect"
+import type { TraceRouting } from "../routing/trace-routing.ts"
 import { SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
-import { Frame, movesValue, type TransactionTrace } from "./frames.ts"
+import { BOOTLOADER, standardFrames } from "./dialects.ts"
+import { isDoubtfulPayment, Sums, sumsOf, withoutCopies } from "./doubts.ts"
+import { type Calls, Frame, isDelegate, movesValue } from "./frames.ts"
 
 const TracedTransaction = Schema.Struct({
   hash: Schema.String,
@@ -9,6 +12,8 @@ const TracedTransaction = Schema.Struct({
   /** How many calls the transaction makes itself: one, unless it is a batch. */
   ownCalls: Schema.Int,
   frames: Schema.Array(Frame),
+  /** Present while some of its payments are doubtful. */
+  sums: Schema.optionalKey(Sums),
 })
 export type TracedTransaction = typeof TracedTransaction.Type
 
@@ -19,8 +24,32 @@ export type TracedTransaction = typeof TracedTransaction.Type
 export const BlockTrace = Schema.Struct({
   functions: Schema.Array(Schema.String),
   transactions: Schema.Array(TracedTransaction),
+  /** By hash: why a transaction has no trace. */
+  untraced: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
 })
 export type BlockTrace = typeof BlockTrace.Type
+
+export const isComplete = ({ untraced = {} }: BlockTrace): boolean => Object.keys(untraced).length === 0
+
+const hasDoubts = ({ frames }: TracedTransaction): boolean => frames.some(({ isDoubtful }) => isDoubtful === true)
+
+/** Takes from `other` the transactions that only it has traced, or without doubts. Both keep the same functions. */
+export const merged = (known: BlockTrace | null, other: BlockTrace): BlockTrace => {
+  if (known === null) return other
+  const { functions, transactions, untraced = {} } = known
+  const lacking = other.untraced ?? {}
+  const unsure = new Set(other.transactions.filter(hasDoubts).map(({ hash }) => hash))
+  const cleared = transactions.filter((one) => hasDoubts(one) && !unsure.has(one.hash) && !(one.hash in lacking))
+  const taken = new Set([...Object.keys(untraced), ...cleared.map(({ hash }) => hash)])
+  return {
+    functions,
+    transactions: [
+      ...transactions.filter(({ hash }) => !taken.has(hash)),
+      ...other.transactions.filter(({ hash }) => taken.has(hash)),
+    ].toSorted((a, b) => a.position - b.position),
+    untraced: Object.fromEntries(Object.entries(untraced).filter(([hash]) => hash in lacking)),
+  }
+}
 
 export const functionOf = ({ input }: Pick<Frame, "input">): string => input.slice(0, SELECTOR_LENGTH).toLowerCase()
 
@@ -28,7 +57,11 @@ export const functionOf = ({ input }: Pick<Frame, "input">): string => input.sli
 const PRECOMPILED = /^0x0{37}(?:00[1-9a-f]|01[01]|100)$/
 
 /** Some chains run a transaction's own calls inside a system call. They must not count a second time. */
-const innerFrames = (own: ReadonlyArray<Transaction>, { to, frames }: TransactionTrace): ReadonlyArray<Frame> => {
+const innerFrames = (
+  own: ReadonlyArray<Transaction>,
+  to: string | null,
+  frames: ReadonlyArray<Frame>,
+): ReadonlyArray<Frame> => {
   if (own.length === 1 && (own[0]!.to ?? to) === to) return frames
   const inner = [...frames]
   for (const call of own) {
@@ -43,16 +76,65 @@ const innerFrames = (own: ReadonlyArray<Transaction>, { to, frames }: Transactio
   return inner
 }
 
+/** The transaction's own calls. Only the trace names the receiver of a creation. */
+const ownTransfers = (own: ReadonlyArray<Transaction>, root: Calls) =>
+  own.map(({ from, to, value }) => ({ from, to: to ?? (own.length === 1 ? root.to : null), value }))
+
+const withSums = (own: ReadonlyArray<Transaction>, root: Calls, frames: ReadonlyArray<Frame>) =>
+  frames.some(isDoubtfulPayment) ? { sums: sumsOf(ownTransfers(own, root), frames) } : {}
+
 /** @param own the transaction's entries in its block */
 export const keptOf = (
   own: ReadonlyArray<Transaction>,
-  trace: TransactionTrace,
+  calls: Calls,
   functions: ReadonlySet<string>,
+  chainId: number | null,
 ): TracedTransaction => {
-  const { hash, index, position } = own[0]!
-  const frames = innerFrames(own, trace).flatMap((frame) => {
+  const { hash, index, position, from, value } = own[0]!
+  const all = withoutCopies({ from, to: calls.to, value }, standardFrames(calls, chainId))
+  const inner = innerFrames(own, calls.to, all)
+  const frames = inner.flatMap((frame) => {
     if (functions.has(functionOf(frame)) && !PRECOMPILED.test(frame.to)) return [frame]
     return movesValue(frame) ? [{ ...frame, input: "0x" }] : []
   })
-  return { hash, index, position, ownCalls: own.length, frames }
+  return { hash, index, position, ownCalls: own.length, frames, ...withSums(own, calls, inner) }
 }
+
+/**
+ * Checks a transaction that an earlier release stored unchecked, as far as its kept frames allow. Those of ZKsync are
+ * all doubtful, because they include reverted calls.
+ */
+export const checkedLater = (
+  own: ReadonlyArray<Transaction>,
+  stored: TracedTransaction,
+  chainId: number | null,
+): TracedTransaction => {
+  const { from = null, to = null, value = null, input = "0x" } = own.length === 1 ? own[0]! : {}
+  const calls = { from, to, input, isReverted: false, frames: stored.frames }
+  const checked = withoutCopies({ from, to, value }, standardFrames(calls, chainId))
+  const paysFee = stored.frames.some((frame) => frame.to === BOOTLOADER && frame.path.length > 1)
+  const frames = paysFee ? checked.map((frame): Frame => ({ ...frame, isDoubtful: true })) : checked
+  return { ...stored, frames, ...(own.length > 0 && withSums(own, calls, frames)) }
+}
+
+/** The interests that want a frame, as a transfer or as a call. */
+export const interestsIn = (
+  routing: TraceRouting,
+  block: number,
+  { hash, index, position }: TracedTransaction,
+  frame: Frame,
+): ReadonlyArray<string> => [
+  ...(movesValue(frame) ? routing.transfers.interests(frame, block) : []),
+  ...routing
+    .calls({ ...frame, hash, index, position, call: 0 }, isDelegate(frame), block)
+    .flatMap(({ interests }) => interests),
+]
+
+/** Whether an interest wants one of the transaction's frames for which `holds` is true. */
+export const isWanted = (
+  routing: TraceRouting,
+  block: number,
+  transaction: TracedTransaction,
+  holds: (frame: Frame) => boolean = () => true,
+): boolean =>
+  transaction.frames.some((frame) => holds(frame) && interestsIn(routing, block, transaction, frame).length > 0)

@@ -11,16 +11,19 @@ export const Frame = Schema.Struct({
   input: Schema.String,
   /** Its position among the frames of its caller, for each level. */
   path: Schema.Array(Schema.Int),
+  /** Nodes are known to show frames like this one wrongly. It counts only with a proof. */
+  isDoubtful: Schema.optionalKey(Schema.Literal(true)),
 })
 export type Frame = typeof Frame.Type
 
 /** What a node traced of one transaction. */
-export interface TransactionTrace {
-  /** Null if the node names none. */
-  readonly hash: string | null
-  readonly blockHash: string | null
-  /** The receiver of the root call. */
+export interface Calls {
+  /** The sender, the receiver and the input of the root call. */
+  readonly from: string | null
   readonly to: string | null
+  readonly input: string
+  /** Whether the root call failed. The frames are those that would have taken effect otherwise. */
+  readonly isReverted: boolean
   /** In the order of execution, without the root call. */
   readonly frames: ReadonlyArray<Frame>
 }
@@ -33,7 +36,9 @@ const VIAS = new Map<string, Frame["via"]>([
   ["suicide", "selfdestruct"],
 ])
 
-export const hasFailed = ({ error }: Raw): boolean => (error ?? "") !== ""
+/** ZKsync marks a revert only by its reason, which may be empty. Nodes that write "" for nothing do so in both fields. */
+export const hasFailed = ({ error, revertReason }: Raw): boolean =>
+  (error ?? "") !== "" || (typeof revertReason === "string" && (revertReason !== "" || error === null))
 
 export const optionalHash = (value: unknown): string | null =>
   value === undefined || value === null ? null : readHash(value, "a hash in a trace")
@@ -68,3 +73,9 @@ export const isDelegate = ({ via }: Frame): boolean => via === "delegatecall" ||
 
 export const movesValue = (frame: Frame): boolean =>
   frame.value > 0n && frame.from !== frame.to && frame.via !== "staticcall" && !isDelegate(frame)
+
+/** Returns a function that finds the frame with a path. Most traces need none, so they are indexed at the first call. */
+export const byPath = (frames: ReadonlyArray<Frame>): ((path: Frame["path"]) => Frame | undefined) => {
+  let index: ReadonlyMap<string, Frame> | undefined
+  return (path) => (index ??= new Map(frames.map((frame) => [frame.path.join(), frame]))).get(path.join())
+}

@@ -15,7 +15,7 @@ const PRUNED =
   /missing trie node|historical state|prun(?:ed|ing)|archive|too old|no state|state\b.{0,100}\b(?:unavailable|not available|not found|discarded)|insufficient changesets|height is not available/i
 
 const NOT_OFFERED =
-  /not (?:supported|whitelisted|allowed|permitted|enabled|implemented)|unsupported|disabled|restricted|unknown (?:method|tracer)|tracer (?:not found|is not defined)|\b(?:plans?|(?:free)?tier|paid)\b/i
+  /not (?:supported|whitelisted|allowed|permitted|enabled|implemented)|unsupported|only supports|disabled|restricted|unknown (?:method|tracer)|tracer (?:not found|is not defined)|\b(?:plans?|(?:free)?tier|paid)\b/i
 
 /** What proxies answer for a method that they block. */
 const BLOCKED = /: HTTP (?:40[1235]|501)\b/
@@ -30,6 +30,18 @@ export const refusalOf = ({ client }: RpcNode, failure: RpcFailure): Refusal => 
   return !isTooLarge(failure) && NOT_OFFERED.test(words) ? "unsupported" : "unclear"
 }
 
+/** Whether asking the node in another way would only add to the wait. */
+export const isBusy = ({ kind, timedOut }: RpcFailure): boolean => kind === "quota" || timedOut === true
+
+/** Whether the node began to trace, and gave up for the time or the size. */
+export const exceedsLimit = (failure: RpcFailure): boolean =>
+  isTooLarge(failure) || /execution timeout|too (?:big|large)/i.test(failure.reason)
+
 /** Whether the node may still trace the block's transactions one by one. */
 export const isTooHeavy = (failure: RpcFailure): boolean =>
-  isTooLarge(failure) || failure.timedOut === true || /time.?d? ?out|too (?:big|large)/i.test(failure.reason)
+  exceedsLimit(failure) || failure.timedOut === true || /time.?d? ?out/i.test(failure.reason)
+
+/** Whether the node may have refused the request for its option `timeout`, which not all nodes know or allow. */
+export const mayRefuseTimeout = ({ reason }: RpcFailure): boolean =>
+  reason.includes("(code -32602)") ||
+  (/\btimeout\b/i.test(reason) && /unknown|unexpected|unrecogni|invalid|allowed|support|maximum/i.test(reason))

@@ -11,7 +11,14 @@ export const staysBehind = (blocks = 25): NodeFault => ({
   view: (view) => ({ ...pick(view), lag: view.lag + blocks }),
 })
 
-const pick = ({ chain, lag, blockTimestamps, tags }: View): View => ({ chain, lag, blockTimestamps, tags })
+/** A view may be the node itself, which cannot be spread. */
+export const pick = ({ chain, lag, blockTimestamps, tags, dialect }: View): View => ({
+  chain,
+  lag,
+  blockTimestamps,
+  tags,
+  dialect,
+})
 
 /** Freezes the chain as it was at the first request. */
 export const standsStill = (): NodeFault => {

@@ -1,5 +1,8 @@
 import type { NodeFault } from "../fault.ts"
-import { headOf, type MethodAnswer } from "../methods.ts"
+import { headOf, type MethodAnswer, transactionHash } from "../methods.ts"
+import type { Dialect, ShownCall } from "../traces.ts"
+import { addressOf } from "../transfer.ts"
+import { pick } from "./chain.ts"
 
 type Items = ReadonlyArray<Readonly<Record<string, unknown>>>
 
@@ -64,4 +67,129 @@ export const unnamedTraces = (): NodeFault => ({
   name: "unnamed-traces",
   says: "names no transaction in the answers of callTracer",
   answer: onTraces((items) => ({ result: items.map((item) => ({ ...item, txHash: undefined })) })),
+})
+
+/** Like Hardhat. */
+export const noBlockTraces = (): NodeFault => ({
+  name: "no-block-traces",
+  says: "has debug_traceTransaction, but no method for the traces of a block",
+  answer: lacks(/^(?:debug_traceBlock|trace_)/),
+})
+
+/** Like geth with a transaction that needs 6 s. */
+export const slowTraces = (): NodeFault => ({
+  name: "slow-traces",
+  says: "gives up on a trace unless the request has a timeout of at least 6 s",
+  answer: ({ method, params }, _, answer) =>
+    method.startsWith("debug_") && !(Number.parseFloat(params[1]?.timeout) >= 6)
+      ? error("execution timeout")
+      : answer(),
+})
+
+export const noTraceTimeout = (): NodeFault => ({
+  name: "no-trace-timeout",
+  says: "refuses a request for traces that has a timeout",
+  answer: ({ method, params }, _, answer) =>
+    method.startsWith("debug_") && params[1]?.timeout !== undefined
+      ? error("unknown field `timeout`", -32602)
+      : answer(),
+})
+
+/** Has only `callTracer`, and fails on the transaction with this index in every block. */
+export const failedTraces = (index: number): NodeFault => ({
+  name: "failed-traces",
+  says: `cannot trace transaction ${index} of a block`,
+  answer: (call, view, answer) => {
+    const { method, params } = call
+    if (method.startsWith("trace_")) return lacks(/^/)(call, view, answer)
+    if (method === "debug_traceTransaction")
+      return view.chain.fromGenesis.some((block) => transactionHash(block, index) === params[0])
+        ? error("tracing failed")
+        : answer()
+    return onTraces((items) => ({
+      result: items.map((item, i) => (i === index ? { txHash: item["txHash"], error: "tracing failed" } : item)),
+    }))(call, view, answer)
+  },
+})
+
+const speaks =
+  (dialect: Dialect): NonNullable<NodeFault["view"]> =>
+  (view) => ({ ...pick(view), dialect })
+
+const callOf = (from: string, to: string, value: bigint, calls: ReadonlyArray<ShownCall> = []): ShownCall => ({
+  type: "CALL",
+  from,
+  to,
+  value,
+  input: "0x",
+  reverts: false,
+  calls,
+})
+
+/** Reported for nodes of BSC, Polygon and zkEVM. */
+export const unmarkedReverts = (): NodeFault => ({
+  name: "unmarked-reverts",
+  says: "shows no error in the trace of a transaction that reverted",
+  view: speaks((root) => ({ ...root, reverts: false })),
+})
+
+const withCopy = (call: ShownCall): ShownCall => {
+  const last = call.calls.at(-1)
+  const isPayment = last?.type === "CALL" && last.value > 0n && !last.reverts && last.calls.length === 0
+  const copies = isPayment ? [{ ...last, type: "SELFDESTRUCT", input: "0x" } as const] : []
+  return { ...call, calls: [...call.calls.map(withCopy), ...copies] }
+}
+
+/** Like revm, if every contract that ends with a payment then self-destructs to itself. */
+export const repeatedPayments = (): NodeFault => ({
+  name: "repeated-payments",
+  says: "shows a payment again as a self-destruct",
+  view: speaks(withCopy),
+})
+
+const [NOBODY, BOOTLOADER, VALUE_SIMULATOR] = [addressOf(0), addressOf(0x8001), addressOf(0x8009)]
+
+const asOnZkSync = (call: ShownCall): ShownCall => {
+  const marks = { error: null, revertReason: call.reverts ? "" : null }
+  const shown = { ...call, marks, calls: call.calls.map(asOnZkSync) }
+  return call.type === "CALL" && call.value > 0n ? { ...shown, to: VALUE_SIMULATOR, calls: [shown] } : shown
+}
+
+export const zkSyncTraces = (): NodeFault => ({
+  name: "zksync-traces",
+  says: "shows fees and system calls, and marks a revert only by its reason",
+  view: speaks((root) =>
+    asOnZkSync(
+      callOf(NOBODY, BOOTLOADER, 0n, [
+        callOf(BOOTLOADER, root.from, 0n, [callOf(root.from, BOOTLOADER, 21_000n)]),
+        callOf(BOOTLOADER, root.from, 0n, [root]),
+      ]),
+    ),
+  ),
+})
+
+/** Like Nitro since version 3.3, if every transaction to another account were a retryable ticket. */
+export const mintsAsCalls = (): NodeFault => ({
+  name: "mints-as-calls",
+  says: "shows the mint and the fee of a ticket as calls",
+  view: speaks((root) => {
+    const ticket = [callOf(NOBODY, root.from, 50_000n), callOf(root.from, addressOf(0xfee), 21_000n)]
+    return root.from === root.to ? root : { ...root, calls: [...ticket, ...root.calls] }
+  }),
+})
+
+const withRevertedSiblings = (call: ShownCall): ShownCall => {
+  const first = call.calls.findIndex(({ reverts }) => reverts)
+  const isMarked = ({ type }: ShownCall, i: number) => first !== -1 && i > first && type === "CALL"
+  const calls = call.calls.map((one, i) => withRevertedSiblings(isMarked(one, i) ? { ...one, reverts: true } : one))
+  return { ...call, calls }
+}
+
+/** Like Besu without `callTracer`. */
+export const revertedSiblings = (): NodeFault => ({
+  name: "reverted-siblings",
+  says: "marks the calls after a reverted call as reverted too",
+  view: speaks(withRevertedSiblings),
+  answer: (call, view, answer) =>
+    call.method === "web3_clientVersion" ? { result: "besu/v24.12.2" } : lacks(/^debug_/)(call, view, answer),
 })

@@ -1,7 +1,12 @@
+import { assert } from "@effect/vitest"
+import { Effect } from "effect"
 import { canonicalTransfers } from "../../../../server/devnet/simulated/calls.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
+import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
+import { type Fault, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import type { TransactionSpec } from "../../../../server/devnet/simulated/pool.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
+import { drive, makeSource, quick, until, watching } from "./driver.ts"
 import { callData } from "./selector-support.ts"
 
 export const WALLET = addressOf(0xa000)
@@ -40,3 +45,40 @@ export const expectedLines = (chain: SimulatedChain, untraced = 0): Array<string
   canonicalTransfers(chain)
     .filter(({ block, path }) => block > untraced || path.length === 0)
     .map(({ hash, transaction, from, to, value }) => `${hash} ${transaction} ${from} ${to} ${value}`)
+
+export const nodeWith = (chain: SimulatedChain, ...own: ReadonlyArray<NodeFault>) =>
+  Effect.tap(simulatedNode(chain), (node) => Effect.sync(() => node.misbehave(...own)))
+
+/** Watches all transfers of a chain. */
+export const follow = Effect.fnUntraced(function* (
+  chain: SimulatedChain,
+  ...nodes: ReadonlyArray<{ readonly url: string }>
+) {
+  const source = yield* makeSource({ ...quick, chain_id: chain.chainId, urls: nodes.map(({ url }) => url) })
+  const { driven } = yield* drive(source, { interests: watching(TRANSFERS) })
+  const reachesHead = until("the head is emitted", () => driven.upTo === chain.head.number)
+  return {
+    driven,
+    reachesHead,
+    waitsFor: (block: number) =>
+      until("the network waits", () => driven.trouble?.includes(`waiting for the trace of block ${block}:`) === true),
+    /** Asserts that everything is found, except that blocks 1 to `untraced` are reported as skipped. */
+    findsAll: Effect.fnUntraced(function* (untraced = 0, reason = /./) {
+      yield* reachesHead
+      assert.deepStrictEqual(
+        driven.events.map((event) => lineOf(event.fields())),
+        expectedLines(chain, untraced),
+      )
+      const skipped = driven.batches.flatMap((batch) => batch.skipped ?? [])
+      assert.deepStrictEqual(
+        skipped.map(({ from }) => from),
+        Array.from({ length: untraced }, (_, i) => i + 1),
+      )
+      for (const one of skipped) assert.match(one.reason, reason)
+    }),
+  }
+})
+
+export const error = (message: string, code = -32_000): Fault => ({ error: { code, message } })
+export const onTraces = (answer: () => Fault | undefined) => (method: string) =>
+  method.includes("trace") ? answer() : undefined

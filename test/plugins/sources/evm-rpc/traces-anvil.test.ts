@@ -133,9 +133,12 @@ const mine = async (transactions: ReadonlyArray<Sent>) => {
   await node.mine(1)
 }
 
-/** Anvil without the methods of one namespace, which the URL's path names. */
+/** Anvil without the methods whose names begin with a match of the pattern in the URL's path. */
 const gateway = createServer(async (request, response) => {
-  const body = (await text(request)).replaceAll(`"${request.url!.slice(1)}_`, '"none_')
+  const body = (await text(request)).replaceAll(
+    new RegExp(`"(?:${decodeURIComponent(request.url!.slice(1))})`, "g"),
+    '"none_',
+  )
   const answer = await fetch(node.url, { method: "POST", body, headers: { "content-type": "application/json" } })
   response.end(await answer.text())
 })
@@ -156,23 +159,24 @@ afterAll(async () => {
 })
 
 /** The events of a block, once both methods have given the same ones with the same distinct ids. */
-const byBothMethods = Effect.fnUntraced(function* (selector: Selector, block: number) {
+const byBothMethods = Effect.fnUntraced(function* (selector: Selector, block: number, ...more: ReadonlyArray<string>) {
   const shape = shapeOf(selector)
   const [render, idOf] = [eventRenderer(shape), matchIdDeriver(shape, { network: "chain", monitor: "watch" })]
   const read = Effect.fnUntraced(function* (without: string) {
-    const url = `http://127.0.0.1:${(gateway.address() as AddressInfo).port}/${without}`
+    const url = `http://127.0.0.1:${(gateway.address() as AddressInfo).port}/${encodeURIComponent(without)}`
     const batches = yield* scan(
       yield* makeSource({ ...quick, chain_id: 31_337, url }),
       block,
       block,
       watching(selector),
     )
+    assert.isEmpty(batches.flatMap(({ skipped }) => skipped ?? []))
     return batches
       .flatMap(({ events }) => events)
       .map((one) => ({ ...(render(one.fields()) as any), id: idOf(one.cursor, one.index, one.fields()), path: null }))
   })
-  const events = yield* read("trace")
-  assert.deepStrictEqual(yield* read("debug"), events)
+  const events = yield* read("trace_")
+  for (const without of ["debug_", ...more]) assert.deepStrictEqual(yield* read(without), events)
   assert.strictEqual(new Set(events.map(({ id }) => id)).size, events.length)
   return events
 })
@@ -221,9 +225,50 @@ describe("on anvil, with callTracer and with trace_block", () => {
     }),
   )
 
+  const payee = deposit(1001)
+  const pay = call(payee, 1000)
+  /** What two contracts without a balance are told to do, and how often that pays 1000. */
+  const SELF_DESTRUCTS: ReadonlyArray<readonly [string, (a: Address, b: Address) => Step, number]> = [
+    ["to itself after a payment", (a) => call(a, 1000, run(pay, selfDestruct(a))), 1],
+    ["to itself with as much left as it paid", (a) => call(a, 2000, run(pay, selfDestruct(a))), 1],
+    ["of the same amount to the same address", (a) => call(a, 2000, run(pay, selfDestruct(payee))), 2],
+    ["to itself after it was paid", (a) => call(a, 1000, run(selfDestruct(a))), 0],
+    ["to itself after another's payment", (a, b) => call(a, 1000, run(call(b, 1000, run(pay)), selfDestruct(a))), 1],
+    [
+      "to itself in borrowed code, between equal payments",
+      (a, b) => call(a, 3000, run(call(b), pay, delegateCall(b, 0, run(selfDestruct(a))), pay, selfDestruct(payee))),
+      3,
+    ],
+    [
+      "to itself after a real one",
+      (a, b) => call(b, 1000, run(call(a, 1000, run(selfDestruct(payee))), call(a, 0, run(selfDestruct(a))))),
+      1,
+    ],
+  ]
+  for (const [what, sent, times] of SELF_DESTRUCTS)
+    inRealTime(
+      `a self-destruct ${what} pays what the balances show`,
+      Effect.gen(function* () {
+        const [a, b] = [deployed(BigInt(nonce)), deployed(BigInt(nonce + 1))]
+        const balance = Effect.promise(() => node.client.getBalance({ address: payee }))
+        const before = yield* balance
+        yield* Effect.promise(() => mine([{ data: payer() }, { data: payer() }]).then(() => mine([sent(a, b)])))
+        assert.strictEqual((yield* balance) - before, BigInt(1000 * times))
+        const block = Number(yield* Effect.promise(() => node.client.getBlockNumber()))
+        const selector = { kind: "native_transfer", to: [payee, a], depth: "any" } as const
+        const found = yield* byBothMethods(selector, block, "debug_|trace_replay", "trace_|debug_traceBlock")
+        assert.lengthOf(found, times + 1)
+        assert.lengthOf(
+          found.filter(({ to, value }) => to === payee && value === "1000"),
+          times,
+        )
+      }),
+    )
+
   inRealTime(
     "a reorganisation invalidates the block of an inner transfer",
     Effect.gen(function* () {
+      const head = Number(yield* Effect.promise(() => node.client.getBlockNumber()))
       const source = yield* makeSource({ ...quick, chain_id: 31_337, url: node.url })
       const { driven } = yield* drive(source, {
         interests: watching({ kind: "native_transfer", to: deposit(1000), depth: "any" }),
@@ -232,7 +277,7 @@ describe("on anvil, with callTracer and with trace_block", () => {
       yield* until("the transfer is emitted", () => driven.events.length === 1)
       yield* Effect.promise(() => node.reorg(1))
       yield* until("the run ends", () => driven.outcome !== undefined)
-      assert.nestedInclude(driven.outcome, { _tag: "Invalidated", "from.primary": 3 })
+      assert.nestedInclude(driven.outcome, { _tag: "Invalidated", "from.primary": head })
     }),
   )
 })

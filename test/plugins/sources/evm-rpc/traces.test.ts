@@ -4,14 +4,13 @@ import { decodeConfig } from "../../../../core/plugin/decode-config.ts"
 import evmMempool from "../../../../plugins/sources/evm-mempool/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
-import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
 import { batchLimit, REFUSAL_FORMS } from "../../../../server/devnet/simulated/faults/capacity.ts"
 import { staysBehind } from "../../../../server/devnet/simulated/faults/chain.ts"
 import { upperCase } from "../../../../server/devnet/simulated/faults/shapes.ts"
 import * as faults from "../../../../server/devnet/simulated/faults/traces.ts"
 import { neverRan } from "../../../../server/devnet/simulated/faults/transactions.ts"
 import { badGateway, deepJson, lacksMethod } from "../../../../server/devnet/simulated/faults/transport.ts"
-import { type Fault, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
+import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import type { TransactionSpec } from "../../../../server/devnet/simulated/pool.ts"
 import { flatTraces, nestedTraces } from "../../../../server/devnet/simulated/traces.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
@@ -20,41 +19,18 @@ import { memoryAnswers } from "../../../support/memory-answers.ts"
 import { drive, makeSource, quick, scan, until, watching } from "./driver.ts"
 import { live } from "./live.ts"
 import { places, scanned, TRANSFER_CALL } from "./selector-support.ts"
-import { DEPOSIT, expectedLines, lineOf, payingChain, payments, TOKEN, TRANSFERS, WALLET } from "./trace-support.ts"
-
-const nodeWith = (chain: SimulatedChain, ...own: ReadonlyArray<NodeFault>) =>
-  Effect.tap(simulatedNode(chain), (node) => Effect.sync(() => node.misbehave(...own)))
-
-/** Watches all transfers of a chain. */
-const follow = Effect.fnUntraced(function* (chain: SimulatedChain, ...nodes: ReadonlyArray<{ readonly url: string }>) {
-  const source = yield* makeSource({ ...quick, chain_id: chain.chainId, urls: nodes.map(({ url }) => url) })
-  const { driven } = yield* drive(source, { interests: watching(TRANSFERS) })
-  const reachesHead = until("the head is emitted", () => driven.upTo === chain.head.number)
-  return {
-    driven,
-    reachesHead,
-    waitsFor: (block: number) =>
-      until("the network waits", () => driven.trouble?.includes(`waiting for the trace of block ${block}:`) === true),
-    /** Asserts that everything is found, except that blocks 1 to `untraced` are reported as skipped. */
-    findsAll: Effect.fnUntraced(function* (untraced = 0, reason = /./) {
-      yield* reachesHead
-      assert.deepStrictEqual(
-        driven.events.map((event) => lineOf(event.fields())),
-        expectedLines(chain, untraced),
-      )
-      const skipped = driven.batches.flatMap((batch) => batch.skipped ?? [])
-      assert.deepStrictEqual(
-        skipped.map(({ from }) => from),
-        Array.from({ length: untraced }, (_, i) => i + 1),
-      )
-      for (const one of skipped) assert.match(one.reason, reason)
-    }),
-  }
-})
-
-const error = (message: string, code = -32_000): Fault => ({ error: { code, message } })
-const onTraces = (answer: () => Fault | undefined) => (method: string) =>
-  method.includes("trace") ? answer() : undefined
+import {
+  DEPOSIT,
+  error,
+  follow,
+  nodeWith,
+  onTraces,
+  payingChain,
+  payments,
+  TOKEN,
+  TRANSFERS,
+  WALLET,
+} from "./trace-support.ts"
 
 describe("a deeply nested answer", () => {
   live(
@@ -87,6 +63,17 @@ describe("native transfers", () => {
     [faults.largeTraces()],
     [faults.largeTraces(), faults.onlyTraceBlock()],
     [faults.unnamedTraces(), lacksMethod("trace_block")],
+    [faults.noBlockTraces()],
+    [faults.slowTraces(), lacksMethod("trace_block")],
+    [faults.slowTraces(), faults.noBlockTraces()],
+    [faults.noTraceTimeout(), lacksMethod("trace_block")],
+    [faults.unmarkedReverts()],
+    [faults.unmarkedReverts(), faults.onlyTraceBlock()],
+    [faults.repeatedPayments()],
+    [faults.repeatedPayments(), faults.onlyTraceBlock()],
+    [faults.zkSyncTraces()],
+    [faults.mintsAsCalls()],
+    [faults.revertedSiblings()],
     [neverRan(), upperCase(), batchLimit(1, { form: REFUSAL_FORMS[0]!, status: 200 })],
   ])
     live(

@@ -1,11 +1,12 @@
 import { Effect } from "effect"
 import { compareCursors, type Cursor, isAfter } from "../../../../../core/model/cursor.ts"
-import type { SourceBatch, SourceEvent } from "../../../../../core/plugin/source.ts"
+import type { SourceRefused } from "../../../../../core/plugin/error.ts"
+import type { Skipped, SourceBatch, SourceEvent } from "../../../../../core/plugin/source.ts"
 import { timeOf } from "../../routing/log-events.ts"
 import type { Routing } from "../../routing/routing.ts"
 import type { TraceRouting, Transfer, TransferRouting } from "../../routing/trace-routing.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
-import { functionOf, type TracedTransaction } from "../../traces/block-trace.ts"
+import { type BlockTrace, functionOf, interestsIn, isWanted, type TracedTransaction } from "../../traces/block-trace.ts"
 import { isDelegate, movesValue } from "../../traces/frames.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Transaction } from "../../wire/transactions.ts"
@@ -13,7 +14,7 @@ import { blockOf, callFields, FIRST_TRANSACTION, type Origin, OWN_CALL } from ".
 import type { Block } from "../blocks.ts"
 import type { Chain } from "../chain.ts"
 import { isBlock } from "../gaps.ts"
-import { readTraces } from "./reads.ts"
+import { readTraces, THEN } from "./reads.ts"
 
 /** The cursor's `secondary` for withdrawal 0. */
 const FIRST_WITHDRAWAL = 2 ** 29
@@ -96,6 +97,63 @@ const innerCallEvents = (
   })
 }
 
+/** The transactions after `after` with a frame that an interest wants, unless their receipts deny that they succeeded. */
+const matchedTransactions = Effect.fnUntraced(function* (
+  chain: Chain,
+  routing: TraceRouting,
+  blocks: ReadonlyArray<Block>,
+  traces: ReadonlyMap<string, BlockTrace>,
+  after: Cursor,
+) {
+  const found = blocks.map(({ header, transactions }) => {
+    const matched = (traces.get(header.hash)?.transactions ?? []).filter(
+      (one) =>
+        isAfter({ primary: header.number, secondary: FIRST_TRANSACTION + one.position }, after) &&
+        isWanted(routing, header.number, one),
+    )
+    const known = new Map(transactions.map(({ transaction, receipt }) => [transaction.hash, receipt]))
+    return { header, matched, known, transactions: matched.filter(({ hash }) => !known.has(hash)) }
+  })
+  const asked = found.filter(({ transactions }) => transactions.length > 0)
+  const receipts = asked.length === 0 ? null : yield* chain.receiptsOf(asked)
+  return new Map(
+    found.map(({ header, matched, known }) => [
+      header.hash,
+      matched.filter((one) => {
+        const receipt = known.get(one.hash) ?? receipts!.get(one)
+        return receipt !== undefined && receipt.status !== "reverted"
+      }),
+    ]),
+  )
+})
+
+const UNTRACED = `no node traced one of the transactions (the log names it), so its calls and transfers by contracts are missing; add another node with traces ${THEN}`
+const UNPROVEN = `a trace has a payment or call that nodes are known to show wrongly (the log names its transaction), and no node could prove it, so it was left out; add a node with callTracer and prestateTracer ${THEN}`
+
+/** Reports what is left out of a block that was traced: once for each interest. */
+const skippedIn = Effect.fnUntraced(function* (
+  routing: TraceRouting,
+  { number }: Header,
+  { untraced = {}, functions }: BlockTrace,
+  matched: ReadonlyArray<TracedTransaction>,
+) {
+  const reasons = new Map<string, string>()
+  for (const one of matched) {
+    const interests = one.frames.flatMap((frame) => (frame.isDoubtful ? interestsIn(routing, number, one, frame) : []))
+    for (const interest of interests) reasons.set(interest, UNPROVEN)
+    if (interests.length > 0)
+      yield* Effect.logWarning(`skipped an unproven payment or call of transaction ${one.hash} in block ${number}`)
+  }
+  for (const [hash, why] of Object.entries(untraced)) {
+    for (const interest of routing.needs.keys()) reasons.set(interest, UNTRACED)
+    yield* Effect.logWarning(`skipped the inner calls of transaction ${hash} in block ${number}: ${why}`)
+  }
+  // For the other interests, the whole block is reported.
+  return [...reasons]
+    .filter(([interest]) => routing.needs.get(interest)!.every((one) => functions.includes(one)))
+    .map(([interest, reason]): Skipped => ({ interest, from: number, to: number, count: 1, reason }))
+})
+
 /** Adds the native transfers and inner calls of `blocks` that come after `after` to their batch. */
 export const withTransfersAndInnerCalls = Effect.fnUntraced(function* (
   chain: Chain,
@@ -103,21 +161,26 @@ export const withTransfersAndInnerCalls = Effect.fnUntraced(function* (
   blocks: ReadonlyArray<Block>,
   after: Cursor,
   batch: SourceBatch,
-): Effect.fn.Return<SourceBatch, RpcFailure> {
+): Effect.fn.Return<SourceBatch, RpcFailure | SourceRefused> {
   const { transfers, traces } = routing
   if (transfers === null && traces === null) return batch
   const headers = blocks.map(({ header, listing }) => ({ ...header, listing }))
   const read = traces === null ? null : yield* readTraces(chain, headers, traces, "emitted")
-  const added = blocks
-    .filter(({ header }) => isBlock(header))
-    .flatMap((block) => {
-      const traced = read?.traces.get(block.header.hash)?.transactions ?? []
-      const calls = traces === null ? [] : traced.flatMap((one) => innerCallEvents(block.header, one, traces))
-      return [...transferEvents(block, traced, routing), ...calls].filter(({ cursor }) => isAfter(cursor, after))
-    })
+  const matched = traces && read && (yield* matchedTransactions(chain, traces, blocks, read.traces, after))
+  const added: Array<ReadonlyArray<SourceEvent>> = []
+  const skipped = [batch.skipped ?? [], read?.skipped ?? []]
+  for (const block of blocks.filter(({ header }) => isBlock(header))) {
+    const { header } = block
+    const wanted = matched?.get(header.hash) ?? []
+    const traced = wanted.map((one) => ({ ...one, frames: one.frames.filter(({ isDoubtful }) => !isDoubtful) }))
+    const calls = traces === null ? [] : traced.flatMap((one) => innerCallEvents(header, one, traces))
+    added.push([...transferEvents(block, traced, routing), ...calls].filter(({ cursor }) => isAfter(cursor, after)))
+    const trace = read?.traces.get(header.hash)
+    if (traces !== null && trace !== undefined) skipped.push(yield* skippedIn(traces, header, trace, wanted))
+  }
   return {
     ...batch,
-    events: [...batch.events, ...added].toSorted((a, b) => compareCursors(a.cursor, b.cursor)),
-    skipped: [...(batch.skipped ?? []), ...(read?.skipped ?? [])],
+    events: [...batch.events, ...added.flat()].toSorted((a, b) => compareCursors(a.cursor, b.cursor)),
+    skipped: skipped.flat(),
   }
 })

@@ -1,51 +1,66 @@
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
+import type { TraceRouting } from "../../routing/trace-routing.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
-import { type BlockTrace, keptOf } from "../../traces/block-trace.ts"
-import type { TransactionTrace } from "../../traces/frames.ts"
-import type { TraceMethod } from "../../traces/methods.ts"
-import { isTooHeavy, refusalOf } from "../../traces/refusals.ts"
+import { type BlockTrace, isWanted, keptOf, type TracedTransaction } from "../../traces/block-trace.ts"
+import type { Calls } from "../../traces/frames.ts"
+import type { TraceMethod, TransactionTrace } from "../../traces/methods.ts"
+import { exceedsLimit } from "../../traces/refusals.ts"
 import { type Header, readHeader } from "../../wire/header.ts"
 import { readTransactions, type Transaction } from "../../wire/transactions.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
-import { changed, fullBlockByNumber, lacks } from "../block-reads.ts"
-import { receiptsOf } from "../receipts.ts"
+import { changed, fullBlockByNumber, lacks, transactionHashes } from "../block-reads.ts"
+import { type Receipts, receiptsOf } from "../receipts.ts"
+import { concernsAll, isBesu, type Outcome, requestTrace, traceEach } from "./requests.ts"
 import { keepBlock, type ListedHeader } from "./shared-blocks.ts"
 
-/** Concurrent requests for the traces of single transactions. */
-const AT_ONCE = 4
+/** What is asked of a node. */
+export interface TraceRequest {
+  readonly header: ListedHeader
+  /** The functions whose calls are kept. */
+  readonly functions: ReadonlySet<string>
+  readonly routing: TraceRouting
+  /** Whether no further method or node needs to be asked. */
+  readonly isEnough: (trace: BlockTrace) => boolean
+  /** Whether what a trace omits is no longer expected to come. */
+  readonly isFinal: boolean
+}
+
+/** A block's transactions by hash. A batch has one entry for each call. */
+type Listed = ReadonlyMap<string, ReadonlyArray<Transaction>>
 
 /** Polygon lists its state syncs as transactions, and most of its nodes do not trace them. */
 const isStateSync = ({ from, to }: Transaction): boolean => from === ZERO_ADDRESS && (to ?? from) === ZERO_ADDRESS
 
-/** The block's transactions by hash. Read by number, which also proves that the node is on the block's fork. */
-const transactionsOf = Effect.fnUntraced(function* (node: RpcNode, { number, hash }: Header) {
+/** The transactions that must have a trace if they ran. */
+const ordinary = (listed: Listed): ReadonlyArray<string> =>
+  [...listed].filter(([, own]) => !own.some(isStateSync)).map(([hash]) => hash)
+
+/** Reads by number, which also proves that the node is on the block's fork. */
+export const fullBlockOf = Effect.fnUntraced(function* (node: RpcNode, { number, hash }: Header) {
   const block = yield* node.client.call(fullBlockByNumber(number))
   const header = yield* node.client.read(() => readHeader(block))
   if (header === null) return yield* lacks(node, number)
   if (header.hash !== hash) return yield* changed(node, `the node has another block ${number}`)
-  const transactions = yield* node.client.read(() => readTransactions(block))
-  keepBlock(node, hash, block)
-  return Map.groupBy(transactions, (transaction) => transaction.hash)
+  return block
 })
+
+const transactionsOf = Effect.fnUntraced(function* (node: RpcNode, header: Header) {
+  const block = yield* fullBlockOf(node, header)
+  const transactions = yield* node.client.read(() => readTransactions(block))
+  keepBlock(node, header.hash, block)
+  return Map.groupBy(transactions, ({ hash }) => hash)
+})
+
+const listedBy = (node: RpcNode, { listing }: ListedHeader): Listed | null =>
+  listing?.by === node ? Map.groupBy(listing.transactions, ({ hash }) => hash) : null
 
 /** The transactions that the node listed earlier, if the traces name the block and exactly these. */
-const listedEarlier = (node: RpcNode, { listing }: ListedHeader, traces: ReadonlyArray<TransactionTrace>) => {
-  if (listing?.by !== node || traces.some(({ blockHash }) => blockHash === null)) return null
-  const listed = Map.groupBy(listing.transactions, ({ hash }) => hash)
+const listedEarlier = (node: RpcNode, header: ListedHeader, traces: ReadonlyArray<TransactionTrace>) => {
+  const listed = listedBy(node, header)
+  if (listed === null || traces.some(({ blockHash }) => blockHash === null)) return null
   return new Set(traces.map(({ hash }) => hash)).symmetricDifference(listed).size === 0 ? listed : null
 }
-
-const traceSingly = Effect.fnUntraced(function* (node: RpcNode, method: TraceMethod, header: Header) {
-  const { call, read } = node.client
-  const traces = yield* Effect.forEach(
-    [...(yield* transactionsOf(node, header))].filter(([, own]) => !own.some(isStateSync)),
-    ([hash]) =>
-      Effect.flatMap(call(method.ofTransaction(hash)), (answer) => read(() => method.readTransaction(answer, hash))),
-    { concurrency: AT_ONCE },
-  )
-  return traces.flat()
-})
 
 /** Older nodes name no transaction. Their traces count by position, if there is one for each. */
 const byHash = (traces: ReadonlyArray<TransactionTrace>, ...orders: ReadonlyArray<ReadonlyArray<string>>) => {
@@ -53,40 +68,112 @@ const byHash = (traces: ReadonlyArray<TransactionTrace>, ...orders: ReadonlyArra
   return new Map(traces.map((trace, i) => [trace.hash ?? order?.[i], trace]))
 }
 
-/** Traces a block with one method of one node. Fails unless the trace covers every transaction that ran. */
-export const traceOn = Effect.fnUntraced(function* (
+const callsIn = (outcome: Outcome | undefined): Calls | null => (outcome ? Result.getOrNull(outcome) : null)
+
+/** What is kept of the transactions that were traced, and which of them reverted by their traces. */
+const keep = Effect.fnUntraced(function* (
   node: RpcNode,
-  method: TraceMethod,
-  header: ListedHeader,
-  functions: ReadonlySet<string>,
+  { functions }: TraceRequest,
+  listed: Listed,
+  outcomes: ReadonlyMap<string, Outcome>,
+) {
+  const [succeeded, reverted]: [Array<TracedTransaction>, Array<TracedTransaction>] = [[], []]
+  for (const [hash, own] of listed) {
+    const calls = callsIn(outcomes.get(hash))
+    if (calls === null) continue
+    const sure = calls.frames.filter(({ isDoubtful }) => isDoubtful !== true)
+    const frames = sure.length < calls.frames.length && (yield* isBesu(node)) ? calls.frames : sure
+    const kept = keptOf(own, { ...calls, frames }, functions, node.chainId)
+    if (kept.frames.length > 0) (calls.isReverted ? reverted : succeeded).push(kept)
+  }
+  return { succeeded, reverted }
+})
+
+/** Those of the transactions that would match if they had not reverted, and whose receipts say that they did not. */
+const wronglyReverted = Effect.fnUntraced(function* (
+  node: RpcNode,
+  { header, routing }: TraceRequest,
+  listed: Listed,
+  reverted: ReadonlyArray<TracedTransaction>,
+) {
+  const transactions = reverted
+    .filter((one) => isWanted(routing, header.number, one))
+    .map(({ hash }) => listed.get(hash)![0]!)
+  if (transactions.length === 0) return []
+  // Without a receipt, nothing contradicts the trace.
+  const receipts = yield* Effect.orElseSucceed(receiptsOf(node, [{ header, transactions }]), (): Receipts => new Map())
+  return transactions.filter((one) => receipts.get(one)?.status === "success").map(({ hash }) => hash)
+})
+
+/**
+ * Builds a block's trace, in which the transactions that failed are untraced. Fails if the node omits a transaction
+ * that ran, because that may still come, or if nothing shows that the node can trace the block.
+ *
+ * @param name the method that was asked
+ */
+const assemble = Effect.fnUntraced(function* (
+  node: RpcNode,
+  name: string,
+  request: TraceRequest,
+  listed: Listed,
+  outcomes: ReadonlyMap<string, Outcome>,
 ): Effect.fn.Return<BlockTrace, RpcFailure> {
-  const { client } = node
-  const answered = yield* client.call(method.ofBlock(header)).pipe(
-    Effect.flatMap((answer) => client.read(() => method.readBlock(answer, header))),
-    Effect.catchIf(isTooHeavy, (heavy) =>
-      // A node that lacks the method for transactions still has the one for blocks.
-      Effect.mapError(traceSingly(node, method, header), (failure) =>
-        refusalOf(node, failure) === "unsupported" ? heavy : failure,
-      ),
-    ),
-  )
+  const { header, functions, isFinal } = request
+  const expected = ordinary(listed)
+  const lacking = expected.filter((hash) => callsIn(outcomes.get(hash)) === null)
+  const hasAny = lacking.length < expected.length
+  const untraced: Record<string, string> = {}
+  for (const hash of lacking) {
+    const outcome = outcomes.get(hash)
+    if (outcome !== undefined && Result.isFailure(outcome)) {
+      if (!hasAny && (lacking.length > 1 || concernsAll(node, outcome.failure))) return yield* outcome.failure
+      untraced[hash] = outcome.failure.reason
+    } else if ((yield* receiptsOf(node, [{ header, transactions: listed.get(hash)! }])).size > 0) {
+      const omission = node.client.failure("missing", `${name} returned no complete trace of transaction ${hash}`)
+      if (!isFinal || !hasAny) return yield* omission
+      untraced[hash] = omission.reason
+    }
+  }
+  const { succeeded, reverted } = yield* keep(node, request, listed, outcomes)
+  for (const hash of yield* wronglyReverted(node, request, listed, reverted))
+    untraced[hash] = `${node.client.label}: its trace reverts, but its receipt says that it succeeded`
+  return { functions: [...functions], transactions: succeeded, untraced }
+})
+
+/** Traces a block with one request. Transactions whose traces failed are asked for again, one by one. */
+export const traceBlock = Effect.fnUntraced(function* (node: RpcNode, method: TraceMethod, request: TraceRequest) {
+  const { header, isFinal } = request
+  const answer = yield* requestTrace(node, method.ofBlock(header))
+  const answered = yield* node.client.read(() => method.readBlock(answer, header))
   if (answered.some(({ blockHash }) => (blockHash ?? header.hash) !== header.hash))
     return yield* changed(node, `${method.name} returned the trace of another block ${header.number}`)
   const listed = listedEarlier(node, header, answered) ?? (yield* transactionsOf(node, header))
-  const expected = [...listed.values()].filter((own) => !own.some(isStateSync))
-  const traces = byHash(
-    answered,
-    [...listed.keys()],
-    expected.map(([first]) => first!.hash),
-  )
-  for (const untraced of expected.filter(([first]) => !traces.has(first!.hash))) {
-    const [ran] = (yield* receiptsOf(node, [{ header, transactions: untraced }])).keys()
-    if (ran !== undefined)
-      return yield* client.failure("missing", `${method.name} returned no trace of transaction ${ran.hash}`)
-  }
-  const transactions = expected.flatMap((own) => {
-    const trace = traces.get(own[0]!.hash)
-    return trace === undefined ? [] : [keptOf(own, trace, functions)]
+  const expected = ordinary(listed)
+  const outcomes = new Map<string, Outcome>()
+  for (const [hash, { read }] of byHash(answered, [...listed.keys()], expected))
+    if (hash !== undefined) outcomes.set(hash, yield* Effect.result(node.client.read(read)))
+  const again = expected.filter((hash) => {
+    const outcome = outcomes.get(hash)
+    if (outcome !== undefined && Result.isFailure(outcome)) return !concernsAll(node, outcome.failure)
+    return isFinal && outcomes.size > 0 && callsIn(outcome) === null
   })
-  return { functions: [...functions], transactions: transactions.filter(({ frames }) => frames.length > 0) }
+  if (again.length > 0) {
+    for (const [hash, outcome] of yield* traceEach(node, method, again))
+      if (callsIn(outcome) !== null) outcomes.set(hash, outcome)
+    yield* transactionHashes(node, header)
+  }
+  return yield* assemble(node, method.name, request, listed, outcomes)
+})
+
+/** Traces a block with one request for each transaction. */
+export const traceSingly = Effect.fnUntraced(function* (node: RpcNode, method: TraceMethod, request: TraceRequest) {
+  const { header } = request
+  const listed = listedBy(node, header) ?? (yield* transactionsOf(node, header))
+  const outcomes = yield* traceEach(node, method, ordinary(listed))
+  const hasAny = outcomes.values().some((outcome) => callsIn(outcome) !== null)
+  for (const { failure } of outcomes.values().filter(Result.isFailure))
+    if (concernsAll(node, failure) || !(hasAny || exceedsLimit(failure))) return yield* failure
+  // A transaction's hash does not name its block, so the node must still be on this fork.
+  yield* transactionHashes(node, header)
+  return yield* assemble(node, method.ofTransaction("").method, request, listed, outcomes)
 })

@@ -1,17 +1,22 @@
-import { Effect, Option, Result, Schema } from "effect"
+import { Clock, Effect, Option, Result, Schema } from "effect"
 import type { Skipped } from "../../../../../core/plugin/source.ts"
 import type { Routing } from "../../routing/routing.ts"
 import type { TraceRouting } from "../../routing/trace-routing.ts"
 import { waitAfter } from "../../rpc/backoff.ts"
 import { isTransient, type RpcFailure } from "../../rpc/errors.ts"
-import { BlockTrace } from "../../traces/block-trace.ts"
+import { BlockTrace, checkedLater, isComplete, merged } from "../../traces/block-trace.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Chain } from "../chain.ts"
 import { isBlock } from "../gaps.ts"
+import { hasWantedDoubts, withDoubtsResolved } from "./proofs.ts"
 import type { ListedHeader } from "./shared-blocks.ts"
 import type { Lost } from "./tracer.ts"
 
-const KEY = "trace"
+const KEY = "checked-trace"
+
+/** Earlier releases stored frames as the node showed them. These are used only if no node traces their block again. */
+const UNCHECKED_KEY = "trace"
+
 const Stored = Schema.fromJsonString(BlockTrace)
 
 /** Blocks that are traced concurrently. Each answer can take several megabytes. */
@@ -20,7 +25,13 @@ const AT_ONCE = 4
 /** How often in a row every node must refuse a block before it is skipped. A URL may lead to several machines. */
 const ATTEMPTS = 4
 
-const THEN = "to urls, then recheck these blocks"
+/** The same for a transaction whose trace fails: about 6 s in all. The block's other transactions wait for it. */
+const ATTEMPTS_FOR_TRANSACTION = 6
+
+/** No attempt begins after this time, because each may end only with a timeout. */
+const PATIENCE_MS = 30_000
+
+export const THEN = "to urls, then recheck these blocks"
 const REASONS: Record<Lost, string> = {
   unsupported: `no node offers debug_traceBlockByHash with callTracer or trace_block, so calls and transfers by contracts are missing; add a node that does ${THEN}`,
   pruned: `no node can trace that far back, so calls and transfers by contracts are missing; add an archive node with traces ${THEN}`,
@@ -28,7 +39,10 @@ const REASONS: Record<Lost, string> = {
 }
 
 /** Traces by block hash. */
-type Traces = Map<string, BlockTrace>
+interface Traces {
+  readonly checked: Map<string, BlockTrace>
+  readonly unchecked: Map<string, BlockTrace>
+}
 
 const covers = (trace: BlockTrace | undefined, functions: ReadonlyArray<string>): boolean =>
   trace !== undefined && functions.every((one) => trace.functions.includes(one))
@@ -36,42 +50,63 @@ const covers = (trace: BlockTrace | undefined, functions: ReadonlyArray<string>)
 const hasTransactions = (header: Header): boolean => isBlock(header) && header.number > 0 && header.transactions !== 0
 
 const storedTraces = Effect.fnUntraced(function* ({ answers }: Chain, headers: ReadonlyArray<Header>) {
-  const traces: Traces = new Map()
-  for (const { hash, value } of yield* answers.get([KEY], headers[0]!.number, headers.at(-1)!.number)) {
+  const traces: Traces = { checked: new Map(), unchecked: new Map() }
+  const stored = yield* answers.get([KEY, UNCHECKED_KEY], headers[0]!.number, headers.at(-1)!.number)
+  for (const { hash, key, value } of stored) {
     const trace = Schema.decodeOption(Stored)(value)
-    if (Option.isSome(trace)) traces.set(hash, trace.value)
+    if (Option.isSome(trace)) (key === KEY ? traces.checked : traces.unchecked).set(hash, trace.value)
   }
   return traces
 })
 
+const store = ({ answers }: Chain, { number: primary, hash }: Header, trace: BlockTrace) =>
+  answers.put([{ primary, hash, key: KEY, value: Schema.encodeSync(Stored)(trace) }])
+
+const functionsOf = ({ needs }: TraceRouting): ReadonlyArray<string> => [...new Set([...needs.values()].flat())]
+
+/** Whether a block needs no waiting for: it has a trace, though perhaps an unchecked one or not of every transaction. */
+const hasTrace = ({ checked, unchecked }: Traces, { hash }: Header, functions: ReadonlyArray<string>): boolean =>
+  covers(checked.get(hash), functions) || covers(unchecked.get(hash), functions)
+
 /** Asks the nodes once for what `traces` lacks, and adds and stores what they return. `late` is the first failure. */
 const ask = Effect.fnUntraced(function* (
-  { tracer, answers }: Chain,
+  chain: Chain,
   headers: ReadonlyArray<ListedHeader>,
-  { needs }: TraceRouting,
+  routing: TraceRouting,
   traces: Traces,
 ) {
-  const functions = [...new Set([...needs.values()].flat())]
+  const needed = functionsOf(routing)
   const lost = new Map<Header, Lost>()
   const failures = new Map<Header, RpcFailure>()
   const read = Effect.fnUntraced(function* (header: ListedHeader) {
-    const { number: primary, hash } = header
     // After one late trace, later blocks are still traced. An outage stops all of them.
     if (failures.size >= AT_ONCE || failures.values().some(isTransient)) return
-    if (covers(traces.get(hash), functions)) return
-    const kept = new Set([...functions, ...(traces.get(hash)?.functions ?? [])])
-    const result = yield* Effect.result(tracer.trace(header, kept))
-    if (Result.isFailure(result)) failures.set(header, result.failure)
-    else if (typeof result.success === "string") lost.set(header, result.success)
+    const stored = traces.checked.get(header.hash)
+    const known = covers(stored, needed) ? stored! : null
+    if (known !== null && isComplete(known)) return
+    const functions = new Set([...needed, ...((stored ?? traces.unchecked.get(header.hash))?.functions ?? [])])
+    const result = yield* Effect.result(chain.tracer.trace({ header, functions, routing, isEnough: isComplete }))
+    if (Result.isFailure(result)) {
+      if (hasTrace(traces, header, needed)) lost.set(header, "unclear")
+      else failures.set(header, result.failure)
+    } else if (typeof result.success === "string") lost.set(header, result.success)
     else {
-      traces.set(hash, result.success)
-      yield* answers.put([{ primary, hash, key: KEY, value: Schema.encodeSync(Stored)(result.success) }])
+      const trace = merged(known, result.success)
+      traces.checked.set(header.hash, trace)
+      yield* store(chain, header, trace)
     }
   })
   yield* Effect.forEach(headers, read, { concurrency: AT_ONCE, discard: true })
   const late = headers.find((header) => failures.has(header))
   return { lost, late: late && { number: late.number, failure: failures.get(late)! } }
 })
+
+const checkStored = ({ nodes }: Chain, { listing }: ListedHeader, trace: BlockTrace): BlockTrace => {
+  const listed = Map.groupBy(listing?.transactions ?? [], ({ hash }) => hash)
+  const { chainId } = listing?.by ?? nodes.list[0]!
+  const transactions = trace.transactions.map((one) => checkedLater(listed.get(one.hash) ?? [], one, chainId))
+  return { ...trace, transactions }
+}
 
 /**
  * The blocks before the first whose trace is not there yet; fails if there are none. Without this, a node whose traces
@@ -83,7 +118,10 @@ export const untilLateTrace = Effect.fnUntraced(function* (
   { traces }: Routing,
 ) {
   if (traces === null || all.length === 1) return all
-  const { late } = yield* ask(chain, all.filter(hasTransactions), traces, yield* storedTraces(chain, all))
+  const stored = yield* storedTraces(chain, all)
+  const functions = functionsOf(traces)
+  const lacking = all.filter((header) => hasTransactions(header) && !hasTrace(stored, header, functions))
+  const { late } = yield* ask(chain, lacking, traces, stored)
   if (late === undefined) return all
   const last = all.findLastIndex((header) => isBlock(header) && header.number < late.number)
   return last === -1 ? yield* late.failure : all.slice(0, last + 1)
@@ -98,18 +136,43 @@ export const readTraces = Effect.fnUntraced(function* (
 ) {
   const headers = all.filter(hasTransactions)
   if (headers.length === 0) return null
-  const traces = yield* storedTraces(chain, headers)
-  const complete = Effect.flatMap(ask(chain, headers, routing, traces), ({ lost, late }) =>
-    late === undefined ? Effect.succeed(lost) : Effect.fail(late.failure),
-  )
-  let lost = yield* complete
+  const stored = yield* storedTraces(chain, headers)
+  const needed = functionsOf(routing)
+  const traces = new Map<string, BlockTrace>()
+  /** The blocks that lack something after another attempt, each with the number of attempts that it gets. */
+  const attempt = Effect.gen(function* () {
+    const { lost, late } = yield* ask(chain, headers, routing, stored)
+    if (late !== undefined) return yield* late.failure
+    const open = new Map<Header, number>(lost.keys().map((header) => [header, ATTEMPTS]))
+    for (const header of headers) {
+      const [checked, unchecked] = [stored.checked.get(header.hash), stored.unchecked.get(header.hash)]
+      const isChecked = covers(checked, needed) || !covers(unchecked, checked?.functions ?? [])
+      let trace = isChecked ? checked : checkStored(chain, header, unchecked!)
+      if (trace === undefined) continue
+      if (hasWantedDoubts(routing, header, trace)) {
+        trace = yield* withDoubtsResolved(chain, header, routing, trace)
+        if (isChecked) {
+          stored.checked.set(header.hash, trace)
+          yield* store(chain, header, trace)
+        }
+      }
+      traces.set(header.hash, trace)
+      if (hasWantedDoubts(routing, header, trace)) open.set(header, ATTEMPTS)
+      if (!isComplete(trace)) open.set(header, ATTEMPTS_FOR_TRANSACTION)
+    }
+    return { lost, open }
+  })
+  const began = yield* Clock.currentTimeMillis
+  let { lost, open } = yield* attempt
   const { losing } = chain.tracer
-  const attempts = losing.has(kind) && lost.size === headers.length ? 1 : ATTEMPTS
-  for (let attempt = 1; attempt < attempts && lost.size > 0; attempt++) {
-    yield* Effect.sleep(waitAfter(attempt))
-    lost = yield* complete
+  // While every block lacks something, waiting at each would keep the network behind.
+  const spared = losing.has(kind) && open.size === headers.length ? ATTEMPTS - 1 : 0
+  for (let made = 1; made < Math.max(0, ...open.values()) - spared; made++) {
+    if (lost.size === 0 && (yield* Clock.currentTimeMillis) - began > PATIENCE_MS) break
+    yield* Effect.sleep(waitAfter(made))
+    ;({ lost, open } = yield* attempt)
   }
-  if (lost.has(headers.at(-1)!)) losing.add(kind)
+  if (open.has(headers.at(-1)!)) losing.add(kind)
   else losing.delete(kind)
   const skipped = [...routing.needs].flatMap(([interest, functions]) =>
     headers

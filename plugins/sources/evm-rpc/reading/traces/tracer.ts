@@ -2,14 +2,13 @@ import { Clock, Effect, Result } from "effect"
 import { isTransient, RpcFailure } from "../../rpc/errors.ts"
 import { inOrderOfHealth } from "../../rpc/health.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
-import type { BlockTrace } from "../../traces/block-trace.ts"
+import { type BlockTrace, merged } from "../../traces/block-trace.ts"
 import { TRACE_METHODS, type TraceMethod } from "../../traces/methods.ts"
-import { type Refusal, refusalOf } from "../../traces/refusals.ts"
+import { isBusy, isTooHeavy, type Refusal, refusalOf } from "../../traces/refusals.ts"
 import type { Header } from "../../wire/header.ts"
 import { blockByNumber, fetchLatestHeader, headerOrNull } from "../block-reads.ts"
 import { NEAR_BLOCKS } from "../near-blocks.ts"
-import { traceOn } from "./one-node.ts"
-import type { ListedHeader } from "./shared-blocks.ts"
+import { traceBlock, type TraceRequest, traceSingly } from "./one-node.ts"
 
 /** Why no node will trace a block. */
 export type Lost = Exclude<Refusal, "outage">
@@ -46,74 +45,98 @@ export class Tracer {
     )
   }
 
-  /** Fails if some node may still have the trace later. */
+  /** Takes each transaction from the first node that traces it. Fails if none traces any, but some may later. */
   readonly trace = Effect.fnUntraced(function* (
     this: Tracer,
-    header: ListedHeader,
-    functions: ReadonlySet<string>,
+    request: Omit<TraceRequest, "isFinal">,
   ): Effect.fn.Return<BlockTrace | Lost, RpcFailure> {
     const offersNone = (node: RpcNode) => this.#learned.get(node)!.offersNone
     const order = inOrderOfHealth(this.#nodes.list).toSorted((a, b) => Number(offersNone(a)) - Number(offersNone(b)))
     const losses: Array<Lost> = []
     const failures: Array<RpcFailure> = []
     const ignored: Array<RpcFailure> = []
+    let trace: BlockTrace | null = null
     for (const node of order) {
-      const result = yield* Effect.result(this.#ask(node, header, functions))
-      if (Result.isSuccess(result)) {
-        if (typeof result.success !== "string") return result.success
-        losses.push(result.success)
-      } else if (!offersNone(node)) failures.push(result.failure)
-      else ignored.push(result.failure)
+      const result = yield* Effect.result(this.#ask(node, { ...request, isFinal: false }))
+      if (Result.isFailure(result)) (offersNone(node) ? ignored : failures).push(result.failure)
+      else if (typeof result.success === "string") losses.push(result.success)
+      else trace = merged(trace, result.success)
+      if (trace !== null && request.isEnough(trace)) break
     }
-    if (failures.length > 0 || losses.length === 0) return yield* waitsFor(header, [...failures, ...ignored])
+    if (trace !== null) return trace
+    if (failures.length > 0 || losses.length === 0) return yield* waitsFor(request.header, [...failures, ...ignored])
     return losses.find((lost) => lost !== "unsupported") ?? "unsupported"
   })
 
-  readonly #ask = Effect.fnUntraced(function* (
-    this: Tracer,
-    node: RpcNode,
-    header: ListedHeader,
-    functions: ReadonlySet<string>,
-  ) {
+  readonly #ask = Effect.fnUntraced(function* (this: Tracer, node: RpcNode, request: TraceRequest) {
     const learned = this.#learned.get(node)!
     // Refusals are returned and not thrown, because a node that cannot trace is not unhealthy.
-    const answer = yield* this.#nodes.consult(node, () => tryMethods(node, learned, header, functions))
+    const answer = yield* this.#nodes.consult(node, () => tryMethods(node, learned, request))
     if (Result.isSuccess(answer)) return answer.success
     const failures = answer.failure
-    const lost = yield* this.#nodes.consult(node, () => judge(node, learned, header, failures))
-    return lost ?? (yield* failures.find((failure) => refusalOf(node, failure) !== "unsupported")!)
+    const lost = yield* this.#nodes.consult(node, () => judge(node, learned, request, failures))
+    if (lost !== "unclear") return lost ?? (yield* failures.find((one) => refusalOf(node, one) !== "unsupported")!)
+    // What is still omitted will not come, and must not cost the block's other transactions.
+    const rest = yield* this.#nodes.consult(node, () => tryMethods(node, learned, { ...request, isFinal: true }))
+    return Result.getOrElse(rest, () => lost)
   })
 }
 
+/** Whether a node that refused a whole block may trace its transactions: it lacks the method, or fails on one of them. */
+const mayTraceSingly = (node: RpcNode, failure: RpcFailure): boolean => {
+  const refusal = refusalOf(node, failure)
+  return refusal === "unsupported" || (refusal !== "pruned" && /\(code -?\d+\)$/.test(failure.reason))
+}
+
+/** Tries the methods for blocks, and then those for transactions, until the trace is enough. */
 const tryMethods = Effect.fnUntraced(function* (
   node: RpcNode,
   learned: Learned,
-  header: ListedHeader,
-  functions: ReadonlySet<string>,
+  request: TraceRequest,
 ): Effect.fn.Return<Result.Result<BlockTrace, ReadonlyArray<RpcFailure>>, RpcFailure> {
+  const { number } = request.header
   const failures: Array<RpcFailure> = []
-  for (const method of learned.methods) {
-    const result = yield* Effect.result(traceOn(node, method, header, functions))
+  // A node that lacks the method for transactions may still have the one for blocks.
+  const singly = (method: TraceMethod, ofBlock: RpcFailure) =>
+    Effect.mapError(traceSingly(node, method, request), (failure) => {
+      const refusal = refusalOf(node, failure)
+      return refusal === "unsupported" || (refusal === "unclear" && learned.newest < 0) ? ofBlock : failure
+    })
+  const attempts = learned.methods.map((method) => ({ method, ofBlock: null as RpcFailure | null }))
+  let trace: BlockTrace | null = null
+  for (const { method, ofBlock } of attempts) {
+    if (trace !== null && (request.isEnough(trace) || ofBlock !== null)) break
+    const result = yield* Effect.result(
+      ofBlock === null
+        ? Effect.catchIf(traceBlock(node, method, request), isTooHeavy, (heavy) => singly(method, heavy))
+        : singly(method, ofBlock),
+    )
     if (Result.isSuccess(result)) {
-      learned.methods = [method, ...TRACE_METHODS.filter((other) => other !== method)]
-      learned.newest = Math.max(learned.newest, header.number)
-      if (learned.newest === header.number) learned.newestAt = yield* Clock.currentTimeMillis
-      learned.offersNone = false
-      return Result.succeed(result.success)
+      if (trace === null) learned.methods = [method, ...TRACE_METHODS.filter((other) => other !== method)]
+      trace = merged(trace, result.success)
+      continue
     }
-    if (result.failure.kind === "quota" || result.failure.timedOut === true) return yield* result.failure
-    failures.push(result.failure)
+    const { failure } = result
+    if (trace === null && isBusy(failure)) return yield* failure
+    failures.push(failure)
+    if (ofBlock === null && !isTooHeavy(failure) && mayTraceSingly(node, failure))
+      attempts.push({ method, ofBlock: failure })
   }
-  return Result.fail(failures)
+  if (trace === null) return Result.fail(failures)
+  learned.newest = Math.max(learned.newest, number)
+  if (learned.newest === number) learned.newestAt = yield* Clock.currentTimeMillis
+  learned.offersNone = false
+  return Result.succeed(trace)
 })
 
 /** Whether a node that refused a block with every method will never trace it; null if it may. */
 const judge = Effect.fnUntraced(function* (
   node: RpcNode,
   learned: Learned,
-  { number }: Header,
+  request: TraceRequest,
   failures: ReadonlyArray<RpcFailure>,
 ): Effect.fn.Return<Lost | null, RpcFailure> {
+  const { number } = request.header
   const refusals = new Set(failures.map((failure) => refusalOf(node, failure)))
   refusals.delete("unsupported")
   if (refusals.size === 0 && learned.offersNone) return "unsupported"
@@ -123,16 +146,17 @@ const judge = Effect.fnUntraced(function* (
   if (refusals.size === 0) return "unsupported"
   if (refusals.has("outage") || head <= number) return null
   if (refusals.has("pruned")) return "pruned"
-  return head - number >= NEAR_BLOCKS && (yield* tracesLater(node, learned, number, head)) ? "unclear" : null
+  return head - number >= NEAR_BLOCKS && (yield* tracesLater(node, learned, request, head)) ? "unclear" : null
 })
 
 /** Whether the node traces a later block now, which shows that its traces are not just late or down. */
-const tracesLater = Effect.fnUntraced(function* (node: RpcNode, learned: Learned, block: number, head: number) {
+const tracesLater = Effect.fnUntraced(function* (node: RpcNode, learned: Learned, request: TraceRequest, head: number) {
+  const block = request.header.number
   if (learned.newest > block && (yield* Clock.currentTimeMillis) - learned.newestAt < EVIDENCE_MS) return true
   for (const number of [learned.newest, ...PROBED.map((back) => head - back)].filter((one) => one > block)) {
     const header = yield* headerOrNull(node, blockByNumber(number), ({ kind }) => kind === "missing")
     if (header === null || header.transactions === 0) continue
-    if (Result.isSuccess(yield* tryMethods(node, learned, header, new Set()))) return true
+    if (Result.isSuccess(yield* tryMethods(node, learned, { ...request, header, isEnough: () => true }))) return true
   }
   return false
 })

@@ -1,0 +1,68 @@
+import { Effect, Result } from "effect"
+import { isTransient, type RpcFailure } from "../../rpc/errors.ts"
+import type { RpcNode } from "../../rpc/nodes.ts"
+import type { Calls } from "../../traces/frames.ts"
+import type { TraceCall, TraceMethod } from "../../traces/methods.ts"
+import { isBusy, mayRefuseTimeout, refusalOf } from "../../traces/refusals.ts"
+
+/** Concurrent requests for the traces of single transactions. */
+const AT_ONCE = 4
+
+/** A node is not asked for further transactions once it has failed on this many more than it has traced. */
+const FAILURES = 8
+
+/** Sends a call for traces, and again without its options if the node may have refused them. */
+export const requestTrace = ({ client }: RpcNode, call: TraceCall): Effect.Effect<unknown, RpcFailure> =>
+  Effect.catchIf(
+    client.call(call),
+    (failure) => call.plain !== undefined && mayRefuseTimeout(failure),
+    () => client.call(call.plain!),
+  )
+
+/** What a node gave for a transaction: its calls, nothing or only some of them (null), or a failure. */
+export type Outcome = Result.Result<Calls | null, RpcFailure>
+
+/** Whether a failure is about the node or the block, and not about one transaction. */
+export const concernsAll = (node: RpcNode, failure: RpcFailure): boolean =>
+  failure.kind === "quota" ||
+  (failure.kind === "unreachable" && failure.timedOut !== true) ||
+  ["unsupported", "pruned"].includes(refusalOf(node, failure))
+
+/** Traces transactions one by one. Those that are not asked for any more get the failure that ended it. */
+export const traceEach = Effect.fnUntraced(function* (
+  node: RpcNode,
+  method: TraceMethod,
+  hashes: ReadonlyArray<string>,
+) {
+  const outcomes = new Map<string, Outcome>()
+  let excess = 0
+  let last: Outcome | null = null
+  const trace = Effect.fnUntraced(function* (hash: string) {
+    const outcome: Outcome =
+      last ??
+      (yield* requestTrace(node, method.ofTransaction(hash)).pipe(
+        Effect.flatMap((answer) => node.client.read(() => method.readTransaction(answer, hash))),
+        Effect.result,
+      ))
+    outcomes.set(hash, outcome)
+    excess += Result.getOrNull(outcome) === null ? 1 : -1
+    if (excess >= FAILURES || (Result.isFailure(outcome) && concernsAll(node, outcome.failure))) last ??= outcome
+  })
+  // The first goes alone, because it shows whether the node has the method.
+  for (const some of [hashes.slice(0, 1), hashes.slice(1)])
+    yield* Effect.forEach(some, trace, { concurrency: AT_ONCE, discard: true })
+  return outcomes
+})
+
+const besuByNode = new WeakMap<RpcNode, boolean>()
+
+/** Whether the node says that it is Besu. */
+export const isBesu = Effect.fnUntraced(function* (node: RpcNode) {
+  if (!besuByNode.has(node)) {
+    const version = yield* Effect.result(node.client.call({ method: "web3_clientVersion", params: [] }))
+    if (Result.isSuccess(version)) besuByNode.set(node, /besu/i.test(String(version.success)))
+    else if (isBusy(version.failure)) return yield* version.failure
+    else if (!isTransient(version.failure)) besuByNode.set(node, false)
+  }
+  return besuByNode.get(node) ?? false
+})
