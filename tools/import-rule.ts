@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url"
 
 /* Imports point one way. `node tools/import-rule.ts` names every import that does not. */
 
-const PLUGIN_CONTRACT = ["core/model", "core/plugin"]
+const PLUGIN_CONTRACT = ["core/base", "core/model", "core/plugin"]
 const EVM_RPC = "plugins/sources/evm-rpc"
 
 /** Each of `names` may import those before it, and `base`. */
@@ -15,13 +15,26 @@ const layers = (parent: string, names: ReadonlyArray<string>, base: ReadonlyArra
 
 /** What each folder may import, besides itself. */
 const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
-  "core/model": [],
-  "core/plugin": ["core/model"],
-  "core/predicate": ["core/model"],
+  "core/base": [],
+  "core/model": ["core/base"],
+  "core/plugin": ["core/base", "core/model"],
+  "core/predicate": ["core/base", "core/model"],
   "core/storage": PLUGIN_CONTRACT,
   ...layers(
     "core",
-    ["lists", "delivery", "pipeline", "actions", "definitions", "feed", "replays", "cluster", "network", "services"],
+    [
+      "lists",
+      "ownership",
+      "delivery",
+      "pipeline",
+      "actions",
+      "definitions",
+      "feed",
+      "replays",
+      "cluster",
+      "network",
+      "services",
+    ],
     [...PLUGIN_CONTRACT, "core/predicate", "core/storage"],
   ),
   "core/index.ts": ["core"],

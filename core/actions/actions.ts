@@ -1,5 +1,5 @@
 import { Context, Effect, Layer, Option, PubSub, type Scope, Stream } from "effect"
-import { repeatForever } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../base/repeat-forever.ts"
 import { makeHolder } from "../storage/holder.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"

@@ -1,5 +1,5 @@
 import { Context, type Effect, type Scope } from "effect"
-import type { Presence } from "../delivery/held-lease.ts"
+import type { Presence } from "../ownership/held-lease.ts"
 import type { StandbyProgress } from "../storage/cluster/leases.ts"
 import type { Work } from "./load.ts"
 

@@ -1,6 +1,6 @@
 import { Context, Effect, Latch, Redacted, Result } from "effect"
 import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
-import { repeatForever } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../base/repeat-forever.ts"
 import { isSecretReference, Secrets } from "../plugin/secrets.ts"
 import { Storage } from "../storage/storage.ts"
 import { Cluster } from "./cluster.ts"

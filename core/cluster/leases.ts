@@ -1,6 +1,6 @@
 import { Effect, Latch } from "effect"
 import type { SqlClient } from "effect/sql/SqlClient"
-import { elapsedMs, type Instant, instant, type Presence } from "../delivery/held-lease.ts"
+import { elapsedMs, type Instant, instant, type Presence } from "../ownership/held-lease.ts"
 import { type LeaseRow, lockPresence, readLeases, revoke, revokeIfAbsent } from "../storage/cluster/leases.ts"
 import type { ClusterStorage } from "../storage/operations/cluster.ts"
 import { reconnecting } from "./reconnecting.ts"

@@ -1,6 +1,6 @@
 import { Clock, Effect, Latch } from "effect"
 import { parseProgress } from "../storage/cluster/leases.ts"
-import { Shutdown } from "../storage/shutdown.ts"
+import { Shutdown } from "../base/shutdown.ts"
 import { serverOf } from "./holder.ts"
 import type { Leases } from "./leases.ts"
 import { IDLE_LOAD, nextLoad, type Work } from "./load.ts"

@@ -1,5 +1,5 @@
 import { Clock, Effect, FiberMap, Result } from "effect"
-import { repeatForever } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../base/repeat-forever.ts"
 import { serverOf } from "./holder.ts"
 import { Changed, GetReport, type NetworkReport, type Report } from "./messages.ts"
 import { isRefusal } from "./tls.ts"

@@ -6,7 +6,7 @@ import type { Delivery, Sink } from "../plugin/sink.ts"
 import { inSpan, isTraced, type SpanOptions } from "../plugin/tracing.ts"
 import { backoffMs } from "./backoff.ts"
 import type { Draining } from "./draining.ts"
-import type { HeldLease } from "./held-lease.ts"
+import type { HeldLease } from "../ownership/held-lease.ts"
 import { isUnauthorized, type SinkSecret } from "./sink-secret.ts"
 
 /** How the attempts of one delivery ended. */

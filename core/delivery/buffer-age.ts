@@ -1,7 +1,7 @@
 import { Clock, Effect } from "effect"
 import { Storage } from "../storage/storage.ts"
 import { OwnedNetwork } from "./owned-network.ts"
-import { untilStored } from "./until-stored.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 
 /** How long a reading stays valid while the worker makes progress. */
 const STALE_MS = 1_000

@@ -8,7 +8,7 @@ import { attemptOnceInSpan, reasonOf, retryAfterOf } from "./attempts.ts"
 import { backoffMs } from "./backoff.ts"
 import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
 import type { SinkRuntime } from "./sink-handle.ts"
-import { untilStored } from "./until-stored.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 import { deadRetractionsOf, isResendable, isTransient } from "./dead-retractions.ts"
 
 /**

@@ -1,7 +1,7 @@
 import { Context, Effect, FiberMap, Latch } from "effect"
 import type { Storage } from "../storage/storage.ts"
 import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
-import { untilStored } from "./until-stored.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 import { sinksWithDeadRetractions } from "./dead-retractions.ts"
 import { makeResender, type Resender } from "./resender.ts"
 

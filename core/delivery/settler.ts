@@ -4,7 +4,7 @@ import type { Slot } from "./checkpoint-tracker.ts"
 import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
 import { Resenders } from "./senders.ts"
 import type { DeliveryServices } from "./services.ts"
-import { untilStored } from "./until-stored.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 import type { WorkItem } from "./work-item.ts"
 
 /** How one row's delivery ended. */

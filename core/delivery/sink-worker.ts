@@ -5,10 +5,10 @@ import { Intake } from "./intake.ts"
 import { OpenDigest } from "./open-digest.ts"
 import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
 import type { DeliveryServices } from "./services.ts"
-import { secondsOf } from "./status.ts"
+import { secondsOf } from "../ownership/status.ts"
 import { makeUnitRunner, type UnitRunnerOptions } from "./unit-runner.ts"
 import { type Unit, withoutLeft } from "./unit.ts"
-import { untilStored } from "./until-stored.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 import type { WorkItem } from "./work-item.ts"
 
 /** Delivers a network's rows to one sink, in `seq` order. */

@@ -13,10 +13,10 @@ import { Resenders } from "./senders.ts"
 import type { DeliveryServices } from "./services.ts"
 import type { Settlement, Settler } from "./settler.ts"
 import type { SinkHandle, SinkRuntime } from "./sink-handle.ts"
-import { secondsOf } from "./status.ts"
+import { secondsOf } from "../ownership/status.ts"
 import { throttleApplies, type Reservation, throttledReason, ThrottleWindow } from "./throttle.ts"
 import { halvesOf, isRetraction, nameOf, offersOf, partOf, spansOf, toSent, type Unit, withoutLeft } from "./unit.ts"
-import { untilStored } from "./until-stored.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 
 export interface UnitRunnerOptions {
   readonly sink: string

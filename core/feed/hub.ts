@@ -1,7 +1,7 @@
 import { Context, Effect, Layer } from "effect"
 import { compareCursors } from "../model/cursor.ts"
 import type { CheckpointView } from "../definitions/views.ts"
-import { Signal } from "./signal.ts"
+import { Signal } from "../base/signal.ts"
 
 /** A checkpoint, and the feed position that a subscriber must reach before receiving it. */
 export interface Advance {

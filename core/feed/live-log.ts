@@ -1,7 +1,7 @@
 import type { StoredFeedItem } from "../storage/feed-item.ts"
 import type { Advance } from "./hub.ts"
 import { sizeOf } from "./page-size.ts"
-import { Signal } from "./signal.ts"
+import { Signal } from "../base/signal.ts"
 import { SharedItem } from "./view.ts"
 
 /** The limit of the total payload size, in UTF-16 code units. */

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { Storage } from "../storage/storage.ts"
-import { repeatForever } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../base/repeat-forever.ts"
 import type { Announcements } from "./hub.ts"
 import type { LiveLog } from "./live-log.ts"
 import { PageSize, sizeOf } from "./page-size.ts"

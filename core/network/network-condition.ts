@@ -1,7 +1,7 @@
 import { Latch } from "effect"
 import type { SecretFiles } from "../definitions/secret-files.ts"
 import type { CheckpointView, NetworkState } from "../definitions/views.ts"
-import { NetworkStatus } from "../delivery/status.ts"
+import { NetworkStatus } from "../ownership/status.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { Pipeline } from "../pipeline/pipeline.ts"
 import type { SinkBacklog } from "./backlog.ts"

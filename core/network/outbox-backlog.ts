@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { OwnedNetwork } from "../delivery/owned-network.ts"
-import { untilStored } from "../delivery/until-stored.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 import { Storage } from "../storage/storage.ts"
 
 /** Rows per transaction, which keeps it to about 5 ms. */

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { OwnedNetwork } from "../delivery/owned-network.ts"
 import type { DeliveryServices } from "../delivery/services.ts"
-import { untilStored } from "../delivery/until-stored.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 import { type Cursor, formatCursor } from "../model/cursor.ts"
 import { inSpan } from "../plugin/tracing.ts"
 import { type Invalidation, type NewInvalidation, type RolledBack, Storage } from "../storage/storage.ts"

@@ -1,6 +1,6 @@
 import { Effect, Result } from "effect"
 import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
-import { repeatForever } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../base/repeat-forever.ts"
 import { buildTrackedSource } from "./source-runner.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 

@@ -1,6 +1,6 @@
 import { Deferred, Effect } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
-import { untilStored } from "../delivery/until-stored.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 import { type Answers, noAnswers } from "../plugin/answers.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"

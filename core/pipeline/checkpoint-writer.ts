@@ -1,7 +1,7 @@
 import { Clock, Effect, Latch } from "effect"
 import type { CheckpointTracker } from "../delivery/checkpoint-tracker.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
-import { untilStored } from "../delivery/until-stored.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 import { compareCursors, type Cursor } from "../model/cursor.ts"
 import { Storage } from "../storage/storage.ts"
 

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { NetworkMetrics } from "../delivery/metrics.ts"
+import type { NetworkMetrics } from "../ownership/metrics.ts"
 import { OwnedNetwork } from "../delivery/owned-network.ts"
 import { failureText, type MatchReport } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"

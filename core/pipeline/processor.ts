@@ -1,7 +1,7 @@
 import { type Cause, Clock, Deferred, Effect, Latch, Option, Queue, type Tracer } from "effect"
 import type { CheckpointTracker } from "../delivery/checkpoint-tracker.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
-import { untilStored } from "../delivery/until-stored.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { compareCursors, type Cursor, formatCursor, maxCursor, nextOf, startOf } from "../model/cursor.ts"
 import type { LateBatch, SourceBatch, SourceEvent } from "../plugin/source.ts"

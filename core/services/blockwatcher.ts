@@ -15,7 +15,7 @@ import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
 import type { Plugin } from "../plugin/sink.ts"
 import type { StorageError } from "../storage/error.ts"
-import { closingWithin } from "../storage/shutdown.ts"
+import { closingWithin } from "../base/shutdown.ts"
 import { Storage } from "../storage/storage.ts"
 import {
   actionsDefinition,

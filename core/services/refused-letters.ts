@@ -1,5 +1,5 @@
 import { Effect, FiberMap } from "effect"
-import { repeatForever } from "../delivery/repeat-forever.ts"
+import { repeatForever } from "../base/repeat-forever.ts"
 import { isTransient } from "../delivery/dead-retractions.ts"
 import type { SinkSecret } from "../delivery/sink-secret.ts"
 import type { DeadLetterRow } from "../storage/dead-letter.ts"

@@ -1,5 +1,5 @@
 import { Effect, Fiber } from "effect"
-import { longestStopMs, makeShutdown, Shutdown } from "../../core/storage/shutdown.ts"
+import { longestStopMs, makeShutdown, Shutdown } from "../../core/base/shutdown.ts"
 
 /** A plain timer, so that the exit does not depend on the Effect runtime. */
 const forceExit = (afterMs: number): void =>

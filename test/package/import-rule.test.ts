@@ -8,6 +8,7 @@ const imported = (file: string, source: string) => violationsIn(file, source).ma
 
 describe("the import rule", () => {
   it.each([
+    ["core/base/signal.ts", "../model/cursor.ts"],
     ["core/model/cursor.ts", "../plugin/source.ts"],
     ["core/plugin/source.ts", "../storage/storage.ts"],
     ["core/predicate/cel.ts", "../storage/storage.ts"],
@@ -87,7 +88,7 @@ const list = ["../services/list.ts"]
         file: "core/plugin/a.ts",
         line: 1,
         imported: "../services/b.ts",
-        rule: "core/plugin may import only itself, core/model",
+        rule: "core/plugin may import only itself, core/base, core/model",
       },
     ])
   })

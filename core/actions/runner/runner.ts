@@ -1,6 +1,6 @@
 import { Clock, Effect, Fiber, FiberSet, Latch, Scope } from "effect"
-import { Shutdown } from "../../storage/shutdown.ts"
-import { repeatForever } from "../../delivery/repeat-forever.ts"
+import { Shutdown } from "../../base/shutdown.ts"
+import { repeatForever } from "../../base/repeat-forever.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
 import { readBacklog } from "../store/views.ts"

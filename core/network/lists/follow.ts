@@ -1,6 +1,6 @@
 import { Effect, type Latch, Result } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
-import { untilStored } from "../../delivery/until-stored.ts"
+import { untilStored } from "../../ownership/until-stored.ts"
 import type { NetworkMarks } from "../../lists/network-marks.ts"
 import { nextOf } from "../../model/cursor.ts"
 import { abortable } from "../../pipeline/answers.ts"

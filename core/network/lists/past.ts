@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { OwnedNetwork } from "../../delivery/owned-network.ts"
-import { untilStored } from "../../delivery/until-stored.ts"
+import { untilStored } from "../../ownership/until-stored.ts"
 import type { NetworkMarks, PastMark } from "../../lists/network-marks.ts"
 import { type BlockTime, firstBlockAfter } from "../../model/block-time.ts"
 import { isAlertGate } from "../../model/gate.ts"

@@ -1,6 +1,6 @@
 import { Effect, Result, Stream } from "effect"
 import { OwnedNetwork } from "../../delivery/owned-network.ts"
-import { untilStored } from "../../delivery/until-stored.ts"
+import { untilStored } from "../../ownership/until-stored.ts"
 import type { Lists } from "../../lists/lists.ts"
 import type { MonitorLists } from "../../lists/monitor-lists.ts"
 import { viewOf } from "../../lists/view.ts"

@@ -1,6 +1,6 @@
 import { Context, Effect } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
-import { untilStored } from "../../delivery/until-stored.ts"
+import { untilStored } from "../../ownership/until-stored.ts"
 import { compareCursors, type Cursor } from "../../model/cursor.ts"
 import { expectsKeys, isAlertGate } from "../../model/gate.ts"
 import type { Anchor } from "../../plugin/source.ts"

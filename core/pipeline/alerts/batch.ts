@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
-import { untilStored } from "../../delivery/until-stored.ts"
+import { untilStored } from "../../ownership/until-stored.ts"
 import { firstBlockAfter } from "../../model/block-time.ts"
 import { compareCursors, type Cursor, endOf, nextOf } from "../../model/cursor.ts"
 import type { Anchor, SourceBatch } from "../../plugin/source.ts"

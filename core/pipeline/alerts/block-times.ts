@@ -1,5 +1,5 @@
 import { Effect, Schedule, Schema } from "effect"
-import type { NetworkStatus } from "../../delivery/status.ts"
+import type { NetworkStatus } from "../../ownership/status.ts"
 import type { BlockTime } from "../../model/block-time.ts"
 import { type SourceError, SourceRefused } from "../../plugin/error.ts"
 import type { Anchor, Source, SourceBatch } from "../../plugin/source.ts"

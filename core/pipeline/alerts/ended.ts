@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
-import { untilStored } from "../../delivery/until-stored.ts"
+import { untilStored } from "../../ownership/until-stored.ts"
 import { type LateMintInput, Storage } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
 import type { NetworkMonitors } from "../monitors.ts"

@@ -1,6 +1,6 @@
 import { Effect, Iterable } from "effect"
 import { OwnedNetwork } from "../../delivery/owned-network.ts"
-import { untilStored } from "../../delivery/until-stored.ts"
+import { untilStored } from "../../ownership/until-stored.ts"
 import { UNSTARTED } from "../../storage/operations/alerts.ts"
 import { type KeyState, Storage } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"

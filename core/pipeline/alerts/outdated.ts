@@ -1,6 +1,6 @@
 import { Effect, Iterable } from "effect"
 import { OwnedNetwork } from "../../delivery/owned-network.ts"
-import { untilStored } from "../../delivery/until-stored.ts"
+import { untilStored } from "../../ownership/until-stored.ts"
 import { type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
 import { Storage } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"

@@ -1,6 +1,6 @@
 import { Effect, Schedule, Schema } from "effect"
 import { codeOf, StorageError } from "../error.ts"
-import { Shutdown } from "../shutdown.ts"
+import { Shutdown } from "../../base/shutdown.ts"
 
 /** Another connection holds the lock at this moment. */
 export class Locked extends Schema.TaggedError<Locked>()("Locked", { reason: Schema.String }) {}

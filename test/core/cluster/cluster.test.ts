@@ -1,6 +1,6 @@
 import { afterAll, assert, beforeAll, describe, it } from "@effect/vitest"
 import { Context, Effect, Latch, Layer } from "effect"
-import { HeldLease, instant } from "../../../core/delivery/held-lease.ts"
+import { HeldLease, instant } from "../../../core/ownership/held-lease.ts"
 import { layerPostgres, Storage } from "../../../core/index.ts"
 import { ThisProcessOnly } from "../../../core/services/this-process.ts"
 import { lockPresence, revokeIfAbsent } from "../../../core/storage/cluster/leases.ts"

@@ -2,8 +2,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
 import { afterEach, vi } from "vitest"
 import { NotOwner, Storage, StorageError } from "../../../core/index.ts"
-import { HeldLease, instant, leaseMs } from "../../../core/delivery/held-lease.ts"
-import { NetworkStatus } from "../../../core/delivery/status.ts"
+import { HeldLease, instant, leaseMs } from "../../../core/ownership/held-lease.ts"
+import { NetworkStatus } from "../../../core/ownership/status.ts"
 import { waitUntil } from "../../support/scripted-source.ts"
 
 const owner = { network: "test", epoch: 1 }

@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import { untilStored } from "../../../core/delivery/until-stored.ts"
-import { NetworkStatus } from "../../../core/delivery/status.ts"
+import { untilStored } from "../../../core/ownership/until-stored.ts"
+import { NetworkStatus } from "../../../core/ownership/status.ts"
 import { StorageError } from "../../../core/storage/error.ts"
 
 const away = (retryable: boolean) => new StorageError({ operation: "settle", reason: "away", retryable })

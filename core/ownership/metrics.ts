@@ -1,6 +1,5 @@
 import { Context, Effect, Metric } from "effect"
 import type { DeliveryRow, NewMatch, Outcome } from "../storage/storage.ts"
-import type { WorkItem } from "./work-item.ts"
 
 /** Histogram boundaries in seconds. They cover both following the head and backfilling. */
 const AGES = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600, 86_400]
@@ -96,7 +95,10 @@ export class NetworkMetrics {
   }
 
   /** Counts settled deliveries by sink, kind and outcome. */
-  settled(deliveries: ReadonlyArray<{ readonly item: WorkItem; readonly outcome: Outcome }>, now: number): void {
+  settled(
+    deliveries: ReadonlyArray<{ readonly item: { readonly row: DeliveryRow }; readonly outcome: Outcome }>,
+    now: number,
+  ): void {
     for (const [sink, ofSink] of Map.groupBy(deliveries, ({ item }) => item.row.sink)) {
       for (const [kind, ofKind] of Map.groupBy(ofSink, ({ item }) => item.row.kind)) {
         for (const [outcome, alike] of Map.groupBy(ofKind, ({ outcome }) => outcome.state)) {
