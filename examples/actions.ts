@@ -42,6 +42,7 @@ const sendMail = Provider.operation({
   repeat: "keyed",
   input: Schema.Struct({ to: Schema.String, text: Schema.String }),
   output: Schema.Struct({ id: Schema.String }),
+  refusal: Schema.Never,
   call: ({ to, text }, { key }) => Effect.as(Effect.log(`mail to ${to}: ${text}`), { id: key.slice(0, 8) }),
 })
 

@@ -1,12 +1,14 @@
 import { Provider } from "blockwatcher"
+import { Schema } from "effect"
 import { Bank, Booked, Order, Sent } from "./client.ts"
 
-/** Books an account movement. The bank deduplicates on the key. */
+/** Books an account movement. The bank deduplicates on the key, and declines no booking for good. */
 export const book = Provider.operation({
   name: "bank.book",
   repeat: "keyed",
   input: Order,
   output: Booked,
+  refusal: Schema.Never,
   call: (order, { key, headers }) => Bank.use((bank) => bank.book(order, { ...headers, "idempotency-key": key })),
 })
 
