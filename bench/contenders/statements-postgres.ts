@@ -2,10 +2,11 @@ import { Effect, Redacted } from "effect"
 import { connection, type Session } from "../../core/storage/postgres/connection.ts"
 import type { Value } from "../../core/storage/postgres/native.ts"
 import { open } from "../../core/storage/postgres/open.ts"
-import { deadLetterCountSql, deadLettersSql, owedCountSql, sql } from "../../core/storage/postgres/queries/sql.ts"
+import { deadLetterCountSql, deadLettersSql, letterSql } from "../../core/storage/operations/dead-letters.ts"
+import { owedCountSql, sql } from "../../core/storage/postgres/queries/sql.ts"
 import { type Postgres, postgres } from "../../test/support/postgres.ts"
 import { contend } from "../contender.ts"
-import { letterKinds } from "../../core/storage/tuples/dead-letter.ts"
+import { letterKinds } from "../../core/storage/dead-letter.ts"
 import type { StatementTimes } from "./statements.ts"
 
 /**
@@ -180,18 +181,18 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
     endMatches: [sql.endMatches, (i) => [from(recent(i)), next(i)]],
     deliveriesOf: [sql.deliveriesOf, (i) => ["net", from(recent(i)), from(recent(i))]],
     cancelOrDiscard: [sql.cancelOrDiscard, (i) => [1, owed(i)]],
-    reviveDead: [sql.reviveDead, (i) => ["net", recent(i), 0, 100]],
-    deadLetters: [deadLettersSql({ sink: false, monitor: false, kinds: letterKinds }), () => [50, 0, "net"]],
+    reviveDead: [letterSql.reviveDead.postgres, (i) => ["net", recent(i), 0, 100]],
+    deadLetters: [deadLettersSql({ sink: false, monitor: false, kinds: letterKinds }).postgres, () => [50, 0, "net"]],
     deadLettersOf: [
-      deadLettersSql({ sink: true, monitor: true, kinds: ["match"] }),
+      deadLettersSql({ sink: true, monitor: true, kinds: ["match"] }).postgres,
       (i) => [50, 0, "net", "sink", monitor(i)],
     ],
-    deadLetterCount: [deadLetterCountSql({ network: true, sink: false, monitor: false }), () => ["net"]],
-    deadLetter: [sql.deadLetter, (i) => [dead(i), "net"]],
-    replayDelivered: [sql.replayDelivered, (i) => [1, 1, dead(i), "net"]],
-    discard: [sql.discard, (i) => [1, [dead(i)], "net"]],
-    requeueableRetractions: [sql.requeueableRetractions, () => ["net", "sink", 10]],
-    requeueDeadRetractions: [sql.requeueDeadRetractions, (i) => [[dead(i)]]],
+    deadLetterCount: [deadLetterCountSql({ network: true, sink: false, monitor: false }).postgres, () => ["net"]],
+    deadLetter: [letterSql.deadLetter.postgres, (i) => [dead(i), "net"]],
+    replayDelivered: [letterSql.replayDelivered.postgres, (i) => [1, 1, dead(i), "net"]],
+    discard: [letterSql.discard.postgres, (i) => [1, [dead(i)], "net"]],
+    requeueableRetractions: [letterSql.requeueableRetractions.postgres, () => ["net", "sink", 10]],
+    requeueDeadRetractions: [letterSql.requeueDeadRetractions.postgres, (i) => [[dead(i)]]],
     deleteHitsAfter: [sql.deleteHitsAfter, (i) => ["net", newest - 4 * (i + 1), 0, 100]],
     survivors: [sql.survivors, (i) => ["net", newest - 4 * (i + 1), 0, 100]],
     holdHits: [sql.holdHits, (i) => [old(i)]],

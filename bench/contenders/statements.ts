@@ -1,7 +1,9 @@
 import { Effect } from "effect"
 import type { Native, Value } from "../../core/storage/sqlite/native.ts"
 import { open } from "../../core/storage/sqlite/open.ts"
-import { deadLettersSql, deliveryColumns, matchColumns, sql } from "../../core/storage/sqlite/queries/sql.ts"
+import { byPosition } from "../../core/storage/sqlite/queries/runner.ts"
+import { deadLettersSql, letterSql } from "../../core/storage/operations/dead-letters.ts"
+import { deliveryColumns, matchColumns, sql } from "../../core/storage/sqlite/queries/sql.ts"
 import { contend } from "../contender.ts"
 import { fill, type Filled } from "../filled-database.ts"
 
@@ -104,10 +106,10 @@ const statementsOf = ({
     endMatch: [sql.endMatch, (i) => [newest + i, recent(i)]],
     cancelOrDiscard: [sql.cancelOrDiscard, (i) => [1, network, recent(i), recent(i)]],
     attemptedSinks: [sql.attemptedSinks, (i) => [network, recent(i), recent(i)]],
-    reviveDead: [sql.reviveDead, () => [network, recent(0), 0, 100]],
-    deadLetters: [deadLettersSql({ sink: false, monitor: false, kinds: ["match"] }), () => [network, 0, 50]],
-    replayDelivered: [sql.replayDelivered, (i) => [1, 1, newest - (i % 100), network]],
-    requeueableRetractions: [sql.requeueableRetractions, () => [network, sink, 100]],
+    reviveDead: [letterSql.reviveDead.sqlite, () => [network, recent(0), 0, 100]],
+    deadLetters: [deadLettersSql({ sink: false, monitor: false, kinds: ["match"] }).sqlite, () => [50, 0, network]],
+    replayDelivered: [letterSql.replayDelivered.sqlite, (i) => [1, 1, newest - (i % 100), network]],
+    requeueableRetractions: [letterSql.requeueableRetractions.sqlite, () => [network, sink, 100]],
     oldestOwed: [sql.oldestOwed, () => [network, sink]],
     sweep: [sql.sweep, () => [network, 500, 0, 0, 0, 100]],
     deleteDelivery: [sql.deleteDelivery, (i) => [1 + i]],
@@ -121,14 +123,18 @@ const statementsOf = ({
 const insertInto = (table: string, columns: string): string =>
   `INSERT INTO ${table} (${columns}) VALUES (${columns.replaceAll(/[^,]+/g, "?")})`
 
-const timeOnce = (native: Native, text: string, parameters: Parameters): number => {
+const timeOnce = (native: Native, source: string, parameters: Parameters): number => {
+  const { text, order } = byPosition(source)
+  const calls = Array.from({ length: CALLS }, (_, i) => parameters(i)).map((values) =>
+    order.length === 0 ? values : order.map((at) => values[at]!),
+  )
   const statement = native.prepare(text)
   const call = /^\s*SELECT/.test(text)
     ? (values: ReadonlyArray<Value>) => void statement.all(...values)
     : (values: ReadonlyArray<Value>) => void statement.run(...values)
   native.exec("BEGIN IMMEDIATE")
   const started = performance.now()
-  for (let i = 0; i < CALLS; i++) call(parameters(i))
+  for (const values of calls) call(values)
   const micros = ((performance.now() - started) * 1000) / CALLS
   native.exec("ROLLBACK")
   return micros
@@ -156,7 +162,7 @@ const measure = Effect.fnUntraced(function* ({ databases }: StatementsTask) {
       opened.map(({ native, filled }) => timeOnce(native, text, statementsOf(filled)[name]![1])),
     )
     const micros = opened.map((_, size) => median(rounds.map((round) => round[size]!)))
-    statements.push({ name, micros, plan: planOf(opened[0]!.native, text) })
+    statements.push({ name, micros, plan: planOf(opened[0]!.native, byPosition(text).text) })
   }
   return { statements }
 })

@@ -1,5 +1,5 @@
 import { Effect, Option, Stream } from "effect"
-import type { DeadRetraction } from "../storage/dead-retraction.ts"
+import type { DeadRetraction } from "../storage/dead-letter.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 

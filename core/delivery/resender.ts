@@ -1,7 +1,7 @@
 import { Clock, Context, Effect, Latch, Random, Semaphore, Stream } from "effect"
 import { retractedBody, retractionId } from "../model/sink-event.ts"
 import { type DeliveryError, RateLimited, Transient } from "../plugin/error.ts"
-import type { DeadRetraction } from "../storage/dead-retraction.ts"
+import type { DeadRetraction } from "../storage/dead-letter.ts"
 import { generationOfRow } from "../storage/generation.ts"
 import { type DeliveryRow, Storage } from "../storage/storage.ts"
 import { attemptOnceInSpan, reasonOf, retryAfterOf } from "./attempts.ts"

@@ -9,9 +9,8 @@ import type { SinkHandle } from "../delivery/sink-handle.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 import { deliveryId, type Match, matchBody, type SinkEvent } from "../model/sink-event.ts"
 import type { Sink } from "../plugin/sink.ts"
-import type { DeadLetterRow, NoReplay } from "../storage/dead-letter.ts"
+import { type DeadLetterRow, type NoReplay, noReplay } from "../storage/dead-letter.ts"
 import { type Outbox, type Outcome, Storage } from "../storage/storage.ts"
-import { noReplay } from "../storage/tuples/dead-letter.ts"
 import { sinkRefusal } from "./sink-refusal.ts"
 
 export type Letter = Pick<DeadLetterRow, "seq" | "sink">

@@ -23,6 +23,18 @@ export interface DeadLetterRow {
 /** Why a dead letter cannot be replayed. */
 export type NoReplay = "RETRACTED" | "NO_REPLAY_RETRACTED" | "NO_REPLAY_PAYLOAD"
 
+/** Why a replay of this row is refused, or null. */
+export const noReplay = (row: Pick<DeadLetterRow, "kind" | "ended" | "payload">): NoReplay | null => {
+  if (row.kind === "retracted") return "NO_REPLAY_RETRACTED"
+  if (row.ended) return "RETRACTED"
+  return row.payload === null ? "NO_REPLAY_PAYLOAD" : null
+}
+
+/** The kind of a dead letter: a canonical match, a retracted match (`ended`), or a retraction. */
+export type LetterKind = "match" | "ended" | "retracted"
+
+export const letterKinds: ReadonlyArray<LetterKind> = ["match", "ended", "retracted"]
+
 /** The number of dead letters of one sink and monitor. */
 export interface DeadLetterCount {
   readonly sink: string
@@ -46,3 +58,22 @@ export interface LetterFilter extends DeadLetterFilter {
 
 /** Identifies a dead letter and gives its order. */
 export type DeadLetterKey = readonly [seq: number, died: number]
+
+/** A retraction that is a dead letter. */
+export interface DeadRetraction {
+  readonly seq: number
+  /** Its sequence number among the dead letters. */
+  readonly died: number
+  readonly matchId: string
+  readonly life: number
+  readonly reason: string
+  /**
+   * Whether the match is canonical again in a later life, which has the same id at the receiver.
+   *
+   * - `none`: it is not.
+   * - `unsent`: it is, and no attempt to deliver that life to this sink is recorded.
+   * - `sent`: it is, and the receiver may have that life.
+   * - `unknown`: the rows needed to decide may have been pruned.
+   */
+  readonly laterLife: "none" | "unsent" | "sent" | "unknown"
+}

@@ -4,7 +4,7 @@ import { Array, Effect } from "effect"
 import { MAX_SECONDARY } from "../model/cursor.ts"
 import { NotOwner, type StorageError } from "./error.ts"
 import type { ListEntry, ListOperations } from "./operations/lists.ts"
-import type { Owner } from "./operations/networks.ts"
+import type { Owner } from "./network-row.ts"
 import type { ResourceChanges } from "./stored.ts"
 
 /** Values per entry. */

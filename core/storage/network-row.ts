@@ -2,7 +2,58 @@ import { Result } from "effect"
 import { type Cursor, isAfter } from "../model/cursor.ts"
 import { Held } from "./error.ts"
 import { firstNumber, generationOfEpoch } from "./generation.ts"
-import type { History, Lease, Owner, NetworkProgress, RolledBack } from "./storage.ts"
+
+/** The lease that a process requests for a network. */
+export interface Lease {
+  /** Identifies this runtime among all that ever used the database. */
+  readonly holder: string
+  /** How long the lease lasts without renewal, in ms. */
+  readonly ms: number
+  /** Whether another holder's process is known to have exited, so that its lease can be taken at once. */
+  readonly isGone: (holder: string) => boolean
+}
+
+/** A claim on a network. Each write carries it and is refused if a later epoch exists. */
+export interface Owner {
+  readonly network: string
+  readonly epoch: number
+}
+
+export interface NetworkProgress {
+  readonly network: string
+  /** The cursor of the last stored batch. Null until the start is resolved. */
+  readonly minted: Cursor | null
+  /** Everything at or before it is finished. Never after `minted`. */
+  readonly checkpoint: Cursor | null
+  /** When the checkpoint was written, in ms. */
+  readonly checkpointAt: number
+  readonly feedPosition: number
+  /** The resolved start. A rollback never goes back further. */
+  readonly start: Cursor | null
+  /** Whether an operator has paused the network. */
+  readonly paused: boolean
+}
+
+/** How much of a network's past is stored. */
+export interface History {
+  /** Whether it has never advanced from its start. */
+  readonly isUnread: boolean
+  /** No match, delivery or gate hit was pruned from this primary on. */
+  readonly journalFrom: number
+}
+
+/** The result of a rollback. */
+export interface RolledBack {
+  /** Where the network resumes. */
+  readonly to: Cursor | null
+  /** Whether the checkpoint moved. False if it was already at or before `from`. */
+  readonly moved: boolean
+  /**
+   * Set if the journal does not reach back to `from`, so that some delivered matches may not have been retracted. The
+   * value is the highest primary that the checkpoint ever reached, from which the journal depth counts.
+   */
+  readonly gap: number | null
+}
 
 /** A network's row in `pipelines`, with the rules for claims, progress and rollbacks that both databases share. */
 export class NetworkRow {

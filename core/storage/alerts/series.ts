@@ -1,7 +1,8 @@
 import type { EntityManager } from "@mikro-orm/core"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import type { NewSeries, Series } from "../operations/alerts.ts"
-import { type Queries, query } from "./sql.ts"
+import { all, type Queries, run } from "../queries.ts"
+import { alertSql } from "./sql.ts"
 
 interface StoredSeries extends Series {
   /** No row of it is after this primary; null until pruning has seen that it ended. */
@@ -12,7 +13,7 @@ interface StoredSeries extends Series {
 type SeriesTuple = readonly [number, string, string, 0 | 1, number, Series["endReason"], number | null, 1 | null]
 
 export function* readSeries(network: string): Queries<ReadonlyArray<StoredSeries>> {
-  const found = yield* query<SeriesTuple>("series", network)
+  const found = yield* all<SeriesTuple>(alertSql.series, network)
   return found.map(([id, monitor, revision, expectsKeys, listVersion, endReason, endPrimary, firing]) => ({
     id,
     monitor,
@@ -36,12 +37,12 @@ export function* endedSeries(network: string): Queries<ReadonlyArray<Series>> {
 function* addSeries(network: string, series: NewSeries, endReason: Series["endReason"]): Queries<Series> {
   const { monitor, revision, expectsKeys } = series
   const id = ((yield* readSeries(network)).at(-1)?.id ?? 0) + 1
-  yield* query("addSeries", network, id, monitor, revision, expectsKeys ? 1 : 0, endReason)
+  yield* run(alertSql.addSeries, network, id, monitor, revision, expectsKeys ? 1 : 0, endReason)
   return { id, monitor, revision, expectsKeys, listVersion: 0, endReason }
 }
 
 export function* startSeries(network: string, series: NewSeries): Queries<Series | null> {
-  const [stored] = yield* query<readonly [string]>("monitor", network, series.monitor, series.revision)
+  const [stored] = yield* all<readonly [string]>(alertSql.monitor, network, series.monitor, series.revision)
   if (stored === undefined || !(JSON.parse(stored[0]) as MonitorDefinition).enabled) return null
   const open = (yield* readSeries(network)).find((each) => each.monitor === series.monitor && each.endReason === null)
   return open ?? (yield* addSeries(network, series, null))
@@ -54,7 +55,7 @@ export function* removeKeys(
   to: number | null,
 ): Queries<number> {
   const ended = to ?? (yield* addSeries(network, series, "key_removed")).id
-  for (const key of keys) yield* query("moveKey", network, series.id, key, ended)
+  for (const key of keys) yield* run(alertSql.moveKey, network, series.id, key, ended)
   return ended
 }
 

@@ -2,8 +2,10 @@ import { type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
 import type { NetworkRow } from "../network-row.ts"
 import { type KeyState, type SeriesKey, type StateChanges, UNSTARTED } from "../operations/alerts.ts"
 import type { NewMatch } from "../operations/minting.ts"
+import { all, type Queries, run } from "../queries.ts"
+import type { Sql } from "../sql.ts"
 import { readSeries } from "./series.ts"
-import { type Queries, query, queryEach } from "./sql.ts"
+import { alertSql } from "./sql.ts"
 
 type RowId = readonly [series: number, key: string, primary: number, secondary: number]
 type StateTuple = readonly [...RowId, number, number, number | null, string | null, string | null]
@@ -48,16 +50,20 @@ const encode = (state: KeyState) => {
   return [...idOf(state), seen.primary, seen.secondary, since, ...json, status, last.primary, last.secondary, expires]
 }
 
+function* runForRows(statement: Sql, network: string, rows: ReadonlyArray<ReadonlyArray<unknown>>): Queries<void> {
+  if (rows.length > 0) yield* run(statement, network, JSON.stringify(rows))
+}
+
 export function* newestStates(network: string, keys: ReadonlyArray<SeriesKey>): Queries<ReadonlyArray<KeyState>> {
   const input = keys.map(({ series, key }) => [series, key])
-  return (yield* queryEach<StateTuple>("newest", network, input)).map(decode)
+  return keys.length === 0 ? [] : (yield* all<StateTuple>(alertSql.newest, network, JSON.stringify(input))).map(decode)
 }
 
 export function* statesByStatus(
   status: "waiting" | "firing" | "unsent" | "active",
   ...values: ReadonlyArray<string | number>
 ): Queries<ReadonlyArray<KeyState>> {
-  return (yield* query<StateTuple>(status, ...values)).map(decode)
+  return (yield* all<StateTuple>(alertSql[status], ...values)).map(decode)
 }
 
 /** Stores the rows of a mint. Returns its matches, without those of a series that has ended in the meantime. */
@@ -66,19 +72,21 @@ export function* storeStates<M extends NewMatch>(
   { matches, states }: { readonly matches: ReadonlyArray<M>; readonly states?: StateChanges | undefined },
 ): Queries<ReadonlyArray<M>> {
   if (states === undefined) return matches
-  const all = yield* readSeries(network)
-  const open = new Set(all.flatMap(({ id, endReason }) => (endReason === null || states.afterEnd === true ? [id] : [])))
+  const allSeries = yield* readSeries(network)
+  const open = new Set(
+    allSeries.flatMap(({ id, endReason }) => (endReason === null || states.afterEnd === true ? [id] : [])),
+  )
   const isKept = ({ series }: { readonly series?: number }) => series === undefined || open.has(series)
-  yield* queryEach("deleteRows", network, states.remove.filter(isKept).map(idOf))
-  yield* queryEach("put", network, states.put.filter(isKept).map(encode))
+  yield* runForRows(alertSql.deleteRows, network, states.remove.filter(isKept).map(idOf))
+  yield* runForRows(alertSql.put, network, states.put.filter(isKept).map(encode))
   return matches.filter(isKept)
 }
 
 /** Deletes the rows after `from` and lowers `seen` to it. Handles up to `limit` rows and returns their number. */
 export function* rollBackStates(network: string, from: Cursor, limit: number): Queries<number> {
-  const found = (yield* query<StateTuple>("after", network, from.primary, from.secondary, limit)).map(decode)
+  const found = (yield* all<StateTuple>(alertSql.after, network, from.primary, from.secondary, limit)).map(decode)
   if (found.length === 0) return 0
-  yield* queryEach("deleteRows", network, found.filter(({ cursor }) => isAfter(cursor, from)).map(idOf))
+  yield* runForRows(alertSql.deleteRows, network, found.filter(({ cursor }) => isAfter(cursor, from)).map(idOf))
   const keys = [...new Map(found.map((state) => [nameOfKey(state), state])).values()]
   const remaining = new Map((yield* newestStates(network, keys)).map((state) => [nameOfKey(state), state]))
   const expecting = new Set((yield* readSeries(network)).flatMap(({ id, expectsKeys }) => (expectsKeys ? [id] : [])))
@@ -87,26 +95,26 @@ export function* rollBackStates(network: string, from: Cursor, limit: number): Q
     if (state !== undefined) return isAfter(state.cursor, from) ? [] : [{ ...state, seen: minCursor(state.seen, from) }]
     return expecting.has(key.series) ? [{ ...key, cursor: from, seen: from, since: UNSTARTED, firing: null }] : []
   })
-  yield* queryEach("put", network, restored.map(encode))
+  yield* runForRows(alertSql.put, network, restored.map(encode))
   return found.length
 }
 
 /** Deletes up to `limit` rows that no rollback to `bound` or later needs, and returns their number. */
 export function* pruneStates({ id: network, minted }: NetworkRow, bound: number, limit: number): Queries<number> {
-  const all = yield* readSeries(network)
-  if (all.length === 0) return 0
-  const expired = yield* query<readonly [status: string, ...RowId]>("expired", network, bound, limit)
+  const allSeries = yield* readSeries(network)
+  if (allSeries.length === 0) return 0
+  const expired = yield* all<readonly [status: string, ...RowId]>(alertSql.expired, network, bound, limit)
   const withStatus = (wanted: string) => expired.flatMap(([status, ...id]) => (status === wanted ? [id] : []))
-  yield* queryEach("deleteRows", network, withStatus("replaced"))
+  yield* runForRows(alertSql.deleteRows, network, withStatus("replaced"))
   // An empty row must be the last of its key to go, or an earlier row would hold the state again.
-  yield* queryEach("deleteOldest", network, withStatus("empty"))
+  yield* runForRows(alertSql.deleteOldest, network, withStatus("empty"))
   let left = limit - expired.length
-  for (const { id, endReason, endPrimary, isFiring } of all) {
+  for (const { id, endReason, endPrimary, isFiring } of allSeries) {
     if (endReason === null || isFiring || left === 0) continue
-    if (endPrimary === null) yield* query("setEnd", network, id, minted!.primary)
+    if (endPrimary === null) yield* run(alertSql.setEnd, network, id, minted!.primary)
     else if (endPrimary < bound) {
-      left -= (yield* query("deleteOfSeries", network, id, left)).length
-      if (left > 0) yield* query("deleteSeries", network, id)
+      left -= yield* run(alertSql.deleteOfSeries, network, id, left)
+      if (left > 0) yield* run(alertSql.deleteSeries, network, id)
     }
   }
   return limit - left

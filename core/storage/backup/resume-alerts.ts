@@ -7,11 +7,12 @@ import { compareCursors, type Cursor, formatCursor, minCursor } from "../../mode
 import type { JsonObject } from "../../model/fields.ts"
 import type { Match } from "../../model/sink-event.ts"
 import { readSeries, startSeries } from "../alerts/series.ts"
-import { query } from "../alerts/sql.ts"
+import { alertSql } from "../alerts/sql.ts"
 import { newestStates, statesByStatus, storeStates } from "../alerts/states.ts"
 import { type Firing, type KeyState, type Series, type SeriesKey, UNSTARTED } from "../operations/alerts.ts"
 import { type Native, rows } from "../sqlite/native.ts"
-import { makeRunQueries } from "../sqlite/queries/alerts.ts"
+import { run } from "../queries.ts"
+import { makeRunner } from "../sqlite/queries/runner.ts"
 import { column } from "./sqlite-file.ts"
 
 /** A series that had not ended in the backup, with its keys that were firing or waiting. */
@@ -24,14 +25,14 @@ const NO_LIMIT = -1
 
 /** Call this before the backup's rows are replaced. */
 export const readOpenSeries = (native: Native, networks: ReadonlyArray<string>): ReadonlyArray<BackedUpSeries> => {
-  const run = makeRunQueries(native)
+  const { runQueries } = makeRunner(native)
   return networks.flatMap((network) =>
-    run(readSeries(network))
+    runQueries(readSeries(network))
       .filter(({ endReason }) => endReason === null)
       .map((series) => ({
         ...series,
         network,
-        states: run(statesByStatus("active", network, series.id, "", NO_LIMIT)),
+        states: runQueries(statesByStatus("active", network, series.id, "", NO_LIMIT)),
       })),
   )
 }
@@ -84,13 +85,13 @@ const fateOfLists = (native: Native, { monitor, listVersion }: BackedUpSeries): 
 /** Continues a series if it has ended since the backup. Returns whether an alert fires again. */
 export const resumeSeries = (native: Native, backedUp: BackedUpSeries): boolean => {
   const { network, monitor, revision, expectsKeys } = backedUp
-  const run = makeRunQueries(native)
-  const last = run(readSeries(network)).findLast(
+  const { runQueries } = makeRunner(native)
+  const last = runQueries(readSeries(network)).findLast(
     (series) => series.monitor === monitor && series.revision === revision && series.endReason !== "key_removed",
   )
   if (last?.endReason === null) return false
   const lists = fateOfLists(native, backedUp)
-  const series = lists === "replaced" ? null : run(startSeries(network, backedUp))
+  const series = lists === "replaced" ? null : runQueries(startSeries(network, backedUp))
   if (series === null) return false
 
   const { cutShort, isOver } = readAlerts(native, backedUp)
@@ -103,7 +104,7 @@ export const resumeSeries = (native: Native, backedUp: BackedUpSeries): boolean 
   }
 
   // The rows of the ended series are newer than the backup's, but are pruned when its end leaves the journal.
-  const ended = last === undefined ? [] : run(newestStates(network, keysOf(native, network, last)))
+  const ended = last === undefined ? [] : runQueries(newestStates(network, keysOf(native, network, last)))
   const newer = new Map(ended.map((state) => [state.key, state]))
   // A deleted list returns as it was in the backup, and so do the keys.
   const isCurrent = last !== undefined && lists === "kept"
@@ -126,7 +127,7 @@ export const resumeSeries = (native: Native, backedUp: BackedUpSeries): boolean 
     const cursor = minCursor(state.cursor, state.seen)
     return { ...state, series: series.id, cursor, firing, since: state.since ?? (expectsKeys ? UNSTARTED : null) }
   })
-  run(storeStates(network, { matches: [], states: { put, remove: [] } }))
-  run(query("setListVersion", network, series.id, (isCurrent ? last : backedUp).listVersion))
+  runQueries(storeStates(network, { matches: [], states: { put, remove: [] } }))
+  runQueries(run(alertSql.setListVersion, network, series.id, (isCurrent ? last : backedUp).listVersion))
   return put.some(({ firing }) => firing !== null)
 }

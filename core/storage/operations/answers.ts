@@ -1,7 +1,7 @@
 import type { StoredAnswer } from "../../plugin/answers.ts"
 import type { MonitorProgress } from "../stored.ts"
 import type { Read, Write } from "./effects.ts"
-import type { Owner } from "./networks.ts"
+import type { Owner } from "../network-row.ts"
 
 type Found = Read<ReadonlyArray<StoredAnswer>>
 

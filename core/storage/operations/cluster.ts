@@ -2,7 +2,7 @@ import type { Effect, Scope } from "effect"
 import type { SqlClient } from "effect/sql"
 import type { StorageError } from "../error.ts"
 import type { Write } from "./effects.ts"
-import type { Lease, Owner } from "./networks.ts"
+import type { Lease, Owner } from "../network-row.ts"
 
 export interface SqlSession {
   readonly sql: SqlClient.SqlClient

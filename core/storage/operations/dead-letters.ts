@@ -1,9 +1,21 @@
-import type { DeadLetterCount, DeadLetterKey, DeadLetterRow, LetterFilter } from "../dead-letter.ts"
-import type { DeadRetraction } from "../dead-retraction.ts"
-import type { EventTerms } from "../events.ts"
+import {
+  type DeadLetterCount,
+  type DeadLetterFilter,
+  type DeadLetterKey,
+  type DeadLetterRow,
+  type DeadRetraction,
+  type LetterFilter,
+  type LetterKind,
+  letterKinds,
+} from "../dead-letter.ts"
+import { type EventTerms, OUTBOX_SINK } from "../events.ts"
+import type { Owner } from "../network-row.ts"
+import { all, type Database, ONCE, type Queries, run } from "../queries.ts"
+import { among, anyOf, equalities, FENCE, indexedBy, MATCH_OF, type Sql, sql, unindexed } from "../sql.ts"
+import { type ActionRowTuple, toNewEvent } from "../tuples/action-row.ts"
+import { type DeliveryTuple, toDeliveryRow } from "../tuples/delivery.ts"
 import type { DeliveryRow, Outcome } from "./deliveries.ts"
 import type { Read, Write } from "./effects.ts"
-import type { Owner } from "./networks.ts"
 
 export interface DeadLetterOperations {
   /** A page of dead letters, ordered by `died`. */
@@ -48,3 +60,264 @@ export interface DeadLetterOperations {
    */
   readonly offerRetractions: (owner: Owner, sink: string, limit: number) => Write<ReadonlyArray<DeliveryRow>>
 }
+
+const LETTER_COLUMNS = `d.seq, d.died AS died, d.network, d.sink, m.monitor, m.id, m.life, m.primary_pos, m.secondary_pos, d.kind,
+  d.attempts, d.reason, d.settled_at, m.payload, m.ended`
+
+type DeadLetterTuple = readonly [
+  seq: number,
+  died: number,
+  network: string,
+  sink: string,
+  monitor: string,
+  matchId: string,
+  life: number,
+  primary: number,
+  secondary: number,
+  kind: DeadLetterRow["kind"],
+  attempts: number,
+  reason: string | null,
+  createdAt: number,
+  payload: string,
+  ended: number,
+]
+
+const toDeadLetterRow = (tuple: DeadLetterTuple): DeadLetterRow => {
+  const [seq, died, network, sink, monitor, matchId, life, primary, secondary, kind] = tuple
+  const [, , , , , , , , , , attempts, reason, createdAt, payload, ended] = tuple
+  return {
+    seq,
+    died,
+    network,
+    sink,
+    monitor,
+    matchId,
+    life,
+    cursor: { primary, secondary },
+    kind,
+    attempts,
+    reason: reason ?? "",
+    createdAt,
+    payload: kind === "match" ? payload : null,
+    ended: ended === 1,
+  }
+}
+
+type DeadRetractionTuple = readonly [
+  seq: number,
+  died: number,
+  matchId: string,
+  life: number,
+  reason: string | null,
+  /** Null without a canonical later life. */
+  laterLife: "unsent" | "sent" | null,
+  mayBePruned: number,
+]
+
+const toDeadRetraction = (tuple: DeadRetractionTuple): DeadRetraction => {
+  const [seq, died, matchId, life, reason, later, mayBePruned] = tuple
+  const laterLife = later !== "sent" && mayBePruned === 1 ? "unknown" : (later ?? "none")
+  return { seq, died, matchId, life, reason: reason ?? "", laterLife }
+}
+
+/** The assignments that end a dead letter. */
+const NOT_DEAD = `died = NULL, dead_monitor = NULL, dead_kind = NULL`
+
+/** The row that was found by its `seq` is a dead letter of this network. */
+const isLetterOf = (network: string) => sql`${unindexed("d.network")} = ${network} AND coalesce(d.died, 0) > 0`
+
+const REQUEUE = `UPDATE deliveries SET state = 'pending', attempts = 0, reason = NULL, settled_at = NULL, ${NOT_DEAD}`
+
+/** The canonical later life of the match `m`. The receiver would wrongly apply a retraction of `m` to it. */
+const LATER_LIFE = `FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
+  AND later.secondary_pos = m.secondary_pos AND later.id = m.id AND later.life > m.life AND later.ended = 0`
+
+export const letterSql = {
+  deadLetter: sql`SELECT ${LETTER_COLUMNS} FROM deliveries d ${MATCH_OF} WHERE d.seq = $1 AND ${isLetterOf("$2")}`,
+  letterCounts: sql`SELECT sink, monitor, sum(letters) FROM dead_letter_counts WHERE network = $1
+    GROUP BY sink, monitor HAVING sum(letters) > 0 ORDER BY sink, monitor`,
+  // A match row is kept while the feed shows it, and a later life comes after the retraction in the feed.
+  deadRetractions: sql`SELECT d.seq, d.died, m.id, m.life, d.reason,
+      (SELECT CASE WHEN EXISTS (SELECT 1 FROM deliveries l ${indexedBy("deliveries_journal")}
+          WHERE l.network = later.network AND l.primary_pos = coalesce(later.kept_primary, later.primary_pos)
+          AND l.match_pk = later.pk AND l.sink = d.sink AND l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead') ${FENCE})
+        THEN 'unsent' ELSE 'sent' END ${LATER_LIFE} LIMIT 1),
+      CAST(EXISTS (SELECT 1 FROM feed_trims t WHERE t.network = m.network AND t.monitor = m.monitor AND t.kind = 'match'
+        AND t.position > coalesce(m.ended_position, 0)) AS integer)
+    FROM deliveries d ${indexedBy("deliveries_dead_retracted_sink")} ${MATCH_OF}
+    WHERE d.network = $1 AND d.sink = $2 AND d.died > $3 AND d.kind = 'retracted' ORDER BY d.died LIMIT $4`,
+  retractionOwed: {
+    sqlite: `SELECT 1 FROM matches m INDEXED BY matches_identity CROSS JOIN deliveries d INDEXED BY deliveries_journal
+      WHERE m.network = $1 AND m.primary_pos = $2 AND m.secondary_pos = $3 AND m.id = $4
+      AND d.network = m.network AND d.primary_pos = coalesce(m.kept_primary, m.primary_pos) AND d.match_pk = m.pk
+      AND d.sink = $5 AND d.kind = 'retracted' AND d.settled_at IS NULL LIMIT 1`,
+    postgres: `SELECT 1 FROM (SELECT m.pk, coalesce(m.kept_primary, m.primary_pos) AS p FROM matches m
+        WHERE m.network = $1 AND m.primary_pos = $2 AND m.secondary_pos = $3 AND m.id = $4
+        ORDER BY m.life OFFSET 0) u
+      CROSS JOIN LATERAL (SELECT d.sink, d.settled_at FROM deliveries d
+        WHERE d.network = $1 AND d.primary_pos = u.p AND d.match_pk = u.pk AND d.kind = 'retracted' OFFSET 0) n
+      WHERE n.sink = $5 AND n.settled_at IS NULL LIMIT 1`,
+  },
+  letterToActions: sql`SELECT d.seq, d.kind, m.monitor, m.pk, m.id, m.life, d.primary_pos, m.emission FROM deliveries d ${MATCH_OF}
+    WHERE d.seq = $1 AND ${isLetterOf("$2")} AND ${unindexed("d.sink")} = '${OUTBOX_SINK}' AND m.ended = 0`,
+  replayDelivered: sql`UPDATE deliveries AS d SET state = 'delivered', attempts = $1, reason = NULL, settled_at = $2, ${NOT_DEAD}
+    WHERE seq = $3 AND ${isLetterOf("$4")}`,
+  replayFailed: sql`UPDATE deliveries AS d SET attempts = $1, reason = $2 WHERE seq = $3 AND ${isLetterOf("$4")}`,
+  discard: sql`UPDATE deliveries AS d SET state = 'discarded', settled_at = $1, ${NOT_DEAD}
+    WHERE seq ${anyOf("$2")} AND ${isLetterOf("$3")}`,
+  requeueableRetractions: sql`SELECT d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, 'pending', 0, d.slot, d.digest, m.event_time, ''
+    FROM deliveries d ${indexedBy("deliveries_dead_retracted_sink")} ${MATCH_OF}
+    WHERE d.network = $1 AND d.sink = $2 AND d.died > 0 AND d.kind = 'retracted' AND NOT EXISTS (SELECT 1 ${LATER_LIFE})
+    ORDER BY d.died LIMIT $3`,
+  requeueDeadRetractions: sql`${REQUEUE} WHERE seq ${anyOf("$1")}`,
+  reviveDead: sql`${REQUEUE} WHERE seq ${among(sql`SELECT d.seq FROM deliveries d ${indexedBy("deliveries_dead_retracted")} ${MATCH_OF}
+    WHERE d.network = $1 AND d.kind = 'retracted' AND d.died IS NOT NULL AND (d.primary_pos, d.secondary_pos) >= ($2, $3)
+    AND NOT EXISTS (SELECT 1 ${LATER_LIFE}) ORDER BY d.primary_pos, d.secondary_pos LIMIT $4`)}`,
+}
+
+/** Which parts of the filter the statement has. */
+interface LetterParts {
+  readonly sink: boolean
+  readonly monitor: boolean
+  readonly kinds: ReadonlyArray<LetterKind>
+}
+
+const filterParts = ({ sink, monitor, kind, ended }: LetterFilter): LetterParts => ({
+  sink: sink !== undefined,
+  monitor: monitor !== undefined,
+  kinds: letterKinds.filter(
+    (of) =>
+      (kind === undefined || (kind === "retracted") === (of === "retracted")) &&
+      (ended === undefined || ended === (of !== "match")),
+  ),
+})
+
+const filterValues = ({ network, sink, monitor }: DeadLetterFilter): ReadonlyArray<string> =>
+  [network, sink, monitor].filter((value) => value !== undefined)
+
+/**
+ * The next dead letters, oldest first. Reads each kind in index order, so that no more than a page of each is sorted.
+ * Parameters: limit, after, filter values.
+ */
+const lettersSql = ({ sink, monitor, kinds }: LetterParts, columns: string, join: Sql | "" = "", more = ""): Sql => {
+  const index = `deliveries_letters${sink ? "_sink" : ""}${monitor ? "_monitor" : ""}`
+  const filter = equalities(3, { "d.network": true, "d.sink": sink, "d.dead_monitor": monitor })
+  const ofKinds = kinds.map(
+    (kind) => sql`SELECT ${columns} FROM deliveries d ${indexedBy(index)} ${join}
+      WHERE d.dead_kind = '${kind}' ${filter} AND d.died > $2 ${more}`,
+  )
+  const page = "ORDER BY died LIMIT $1"
+  if (ofKinds.length === 1) return sql`${ofKinds[0]!} ${page}`
+  return {
+    sqlite: `${ofKinds.map(({ sqlite }) => sqlite).join(" UNION ALL ")} ${page}`,
+    postgres: `${ofKinds.map(({ postgres }) => `(${postgres} ${page})`).join(" UNION ALL ")} ${page}`,
+  }
+}
+
+export const deadLettersSql = (parts: LetterParts): Sql => lettersSql(parts, LETTER_COLUMNS, MATCH_OF)
+
+export const letterKeysSql = (parts: LetterParts): Sql => lettersSql(parts, "d.seq, d.died AS died")
+
+/** Counts the next dead letters and returns the last `died`. `upTo` is the parameter after the filter values. */
+export const lettersBetweenSql = (parts: LetterParts): Sql => {
+  const upTo = `$${4 + Number(parts.sink) + Number(parts.monitor)}`
+  return sql`SELECT count(*), coalesce(max(n.died), 0)
+    FROM (${lettersSql(parts, "d.died AS died", "", `AND d.died <= ${upTo}`)}) n`
+}
+
+/** Reads the dead-letter counts that the triggers maintain. Optional parameters, in order: network, sink, monitor. */
+export const deadLetterCountSql = (
+  { network, sink, monitor }: { readonly network: boolean; readonly sink: boolean; readonly monitor: boolean },
+  kinds = letterKinds,
+): Sql =>
+  sql`SELECT coalesce(sum(letters), 0) FROM dead_letter_counts
+    WHERE kind IN ('${kinds.join("', '")}') ${equalities(1, { network, sink, monitor })}`
+
+/** Runs one of the statements for the next dead letters. */
+function* nextLetters<Row>(
+  statementFor: (parts: LetterParts) => Sql,
+  filter: LetterFilter,
+  { after, limit }: { readonly after: number; readonly limit: number },
+  ...more: ReadonlyArray<number>
+): Queries<ReadonlyArray<Row>> {
+  const parts = filterParts(filter)
+  if (parts.kinds.length === 0) return []
+  return yield* all<Row>(statementFor(parts), limit, after, ...filterValues(filter), ...more)
+}
+
+export const deadLetterOperations = ({ read, write, storable }: Database): DeadLetterOperations => ({
+  deadLetters: (filter, page) =>
+    read("deadLetters", function* () {
+      return (yield* nextLetters<DeadLetterTuple>(deadLettersSql, filter, page)).map(toDeadLetterRow)
+    }),
+
+  deadLetterKeys: (filter, page) =>
+    read("deadLetterKeys", () => nextLetters<DeadLetterKey>(letterKeysSql, filter, page)),
+
+  deadLetterCount: (filter) =>
+    read("deadLetterCount", function* () {
+      const { kinds, ...by } = filterParts(filter)
+      const [row] = yield* all<[number]>(deadLetterCountSql({ network: true, ...by }, kinds), ...filterValues(filter))
+      return row![0]
+    }),
+
+  deadLettersBetween: (filter, page) =>
+    read("deadLettersBetween", function* () {
+      const [row] = yield* nextLetters<[number, number]>(lettersBetweenSql, filter, page, page.upTo)
+      const [letters, last] = row ?? [0, 0]
+      return { letters, last }
+    }),
+
+  deadLetterCounts: (network) =>
+    read("deadLetterCounts", function* () {
+      const found = yield* all<[string, string, number]>(letterSql.letterCounts, network)
+      return found.map(([sink, monitor, letters]) => ({ sink, monitor, letters }))
+    }),
+
+  deadLetter: (network, seq) =>
+    read("deadLetter", function* () {
+      const [tuple] = yield* all<DeadLetterTuple>(letterSql.deadLetter, seq, network)
+      return tuple === undefined ? null : toDeadLetterRow(tuple)
+    }),
+
+  deadRetractions: (network, sink, { after, limit }) =>
+    read("deadRetractions", function* () {
+      const found = yield* all<DeadRetractionTuple>(letterSql.deadRetractions, network, sink, after, limit)
+      return found.map(toDeadRetraction)
+    }),
+
+  isRetractionOwed: ({ network, sink, matchId, cursor }) =>
+    read("isRetractionOwed", function* () {
+      const found = yield* all(letterSql.retractionOwed, network, cursor.primary, cursor.secondary, matchId, sink)
+      return found.length > 0
+    }),
+
+  replayed: (owner, { seq, state, attempts, reason }, terms) =>
+    write("replayed", owner, function* ({ id }, now) {
+      if (terms !== undefined) {
+        const [letter] = yield* all<ActionRowTuple>(letterSql.letterToActions, seq, id)
+        if (letter === undefined) return false
+        yield (inserts) => inserts.addEvents([toNewEvent(letter)], terms, now)
+      }
+      const changed =
+        state === "delivered"
+          ? yield* run(letterSql.replayDelivered, attempts, now, seq, id)
+          : yield* run(letterSql.replayFailed, attempts, reason === null ? null : storable(reason), seq, id)
+      return changed > 0
+    }),
+
+  discard: (owner, seqs) => write("discard", owner, ({ id }, now) => run(letterSql.discard, now, seqs, id)),
+
+  offerRetractions: (owner, sink, limit) =>
+    write(
+      "offerRetractions",
+      owner,
+      function* ({ id }) {
+        const found = yield* all<DeliveryTuple>(letterSql.requeueableRetractions, id, sink, limit)
+        const seqs = found.map(([seq]) => seq)
+        yield* run(letterSql.requeueDeadRetractions, seqs)
+        return found.map(toDeliveryRow(id, sink))
+      },
+      ONCE,
+    ),
+})

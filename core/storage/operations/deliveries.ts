@@ -1,7 +1,7 @@
 import type { Cursor } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
 import type { Read, Write } from "./effects.ts"
-import type { Owner } from "./networks.ts"
+import type { Owner } from "../network-row.ts"
 
 /** A delivery row as its worker sees it. */
 export interface DeliveryRow {

@@ -1,5 +1,5 @@
 import type { Read, Write } from "./effects.ts"
-import type { Owner } from "./networks.ts"
+import type { Owner } from "../network-row.ts"
 
 /** A change of a list, which is created if it is missing. Values are in their normal form. */
 export interface ListChange {

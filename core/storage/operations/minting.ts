@@ -6,7 +6,7 @@ import type { EventTerms } from "../events.ts"
 import type { StateChanges } from "./alerts.ts"
 import type { DeliveryRow } from "./deliveries.ts"
 import type { Read, Write } from "./effects.ts"
-import type { Owner } from "./networks.ts"
+import type { Owner } from "../network-row.ts"
 
 /** A match to mint, with the sinks to deliver it to. */
 export interface NewMatch {

@@ -2,46 +2,8 @@ import type { Effect } from "effect"
 import type { Cursor } from "../../model/cursor.ts"
 import type { Anchor, RecordId, SourceRecord } from "../../plugin/source.ts"
 import type { Held, StorageError } from "../error.ts"
+import type { History, Lease, NetworkProgress, Owner } from "../network-row.ts"
 import type { Read, Write } from "./effects.ts"
-
-/** The lease that a process requests for a network. */
-export interface Lease {
-  /** Identifies this runtime among all that ever used the database. */
-  readonly holder: string
-  /** How long the lease lasts without renewal, in ms. */
-  readonly ms: number
-  /** Whether another holder's process is known to have exited, so that its lease can be taken at once. */
-  readonly isGone: (holder: string) => boolean
-}
-
-/** A claim on a network. Each write carries it and is refused if a later epoch exists. */
-export interface Owner {
-  readonly network: string
-  readonly epoch: number
-}
-
-export interface NetworkProgress {
-  readonly network: string
-  /** The cursor of the last stored batch. Null until the start is resolved. */
-  readonly minted: Cursor | null
-  /** Everything at or before it is finished. Never after `minted`. */
-  readonly checkpoint: Cursor | null
-  /** When the checkpoint was written, in ms. */
-  readonly checkpointAt: number
-  readonly feedPosition: number
-  /** The resolved start. A rollback never goes back further. */
-  readonly start: Cursor | null
-  /** Whether an operator has paused the network. */
-  readonly paused: boolean
-}
-
-/** How much of a network's past is stored. */
-export interface History {
-  /** Whether it has never advanced from its start. */
-  readonly isUnread: boolean
-  /** No match, delivery or gate hit was pruned from this primary on. */
-  readonly journalFrom: number
-}
 
 /** A new start, if any, and the records that say where it comes from. */
 export interface StartChange {

@@ -2,7 +2,7 @@ import type { Stream } from "effect"
 import type { EventTerms, MatchState } from "../events.ts"
 import type { Outcome } from "./deliveries.ts"
 import type { Read, Write } from "./effects.ts"
-import type { Owner } from "./networks.ts"
+import type { Owner } from "../network-row.ts"
 
 /** A sink whose deliveries commit with the match, as events. No worker sends them. */
 export interface Outbox {

@@ -1,7 +1,7 @@
 import type { Cursor } from "../../model/cursor.ts"
 import type { EventTerms } from "../events.ts"
 import type { Read, Write } from "./effects.ts"
-import type { Owner } from "./networks.ts"
+import type { Owner, RolledBack } from "../network-row.ts"
 
 /** A pending invalidation. It is stored from the first step of the rollback to the last. */
 export interface Invalidation {
@@ -26,19 +26,6 @@ export interface Retracted {
   /** The feed position after the step. `shown` is the number of new feed items. */
   readonly feedPosition: number
   readonly shown: number
-}
-
-/** The result of a rollback. */
-export interface RolledBack {
-  /** Where the network resumes. */
-  readonly to: Cursor | null
-  /** Whether the checkpoint moved. False if it was already at or before `from`. */
-  readonly moved: boolean
-  /**
-   * Set if the journal does not reach back to `from`, so that some delivered matches may not have been retracted. The
-   * value is the highest primary that the checkpoint ever reached, from which the journal depth counts.
-   */
-  readonly gap: number | null
 }
 
 export interface RollbackOperations {

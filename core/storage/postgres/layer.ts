@@ -4,25 +4,14 @@ import { alertOperations } from "../alerts/operations.ts"
 import { GENERATION, inGeneration } from "../generation.ts"
 import { makeListOperations } from "../lists.ts"
 import { withMetrics } from "../metrics.ts"
+import { deadLetterOperations } from "../operations/dead-letters.ts"
+import { type Database, ONCE } from "../queries.ts"
 import { Storage } from "../storage.ts"
 import type { ResourceChanges } from "../stored.ts"
 import { connection as makeConnection } from "./connection.ts"
-import { runQueries } from "./queries/alerts.ts"
+import { runQueries, runWrites } from "./queries/runner.ts"
 import { putAnswers, putSkipped, readAnswers, readAnswersBefore } from "./queries/answers.ts"
-import {
-  countDeadLetters,
-  countLettersBetween,
-  discard,
-  isRetractionOwed,
-  readDeadLetter,
-  readDeadLetterCounts,
-  readLetterKeys,
-  readDeadLetters,
-  readDeadRetractions,
-  replayed,
-  requeueDeadRetractions,
-} from "./queries/dead-letters.ts"
-import { emitOwed } from "./queries/events.ts"
+import { addEvents, emitOwed } from "./queries/events.ts"
 import { readFeedPage, readFeedStates } from "./queries/feed.ts"
 import { makeFeedNotifications } from "./feed-notifications.ts"
 import { claim, handOver, renew } from "./queries/leases.ts"
@@ -53,6 +42,7 @@ import {
 import { settle } from "./queries/settle.ts"
 import { sql } from "./queries/sql.ts"
 import { invalidate, makeRetract, readInvalidation } from "./queries/retract.ts"
+import { storable } from "./text.ts"
 import { makeWriter } from "./writer.ts"
 
 const at = <A, E>(f: (now: number) => Effect.Effect<A, E>) => Effect.flatMap(Clock.currentTimeMillis, f)
@@ -78,12 +68,6 @@ const release = async (em: EntityManager, changes: ResourceChanges, now: number)
   for (const by of discard) await releaseRows(em, locked, by, now)
 }
 
-/**
- * For writes that must not be retried after an unknown outcome: a retry would skip the stored rows, leaving them
- * unsent.
- */
-const once = { repeatable: false }
-
 const make = Effect.fnUntraced(function* (
   url: Redacted.Redacted,
 ): Effect.fn.Return<Storage["Service"], OpenError, Scope.Scope> {
@@ -104,6 +88,25 @@ const make = Effect.fnUntraced(function* (
   const resources = makeResources(connection, { lockVersion, release, removeNetwork })
   const prune = makePrune()
   const { retract, remember } = makeRetract()
+
+  const database: Database = {
+    read: (operation, queries) => read(operation, (session) => runQueries(session, queries())),
+    write: (operation, owner, writes, options) =>
+      at((now) =>
+        writeAs(
+          operation,
+          owner,
+          (group) =>
+            runWrites(
+              group.session,
+              { addEvents: (...input) => addEvents(group, ...input) },
+              writes(group.network, now),
+            ),
+          options,
+        ),
+      ),
+    storable,
+  }
 
   const storage = Storage.of({
     database: "postgres",
@@ -134,8 +137,8 @@ const make = Effect.fnUntraced(function* (
       at((now) => writeAs("changeStart", owner, (group) => changeStart(group, change, now))),
     history: (owner, journalDepth) =>
       writeAs("history", owner, ({ network }) => Effect.sync(() => network.history(journalDepth))),
-    mint: (owner, input) => at((now) => writeAs("mint", owner, (group) => mint(group, input, now), once)),
-    mintLate: (owner, input) => at((now) => writeAs("mintLate", owner, (group) => mintLate(group, input, now), once)),
+    mint: (owner, input) => at((now) => writeAs("mint", owner, (group) => mint(group, input, now), ONCE)),
+    mintLate: (owner, input) => at((now) => writeAs("mintLate", owner, (group) => mintLate(group, input, now), ONCE)),
     settle: (owner, input) => at((now) => writeAs("settle", owner, (group) => settle(group, input, now))),
     checkpoint: (owner, cursor) =>
       at((now) =>
@@ -144,10 +147,7 @@ const make = Effect.fnUntraced(function* (
     pause: (owner, paused) => writeAs("pause", owner, ({ network }) => Effect.sync(() => network.pause(paused))),
     prune: (owner, input) => at((now) => writeAs("prune", owner, (group) => prune(group, input, now))),
 
-    ...alertOperations(
-      (operation, queries) => read(operation, (session) => runQueries(session, queries())),
-      (operation, owner, queries) => writeAs(operation, owner, ({ session }) => runQueries(session, queries())),
-    ),
+    ...alertOperations(database),
 
     invalidate: (owner, what) => writeAs("invalidate", owner, (group) => invalidate(group, what)),
     invalidation: (network) => read("invalidation", (session) => readInvalidation(session, network)),
@@ -188,21 +188,7 @@ const make = Effect.fnUntraced(function* (
         Effect.map((states) => inGeneration(generation, states)),
       ),
 
-    deadLetters: (filter, page) => read("deadLetters", (session) => readDeadLetters(session, filter, page)),
-    deadLetterCount: (filter) => read("deadLetterCount", (session) => countDeadLetters(session, filter)),
-    deadLetterKeys: (filter, page) => read("deadLetterKeys", (session) => readLetterKeys(session, filter, page)),
-    deadLettersBetween: (filter, page) =>
-      read("deadLettersBetween", (session) => countLettersBetween(session, filter, page)),
-    deadLetter: (network, seq) => read("deadLetter", (session) => readDeadLetter(session, network, seq)),
-    deadRetractions: (network, sink, page) =>
-      read("deadRetractions", (session) => readDeadRetractions(session, network, sink, page)),
-    isRetractionOwed: (letter) => read("isRetractionOwed", (session) => isRetractionOwed(session, letter)),
-    deadLetterCounts: (network) => read("deadLetterCounts", (session) => readDeadLetterCounts(session, network)),
-    replayed: (owner, outcome, terms) =>
-      at((now) => writeAs("replayed", owner, (group) => replayed(group, outcome, terms, now))),
-    discard: (owner, seqs) => at((now) => writeAs("discard", owner, (group) => discard(group, seqs, now))),
-    offerRetractions: (owner, sink, limit) =>
-      writeAs("offerRetractions", owner, (group) => requeueDeadRetractions(group, sink, limit), once),
+    ...deadLetterOperations(database),
   })
   const size = read("size", (session) => session.say("SELECT pg_database_size(current_database())"))
   return yield* withMetrics(

@@ -4,11 +4,13 @@ import { alertOperations } from "../alerts/operations.ts"
 import { GENERATION, inGeneration } from "../generation.ts"
 import { makeListOperations } from "../lists.ts"
 import { withMetrics } from "../metrics.ts"
+import { deadLetterOperations } from "../operations/dead-letters.ts"
+import type { Database } from "../queries.ts"
 import { Storage } from "../storage.ts"
 import { connection as makeConnection } from "./connection.ts"
-import { makeRunQueries } from "./queries/alerts.ts"
+import { makeRunner } from "./queries/runner.ts"
 import { makeAnswers } from "./queries/answers.ts"
-import { makeDeadLetterReads, makeDeadLetterWrites } from "./queries/dead-letters.ts"
+import { makeEvents } from "./queries/events.ts"
 import { makeFeedReads } from "./queries/feed.ts"
 import { makeMint } from "./queries/mint.ts"
 import type { OpenError } from "../open-error.ts"
@@ -56,15 +58,25 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
   const invalidation = makeInvalidationRead(native)
   const { invalidate, retract, remember } = makeRetract(native)
   const finishRollback = makeFinishRollback(native)
-  const runQueries = makeRunQueries(native)
+  const { runQueries, runWrites } = makeRunner(native)
   const reads = makeRowReads(native)
   const answers = makeAnswers(native)
   const existing = native.prepare(sql.exists)
   const exists = (network: string): boolean => existing.get(network) !== undefined
   const feed = makeFeedReads(native)
-  const deadLetters = makeDeadLetterReads(native)
-  const letters = makeDeadLetterWrites(native)
+  const events = makeEvents(native)
   const { emitOwed } = makeOutboxBacklog(native)
+
+  const database: Database = {
+    read: (operation, queries) => run(operation, () => runQueries(queries())),
+    write: (operation, owner, writes) =>
+      at((now) =>
+        writeAs(operation, owner, (group, network) =>
+          runWrites({ addEvents: (...input) => events.add(group, network.id, ...input) }, writes(network, now)),
+        ),
+      ),
+    storable: (text) => text,
+  }
 
   const storage = Storage.of({
     database: "sqlite",
@@ -100,10 +112,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
         Effect.flatMap((more) => (more ? Effect.succeed(true) : run("prune", reclaim))),
       ),
 
-    ...alertOperations(
-      (operation, queries) => run(operation, () => runQueries(queries())),
-      (operation, owner, queries) => writeAs(operation, owner, () => runQueries(queries())),
-    ),
+    ...alertOperations(database),
 
     invalidate: (owner, what) => writeAs("invalidate", owner, (_, network) => invalidate(network, what)),
     invalidation: (network) => run("invalidation", () => invalidation(network)),
@@ -140,23 +149,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     feedGrowth: Stream.never,
     feedStates: (network) => run("feedStates", () => inGeneration(generation, feed.states(network))),
 
-    deadLetters: (filter, page) => run("deadLetters", () => deadLetters.list(filter, page)),
-    deadLetterCount: (filter) => run("deadLetterCount", () => deadLetters.count(filter)),
-    deadLetterKeys: (filter, page) => run("deadLetterKeys", () => deadLetters.keys(filter, page)),
-    deadLettersBetween: (filter, page) => run("deadLettersBetween", () => deadLetters.between(filter, page)),
-    deadLetter: (network, seq) => run("deadLetter", () => deadLetters.one(network, seq)),
-    deadRetractions: (network, sink, page) =>
-      run("deadRetractions", () => deadLetters.retractions(network, sink, page)),
-    isRetractionOwed: (letter) => run("isRetractionOwed", () => deadLetters.isRetractionOwed(letter)),
-    deadLetterCounts: (network) => run("deadLetterCounts", () => deadLetters.counts(network)),
-    replayed: (owner, outcome, terms) =>
-      at((now) =>
-        writeAs("replayed", owner, (group, network) => letters.replayed(group, network, outcome, terms, now)),
-      ),
-    discard: (owner, seqs) =>
-      at((now) => writeAs("discard", owner, (_, network) => letters.discard(network, seqs, now))),
-    offerRetractions: (owner, sink, limit) =>
-      writeAs("offerRetractions", owner, (_, network) => letters.requeueDeadRetractions(network, sink, limit)),
+    ...deadLetterOperations(database),
   })
   return yield* withMetrics(
     storage,

@@ -1,4 +1,4 @@
-import type { DeliveryRow } from "../storage.ts"
+import type { DeliveryRow } from "../operations/deliveries.ts"
 
 /** A delivery row with its match, in the order of the columns that both databases select. */
 export type DeliveryTuple = readonly [

@@ -7,7 +7,7 @@ import { Feed } from "../../../core/services/feed.ts"
 import { encodePayload } from "../../../core/model/sink-event.ts"
 import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
 import { Storage } from "../../../core/storage/storage.ts"
-import { noReplay } from "../../../core/storage/tuples/dead-letter.ts"
+import { noReplay } from "../../../core/storage/dead-letter.ts"
 import { lease } from "../storage/builders.ts"
 
 /** A runtime without resources of its own, with the database beneath it. */

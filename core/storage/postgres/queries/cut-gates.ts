@@ -4,7 +4,7 @@ import type { QueryFailed } from "../error.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
 import { rollBackStates } from "../../alerts/states.ts"
-import { runQueries } from "./alerts.ts"
+import { runQueries } from "./runner.ts"
 
 /**
  * Rolls back gates: removes the hits and alert rows after a cursor. The remaining hits of retracted emissions are held again if they

@@ -64,15 +64,3 @@ export const emitOwed = Effect.fnUntraced(function* (
   yield* session.run(sql.emitted, [now, found.map(([seq]) => seq)])
   return found.length
 })
-
-/** Turns a dead letter of the outbox sink into an event. False if it is gone or its match was retracted. */
-export const emitDeadLetter = Effect.fnUntraced(function* (
-  group: Group,
-  seq: number,
-  terms: EventTerms,
-  now: number,
-): Effect.fn.Return<boolean, QueryFailed> {
-  const found = yield* group.session.all<ActionRowTuple>(sql.letterToActions, [seq, group.network.id])
-  yield* addEvents(group, found.map(toNewEvent), terms, now)
-  return found.length > 0
-})

@@ -10,7 +10,7 @@ import { passGates } from "./gates.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
 import { storeStates } from "../../alerts/states.ts"
-import { runQueries } from "./alerts.ts"
+import { runQueries } from "./runner.ts"
 
 /** Whether any match is stored in the range of these. If so, each must be looked up. */
 const anyStored = (

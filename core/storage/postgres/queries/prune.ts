@@ -6,7 +6,7 @@ import { PRUNE_ANSWERS } from "./answers.ts"
 import { sql } from "./sql.ts"
 import { makeSweep } from "./sweep.ts"
 import { pruneStates } from "../../alerts/states.ts"
-import { runQueries } from "./alerts.ts"
+import { runQueries } from "./runner.ts"
 
 type ItemTuple = readonly [pk: number, position: number, monitor: string, primary: number]
 

@@ -1,7 +1,7 @@
 import type { EntityManager, QueryResult } from "@mikro-orm/postgresql"
 import { openEvents } from "../../events.ts"
 import { RESET_NETWORK } from "../../network-row.ts"
-import { letterKinds } from "../../tuples/dead-letter.ts"
+import { letterKinds } from "../../dead-letter.ts"
 
 type Bound = string | number
 

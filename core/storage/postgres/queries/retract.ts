@@ -17,6 +17,7 @@ import { cutGates } from "./cut-gates.ts"
 import { deliveryValues } from "./delivery-columns.ts"
 import type { QueryFailed } from "../error.ts"
 import { retractEvents } from "./events.ts"
+import { letterSql } from "../../operations/dead-letters.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
 import { storable } from "../text.ts"
@@ -116,7 +117,9 @@ export const makeRetract = () => {
       const ended = members.length + matches.length
       const left = limit - ended
       const revived =
-        left === 0 ? 0 : yield* session.run(sql.reviveDead, [network.id, first.primary, first.secondary, left])
+        left === 0
+          ? 0
+          : yield* session.run(letterSql.reviveDead.postgres, [network.id, first.primary, first.secondary, left])
       const cut = revived === left ? 0 : yield* cutGates(group, from, left - revived)
       const step = { matches: ended, feedPosition: network.feedPosition, shown }
       if (revived + cut === left) {

@@ -8,7 +8,8 @@ import { type DeliveryTuple, toDeliveryRow } from "../../tuples/delivery.ts"
 import { type RecordTuple, toRecord } from "../../tuples/record.ts"
 import type { Session } from "../connection.ts"
 import type { QueryFailed } from "../error.ts"
-import { deadLetterCountSql, openActionsSql, owedCountSql, sql } from "./sql.ts"
+import { deadLetterCountSql } from "../../operations/dead-letters.ts"
+import { openActionsSql, owedCountSql, sql } from "./sql.ts"
 
 type Reading<A> = Effect.Effect<A, QueryFailed>
 
@@ -82,7 +83,7 @@ export const readBacklogs = Effect.fnUntraced(function* (
   const events = countedEvents(by)
   return {
     owed: yield* count(owedCountSql(named)),
-    dead: yield* count(deadLetterCountSql(named)),
+    dead: yield* count(deadLetterCountSql(named).postgres),
     actions: events === null ? 0 : yield* count(openActionsSql(events.by), events.values),
   }
 })

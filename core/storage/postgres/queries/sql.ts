@@ -1,5 +1,4 @@
 import { OUTBOX_SINK, ENCODING } from "../../events.ts"
-import { letterKinds, type LetterParts } from "../../tuples/dead-letter.ts"
 
 /**
  * The statements of the hot path. Each is planned once per connection, without statistics (see session.ts). Lookups by
@@ -16,19 +15,11 @@ const deliveryRow = `d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.se
 const matchItem = `position, life, emission, late, id, monitor, primary_pos, secondary_pos, event_time, payload`
 const canonicalMatch = `pk, primary_pos, secondary_pos, position, kept_primary, kept_secondary`
 const retractedItem = `ended_position, life, id, monitor, primary_pos, secondary_pos`
-const deadLetter = `d.seq, d.died, d.network, d.sink, m.monitor, m.id, m.life, m.primary_pos, m.secondary_pos, d.kind, d.attempts, d.reason, d.settled_at, m.payload, m.ended`
 
 /** In the order of `NetworkTuple`. */
 export const networkColumns = `epoch, deleted, lease_owner, lease_until, minted_primary, minted_secondary,
   checkpoint_primary, checkpoint_secondary, checkpoint_at, feed_position,
   start_primary, start_secondary, high_primary, swept_primary, pruned_primary, paused, invalidations`
-
-/** Makes a dead retraction pending again. */
-const requeued = `state = 'pending', attempts = 0, reason = NULL, settled_at = NULL, died = NULL, dead_monitor = NULL, dead_kind = NULL`
-
-/** The match has no canonical later life, to which the receiver would wrongly apply the retraction. */
-const noLaterLife = `NOT EXISTS (SELECT 1 FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
-      AND later.secondary_pos = m.secondary_pos AND later.id = m.id AND later.life > m.life AND later.ended = 0)`
 
 const deliveryColumns = `seq, network, sink, match_pk, kind, primary_pos, secondary_pos, state, attempts, slot, digest, created_at, settled_at, died, dead_monitor, dead_kind, reason`
 
@@ -43,28 +34,6 @@ const deliveriesFrom = (first: number): string => {
       CASE WHEN u.state IN ('dead', 'delivered') THEN $2::bigint END, u.died, u.dead_monitor,
       CASE u.state WHEN 'dead' THEN $3 END, u.reason
     FROM unnest(${arrays.join(", ")}) u(seq, sink, pk, p, s, state, slot, digest, died, dead_monitor, reason)`
-}
-
-/**
- * The next dead letters, oldest first. Reads one page per kind in index order and sorts only those. Parameters: limit,
- * after, filter values.
- */
-const lettersSql = ({ sink, monitor, kinds }: LetterParts, columns: string, joined = "", upTo = ""): string => {
-  let last = 2
-  const next = () => `$${++last}`
-  const where = [
-    `d.network = ${next()}`,
-    ...(sink ? [`d.sink = ${next()}`] : []),
-    ...(monitor ? [`d.dead_monitor = ${next()}`] : []),
-    "d.died > $2",
-    ...(upTo === "" ? [] : [`d.died <= ${next()}`]),
-  ].join(" AND ")
-  const [first, ...others] = kinds.map(
-    (kind) => `SELECT ${columns} FROM deliveries d ${joined} WHERE ${where} AND d.dead_kind = '${kind}'
-      ORDER BY d.died LIMIT $1`,
-  )
-  if (others.length === 0) return first!
-  return `(${[first, ...others].join(") UNION ALL (")}) ORDER BY died LIMIT $1`
 }
 
 /** The columns of a new event, without the generated `seq`. */
@@ -181,10 +150,6 @@ export const sql = {
   cancelOrDiscard: `UPDATE deliveries SET state = CASE state WHEN 'pending' THEN 'cancelled' ELSE 'discarded' END,
     settled_at = $1 WHERE seq = ANY($2::bigint[])`,
   endLetters: `UPDATE deliveries SET dead_kind = 'ended' WHERE seq = ANY($1::bigint[])`,
-  reviveDead: `UPDATE deliveries SET ${requeued}
-    WHERE seq = ANY(ARRAY(SELECT d.seq FROM deliveries d ${matchOf} WHERE d.network = $1 AND d.kind = 'retracted'
-      AND d.died IS NOT NULL AND (d.primary_pos, d.secondary_pos) >= ($2, $3) AND ${noLaterLife}
-      ORDER BY d.primary_pos, d.secondary_pos LIMIT $4))`,
   retracted: `UPDATE invalidations SET retracted = 1 WHERE network = $1`,
   deleteInvalidation: `DELETE FROM invalidations WHERE network = $1`,
   deleteAnchorsAfter: `DELETE FROM anchors WHERE network = $1 AND primary_pos > $2`,
@@ -198,42 +163,6 @@ export const sql = {
     ORDER BY h.kept_primary, h.kept_secondary LIMIT $4`,
   holdHits: `UPDATE gate_hits SET consumed = 0, kept_primary = primary_pos, kept_secondary = secondary_pos
     WHERE pk = ANY($1::bigint[])`,
-
-  deadLetter: `SELECT ${deadLetter} FROM deliveries d ${matchOf}
-    WHERE d.seq = $1 AND coalesce(d.network) = $2 AND coalesce(d.died, 0) > 0`,
-  retractionOwed: `SELECT 1 FROM (SELECT m.pk, coalesce(m.kept_primary, m.primary_pos) AS p FROM matches m
-      WHERE m.network = $1 AND m.primary_pos = $2 AND m.secondary_pos = $3 AND m.id = $4
-      ORDER BY m.life OFFSET 0) u
-    CROSS JOIN LATERAL (SELECT d.sink, d.settled_at FROM deliveries d
-      WHERE d.network = $1 AND d.primary_pos = u.p AND d.match_pk = u.pk AND d.kind = 'retracted' OFFSET 0) n
-    WHERE n.sink = $5 AND n.settled_at IS NULL LIMIT 1`,
-  letterCounts: `SELECT sink, monitor, sum(letters) FROM dead_letter_counts WHERE network = $1
-    GROUP BY sink, monitor HAVING sum(letters) > 0 ORDER BY sink, monitor`,
-  replayDelivered: `UPDATE deliveries SET state = 'delivered', attempts = $1, reason = NULL, settled_at = $2, died = NULL,
-      dead_monitor = NULL, dead_kind = NULL
-    WHERE seq = $3 AND coalesce(network) = $4 AND coalesce(died, 0) > 0`,
-  replayFailed: `UPDATE deliveries SET attempts = $1, reason = $2
-    WHERE seq = $3 AND coalesce(network) = $4 AND coalesce(died, 0) > 0`,
-  discard: `UPDATE deliveries SET state = 'discarded', settled_at = $1, died = NULL, dead_monitor = NULL, dead_kind = NULL
-    WHERE seq = ANY($2::bigint[]) AND coalesce(network) = $3 AND coalesce(died, 0) > 0`,
-  // A match row is kept while the feed shows it, and a later life comes after the retraction in the feed.
-  deadRetractions: `SELECT d.seq, d.died, m.id, m.life, d.reason,
-      (SELECT CASE WHEN EXISTS (SELECT 1 FROM deliveries l
-          WHERE l.network = later.network AND l.primary_pos = coalesce(later.kept_primary, later.primary_pos)
-          AND l.match_pk = later.pk AND l.sink = d.sink AND l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead') OFFSET 0)
-        THEN 'unsent' ELSE 'sent' END
-        FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
-        AND later.secondary_pos = m.secondary_pos AND later.id = m.id AND later.life > m.life AND later.ended = 0 LIMIT 1),
-      EXISTS (SELECT 1 FROM feed_trims t WHERE t.network = m.network AND t.monitor = m.monitor AND t.kind = 'match'
-        AND t.position > coalesce(m.ended_position, 0))::integer
-    FROM deliveries d ${matchOf}
-    WHERE d.network = $1 AND d.sink = $2 AND d.died > $3 AND d.kind = 'retracted' ORDER BY d.died LIMIT $4`,
-  requeueableRetractions: `SELECT d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, 'pending', 0, d.slot, d.digest, m.event_time, ''
-    FROM deliveries d ${matchOf}
-    WHERE d.network = $1 AND d.sink = $2 AND d.died > 0 AND d.kind = 'retracted'
-    AND ${noLaterLife}
-    ORDER BY d.died LIMIT $3`,
-  requeueDeadRetractions: `UPDATE deliveries SET ${requeued} WHERE seq = ANY($1::bigint[])`,
 
   owed: `SELECT ${deliveryRow} FROM deliveries d ${matchOf}
     WHERE d.network = $1 AND d.sink = $2 AND d.seq > $3 AND ${undelivered} ORDER BY d.seq LIMIT $4`,
@@ -282,8 +211,6 @@ export const sql = {
     JOIN blockwatcher_action_deliveries d ON d.event_seq = e.seq ORDER BY a.seq, d.pk`,
   owedToActions: `SELECT ${actionRow} FROM deliveries d ${matchOf}
     WHERE d.network = $1 AND d.sink = '${OUTBOX_SINK}' AND ${undelivered} ORDER BY d.seq LIMIT $2`,
-  letterToActions: `SELECT ${actionRow} FROM deliveries d ${matchOf}
-    WHERE d.seq = $1 AND coalesce(d.network) = $2 AND coalesce(d.sink) = '${OUTBOX_SINK}' AND coalesce(d.died, 0) > 0 AND m.ended = 0`,
   emitted: `UPDATE deliveries SET state = 'delivered', settled_at = $1 WHERE seq = ANY($2::bigint[])`,
   matchState: `SELECT m.ended, e.life FROM blockwatcher_events e JOIN matches m ON m.pk = e.match_pk
     WHERE e.match_id = $1 ORDER BY e.life DESC LIMIT 1`,
@@ -336,29 +263,6 @@ export const sql = {
   deleteAnchors: `DELETE FROM anchors WHERE network = $1 AND primary_pos = ANY(ARRAY(
     SELECT primary_pos FROM anchors WHERE network = $1 AND primary_pos < $2 ORDER BY primary_pos LIMIT $3))`,
 } as const
-
-/** A page of dead letters, oldest first. Parameters: limit, after, filter values. */
-export const deadLettersSql = (parts: LetterParts): string => lettersSql(parts, deadLetter, matchOf)
-
-/** The same page, with only the keys. */
-export const letterKeysSql = (parts: LetterParts): string => lettersSql(parts, "d.seq, d.died")
-
-/** Counts the next dead letters and returns the last `died`. Parameters: limit, after, filter values, upTo. */
-export const lettersBetweenSql = (parts: LetterParts): string =>
-  `SELECT count(*), coalesce(max(n.died), 0)
-    FROM (${lettersSql(parts, "d.died", "", "up to")}) n`
-
-/** Reads the dead-letter counts that the triggers maintain. Optional parameters, in order: network, sink, monitor. */
-export const deadLetterCountSql = (
-  by: { readonly network: boolean; readonly sink: boolean; readonly monitor: boolean },
-  kinds = letterKinds,
-): string => {
-  const where = (["network", "sink", "monitor"] as const)
-    .filter((name) => by[name])
-    .map((name, i) => ` AND ${name} = $${i + 1}`)
-  return `SELECT coalesce(sum(letters), 0) FROM dead_letter_counts
-    WHERE kind = ANY('{${kinds.join(",")}}')${where.join("")}`
-}
 
 /** Counts undelivered rows. Optional parameters, in order: network, sink, monitor. */
 export const owedCountSql = (by: {

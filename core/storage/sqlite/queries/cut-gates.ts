@@ -2,14 +2,14 @@ import type { Cursor } from "../../../model/cursor.ts"
 import { type Native, rows } from "../native.ts"
 import { sql } from "./sql.ts"
 import { rollBackStates } from "../../alerts/states.ts"
-import { makeRunQueries } from "./alerts.ts"
+import { makeRunner } from "./runner.ts"
 
 /**
  * Rolls back gates: removes the hits and alert rows after a cursor. The remaining hits of retracted emissions are held again if they
  * belong to their monitor's current revision. Changes up to `limit` rows and returns their number.
  */
 export const makeCutGates = (native: Native) => {
-  const runQueries = makeRunQueries(native)
+  const { runQueries } = makeRunner(native)
   const deleteAfter = native.prepare(sql.deleteHitsAfter)
   const survivors = rows<readonly [pk: number, isCurrent: number]>(native, sql.survivors)
   const deleteHit = native.prepare(sql.deleteHit)

@@ -11,7 +11,7 @@ import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
 import { deliveryColumns, matchColumns, sql } from "./sql.ts"
 import { storeStates } from "../../alerts/states.ts"
-import { makeRunQueries } from "./alerts.ts"
+import { makeRunner } from "./runner.ts"
 
 /** The checkpoint does not wait for late matches, and they are never minted as offered. */
 interface Terms extends RowTerms {
@@ -21,7 +21,7 @@ interface Terms extends RowTerms {
 }
 
 export const makeMint = (native: Native) => {
-  const runQueries = makeRunQueries(native)
+  const { runQueries } = makeRunner(native)
   const anyInRange = rows<readonly [number]>(native, sql.anyInRange)
   const newestLife = rows<readonly [life: number, ended: number]>(native, sql.newestLife)
   const matchRows = bulkInsert(native, "matches", matchColumns)

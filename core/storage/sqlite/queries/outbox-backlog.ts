@@ -10,7 +10,6 @@ import { sql } from "./sql.ts"
 export const makeOutboxBacklog = (native: Native) => {
   const events = makeEvents(native)
   const undelivered = rows<ActionRowTuple>(native, sql.owedToActions)
-  const letter = rows<ActionRowTuple>(native, sql.letterToActions)
   const emitted = native.prepare(sql.emitted)
 
   return {
@@ -22,13 +21,6 @@ export const makeOutboxBacklog = (native: Native) => {
       events.retract(group, ended, terms, now)
       for (const [seq] of found) emitted.run(now, seq)
       return found.length
-    },
-
-    /** Turns a dead letter of the outbox sink into an event. False if it is gone or its match was retracted. */
-    emitDeadLetter: (group: Group, network: NetworkRow, seq: number, terms: EventTerms, now: number): boolean => {
-      const found = letter.get(seq, network.id)
-      if (found !== undefined) events.add(group, network.id, [toNewEvent(found)], terms, now)
-      return found !== undefined
     },
   }
 }

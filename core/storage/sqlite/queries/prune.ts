@@ -5,13 +5,13 @@ import { type Native, rows } from "../native.ts"
 import { PRUNE_ANSWERS } from "./answers.ts"
 import { sql } from "./sql.ts"
 import { pruneStates } from "../../alerts/states.ts"
-import { makeRunQueries } from "./alerts.ts"
+import { makeRunner } from "./runner.ts"
 
 type ItemTuple = readonly [pk: number, position: number, monitor: string, primary: number]
 
 /** Prepares one bounded step of pruning. */
 export const makePrune = (native: Native) => {
-  const runQueries = makeRunQueries(native)
+  const { runQueries } = makeRunner(native)
   const deliveries = new Sweeps()
   const hits = new Sweeps()
   const events = new Sweeps()

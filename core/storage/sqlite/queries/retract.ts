@@ -14,8 +14,10 @@ import {
   toInvalidation,
 } from "../../retracting.ts"
 import { makeEvents } from "./events.ts"
+import { letterSql } from "../../operations/dead-letters.ts"
 import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
+import { byPosition } from "./runner.ts"
 import { deliveryColumns, sql } from "./sql.ts"
 
 type SinkTuple = readonly [sink: string]
@@ -34,7 +36,7 @@ export const makeRetract = (native: Native) => {
   const cancelOrDiscard = native.prepare(sql.cancelOrDiscard)
   const endLetters = native.prepare(sql.endLetters)
   const attemptedSinks = rows<SinkTuple>(native, sql.attemptedSinks)
-  const reviveDead = native.prepare(sql.reviveDead)
+  const reviveDead = native.prepare(byPosition(letterSql.reviveDead.sqlite).text)
   const retracted = native.prepare(sql.retracted)
   const cutGates = makeCutGates(native)
   const events = makeEvents(native)

@@ -6,7 +6,9 @@ import { NetworkRow, type NetworkTuple } from "../../network-row.ts"
 import { type DeliveryTuple, toDeliveryRow } from "../../tuples/delivery.ts"
 import { type RecordTuple, toRecord } from "../../tuples/record.ts"
 import { type Native, rows, type Value } from "../native.ts"
-import { deadLetterCountSql, openActionsSql, owedCountSql, sql } from "./sql.ts"
+import { deadLetterCountSql } from "../../operations/dead-letters.ts"
+import { byPosition } from "./runner.ts"
+import { openActionsSql, owedCountSql, sql } from "./sql.ts"
 
 const MONITOR_PROGRESS = `SELECT ${PROGRESS_COLUMNS} FROM monitors WHERE network IN (SELECT value FROM json_each(?))`
 
@@ -76,7 +78,7 @@ export const makeRowReads = (native: Native) => {
       const events = countedEvents(by)
       return {
         owed: count(owedCountSql(named), values),
-        dead: count(deadLetterCountSql(named), values),
+        dead: count(byPosition(deadLetterCountSql(named).sqlite).text, values),
         actions: events === null ? 0 : count(openActionsSql(events.by), events.values),
       }
     },

@@ -1,5 +1,4 @@
 import { OUTBOX_SINK } from "../../events.ts"
-import { letterKinds, type LetterParts } from "../../tuples/dead-letter.ts"
 
 /**
  * The statements of the hot path. Each is an index lookup, and a test checks the plans. The planner has no statistics,
@@ -14,29 +13,9 @@ const sentPayload = `CASE WHEN d.kind = 'match' OR m.payload LIKE '%"status":"re
 const deliveryRow = `d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, d.state, d.attempts, d.slot, d.digest, m.event_time, ${sentPayload}`
 const matchItem = `position, life, emission, late, id, monitor, primary_pos, secondary_pos, event_time, payload`
 const retractedItem = `ended_position, life, id, monitor, primary_pos, secondary_pos`
-const deadLetter = `d.seq, d.died, d.network, d.sink, m.monitor, m.id, m.life, m.primary_pos, m.secondary_pos, d.kind, d.attempts, d.reason, d.settled_at, m.payload, m.ended`
 
 const stillUndelivered = `settled_at IS NULL
   AND (kind = 'retracted' OR NOT EXISTS (SELECT 1 FROM matches m WHERE m.pk = match_pk AND m.ended = 1))`
-
-/** The match has no canonical later life, to which the receiver would wrongly apply the retraction. */
-const noLaterLife = `NOT EXISTS (SELECT 1 FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
-      AND later.secondary_pos = m.secondary_pos AND later.id = m.id AND later.life > m.life AND later.ended = 0)`
-
-/** Makes a dead retraction pending again. */
-const requeued = `state = 'pending', attempts = 0, reason = NULL, settled_at = NULL, died = NULL, dead_monitor = NULL, dead_kind = NULL`
-const discarded = `state = 'discarded', settled_at = ?, died = NULL, dead_monitor = NULL, dead_kind = NULL`
-
-/** A union of the dead letters of each kind. Parameters per kind: filter values, then those of `where`. */
-const lettersSql = ({ sink, monitor, kinds }: LetterParts, columns: string, joined: string, where: string): string =>
-  kinds
-    .map(
-      (
-        kind,
-      ) => `SELECT ${columns} FROM deliveries d INDEXED BY deliveries_letters${sink ? "_sink" : ""}${monitor ? "_monitor" : ""} ${joined}
-      WHERE d.network = ?${sink ? " AND d.sink = ?" : ""}${monitor ? " AND d.dead_monitor = ?" : ""} AND d.dead_kind = '${kind}' AND ${where}`,
-    )
-    .join(" UNION ALL ")
 
 /** Columns of an inserted match and delivery, in order. */
 export const matchColumns =
@@ -106,39 +85,6 @@ export const sql = {
     AND dead_kind = 'match'`,
   attemptedSinks: `SELECT sink FROM deliveries WHERE network = ? AND primary_pos = ? AND match_pk = ? AND kind = 'match'
     AND state <> 'cancelled' ORDER BY seq`,
-  reviveDead: `UPDATE deliveries SET ${requeued}
-    WHERE seq IN (SELECT d.seq FROM deliveries d INDEXED BY deliveries_dead_retracted ${matchOf}
-      WHERE d.network = ? AND d.kind = 'retracted' AND d.died IS NOT NULL AND (d.primary_pos, d.secondary_pos) >= (?, ?)
-      AND ${noLaterLife} LIMIT ?)`,
-  deadLetter: `SELECT ${deadLetter} FROM deliveries d ${matchOf} WHERE d.seq = ? AND d.network = ? AND d.died > 0`,
-  retractionOwed: `SELECT 1 FROM matches m INDEXED BY matches_identity CROSS JOIN deliveries d INDEXED BY deliveries_journal
-    WHERE m.network = ? AND m.primary_pos = ? AND m.secondary_pos = ? AND m.id = ?
-    AND d.network = m.network AND d.primary_pos = coalesce(m.kept_primary, m.primary_pos) AND d.match_pk = m.pk
-    AND d.sink = ? AND d.kind = 'retracted' AND d.settled_at IS NULL LIMIT 1`,
-  letterCounts: `SELECT sink, monitor, sum(letters) FROM dead_letter_counts WHERE network = ?
-    GROUP BY sink, monitor HAVING sum(letters) > 0 ORDER BY sink, monitor`,
-  replayDelivered: `UPDATE deliveries SET state = 'delivered', attempts = ?, reason = NULL, settled_at = ?, died = NULL,
-    dead_monitor = NULL, dead_kind = NULL WHERE seq = ? AND network = ? AND died IS NOT NULL`,
-  replayFailed: `UPDATE deliveries SET attempts = ?, reason = ? WHERE seq = ? AND network = ? AND died IS NOT NULL`,
-  discard: `UPDATE deliveries SET ${discarded} WHERE seq = ? AND network = ? AND died IS NOT NULL`,
-  // A match row is kept while the feed shows it, and a later life comes after the retraction in the feed.
-  deadRetractions: `SELECT d.seq, d.died, m.id, m.life, d.reason,
-      (SELECT CASE WHEN EXISTS (SELECT 1 FROM deliveries l INDEXED BY deliveries_journal
-          WHERE l.network = later.network AND l.primary_pos = coalesce(later.kept_primary, later.primary_pos)
-          AND l.match_pk = later.pk AND l.sink = d.sink AND l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead'))
-        THEN 'unsent' ELSE 'sent' END
-        FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
-        AND later.secondary_pos = m.secondary_pos AND later.id = m.id AND later.life > m.life AND later.ended = 0 LIMIT 1),
-      EXISTS (SELECT 1 FROM feed_trims t WHERE t.network = m.network AND t.monitor = m.monitor AND t.kind = 'match'
-        AND t.position > coalesce(m.ended_position, 0))
-    FROM deliveries d INDEXED BY deliveries_dead_retracted_sink ${matchOf}
-    WHERE d.network = ? AND d.sink = ? AND d.died > ? AND d.kind = 'retracted' ORDER BY d.died LIMIT ?`,
-  requeueableRetractions: `SELECT d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, 'pending', 0, d.slot, d.digest, m.event_time, ''
-    FROM deliveries d INDEXED BY deliveries_dead_retracted_sink ${matchOf}
-    WHERE d.network = ? AND d.sink = ? AND d.died > 0 AND d.kind = 'retracted'
-    AND ${noLaterLife}
-    ORDER BY d.died LIMIT ?`,
-  requeueDeadRetraction: `UPDATE deliveries SET ${requeued} WHERE seq = ?`,
   countOwed: `SELECT count(*), coalesce(max(seq), 0) FROM (SELECT seq FROM deliveries INDEXED BY deliveries_owed
     WHERE network = ? AND sink = ? AND settled_at IS NULL AND seq > ? ORDER BY seq LIMIT ?)`,
   oldestOwed: `SELECT d.created_at FROM deliveries d INDEXED BY deliveries_owed ${matchOf}
@@ -197,8 +143,6 @@ export const sql = {
     SELECT ?, action, match_id, 'waiting', 0, ?, ? FROM blockwatcher_action_deliveries WHERE event_seq = ? ORDER BY pk`,
   owedToActions: `SELECT ${actionRow} FROM deliveries d INDEXED BY deliveries_owed ${matchOf}
     WHERE d.network = ? AND d.sink = '${OUTBOX_SINK}' AND ${undelivered} ORDER BY d.seq LIMIT ?`,
-  letterToActions: `SELECT ${actionRow} FROM deliveries d ${matchOf}
-    WHERE d.seq = ? AND d.network = ? AND d.sink = '${OUTBOX_SINK}' AND d.died > 0 AND m.ended = 0`,
   emitted: `UPDATE deliveries SET state = 'delivered', settled_at = ? WHERE seq = ?`,
   matchState: `SELECT m.ended, e.life FROM blockwatcher_events e INDEXED BY blockwatcher_events_match
     CROSS JOIN matches m ON m.pk = e.match_pk WHERE e.match_id = ? ORDER BY e.life DESC LIMIT 1`,
@@ -244,29 +188,10 @@ export const sql = {
     SELECT primary_pos FROM anchors WHERE network = ? AND primary_pos < ? ORDER BY primary_pos LIMIT ?)`,
 } as const
 
-/** A page of dead letters, oldest first. Parameters: filter values and after per kind, then limit. */
-export const deadLettersSql = (parts: LetterParts): string =>
-  `${lettersSql(parts, deadLetter, matchOf, "d.died > ?")} ORDER BY 2 LIMIT ?`
-
-/**
- * Counts the next dead letters and returns the last `died`. Parameters: filter values, after and upTo per kind, then
- * limit.
- */
-export const lettersBetweenSql = (parts: LetterParts): string =>
-  `SELECT count(*), coalesce(max(died), 0)
-    FROM (${lettersSql(parts, "d.died AS died", "", "d.died > ? AND d.died <= ?")} ORDER BY 1 LIMIT ?)`
-
 interface CountedBy {
   readonly network: boolean
   readonly sink: boolean
   readonly monitor: boolean
-}
-
-/** Reads the dead-letter counts that the triggers maintain. Optional parameters, in order: network, sink, monitor. */
-export const deadLetterCountSql = (by: CountedBy, kinds = letterKinds): string => {
-  const where = (["network", "sink", "monitor"] as const).filter((name) => by[name]).map((name) => ` AND ${name} = ?`)
-  return `SELECT coalesce(sum(letters), 0) FROM dead_letter_counts
-    WHERE kind IN (${kinds.map((kind) => `'${kind}'`).join(", ")})${where.join("")}`
 }
 
 /** Counts undelivered rows. Optional parameters, in order: network, sink, monitor. */

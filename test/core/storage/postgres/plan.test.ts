@@ -1,36 +1,21 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Redacted } from "effect"
 import { beforeAll } from "vitest"
-import { alertSql } from "../../../../core/storage/alerts/sql.ts"
 import { connection } from "../../../../core/storage/postgres/connection.ts"
 import { open } from "../../../../core/storage/postgres/open.ts"
-import { letterKinds } from "../../../../core/storage/tuples/dead-letter.ts"
-import {
-  deadLetterCountSql,
-  deadLettersSql,
-  lettersBetweenSql,
-  openActionsSql,
-  owedCountSql,
-  sql,
-} from "../../../../core/storage/postgres/queries/sql.ts"
+import { openActionsSql, owedCountSql, sql } from "../../../../core/storage/postgres/queries/sql.ts"
+import { sharedStatements } from "../statements.ts"
 import { isMissing } from "../../../support/programs.ts"
 import { postgresServer } from "./server.ts"
 
 const postgres = postgresServer()
 
 const either = [false, true]
-const statements: Record<string, string> = { ...sql }
-for (const [name, text] of Object.entries(alertSql("postgres"))) statements[`alerts ${name}`] = text
+const statements: Record<string, string> = { ...sql, ...sharedStatements("postgres") }
 for (const sink of either) {
   for (const monitor of either) {
     const filter = `sink=${sink} monitor=${monitor}`
-    for (const kinds of [letterKinds, letterKinds.slice(1), letterKinds.slice(2)]) {
-      const parts = `${filter} kinds=${kinds.length}`
-      statements[`deadLetters ${parts}`] = deadLettersSql({ sink, monitor, kinds })
-      statements[`deadLettersBetween ${parts}`] = lettersBetweenSql({ sink, monitor, kinds })
-    }
     for (const network of either) {
-      statements[`deadLetterCount network=${network} ${filter}`] = deadLetterCountSql({ network, sink, monitor })
       statements[`owedCount network=${network} ${filter}`] = owedCountSql({ network, sink, monitor })
     }
   }

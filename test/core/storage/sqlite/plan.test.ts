@@ -1,31 +1,16 @@
 import { Effect } from "effect"
 import { assert, beforeAll, describe, it } from "vitest"
-import { alertSql } from "../../../../core/storage/alerts/sql.ts"
+import { byPosition } from "../../../../core/storage/sqlite/queries/runner.ts"
 import { open } from "../../../../core/storage/sqlite/open.ts"
-import { letterKinds } from "../../../../core/storage/tuples/dead-letter.ts"
-import {
-  deadLetterCountSql,
-  deadLettersSql,
-  lettersBetweenSql,
-  openActionsSql,
-  owedCountSql,
-  sql,
-} from "../../../../core/storage/sqlite/queries/sql.ts"
+import { openActionsSql, owedCountSql, sql } from "../../../../core/storage/sqlite/queries/sql.ts"
+import { sharedStatements } from "../statements.ts"
 
 const either = [false, true]
-const statements: Record<string, string> = { ...sql }
-for (const [name, text] of Object.entries(alertSql("sqlite")))
-  statements[`alerts ${name}`] = text.replaceAll(/\$\d/g, "?")
+const statements: Record<string, string> = { ...sql, ...sharedStatements("sqlite") }
 for (const sink of either) {
   for (const monitor of either) {
-    for (const kinds of [letterKinds, letterKinds.slice(1), letterKinds.slice(2)]) {
-      const parts = `sink=${sink} monitor=${monitor} kinds=${kinds.length}`
-      statements[`deadLetters ${parts}`] = deadLettersSql({ sink, monitor, kinds })
-      statements[`deadLettersBetween ${parts}`] = lettersBetweenSql({ sink, monitor, kinds })
-    }
     for (const network of either) {
       const filter = `network=${network} sink=${sink} monitor=${monitor}`
-      statements[`deadLetterCount ${filter}`] = deadLetterCountSql({ network, sink, monitor })
       statements[`owedCount ${filter}`] = owedCountSql({ network, sink, monitor })
     }
   }
@@ -42,7 +27,8 @@ const plans = new Map<string, ReadonlyArray<string>>()
 beforeAll(() =>
   Effect.gen(function* () {
     const { native } = yield* open(":memory:")
-    for (const [name, statement] of Object.entries(statements)) {
+    for (const [name, numbered] of Object.entries(statements)) {
+      const statement = byPosition(numbered).text
       const values = Array.from({ length: statement.split("?").length - 1 }, () => 1)
       const steps = native.prepare<{ readonly detail: string }>(`EXPLAIN QUERY PLAN ${statement}`).all(...values)
       plans.set(

@@ -1,0 +1,49 @@
+import type { Inserts, Queries, Query, Writes } from "../../queries.ts"
+import type { Native, Statement, Value } from "../native.ts"
+
+/** The driver binds by position, so each `$n` becomes a `?`. `order` has the index of the value for each. */
+export const byPosition = (text: string): { readonly text: string; readonly order: ReadonlyArray<number> } => ({
+  text: text.replaceAll(/\$\d+/g, "?"),
+  order: Array.from(text.matchAll(/\$(\d+)/g), ([, n]) => Number(n) - 1),
+})
+
+/** The values of each run of a statement: one run, or one for each position in its lists. */
+const runsOf = (values: Query["values"], order: ReadonlyArray<number>): ReadonlyArray<ReadonlyArray<Value>> => {
+  const length = values.find((value) => Array.isArray(value))?.length ?? 1
+  const bound = order.map((i) => values[i]!)
+  return Array.from({ length }, (_, i) => bound.map((value) => (Array.isArray(value) ? value[i] : value)))
+}
+
+/** Runs the logic that both databases share. Each statement is prepared when it is first needed. */
+export const makeRunner = (native: Native) => {
+  const prepared = new Map<string, { readonly statement: Statement; readonly order: ReadonlyArray<number> }>()
+
+  const prepare = (numbered: string) => {
+    if (!prepared.has(numbered)) {
+      const { text, order } = byPosition(numbered)
+      const statement = native.prepare(text)
+      prepared.set(numbered, { statement: statement.reader ? statement.raw() : statement, order })
+    }
+    return prepared.get(numbered)!
+  }
+
+  const execute = (query: Query): unknown => {
+    const { statement, order } = prepare(query.statement.sqlite)
+    const runs = runsOf(query.values, order)
+    return query.method === "all"
+      ? runs.flatMap((values) => statement.all(...values))
+      : runs.reduce((changed, values) => changed + statement.run(...values).changes, 0)
+  }
+
+  return {
+    runQueries: <A>(queries: Queries<A>): A => resume(queries, execute),
+    runWrites: <A>(inserts: Inserts<void>, writes: Writes<A>): A =>
+      resume(writes, (step) => (typeof step === "function" ? step(inserts) : execute(step))),
+  }
+}
+
+const resume = <Step, A>(steps: Generator<Step, A, unknown>, resultOf: (step: Step) => unknown): A => {
+  let next = steps.next()
+  while (next.done !== true) next = steps.next(resultOf(next.value))
+  return next.value
+}
