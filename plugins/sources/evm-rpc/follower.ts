@@ -109,7 +109,9 @@ export class Follower {
     this.#factories = new Factories(run.resume.records.filter(({ key }) => key !== KNOWN_TAGS && key !== DEFERRED))
     const start = run.resume.start ?? startOf(0)
     this.#past = new FactoryPast(chain, nodes, this.#factories, start, config.requests_per_second)
-    this.#routing = routingOf(run.interests, this.#factories)
+    this.#routing = Effect.tap(routingOf(run.interests, this.#factories), (routing) =>
+      Effect.sync(() => chain.readCheck.track(routing)),
+    )
     // Keep a hash for every block whose matches can still be retracted.
     this.#known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
     this.#confirmations = new Confirmations(config.confirmations, nodes, run.resume.records, (id) => this.#record(id))

@@ -11,6 +11,7 @@ import { headListener } from "./head/subscription.ts"
 import { readBlockTime } from "./reading/block-times.ts"
 import { makeChain } from "./reading/chain.ts"
 import { CodeCheck } from "./reading/code-check.ts"
+import { ReadCheck } from "./reading/state/read-check.ts"
 import { makeClients } from "./rpc/client.ts"
 import { forgetFork, makeNodes } from "./rpc/nodes.ts"
 import { followSubscription } from "./rpc/subscription.ts"
@@ -43,6 +44,7 @@ export default SourcePlugin.make({
     const announcements = new HeadAnnouncements()
     const rereads = new Rereads()
     const code = new CodeCheck(nodes, config.chain_id, config.requests_per_second)
+    const readCheck = new ReadCheck(nodes)
     const subscription =
       socket === null ? Effect.never : followSubscription(egress, socket, config.chain_id, headListener(announcements))
     // The socket opens with the first run and stays open between runs.
@@ -54,7 +56,7 @@ export default SourcePlugin.make({
       run: Effect.fnUntraced(function* (run) {
         const subscribed = yield* subscribe
         const outcome = yield* Effect.raceFirst(
-          runChain(chainWith(run.answers), nodes, config, announcements, rereads, code, run),
+          runChain({ ...chainWith(run.answers), readCheck }, nodes, config, announcements, rereads, code, run),
           Fiber.join(subscribed),
         )
         yield* warnOfReplacedChain(run, outcome)

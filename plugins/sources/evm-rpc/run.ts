@@ -29,6 +29,7 @@ export const runChain = Effect.fnUntraced(function* (
   run: SourceRun<Selector>,
 ): Effect.fn.Return<SourceOutcome, SourceRefused, Scope.Scope> {
   announcements.runBegins()
+  chain.readCheck.begin(run.report)
   const watch = yield* makeLagWatch(chain, nodes, config.poll_interval_ms)
   const ahead = new RangesAhead(chain, nodes, yield* Effect.scope, config.requests_per_second)
   const fibers = yield* FiberSet.make<void, never>()
@@ -61,6 +62,8 @@ export const runChain = Effect.fnUntraced(function* (
       const step = result.success
       failures = 0
       code.wake()
+      // After the step, whose samples make a trial needless.
+      yield* background.fork(chain.readCheck.tryDue)
       if (step._tag === "Invalidated" || step._tag === "Completed") return step
       yield* report(step.error)
       if (step._tag === "Idle") yield* Effect.raceFirst(follower.wait, watch.due)

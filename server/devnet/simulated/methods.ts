@@ -1,7 +1,7 @@
 import type { PendingTransaction, TransactionSpec } from "./pool.ts"
 import { type Dialect, flatTraces, nestedTraces, prestateDiff, replayedDiff } from "./traces.ts"
 import { SENDER, transactionHash, transactionsOf } from "./transactions.ts"
-import { answerState } from "./state.ts"
+import { answerState, blockIndexOf } from "./state.ts"
 import type { ChainView, LogSpec, SimulatedBlock } from "./view.ts"
 
 export { SENDER, transactionHash }
@@ -238,7 +238,7 @@ export const answer = (view: View, method: string, params: ReadonlyArray<any>): 
     case "eth_call":
     case "eth_getBalance":
     case "eth_getStorageAt": {
-      const at = params.at(-1)
+      const at = params[blockIndexOf(method)]
       const found = at?.blockHash === undefined ? find(at) : visible(chain.byHash(at.blockHash))
       return found === undefined ? failure(-32000, "header not found") : answerState(found, method, params)
     }

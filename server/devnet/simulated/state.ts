@@ -1,8 +1,12 @@
 import { createHash } from "node:crypto"
+import { RETURN_WORD } from "../../../plugins/sources/evm-rpc/reading/state/calls.ts"
 import { MARKER, SHARED_CODE } from "../../../plugins/sources/evm-rpc/reading/state/shared-call.ts"
 import type { SimulatedBlock, StateQuestion } from "./view.ts"
 
 export const STATE_METHODS: ReadonlySet<string> = new Set(["eth_call", "eth_getBalance", "eth_getStorageAt"])
+
+/** The index of the block among the parameters of one of `STATE_METHODS`. */
+export const blockIndexOf = (method: string): number => (method === "eth_getStorageAt" ? 2 : 1)
 
 /** The answer after a block. Unless the chain defines its state, it is a number below 100 that depends on the hash. */
 export const stateAt = (block: SimulatedBlock, question: StateQuestion): bigint | string | null => {
@@ -20,25 +24,46 @@ const dataAt = (block: SimulatedBlock, kind: StateQuestion["kind"], address: str
 
 const reverted = (data: string) => ({ error: { code: 3, message: "execution reverted", data } })
 
+/** The code that an `eth_call` brings along, as a creation or as an override of the called address. */
+export const codeOf = ([call, , overrides]: ReadonlyArray<any>): string | undefined =>
+  call.to === undefined ? call.data : overrides?.[call.to]?.code
+
 /** Does what the code of evm-rpc's shared call does on a real node. */
-export const answerShared = (block: SimulatedBlock, input: string, maxReads = Number.POSITIVE_INFINITY) => {
+export const answerShared = (
+  block: SimulatedBlock,
+  params: ReadonlyArray<any>,
+  maxReads = Number.POSITIVE_INFINITY,
+) => {
+  const [{ to, data: sent }] = params
+  const input: string = sent.slice(to === undefined ? SHARED_CODE.length : 2)
   const outputs: Array<string> = []
-  for (let at = SHARED_CODE.length; at < input.length && outputs.length < maxReads;) {
+  for (let at = 0; at < input.length && outputs.length < maxReads;) {
     const end = at + 44 + 2 * Number.parseInt(input.slice(at + 40, at + 44), 16)
     const data = dataAt(block, "call", `0x${input.slice(at, at + 40)}`, `0x${input.slice(at + 44, end)}`)
     outputs.push(data === null ? "00000000" : `01${digits(data.length / 2 - 1, 3)}${data.slice(2)}`)
     at = end
   }
-  return reverted(`0x${MARKER}${outputs.join("")}`)
+  const output = `0x${MARKER}${digits(block.number, 8)}${digits(block.timestamp, 8)}${outputs.join("")}`
+  return to === undefined && input !== "" ? reverted(output) : { result: output }
 }
 
+const wordAt = (block: SimulatedBlock, kind: "balance" | "storage", address: string, slot: string): string =>
+  `0x${digits(BigInt(dataAt(block, kind, address, slot) ?? 0), 32)}`
+
 /** Answers one of `STATE_METHODS`. */
-export const answerState = (block: SimulatedBlock, method: string, [first, slot]: ReadonlyArray<any>) => {
-  if (method === "eth_getBalance")
-    return { result: `0x${BigInt(dataAt(block, "balance", first, "") ?? 0).toString(16)}` }
-  if (method === "eth_getStorageAt") return { result: dataAt(block, "storage", first, slot) ?? `0x${digits(0, 32)}` }
-  if (first.to === undefined)
-    return first.data?.startsWith(SHARED_CODE) ? answerShared(block, first.data) : reverted("0x")
-  const result = dataAt(block, "call", first.to, first.data)
+export const answerState = (block: SimulatedBlock, method: string, params: ReadonlyArray<any>) => {
+  const [first, slot] = params
+  if (method === "eth_getBalance") return { result: `0x${BigInt(wordAt(block, "balance", first, "")).toString(16)}` }
+  if (method === "eth_getStorageAt") return { result: wordAt(block, "storage", first, slot) }
+  const code = codeOf(params)
+  if (code?.startsWith(SHARED_CODE)) return answerShared(block, params)
+  if (code?.endsWith(RETURN_WORD)) {
+    // The code pushes an address for BALANCE, or a slot for SLOAD.
+    const pushed = `0x${code.slice(4, -2 - RETURN_WORD.length)}`
+    const word =
+      first.to === undefined ? wordAt(block, "balance", pushed, "") : wordAt(block, "storage", first.to, pushed)
+    return { result: word + digits(0x6277, 32) }
+  }
+  const result = first.to === undefined ? null : dataAt(block, "call", first.to, first.data)
   return result === null ? reverted("0x") : { result }
 }

@@ -115,3 +115,43 @@ contract Unusual {
         return ok ? 0 : amount;
     }
 }
+
+/// Views that can tell how they are called.
+contract Guarded {
+    uint256 private calls;
+
+    /// The rule of Chainlink's access controller.
+    function onlyOrigin() external view returns (uint256) {
+        require(msg.sender == tx.origin);
+        return 42;
+    }
+
+    function onlyWithoutCode() external view returns (uint256) {
+        require(msg.sender.code.length == 0);
+        return 43;
+    }
+
+    /// Declared as a view in many ABIs, as Uniswap's quoter is.
+    function writes() external returns (uint256) {
+        return calls += 44;
+    }
+
+    function sender() external view returns (address) {
+        return msg.sender;
+    }
+
+    function answerOfZero() external view returns (uint256) {
+        (, bytes memory answer) = address(0).staticcall(msg.data);
+        return answer.length;
+    }
+
+    function exhaustsGas() external view returns (uint256) {
+        // Memory gets so expensive that the gas ends at once.
+        return new bytes(2 ** 32 + calls).length;
+    }
+
+    /// As one of Vyper's early proxies answers.
+    function symbol() external pure returns (bytes32[128] memory padded) {
+        padded[0] = "MKR";
+    }
+}

@@ -4,7 +4,7 @@ import { DEFER_AFTER_MS } from "./background-reads.ts"
 import type { Chain } from "./chain.ts"
 import type { Draft } from "./details/draft.ts"
 import type { Retrying } from "./details/retries.ts"
-import type { BlockId } from "./state/node-reader.ts"
+import type { BlockId } from "./state/block-proof.ts"
 
 type OfInterest = (interest: string) => boolean
 

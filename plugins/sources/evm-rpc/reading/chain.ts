@@ -18,6 +18,7 @@ import { type AnsweredLogs, type BlockLogs, logsOfHeaders } from "./logs/near-he
 import { logsOfRange, type RangeOfLogs } from "./logs/reads.ts"
 import { type Range, type RangeContents, readRange } from "./range-reads.ts"
 import { type Receipts, receiptsOf, type TransactionsOfBlock } from "./receipts.ts"
+import { ReadCheck } from "./state/read-check.ts"
 import { Tracer } from "./traces/tracer.ts"
 
 export type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
@@ -27,6 +28,8 @@ export interface Chain {
   /** What was read earlier and stored, because nodes drop it. */
   readonly answers: Answers
   readonly nodes: Nodes
+  /** Is told the answers of reads. Only that of a run reports anything. */
+  readonly readCheck: ReadCheck
   readonly retrying: Retrying
   /** Takes an event out of its batch, if its details are to be fetched later. */
   readonly defers: (draft: Draft) => boolean
@@ -120,6 +123,7 @@ export const makeChain = (nodes: Nodes): Chain => {
   return {
     answers: noAnswers,
     nodes,
+    readCheck: new ReadCheck(nodes),
     retrying: makeRetrying(nodes),
     defers: () => false,
     storing: Semaphore.makeUnsafe(1),

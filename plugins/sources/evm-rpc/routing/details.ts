@@ -7,6 +7,9 @@ import { describeSelector, type Selector } from "../selectors/selector.ts"
 /** An interest whose selector asks for details. */
 export interface DetailedInterest {
   readonly id: string
+  readonly selector: Selector
+  /** The addresses that the selector names; null if there are none, or if they come from a list or factory. */
+  readonly contracts: ReadonlyArray<string> | null
   readonly include: ReadonlyArray<string>
   readonly reads: ReadonlyArray<Read> | null
   /** The names of all its fields. */
@@ -26,7 +29,9 @@ export const compileDetails = (interests: ReadonlyArray<Interest<Selector>>): De
     const { fields } = described.fields
     const { include = [] }: DetailedSelector = selector
     const reads = wantsReads(selector) ? readsOf(selector, fields, []) : null
-    details.set(id, { id, include, reads, names: Object.keys(fields), mayMatch })
+    const named = "address" in selector ? [selector.address].flat().filter((one) => typeof one === "string") : []
+    const contracts = named.length === 0 ? null : named.map((address) => address.toLowerCase())
+    details.set(id, { id, selector, contracts, include, reads, names: Object.keys(fields), mayMatch })
   }
   return details
 }

@@ -97,7 +97,12 @@ export class Routing {
       .filter(({ id }) => this.listed.has(id) || !this.pending.has(id))
       .map((one) => {
         const followed = partsOf(one.id, one.watched.factory).filter(isFollowed)
-        return new StateRoute(one, factories, followed, this.listed.get(one.id) ?? null)
+        return new StateRoute(
+          { ...one, selector: this.interests.get(one.id)?.selector },
+          factories,
+          followed,
+          this.listed.get(one.id) ?? null,
+        )
       })
     this.blocks = ofKind("block").map(({ id }) => id)
   }

@@ -7,11 +7,12 @@ import { requestsOf, type WatchedState } from "../selectors/state.ts"
 import type { Children, Factories } from "./factories.ts"
 import type { ListedFactory } from "./listed-factory.ts"
 
-type StateInterest = Omit<Interest<unknown>, "selector"> & { readonly watched: WatchedState }
+type StateInterest = Interest<unknown> & { readonly watched: WatchedState }
 
 /** An interest in state: its members at a block, and what to ask for each. */
 export class StateRoute {
   readonly id: string
+  readonly selector: unknown
   readonly watched: WatchedState
   readonly mayMatch: StateInterest["mayMatch"]
   /** The factories whose children are its members. */
@@ -23,12 +24,13 @@ export class StateRoute {
   readonly #requests = new Map<string, ReadonlyArray<StateRequest> | string>()
 
   constructor(
-    { id, watched, mayMatch, lists }: StateInterest,
+    { id, selector, watched, mayMatch, lists }: StateInterest,
     factories: Factories,
     followed: ReadonlyArray<WatchedFactory>,
     listed: ListedFactory | null,
   ) {
     this.id = id
+    this.selector = selector
     this.watched = watched
     this.mayMatch = mayMatch
     this.#lists = lists

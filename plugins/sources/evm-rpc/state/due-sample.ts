@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import type { Cursor } from "../../../../core/model/cursor.ts"
 import type { StoredAnswer } from "../../../../core/plugin/answers.ts"
 import type { SourceEvent } from "../../../../core/plugin/source.ts"
+import type { ReadCheck, Member } from "../reading/state/read-check.ts"
 import type { StateAnswers, StateRequest, Unread } from "../selectors/reads/request.ts"
 import { timeOf } from "../routing/log-events.ts"
 import type { StateRoute } from "../routing/state-route.ts"
@@ -19,11 +20,6 @@ export const sampleCursor = ({ number }: Pick<SampleBlock, "number">): Cursor =>
 const AT_ONCE = 250
 
 const TOO_MANY = `each has more than ${MAX_MEMBERS} members, and only the first ${MAX_MEMBERS} were read; split the monitor`
-
-interface Member {
-  readonly key: string
-  readonly requests: ReadonlyArray<StateRequest>
-}
 
 /** The sample that one interest wants of one block, while it is read. */
 export class DueSample {
@@ -69,6 +65,11 @@ export class DueSample {
     return !this.isComplete && this.unread?.isGone !== true
   }
 
+  /** Whether it shows how the reads fare. It also does if the last member was removed. */
+  get hasAnswers(): boolean {
+    return this.#open.length < this.#wanted.length || this.#keys.length === 0
+  }
+
   get requests(): ReadonlyArray<StateRequest> {
     return this.#open.flatMap((member) => this.#missing(member))
   }
@@ -93,6 +94,11 @@ export class DueSample {
     return this.#open.length < open.length
   }
 
+  tell(check: ReadCheck): Effect.Effect<void> {
+    const answerOf = ({ key }: StateRequest, member: string) => this.#answersOf(member)[key] ?? null
+    return check.noteSample(this.route, this.sample.block.number, this.#complete, answerOf)
+  }
+
   /** Gives the members that were not read their older answers. Returns whether that changed the sample. */
   carryOver(previous: Sample): boolean {
     const { members } = this.sample
@@ -111,27 +117,29 @@ export class DueSample {
       interests: [id],
       time: timeOf(block),
     }
-    const open = new Set(this.#open)
-    return this.#wanted
-      .filter((member) => !open.has(member))
-      .map(({ key, requests }) => {
-        const decode = ({ block, answers }: MemberAnswers) => ({
-          reads: Object.fromEntries(
-            watched.reads.map((read, i) => [read.name, read.decode(answers[requests[i]!.key] ?? null)]),
-          ),
-          block,
-        })
-        const [now, before] = [members.get(key)!, previous?.members.get(key)]
-        const origin = this.route.originOf(key, block.number)
-        const fields = () => ({
-          kind: "state",
-          key,
-          ...origin,
-          ...decode(now),
-          previous: before === undefined ? null : decode(before),
-        })
-        return { ...shared, fields }
+    return this.#complete.map(({ key, requests }) => {
+      const decode = ({ block, answers }: MemberAnswers) => ({
+        reads: Object.fromEntries(
+          watched.reads.map((read, i) => [read.name, read.decode(answers[requests[i]!.key] ?? null)]),
+        ),
+        block,
       })
+      const [now, before] = [members.get(key)!, previous?.members.get(key)]
+      const origin = this.route.originOf(key, block.number)
+      const fields = () => ({
+        kind: "state",
+        key,
+        ...origin,
+        ...decode(now),
+        previous: before === undefined ? null : decode(before),
+      })
+      return { ...shared, fields }
+    })
+  }
+
+  get #complete(): ReadonlyArray<Member> {
+    const open = new Set(this.#open)
+    return this.#wanted.filter((member) => !open.has(member))
   }
 
   #answersOf(key: string): MemberAnswers["answers"] {

@@ -2,6 +2,8 @@ import { Effect } from "effect"
 import type { Answers } from "../../../../core/plugin/answers.ts"
 import { DEFER_AFTER_MS } from "../reading/background-reads.ts"
 import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
+import type { Chain } from "../reading/chain.ts"
+import type { ReadCheck } from "../reading/state/read-check.ts"
 import { readState } from "../reading/state/reader.ts"
 import { mayChangeWithTime, type StateAnswers, stateRequest, type Unread } from "../selectors/reads/request.ts"
 import type { StateRoute } from "../routing/state-route.ts"
@@ -47,10 +49,12 @@ const readStateWithTimeout = (): typeof readState => {
 export class SampleReader {
   readonly #nodes: Nodes
   readonly #answers: Answers
+  readonly #check: ReadCheck
   /** Why the last sample of an interest was unknown. Its next ones get one attempt, so that it keeps up. */
   readonly #failing = new WeakMap<StateRoute, string>()
 
-  constructor(nodes: Nodes, answers: Answers) {
+  constructor({ nodes, answers, readCheck }: Chain) {
+    this.#check = readCheck
     this.#nodes = nodes
     this.#answers = answers
   }
@@ -82,6 +86,8 @@ export class SampleReader {
       one.unread = { ...one.unread!, reason: this.#failing.get(one.route) ?? one.unread!.reason }
       this.#failing.set(one.route, one.unread.reason)
     }
+    const newest = new Map(due.filter(({ hasAnswers }) => hasAnswers).map((one) => [one.route, one]))
+    for (const one of newest.values()) yield* one.tell(this.#check)
     return due
   })
 

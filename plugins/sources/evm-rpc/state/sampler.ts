@@ -56,7 +56,7 @@ export class Sampler {
   constructor(chain: Chain, tested: number | null = null) {
     this.#chain = chain
     this.#tested = tested
-    this.reader = new SampleReader(chain.nodes, chain.answers)
+    this.reader = new SampleReader(chain)
   }
 
   /** Shortens a range whose samples would be too many for one batch. */

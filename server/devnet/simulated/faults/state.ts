@@ -1,16 +1,18 @@
+import { SHARED_CODE } from "../../../../plugins/sources/evm-rpc/reading/state/shared-call.ts"
 import type { NodeFault, RpcCall } from "../fault.ts"
 import { headOf, type View } from "../methods.ts"
-import { answerShared, STATE_METHODS } from "../state.ts"
+import { answerShared, answerState, blockIndexOf, codeOf, STATE_METHODS, stateAt } from "../state.ts"
 
 /** The block whose state a call asks for, if the node has it. */
 const blockOf = ({ method, params }: RpcCall, view: View) => {
   if (!STATE_METHODS.has(method)) return undefined
-  const at = params.at(-1)
+  const at = params[blockIndexOf(method)]
   const block = at?.blockHash === undefined ? view.chain.at(Number(at)) : view.chain.byHash(at.blockHash)
   return block !== undefined && block.number <= headOf(view) ? block : undefined
 }
 
-const isShared = ({ method, params }: RpcCall): boolean => method === "eth_call" && params[0].to === undefined
+const isShared = ({ method, params }: RpcCall): boolean =>
+  method === "eth_call" && codeOf(params)?.startsWith(SHARED_CODE) === true
 
 /** A full node, which keeps the state of its newest blocks only. */
 export const noArchive = (blocks: number): NodeFault => ({
@@ -29,7 +31,7 @@ export const callGasLimit = (reads: number): NodeFault => ({
   says: `gives a call only enough gas for ${reads} reads`,
   answer: (call, view, given) => {
     const block = isShared(call) ? blockOf(call, view) : undefined
-    return block === undefined ? given() : answerShared(block, call.params[0].data, reads)
+    return block === undefined ? given() : answerShared(block, call.params, reads)
   },
 })
 
@@ -58,7 +60,74 @@ export const stateByNumberOnly = (): NodeFault => ({
   name: "state-by-number-only",
   says: "refuses to read state by block hash",
   answer: ({ method, params }, _, given) =>
-    STATE_METHODS.has(method) && typeof params.at(-1) === "object"
+    STATE_METHODS.has(method) && typeof params[blockIndexOf(method)] === "object"
       ? { error: { code: -32602, message: "invalid argument: cannot unmarshal object into a block number" } }
       : given(),
+})
+
+/** Like HyperEVM's public endpoint. */
+export const stateOfHead = (): NodeFault => ({
+  name: "state-of-head",
+  says: "answers from its head, whatever block is named",
+  answer: ({ method, params }, view, given) =>
+    STATE_METHODS.has(method) ? answerState(view.chain.at(headOf(view))!, method, params) : given(),
+})
+
+/** Like Frontier. Its calls run in the newest block whose state it has. */
+export const zeroForLateState = (blocks: number): NodeFault => ({
+  name: "zero-for-late-state",
+  says: `lacks the state of its newest ${blocks} blocks, and answers zero for it`,
+  answer: (call, view, given) => {
+    const { method, params } = call
+    const newest = headOf({ chain: view.chain, lag: view.lag + blocks })
+    if (!STATE_METHODS.has(method) || (blockOf(call, view)?.number ?? newest + 1) <= newest) return given()
+    if (method === "eth_call") return answerState(view.chain.at(newest)!, method, params)
+    return { result: method === "eth_getBalance" ? "0x0" : `0x${"0".repeat(64)}` }
+  },
+})
+
+export const noStateOverrides = (how: "refuses" | "ignores"): NodeFault => ({
+  name: "no-state-overrides",
+  says: `${how} state overrides`,
+  answer: ({ method, params }, _, given) => {
+    if (method !== "eth_call" || params.length < 3) return given()
+    return how === "ignores"
+      ? { result: "0x" }
+      : { error: { code: -32602, message: "too many arguments, want at most 2" } }
+  },
+})
+
+export const onlyPlainCalls = (): NodeFault => ({
+  name: "only-plain-calls",
+  says: "fails calls that bring their own code",
+  answer: ({ method, params }, _, given) =>
+    method === "eth_call" && codeOf(params) !== undefined
+      ? { error: { code: -32603, message: "Internal Server Error" } }
+      : given(),
+})
+
+export const shortSlots = (): NodeFault => ({
+  name: "short-slots",
+  says: "omits the leading zeros of a slot, and all digits of an empty one",
+  answer: ({ method }, _, given) => {
+    const answer = given()
+    return method === "eth_getStorageAt" && "result" in answer
+      ? { result: String(answer.result).replace(/^0x0*/, "0x") }
+      : answer
+  },
+})
+
+/** Like Arbitrum, but without the precompile that has the chain's own number. */
+export const otherEvmNumber = (): NodeFault => ({
+  name: "other-evm-number",
+  says: "gives calls the block number of another chain",
+  answer: (call, view, given) => {
+    const block = isShared(call) ? blockOf(call, view) : undefined
+    return block === undefined
+      ? given()
+      : answerShared(
+          { ...block, state: (question) => stateAt(block, question), number: 9e6 + (block.number >> 3) },
+          call.params,
+        )
+  },
 })

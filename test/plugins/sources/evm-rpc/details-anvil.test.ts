@@ -203,6 +203,22 @@ describe("contracts on a real node", { concurrent: false }, () => {
   )
 
   inRealTime(
+    "tell that a pool lost half its assets, whatever else the block holds",
+    Effect.gen(function* () {
+      const start = yield* send(call(VAULT, "setAssets", 1000))
+      const { reach, events } = yield* watchFrom(start + 1, [documented("pool-lost-half")])
+      yield* reach(yield* send(call(VAULT, "withdraw", 600), call(VAULT, "setAssets", 1000)))
+      yield* reach(yield* send(call(VAULT, "withdraw", 350), call(VAULT, "withdraw", 350)))
+      yield* reach(yield* send(call(VAULT, "withdraw", 150)))
+      yield* until("the last withdrawal matches", () => events("pool-lost-half").at(-1)?.args.assets === "150")
+      assert.deepStrictEqual(
+        events("pool-lost-half").map(({ args, reads }) => `${args.assets} of ${reads.before}`),
+        ["600 of 1000", "150 of 300"],
+      )
+    }),
+  )
+
+  inRealTime(
     "match each of the five example monitors, and only when it should",
     Effect.gen(function* () {
       const fund = (value: bigint) => Effect.promise(() => node.client.setBalance({ address: WALLET, value }))

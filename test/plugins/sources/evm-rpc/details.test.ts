@@ -365,6 +365,9 @@ describe("a monitor is refused", () => {
     [{ balance: "0x12" }, "n.balance: expected an address"],
     [{ balance: "$address", slot: 1 }, "n.slot: cannot be combined with balance"],
     [{ storage: "$address", slot: 0, type: "string" }, "does not fit one slot"],
+    [{ ...plus(1), blocks_ago: 101 }, "n.blocks_ago: expected a whole number from 0 to 100"],
+    [{ balance: "$address", blocks_ago: -1 }, "n.blocks_ago: expected a whole number"],
+    [{ balance: "$address", blocks_ago: 0.5 }, "n.blocks_ago: expected a whole number"],
     [{}, "expected address and function"],
   ] as const)("for the read %j", ([n, message]) => assert.include(problemsOf({ ...transfers, reads: { n } }), message))
 

@@ -1,6 +1,6 @@
 import { type Fields, type FieldValue, UNREAD } from "../../../../../core/model/fields.ts"
 import type { SourceEvent } from "../../../../../core/plugin/source.ts"
-import type { BlockId } from "../state/node-reader.ts"
+import type { BlockId } from "../state/block-proof.ts"
 import type { DetailedInterest } from "../../routing/details.ts"
 
 /** An event for one interest, while its details are fetched. */

@@ -1,6 +1,7 @@
 import { Effect } from "effect"
 import type { FieldValue } from "../../../../../core/model/fields.ts"
 import type { Chain } from "../chain.ts"
+import type { EventAnswer } from "../state/read-check.ts"
 import { readState } from "../state/reader.ts"
 import type { Unread } from "../../selectors/reads/request.ts"
 import { byBlock, contractOf, type Draft, fieldAt } from "./draft.ts"
@@ -29,6 +30,7 @@ export const addReads = Effect.fnUntraced(function* (chain: Chain, drafts: Reado
   if (drafts.length === 0) return
   const stored = yield* load(chain, drafts)
   const changed = new Map<string, { readonly primary: number; readonly known: Map<string, string | null> }>()
+  const answered = new Map<Draft, Array<EventAnswer>>()
 
   const readBlock = Effect.fnUntraced(function* (ofBlock: ReadonlyArray<Draft>) {
     const { block } = ofBlock[0]!
@@ -44,10 +46,14 @@ export const addReads = Effect.fnUntraced(function* (chain: Chain, drafts: Reado
     for (const [i, draft] of ofBlock.entries()) {
       const values: Record<string, FieldValue> = Object.create(null)
       draft.fields["reads"] = values
+      answered.set(draft, [])
       for (const { read, request } of bound[i]!)
         if (request === null) values[read.name] = null
-        else if (known.has(request.key)) values[read.name] = read.decode(known.get(request.key)!)
-        else failed.set(draft, unread.get(request.key)!)
+        else if (known.has(request.key)) {
+          const answer = known.get(request.key)!
+          values[read.name] = read.decode(answer)
+          answered.get(draft)!.push({ cursor: draft.event.cursor, read, request, answer })
+        } else failed.set(draft, unread.get(request.key)!)
     }
     return failed
   })
@@ -68,5 +74,10 @@ export const addReads = Effect.fnUntraced(function* (chain: Chain, drafts: Reado
   )
   // Also after a failure: the nodes may have dropped these blocks by the next attempt.
   if (changed.size > 0) yield* chain.storing.withPermit(store)
+  for (const [interest, own] of Map.groupBy(drafts, (draft) => draft.interest))
+    yield* chain.readCheck.noteEvents(
+      interest,
+      own.flatMap((draft) => answered.get(draft) ?? []),
+    )
   yield* Effect.fromResult(result)
 })

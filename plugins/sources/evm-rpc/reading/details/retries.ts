@@ -6,7 +6,7 @@ import type { RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
 import { mayChangeWithTime, type Unread } from "../../selectors/reads/request.ts"
 import { blockByNumber, headerOrNull, lacks } from "../block-reads.ts"
-import type { BlockId } from "../state/node-reader.ts"
+import type { BlockId } from "../state/block-proof.ts"
 import type { Draft } from "./draft.ts"
 
 /** About 13 s of waiting for a node that is busy or late. */

@@ -2,7 +2,8 @@ import { Effect } from "effect"
 import type { Fields } from "../../../../../core/model/fields.ts"
 import type { SourceRefused } from "../../../../../core/plugin/error.ts"
 import { fetchLatestHeader } from "../block-reads.ts"
-import type { BlockId } from "../state/node-reader.ts"
+import type { BlockId } from "../state/block-proof.ts"
+import type { ReadBlock } from "../state/node-reader.ts"
 import { readState } from "../state/reader.ts"
 import { stateRequest, type Unread } from "../../selectors/reads/request.ts"
 import { outputDecoder } from "../../selectors/reads/values.ts"
@@ -70,7 +71,8 @@ export class Tokens {
     )
     if (found.unread.size > 0) {
       const latest = yield* this.#nodes.use(fetchLatestHeader)
-      if (latest.number > block.number) yield* this.#fetch([...found.unread.keys()], latest, found)
+      if (latest.number > block.number)
+        yield* this.#fetch([...found.unread.keys()], { ...latest, orLater: true }, found)
     }
     for (const [address, token] of found.tokens) this.#remember(address, token)
     return found
@@ -79,7 +81,7 @@ export class Tokens {
   readonly #fetch = Effect.fnUntraced(function* (
     this: Tokens,
     addresses: ReadonlyArray<string>,
-    block: BlockId,
+    block: ReadBlock,
     found: TokenAnswers,
   ) {
     const { answers, unread } = yield* readState(this.#nodes, block, addresses.flatMap(requestsOf))

@@ -1,7 +1,7 @@
 import type { Call } from "../../rpc/client.ts"
-import { areDigits, HASH_LENGTH, MalformedAnswer, show } from "../../wire/values.ts"
-import type { StateRequest } from "../../selectors/reads/request.ts"
-import { findOutput, sharedInput } from "./shared-call.ts"
+import { areDigits, HASH_LENGTH, MalformedAnswer, show, ZERO_ADDRESS } from "../../wire/values.ts"
+import { isCall, type StateRequest } from "../../selectors/reads/request.ts"
+import { findOutput, SHARED_CODE, sharedInput } from "./shared-call.ts"
 
 /** A block by its hash (EIP-1898), or by its number in hex. */
 export type BlockParameter = { readonly blockHash: string } | string
@@ -11,21 +11,65 @@ export const OUT_OF_GAS: unique symbol = Symbol("out of gas")
 
 const REVERT = /revert/i
 const NO_GAS = /out ?of ?gas/i
-const HALT = /invalid ?(?:fe)?(?:opcode|jump)|opcodenotfound|bad ?(?:instruction|jump)|stack ?(?:under|over)flow/i
+
+/** How geth, reth, Besu and Nethermind name the halts of the EVM. */
+const HALT = new RegExp(
+  [
+    "invalid ?(?:(?:0x)?fe ?)?(?:opcode|jump|code)",
+    "opcode ?not ?(?:found|activated)",
+    "bad ?(?:instruction|jump)",
+    "stack ?(?:underflow|overflow|limit)",
+    "write protection|static ?call ?violation|state ?change",
+    "return data out of bounds|out ?of ?offset|access ?violation",
+    "(?:gas|nonce) uint64 overflow",
+    "call ?(?:depth exceeded|too ?deep)",
+    "insufficient balance for transfer|address collision|max code size",
+  ].join("|"),
+  "i",
+)
+
+/** reth and Frontier put this before the name of any halt, but also before a failure of their database. */
+const ANY_HALT = /\bevm (?:error|fatal)\b/i
+const OWN_FAULT = /database|external|provider|trie|prun|discarded|available|header|time.?d? ?out/i
 
 /** A revert is checked first, because its reason is the contract's own text and can look like any other error. */
 const executionError = (error: unknown): symbol | undefined => {
   const text = JSON.stringify(error)
   if (REVERT.test(text) || HALT.test(text)) return REVERTED
-  return NO_GAS.test(text) ? OUT_OF_GAS : undefined
+  if (NO_GAS.test(text)) return OUT_OF_GAS
+  return ANY_HALT.test(text) && !OWN_FAULT.test(text) ? REVERTED : undefined
 }
 
-/** No call names its gas: nodes then use their own limit, and some refuse a higher one. */
-export const sharedCall = (requests: ReadonlyArray<StateRequest>, block: BlockParameter): Call => ({
+/**
+ * With an override, the reads come from address 0, as those of a plain call do. No call names its gas: nodes then use
+ * their own limit, and some refuse a higher one.
+ */
+export const sharedCall = (requests: ReadonlyArray<StateRequest>, block: BlockParameter, overrides: boolean): Call => ({
   method: "eth_call",
-  params: [{ data: sharedInput(requests) }, block],
+  params: overrides
+    ? [{ to: ZERO_ADDRESS, data: `0x${sharedInput(requests)}` }, block, { [ZERO_ADDRESS]: { code: SHARED_CODE } }]
+    : [{ data: SHARED_CODE + sharedInput(requests) }, block],
   resultOfError: findOutput,
 })
+
+/** Tells only in which block it ran. */
+export const witnessCall = (block: BlockParameter): Call => sharedCall([], block, false)
+
+/** Code that returns the word on the stack, and then the word 0x6277, which no other answer ends with. */
+export const RETURN_WORD = "60005261627760205260406000f3"
+
+/** Reads a balance with BALANCE, or a slot with SLOAD. */
+export const evmRead = ({ kind, address, data }: StateRequest, block: BlockParameter): Call => ({
+  method: "eth_call",
+  params:
+    kind === "balance"
+      ? [{ data: `0x73${address.slice(2)}31${RETURN_WORD}` }, block]
+      : [{ to: address, data: "0x" }, block, { [address]: { code: `0x7f${data.slice(2)}54${RETURN_WORD}` } }],
+})
+
+/** Whether `evmRead` ran, and found something other than zero. */
+export const isNonZeroInEvm = (result: unknown): boolean =>
+  typeof result === "string" && /^0x(?!0{64})[0-9a-f]{64}0{60}6277$/i.test(result)
 
 export const singleCall = ({ kind, address, data }: StateRequest, block: BlockParameter): Call => {
   if (kind === "balance") return { method: "eth_getBalance", params: [address, block] }
@@ -37,14 +81,19 @@ export const singleCall = ({ kind, address, data }: StateRequest, block: BlockPa
 const MAX_ANSWER_BYTES = 2 ** 20
 
 /** Reads the result of `singleCall`. Balances and slots become one word. Throws `MalformedAnswer`. */
-export const singleAnswer = ({ kind, address }: StateRequest, result: unknown): string | null => {
+export const singleAnswer = (request: StateRequest, result: unknown): string | null => {
   if (result === REVERTED) return null
   if (typeof result === "string" && result.startsWith("0x") && areDigits(result, 2)) {
     if (result.length > 2 + 2 * MAX_ANSWER_BYTES) return null
-    if (kind === "view" || kind === "call") {
+    if (isCall(request)) {
       if (result.length % 2 === 0) return result.toLowerCase()
-    } else if (result.length > 2 && result.length <= HASH_LENGTH)
-      return `0x${result.slice(2).toLowerCase().padStart(64, "0")}`
+    } else if (result.length <= HASH_LENGTH) return `0x${result.slice(2).toLowerCase().padStart(64, "0")}`
   }
-  throw new MalformedAnswer(`the answer for ${address} should be hex data, but is ${show(result)}`)
+  throw new MalformedAnswer(`the answer for ${request.address} should be hex data, but is ${show(result)}`)
 }
+
+const ZERO_WORD = `0x${"0".repeat(64)}`
+
+/** Whether it is an empty balance or slot. Frontier also gives that for a block whose state it lacks. */
+export const isZero = (request: StateRequest, answer: string | null): boolean =>
+  !isCall(request) && answer === ZERO_WORD

@@ -1,52 +1,46 @@
-import { Clock, Effect, Result } from "effect"
+import { Effect, Result } from "effect"
 import { blockByNumber, headerAt, lacks } from "../block-reads.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
-import type { RpcFailure } from "../../rpc/errors.ts"
+import { isTooLarge, type RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
-import type { Header } from "../../wire/header.ts"
-import { toQuantity } from "../../wire/values.ts"
-import { OUT_OF_GAS, sharedCall, singleAnswer, singleCall } from "./calls.ts"
-import { mayRefuseHashes, mayRefuseSharing } from "./refusals.ts"
-import type { StateRequest } from "../../selectors/reads/request.ts"
-import { canShare, findOutput, sharedAnswers, sharedGroups, TOO_LARGE } from "./shared-call.ts"
-
-export type BlockId = Pick<Header, "number" | "hash">
+import { optionalQuantity } from "../../wire/optional.ts"
+import { type BlockId, BlockProof, type Singles } from "./block-proof.ts"
+import { OUT_OF_GAS, sharedCall, singleAnswer, singleCall, witnessCall } from "./calls.ts"
+import { type Learned, learnedOf, type Traits } from "./learned.ts"
+import { exceedsLimit, mayConcernCall, mayRefuseHashes, mayRefuseSharing } from "./refusals.ts"
+import { isCall, type StateRequest } from "../../selectors/reads/request.ts"
+import { canShare, sharedGroups, type SharedOutput, sharedOutput, TOO_COSTLY } from "./shared-call.ts"
 
 /** The answer to each request, by its key. */
 export type NodeAnswers = Map<string, Result.Result<string | null, RpcFailure>>
 
-/** What a node accepts. */
-interface Traits {
-  /** The most reads in a shared call; 0 if it runs none. */
-  readonly maxShared: number
-  readonly byHash: boolean
-}
+/** The block to read. With `orLater`, an answer from the node's head counts too. */
+export type ReadBlock = BlockId & { readonly orLater?: boolean }
 
-const BEST: Traits = { maxShared: Number.POSITIVE_INFINITY, byHash: true }
+type Requests = ReadonlyArray<StateRequest>
+type Output = Result.Result<SharedOutput, RpcFailure>
 
-/** A refusal may have had another cause, so what was learned expires. */
-const LEARNED_MS = 600_000
-
-const learnedByNode = new WeakMap<RpcNode, Traits & { readonly until: number }>()
+const HEAD: Call = { method: "eth_blockNumber", params: [] }
 
 /** Reads from one node: in one request, or in as many as its limits need. */
 export const readOnNode = Effect.fnUntraced(function* (
   node: RpcNode,
-  block: BlockId,
-  requests: ReadonlyArray<StateRequest>,
-): Effect.fn.Return<NodeAnswers, RpcFailure> {
-  const now = yield* Clock.currentTimeMillis
-  const learned = learnedByNode.get(node)
-  const known = learned !== undefined && now < learned.until ? learned : BEST
-  let attempt = new Attempt(node, block, known)
+  block: ReadBlock,
+  requests: Requests,
+): Effect.fn.Return<NodeAnswers> {
+  const learned = yield* learnedOf(node)
+  const known = learned.traits
+  let attempt = new Attempt(node, block, learned, known)
   yield* attempt.run(requests)
   if (known.byHash && attempt.answers.values().every((one) => Result.isFailure(one) && mayRefuseHashes(one.failure))) {
-    attempt = new Attempt(node, block, { ...known, byHash: false })
+    attempt = new Attempt(node, block, learned, { ...known, byHash: false })
     yield* attempt.run(requests)
   }
   const { answers, traits } = attempt
-  if (traits !== known && answers.values().every(Result.isSuccess))
-    learnedByNode.set(node, { ...traits, until: now + LEARNED_MS })
+  if (answers.values().every(Result.isSuccess)) {
+    if (traits !== known) learned.traits = traits
+    learned.hasFailed = false
+  }
   return answers
 })
 
@@ -54,72 +48,190 @@ class Attempt {
   readonly answers: NodeAnswers = new Map()
   traits: Traits
   readonly #node: RpcNode
-  readonly #block: BlockId
-  /** Reads that need more gas or room than they got in a shared call. */
-  readonly #alone = new Set<StateRequest>()
+  readonly #block: ReadBlock
+  readonly #learned: Learned
+  readonly #proof: BlockProof
+  /** Reads that go alone. True if a shared call gave them their full gas, but no value. */
+  readonly #alone = new Map<StateRequest, boolean>()
+  #hasWitness: boolean
+  /** After a refusal only one shared call is sent, until its form is accepted. */
+  #isRefused = false
+  /** Whether the node was seen to answer a single read. */
+  #isUp = false
 
-  constructor(node: RpcNode, block: BlockId, traits: Traits) {
+  constructor(node: RpcNode, block: ReadBlock, learned: Learned, traits: Traits) {
     this.#node = node
     this.#block = block
+    this.#learned = learned
+    this.#proof = new BlockProof(node, block, learned, traits.byHash)
+    this.#hasWitness = learned.hasWitness && block.orLater !== true
     this.traits = traits
   }
 
-  /** Each round answers a read, takes one out of the shared calls, or makes them smaller. */
-  readonly run = Effect.fnUntraced(function* (this: Attempt, requests: ReadonlyArray<StateRequest>) {
-    const at = this.traits.byHash ? { blockHash: this.#block.hash } : toQuantity(this.#block.number)
+  /** Each round answers a read, takes one out of the shared calls, or moves on to a simpler form. */
+  readonly run = Effect.fnUntraced(function* (this: Attempt, requests: Requests) {
     for (let open = requests; open.length > 0; open = open.filter(({ key }) => !this.answers.has(key))) {
-      const { maxShared } = this.traits
-      const shares = (request: StateRequest) => maxShared > 0 && canShare(request) && !this.#alone.has(request)
-      const groups = sharedGroups(open.filter(shares), maxShared)
-      const singles = open.filter((request) => !shares(request))
-      const answers = yield* this.#send([
-        ...groups.map((group) => sharedCall(group, at)),
-        ...singles.map((request) => singleCall(request, at)),
-      ])
-      for (const [i, group] of groups.entries()) this.#keepShared(group, answers[i]!)
-      for (const [i, request] of singles.entries())
-        this.answers.set(request.key, yield* Effect.result(this.#readSingle(request, answers[groups.length + i]!)))
+      const round = yield* Effect.result(this.#round(open))
+      if (Result.isFailure(round)) this.#fail(open, round.failure)
     }
   })
 
-  /** Answers by number count only if that number has the wanted hash before and after them. */
-  readonly #send = Effect.fnUntraced(function* (this: Attempt, calls: ReadonlyArray<Call>) {
-    const { client } = this.#node
-    if (this.traits.byHash) return yield* client.batch(calls)
-    const { number, hash } = this.#block
-    const answers = yield* client.batch([blockByNumber(number), ...calls, blockByNumber(number)])
-    for (const answer of [answers[0]!, answers.at(-1)!])
-      if ((yield* headerAt(this.#node, answer, number))?.hash !== hash) return yield* lacks(this.#node, number)
-    return answers.slice(1, -1)
+  readonly #round = Effect.fnUntraced(function* (this: Attempt, open: Requests) {
+    const { at } = this.#proof
+    const { maxShared, overrides } = this.traits
+    const shares = (request: StateRequest) =>
+      maxShared > 0 && canShare(request) && !this.#alone.has(request) && !this.#learned.worksOnlyAlone(request)
+    const groups = sharedGroups(open.filter(shares), maxShared).slice(0, this.#isRefused ? 1 : undefined)
+    const singles = open.filter((request) => !shares(request))
+    // Single reads do not tell their block. The calls around them do, also if the node advances meanwhile.
+    const around = singles.length === 0 ? [] : [this.#hasWitness ? witnessCall(at) : HEAD]
+    const [before, inner, after] = yield* this.#send(
+      around,
+      [...groups.map((group) => sharedCall(group, at, overrides)), ...singles.map((one) => singleCall(one, at))],
+      around,
+    )
+    const outputs = groups.map((_, i) => this.#outputOf(inner[i]!))
+    const witnesses = this.#hasWitness ? [...before, ...after].map((answer) => this.#outputOf(answer)) : []
+    const read = yield* Effect.forEach(singles, (one, i) =>
+      Effect.result(this.#readSingle(one, inner[groups.length + i]!)),
+    )
+    const answered = new Map(read.flatMap((one, i) => (Result.isSuccess(one) ? [[singles[i]!, one.success]] : [])))
+    const ofShared = yield* this.#refusalIn(outputs, groups[0]?.[0], false)
+    const ofWitness = yield* this.#refusalIn(witnesses, singles[0], answered.size > 0)
+    // After a refusal, what failed is asked again.
+    const isRefused = ofShared !== null || ofWitness !== null
+
+    for (const [i, output] of outputs.entries())
+      if (Result.isSuccess(output)) yield* this.#keepShared(groups[i]!, output.success)
+      else if (ofShared === null) this.#fail(groups[i]!, output.failure)
+    for (const [i, one] of read.entries())
+      if (Result.isFailure(one) && !isRefused) this.#fail([singles[i]!], one.failure)
+    if (answered.size > 0 && ofWitness === null) {
+      const heads = [...before, ...after].map((answer) => optionalQuantity(Result.getOrNull(answer)))
+      const kept = yield* Effect.result(this.#keepSingles(answered, witnesses, heads))
+      if (Result.isFailure(kept)) this.#fail([...answered.keys()], kept.failure)
+    }
+
+    // A form is given up only at the second refusal in a row.
+    if (this.#isRefused && ofShared !== null) this.#simplify(ofShared, groups[0]!.length)
+    else if (this.#isRefused && ofWitness !== null) this.#hasWitness = false
+    this.#isRefused = isRefused
   })
 
-  #keepShared(group: ReadonlyArray<StateRequest>, answer: Answer): void {
-    if (Result.isFailure(answer) && !mayRefuseSharing(answer.failure)) {
-      for (const { key } of group) this.answers.set(key, Result.fail(answer.failure))
-      return
-    }
-    const output = Result.isSuccess(answer) ? findOutput(answer.success) : undefined
-    if (output === undefined) {
-      this.traits = { ...this.traits, maxShared: Math.min(this.traits.maxShared, group.length >> 2) }
-      return
-    }
-    const answers = sharedAnswers(output).slice(0, group.length)
-    if (answers.length === 0) for (const request of group) this.#alone.add(request)
-    for (const [i, one] of answers.entries())
-      if (one === TOO_LARGE) this.#alone.add(group[i]!)
-      else this.answers.set(group[i]!.key, Result.succeed(one))
+  /**
+   * The failure of shared calls or witnesses, if another form may help. In an outage none does.
+   *
+   * @param request is read alone to tell the two apart
+   */
+  readonly #refusalIn = Effect.fnUntraced(function* (
+    this: Attempt,
+    outputs: ReadonlyArray<Output>,
+    request: StateRequest | undefined,
+    isAnswered: boolean,
+  ) {
+    const learned = this.#learned
+    const failure = outputs.filter(Result.isFailure).find((one) => mayConcernCall(one.failure))?.failure
+    if (failure === undefined || request === undefined) return null
+    if (this.#isUp || isAnswered || mayRefuseSharing(failure)) return failure
+    const isFirst = !learned.hasFailed && failure.kind !== "unsupported"
+    learned.hasFailed = true
+    if (isFirst || (learned.lacksCalls && isCall(request))) return null
+    const single = yield* Effect.result(this.#node.client.call(singleCall(request, this.#proof.at)))
+    if (Result.isFailure(single) && mayRefuseHashes(single.failure)) return yield* single.failure
+    learned.lacksCalls ||= isCall(request) && Result.isFailure(single) && single.failure.kind === "unsupported"
+    this.#isUp = Result.isSuccess(single)
+    return this.#isUp ? failure : null
+  })
+
+  #simplify(refusal: RpcFailure, size: number): void {
+    const { traits } = this
+    this.traits =
+      traits.overrides && !isTooLarge(refusal) && !exceedsLimit(refusal)
+        ? { ...traits, overrides: false }
+        : { ...traits, maxShared: size >> 2 }
   }
+
+  /** Sends three lists of calls in their order. Answers by number count only if that number has the wanted hash. */
+  readonly #send = Effect.fnUntraced(function* (
+    this: Attempt,
+    before: ReadonlyArray<Call>,
+    inner: ReadonlyArray<Call>,
+    after: ReadonlyArray<Call>,
+  ) {
+    const { client } = this.#node
+    const { number, hash } = this.#block
+    const header = this.traits.byHash ? [] : [blockByNumber(number)]
+    const stages = [[...header, ...before], inner, [...after, ...header]]
+    // Without batches, calls of one method are sent at the same time.
+    const answers = yield* Effect.forEach(client.batchSize > 1 ? [stages.flat()] : stages, client.batch).pipe(
+      Effect.map((parts) => parts.flat()),
+      Effect.catch((failure) => Effect.succeed(stages.flat().map((): Answer => Result.fail(failure)))),
+    )
+    const headers = this.traits.byHash ? [] : [answers.shift()!, answers.pop()!]
+    if (answers.some(Result.isSuccess))
+      for (const answer of headers)
+        if ((yield* headerAt(this.#node, answer, number))?.hash !== hash) return yield* lacks(this.#node, number)
+    return [answers.splice(0, before.length), answers.splice(0, inner.length), answers] as const
+  })
+
+  #outputOf(answer: Answer): Output {
+    return Result.flatMap(answer, (result) => {
+      const output = sharedOutput(result)
+      return output === undefined
+        ? Result.fail(this.#node.client.failure("refused", "eth_call: the node did not run the code that it was sent"))
+        : Result.succeed(output)
+    })
+  }
+
+  #fail(requests: Requests, failure: RpcFailure): void {
+    for (const { key } of requests) if (!this.answers.has(key)) this.answers.set(key, Result.fail(failure))
+  }
+
+  readonly #keepShared = Effect.fnUntraced(function* (this: Attempt, group: Requests, output: SharedOutput) {
+    if (this.#block.orLater !== true) yield* this.#proof.checkWitness(output.witness)
+    const answers = output.answers.slice(0, group.length)
+    if (answers.length === 0) for (const request of group) this.#alone.set(request, false)
+    for (const [i, answer] of answers.entries()) {
+      const request = group[i]!
+      // A contract can tell a shared call from a plain one. That of a creation has another sender, so it is never trusted.
+      const isTrusted = answer !== null || (this.traits.overrides && this.#learned.revertedAlone(request))
+      if (answer === TOO_COSTLY || !isTrusted) this.#alone.set(request, true)
+      else this.answers.set(request.key, Result.succeed(answer))
+    }
+  })
+
+  readonly #keepSingles = Effect.fnUntraced(function* (
+    this: Attempt,
+    singles: Singles,
+    witnesses: ReadonlyArray<Output>,
+    heads: ReadonlyArray<number | null>,
+  ) {
+    if (witnesses.length > 0) {
+      for (const output of witnesses) yield* this.#proof.checkWitness((yield* Effect.fromResult(output)).witness)
+      yield* this.#proof.checkZeros(singles)
+    } else if (this.#block.orLater !== true) {
+      this.#learned.hasWitness = false
+      const isHead = heads.every((head) => head === this.#block.number)
+      for (const [request, failure] of yield* this.#proof.unproven(singles, isHead)) this.#fail([request], failure)
+    }
+    for (const [request, answer] of singles) {
+      if (this.answers.has(request.key)) continue
+      this.answers.set(request.key, Result.succeed(answer))
+      if (this.#alone.get(request) === true) this.#learned.retried(request, answer)
+    }
+  })
 
   #readSingle(request: StateRequest, answer: Answer): Effect.Effect<string | null, RpcFailure> {
     const { client } = this.#node
-    return Effect.flatMap(Effect.fromResult(answer), (result) =>
+    return Effect.flatMap(Effect.fromResult(answer), (result) => {
+      if (result !== OUT_OF_GAS) return client.read(() => singleAnswer(request, result))
+      // As a failure, an endless loop would let any contract turn its events into dead letters.
+      if (this.#alone.get(request) === true) return Effect.succeed(null)
       // The limit is the node's own, so another node may have a value.
-      result === OUT_OF_GAS
-        ? client.failure(
-            "refused",
-            `a call of ${request.address} needs more gas than the node allows; add a node with a higher limit to urls`,
-          )
-        : client.read(() => singleAnswer(request, result)),
-    )
+      return client.failure(
+        "refused",
+        `a call of ${request.address} needs more gas than the node allows; add a node with a higher limit to urls`,
+      )
+    })
   }
 }

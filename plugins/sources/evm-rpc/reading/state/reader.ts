@@ -2,17 +2,52 @@ import { Effect, Result } from "effect"
 import type { SourceRefused } from "../../../../../core/plugin/error.ts"
 import { isTransient, RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
-import { type BlockId, readOnNode } from "./node-reader.ts"
+import { earlierBlocks } from "./earlier-blocks.ts"
+import { type ReadBlock, readOnNode } from "./node-reader.ts"
 import { exceedsLimit, hasDropped, lacksState } from "./refusals.ts"
 import type { StateAnswers, StateRequest, Unread } from "../../selectors/reads/request.ts"
 
-/**
- * Reads the state after a block. What one node leaves unanswered is asked of the next, once, so a read that no node
- * serves does not affect the others.
- */
+const BLOCKS_AT_ONCE = 4
+
+const allUnread = (requests: ReadonlyArray<StateRequest>, { reason }: RpcFailure): StateAnswers => ({
+  answers: new Map(),
+  unread: new Map(requests.map(({ key }) => [key, { isGone: false, isTemporary: true, exceedsLimits: false, reason }])),
+})
+
+/** Reads the state after a block, or after an earlier one of its fork. There is no value before the first block. */
 export const readState = Effect.fnUntraced(function* (
   nodes: Nodes,
-  block: BlockId,
+  block: ReadBlock,
+  requests: ReadonlyArray<StateRequest>,
+): Effect.fn.Return<StateAnswers, SourceRefused> {
+  if (requests.every(({ blocksAgo }) => blocksAgo === 0)) return yield* readAfter(nodes, block, requests)
+  const byDistance = Map.groupBy(requests, ({ blocksAgo }) => blocksAgo)
+  const distances = [...byDistance.keys()].filter((back) => back > 0 && back <= block.number)
+  const earlier = yield* nodes
+    .use((node) => earlierBlocks(node, block, distances), { from: block.number - Math.max(0, ...distances) })
+    .pipe(
+      Effect.catchTag("RpcFailure", (failure) => Effect.succeed(failure)),
+      Effect.cached,
+    )
+  const readGroup = Effect.fnUntraced(function* ([back, group]: readonly [number, ReadonlyArray<StateRequest>]) {
+    if (back === 0) return yield* readAfter(nodes, block, group)
+    if (back > block.number) return { answers: new Map(group.map(({ key }) => [key, null])), unread: new Map() }
+    const blocks = yield* earlier
+    return blocks instanceof Map ? yield* readAfter(nodes, blocks.get(back)!, group) : allUnread(group, blocks)
+  })
+  const parts: ReadonlyArray<StateAnswers> = yield* Effect.forEach(byDistance, readGroup, {
+    concurrency: BLOCKS_AT_ONCE,
+  })
+  return {
+    answers: new Map(parts.flatMap(({ answers }) => [...answers])),
+    unread: new Map(parts.flatMap(({ unread }) => [...unread])),
+  }
+})
+
+/** What one node leaves unanswered is asked of the next, once, so a read that no node serves does not affect the others. */
+const readAfter = Effect.fnUntraced(function* (
+  nodes: Nodes,
+  block: ReadBlock,
   requests: ReadonlyArray<StateRequest>,
 ): Effect.fn.Return<StateAnswers, SourceRefused> {
   const open = new Map(requests.map((request) => [request.key, request]))
@@ -25,15 +60,12 @@ export const readState = Effect.fnUntraced(function* (
 
   const ask = Effect.fnUntraced(function* (node: RpcNode) {
     const failures: Array<RpcFailure> = []
-    const read = yield* Effect.result(readOnNode(node, block, [...open.values()]))
-    if (Result.isFailure(read)) failures.push(read.failure)
-    else
-      for (const [key, answer] of read.success)
-        if (Result.isFailure(answer)) failures.push(answer.failure)
-        else {
-          answers.set(key, answer.success)
-          open.delete(key)
-        }
+    for (const [key, answer] of yield* readOnNode(node, block, [...open.values()]))
+      if (Result.isFailure(answer)) failures.push(answer.failure)
+      else {
+        answers.set(key, answer.success)
+        open.delete(key)
+      }
     const [failure] = failures
     if (failure === undefined) return
     if (failures.every(lacksState)) {

@@ -29,6 +29,14 @@ export const mayRefuseSharing = (failure: RpcFailure): boolean =>
   !lacksState(failure) &&
   (isTooLarge(failure) || failure.kind === "refused" || /execution|revert|\bgas\b|too large/i.test(messageOf(failure)))
 
+/** Whether the failure can be one of this call, rather than of the node. A call that hangs is not tried in other forms. */
+export const mayConcernCall = (failure: RpcFailure): boolean =>
+  !lacksState(failure) && failure.kind !== "quota" && failure.timedOut !== true
+
+/** java-tron refuses a block number in these words, and answers for a block hash from its head. */
+export const servesOnlyHead = (failure: RpcFailure): boolean =>
+  /(?:only|just) support.*latest|only.*latest.*support/i.test(messageOf(failure))
+
 /** Whether a call exceeds the node's limit on gas or size. */
 export const exceedsLimit = (failure: RpcFailure): boolean =>
   !isTransient(failure) && OVER_LIMIT.test(messageOf(failure))

@@ -1,4 +1,5 @@
 import type { StateRequest } from "../../selectors/reads/request.ts"
+import { optionalTimestamp } from "../../wire/optional.ts"
 import compiled from "./shared-call.json" with { type: "json" }
 
 /** The bytecode of shared-call.yul, which describes the input and the output. */
@@ -32,31 +33,46 @@ export const sharedGroups = (
   return groups
 }
 
+/** In hex, without `0x`. */
 export const sharedInput = (requests: ReadonlyArray<StateRequest>): string =>
-  SHARED_CODE +
   requests
     .map(({ address, data }) => address.slice(2) + (data.length / 2 - 1).toString(16).padStart(4, "0") + data.slice(2))
     .join("")
 
-/** The answer of a read that returned too much for a shared call. */
-export const TOO_LARGE: unique symbol = Symbol("too large")
+/** The answer of a read that needs more gas or room than a shared call has. */
+export const TOO_COSTLY: unique symbol = Symbol("too costly")
 
-const OUTPUT = new RegExp(`${MARKER}([0-9a-f]*)`, "gi")
+/** The block in which a call ran, as the EVM saw it. */
+export interface Witness {
+  readonly number: number
+  readonly timestamp: number | null
+}
+
+export interface SharedOutput {
+  readonly witness: Witness
+  /** Those of the first reads, as far as the output is complete. */
+  readonly answers: ReadonlyArray<string | null | typeof TOO_COSTLY>
+}
+
+const OUTPUT = new RegExp(`${MARKER}[0-9a-f]{32}[0-9a-f]*`, "gi")
 
 /** Finds the output in an error or a result. Nodes put revert data in different places, and shorten it in messages. */
 export const findOutput = (answer: unknown): string | undefined =>
   Array.from(JSON.stringify(answer).matchAll(OUTPUT), ([found]) => found).toSorted((a, b) => b.length - a.length)[0]
 
-/** The answers of the first reads, as far as the output is complete. */
-export const sharedAnswers = (output: string): ReadonlyArray<string | null | typeof TOO_LARGE> => {
-  const answers: Array<string | null | typeof TOO_LARGE> = []
-  for (let at = MARKER.length; at + 8 <= output.length;) {
+/** Undefined if the result is not that of a shared call. */
+export const sharedOutput = (result: unknown): SharedOutput | undefined => {
+  const output = findOutput(result)?.slice(MARKER.length)
+  if (output === undefined) return undefined
+  const answers: Array<SharedOutput["answers"][number]> = []
+  for (let at = 32; at + 8 <= output.length;) {
     const status = output.slice(at, at + 2)
     const end = at + 8 + 2 * Number.parseInt(output.slice(at + 2, at + 8), 16)
     if (end > output.length) break
     if (status === "01") answers.push(`0x${output.slice(at + 8, end).toLowerCase()}`)
-    else answers.push(status === "00" ? null : TOO_LARGE)
+    else answers.push(status === "00" ? null : TOO_COSTLY)
     at = end
   }
-  return answers
+  const number = Number.parseInt(output.slice(0, 16), 16)
+  return { witness: { number, timestamp: optionalTimestamp(`0x${output.slice(16, 32)}`) }, answers }
 }

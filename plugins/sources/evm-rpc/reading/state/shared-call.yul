@@ -1,21 +1,38 @@
-// Makes many reads in one eth_call. It runs as creation code, so it needs no contract on the chain.
+// Makes many reads in one eth_call, and tells in which block they ran. It needs no contract on the chain: it runs as
+// creation code, or as a state override of address 0.
 // `node tools/compile-contracts.ts` compiles it into shared-call.json.
 //
-// Input, after the code, for each read: address (20 bytes), length (2), call data.
-// Output: a marker (8 bytes), then for each read: status (1), length (3), returned data.
-// Status: 0 reverted, 1 returned, 2 returned too much for a shared call.
+// Input, after the code or as call data, for each read: address (20 bytes), length (2), call data.
+// Output: a marker (8 bytes), block number (8), timestamp (8), then for each read: status (1), length (3), returned data.
+// Status: 0 reverted, 1 returned, 2 needs more gas or room than a shared call has.
 // The output ends early when gas or room runs out.
 object "SharedCall" {
   code {
+    // A contract that calls address 0 expects no code there.
+    if iszero(eq(caller(), origin())) { stop() }
+
     let gasPerRead := 10000000
     let gasReserve := 100000
     let maxAnswer := 16384
     let maxOutput := 262144
 
-    let size := sub(codesize(), datasize("SharedCall"))
-    codecopy(0, datasize("SharedCall"), size)
-    mstore(size, "bw:reads")
-    let end := add(size, 8)
+    // On Arbitrum, NUMBER is a block of the parent chain. ArbSys.arbBlockNumber() has the chain's own.
+    let height := number()
+    mstore(0, shl(224, 0xa3b1b31d))
+    if staticcall(20000, 0x64, 0, 4, 0, 32) {
+      if eq(returndatasize(), 32) { height := mload(0) }
+    }
+
+    let inCode := sub(codesize(), datasize("SharedCall"))
+    codecopy(0, datasize("SharedCall"), inCode)
+    calldatacopy(inCode, 0, calldatasize())
+    let size := add(inCode, calldatasize())
+    // In two parts, so that an error that quotes this code does not contain the marker.
+    mstore(size, "bw:r")
+    mstore(add(size, 4), "eads")
+    mstore(add(size, 8), shl(192, height))
+    mstore(add(size, 16), shl(192, timestamp()))
+    let end := add(size, 24)
 
     for { let next := 0 } and(lt(next, size), lt(sub(end, size), maxOutput)) {} {
       let before := gas()
@@ -26,12 +43,17 @@ object "SharedCall" {
 
       let head := mload(next)
       let length := and(shr(80, head), 0xffff)
-      let status := staticcall(allowed, shr(96, head), add(next, 22), length, 0, 0)
-      // With its full gas limit, the read might have given another answer.
-      if and(lt(allowed, gasPerRead), gt(sub(before, gas()), div(allowed, 2))) { break }
-
-      let returned := mul(status, returndatasize())
-      if gt(returned, maxAnswer) {
+      let status := 1
+      let returned := 0
+      // Without the override, address 0 has no code.
+      if iszero(eq(shr(96, head), address())) {
+        status := staticcall(allowed, shr(96, head), add(next, 22), length, 0, 0)
+        returned := mul(status, returndatasize())
+      }
+      // With more gas, the read might have given another answer.
+      let isCostly := gt(sub(before, gas()), div(allowed, 2))
+      if and(isCostly, lt(allowed, gasPerRead)) { break }
+      if or(isCostly, gt(returned, maxAnswer)) {
         status := 2
         returned := 0
       }
@@ -41,7 +63,8 @@ object "SharedCall" {
       next := add(next, add(22, length))
     }
 
-    // Returned data would count as contract code, which is limited to 24,576 bytes.
-    revert(size, sub(end, size))
+    // What a creation returns counts as contract code, which is limited to 24,576 bytes.
+    if inCode { revert(size, sub(end, size)) }
+    return(size, sub(end, size))
   }
 }

@@ -56,6 +56,11 @@ export const parseArgument = (
   return () => canonical
 }
 
+export const hasPlaceholder = (written: unknown): boolean =>
+  typeof written === "string"
+    ? /^\$(?!\$)/.test(written)
+    : typeof written === "object" && written !== null && Object.values(written).some(hasPlaceholder)
+
 const canonicalOf = (type: string, value: string | number | boolean): unknown => {
   if (/^u?int/.test(type)) return BigInt(value)
   return typeof value === "string" && type !== "string" ? value.toLowerCase() : value

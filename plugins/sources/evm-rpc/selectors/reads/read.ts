@@ -6,10 +6,10 @@ import { Signature } from "../items.ts"
 import { elementary } from "../parameters.ts"
 import { isWord, type NamedParameter, recordOf } from "../../wire/abi.ts"
 import { abiParameter } from "../../wire/decode.ts"
-import { parseArgument, type Placeholders, type ValueOf } from "./arguments.ts"
+import { hasPlaceholder, parseArgument, type Placeholders, type ValueOf } from "./arguments.ts"
 import { type StateRequest, stateRequest } from "./request.ts"
 import { parseFunction } from "./signature.ts"
-import { type Decode, outputDecoder, slotDecoder } from "./values.ts"
+import { type Decode, exactFit, outputDecoder, slotDecoder } from "./values.ts"
 
 /** One struct instead of a union of three, so that an error can name the key that is missing or does not belong. */
 const WrittenRead = Schema.Struct({
@@ -20,6 +20,7 @@ const WrittenRead = Schema.Struct({
   storage: Schema.optionalKey(Schema.String),
   slot: Schema.optionalKey(Schema.Union([Schema.String, Schema.Finite])),
   type: Schema.optionalKey(Schema.String),
+  blocks_ago: Schema.optionalKey(Schema.Finite),
 })
 type WrittenRead = typeof WrittenRead.Type
 
@@ -31,10 +32,21 @@ export type Reads = typeof Reads.Type
 export interface Read {
   readonly name: string
   readonly type: FieldType
+  /** In lower case, or a placeholder with its `$`. */
+  readonly address: string
+  /** Null for a balance or slot. */
+  readonly selector4: string | null
+  /** Whether its arguments or slot have no placeholder. */
+  readonly hasFixedData: boolean
   /** Fills in the placeholders, or says which value does not fit. */
   readonly request: (valueOf: ValueOf) => StateRequest | { readonly problem: string }
   readonly decode: Decode
+  /** False for an answer that decodes, but looks like that of another type. */
+  readonly fitsExactly: (answer: string) => boolean
 }
+
+/** Full nodes keep the state of about 128 blocks. */
+const MAX_BLOCKS_AGO = 100
 
 const KEYS = {
   function: ["address", "function", "args"],
@@ -45,6 +57,7 @@ const KEYS = {
 /** What differs between the kinds of reads. */
 interface Form {
   readonly kind: StateRequest["kind"]
+  readonly selector4?: string
   readonly outputs: ReadonlyArray<NamedParameter>
   readonly decode: Decode
   readonly data: (valueOf: ValueOf, misfits: Array<Problem>) => string
@@ -68,6 +81,7 @@ const FORMS: Record<keyof typeof KEYS, ParseForm> = {
     const abi = inputs.map(abiParameter)
     return {
       kind: isView ? "view" : "call",
+      selector4,
       outputs,
       decode: outputDecoder(outputs),
       data: (valueOf, misfits) => {
@@ -118,7 +132,12 @@ const parseRead = (
     problems.push({ path, message: "expected address and function, or balance, or storage and slot" })
     return null
   }
-  for (const key of Object.keys(read))
+  const { blocks_ago: blocksAgo = 0, ...ofKind } = read
+  if (!Number.isInteger(blocksAgo) || blocksAgo < 0 || blocksAgo > MAX_BLOCKS_AGO) {
+    const message = `expected a whole number from 0 to ${MAX_BLOCKS_AGO}, but found ${blocksAgo}`
+    problems.push({ path: `${path}.blocks_ago`, message })
+  }
+  for (const key of Object.keys(ofKind))
     if (!KEYS[kind].includes(key))
       problems.push({ path: `${path}.${key}`, message: `cannot be combined with ${kind}; leave it out` })
   const target = kind === "function" ? "address" : kind
@@ -126,13 +145,24 @@ const parseRead = (
   const form = FORMS[kind](path, read, placeholders, problems)
   if (form === null) return null
   const record = recordOf(form.outputs)
+  const { selector4 = null } = form
+  const written = read[target] ?? ""
   return {
     name,
+    address: written.startsWith("$") ? written : written.toLowerCase(),
+    selector4,
+    hasFixedData: !hasPlaceholder([read.args, read.slot]),
+    fitsExactly: selector4 === null ? () => true : exactFit(form.outputs),
     type: { ...(form.outputs.length === 1 ? record.fields[form.outputs[0]!.name]! : record), optional: true },
     decode: form.decode,
     request: (valueOf) => {
       const misfits: Array<Problem> = []
-      const request = stateRequest(form.kind, address(valueOf, misfits) as string, form.data(valueOf, misfits))
+      const request = stateRequest(
+        form.kind,
+        address(valueOf, misfits) as string,
+        form.data(valueOf, misfits),
+        blocksAgo,
+      )
       return misfits.length === 0 ? request : { problem: `${misfits[0]!.path}: ${misfits[0]!.message}` }
     },
   }

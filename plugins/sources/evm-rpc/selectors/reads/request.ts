@@ -5,16 +5,26 @@ export interface StateRequest {
   readonly address: string
   /** The call data or the slot; empty for a balance. */
   readonly data: string
+  /** How many blocks before that block the state is read. */
+  readonly blocksAgo: number
   /** Equal for equal requests. */
   readonly key: string
 }
 
-export const stateRequest = (kind: StateRequest["kind"], address: string, data: string): StateRequest => ({
+export const stateRequest = (
+  kind: StateRequest["kind"],
+  address: string,
+  data: string,
+  blocksAgo = 0,
+): StateRequest => ({
   kind,
   address,
   data,
-  key: `${kind} ${address} ${data}`,
+  blocksAgo,
+  key: `${kind} ${address} ${data}${blocksAgo === 0 ? "" : ` -${blocksAgo}`}`,
 })
+
+export const isCall = ({ kind }: Pick<StateRequest, "kind">): boolean => kind === "view" || kind === "call"
 
 /** Why a request has no answer. */
 export interface Unread {

@@ -1,10 +1,13 @@
 import type { FieldValue } from "../../../../../core/model/fields.ts"
-import type { NamedParameter } from "../../wire/abi.ts"
+import { isWord, type NamedParameter } from "../../wire/abi.ts"
 import { compileArguments } from "../../wire/decode.ts"
+import { compileFit } from "../../wire/fit.ts"
 import { HASH_LENGTH } from "../../wire/values.ts"
 
 /** Turns an answer into a value. Null if the call reverted, or the answer does not fit the type. */
 export type Decode = (answer: string | null) => FieldValue
+
+const PADDED_WORD = /^0x.{64}0*$/
 
 /** A single return value is that value; several are a record. */
 export const outputDecoder = (outputs: ReadonlyArray<NamedParameter>): Decode => {
@@ -12,8 +15,9 @@ export const outputDecoder = (outputs: ReadonlyArray<NamedParameter>): Decode =>
   const single = outputs.length === 1 ? outputs[0]! : null
   return (answer) => {
     if (answer === null) return null
-    // Early tokens return their symbol and name as bytes32.
-    if (single?.type === "string" && answer.length === HASH_LENGTH) return textOfWord(answer)
+    // Early tokens return their symbol and name as bytes32, and Vyper's early proxies pad every answer with zeros.
+    const text = single?.type === "string" && PADDED_WORD.test(answer) ? textOfWord(answer.slice(0, HASH_LENGTH)) : null
+    if (text !== null) return text
     try {
       const values = decode([], answer)
       return single === null
@@ -23,6 +27,20 @@ export const outputDecoder = (outputs: ReadonlyArray<NamedParameter>): Decode =>
       return null
     }
   }
+}
+
+/** Whether it is the encoding of one string, bytes or array of words. */
+const isDynamic = (answer: string): boolean => {
+  const [offset, length] = [Number(answer.slice(0, 66)), Number(`0x${answer.slice(66, 130)}`)]
+  const words = (answer.length - 130) / 64
+  return offset === 32 && length > 0 && (words === length || words === Math.ceil(length / 32))
+}
+
+/** Whether an answer that decodes is within the bounds of its types. It may have more values than are declared. */
+export const exactFit = (outputs: ReadonlyArray<NamedParameter>): ((answer: string) => boolean) => {
+  if (!outputs.every(({ type }) => isWord(type))) return () => true
+  const fits = compileFit(outputs)
+  return (answer) => fits([], answer.slice(0, 2 + 64 * outputs.length)) && !(outputs.length === 1 && isDynamic(answer))
 }
 
 const textOfWord = (word: string): string | null => {

@@ -1,0 +1,276 @@
+import { Clock, Effect } from "effect"
+import { compareCursors, type Cursor } from "../../../../../core/model/cursor.ts"
+import type { Finding, Interest } from "../../../../../core/plugin/source.ts"
+import type { DetailedInterest } from "../../routing/details.ts"
+import type { Routing } from "../../routing/routing.ts"
+import type { StateRoute } from "../../routing/state-route.ts"
+import type { Nodes } from "../../rpc/nodes.ts"
+import { MAX_MEMBERS } from "../../selectors/each.ts"
+import type { Read } from "../../selectors/reads/read.ts"
+import { type StateRequest, stateRequest } from "../../selectors/reads/request.ts"
+import { lackingHashes } from "../../wire/code.ts"
+import { fetchLatestHeader } from "../block-reads.ts"
+import { EventRead, type Fault, faultOf, FINE, type Verdict, verdictOf } from "./read-problems.ts"
+import { readState } from "./reader.ts"
+
+/** A monitor with a problem is tried again after a quarter of the time that the problem has lasted, within these bounds. */
+const SOONEST_MS = 2000
+const LATEST_MS = 600_000
+
+/** Of a selector's addresses, this many are tried. */
+const MAX_ADDRESSES = 100
+
+const TRIALS_AT_ONCE = 4
+
+/** Zeros are a valid encoding of any arguments. */
+const MADE_UP = "00".repeat(512)
+
+type AnswerOf = (request: StateRequest) => string | null
+
+/** A member of a state monitor, with its request for each read. */
+export interface Member {
+  readonly key: string
+  readonly requests: ReadonlyArray<StateRequest>
+}
+
+/** What a read of an event or call gave. */
+export interface EventAnswer {
+  readonly cursor: Cursor
+  readonly read: Read
+  readonly request: StateRequest
+  readonly answer: string | null
+}
+
+/** What is known about the reads of one monitor. */
+interface Status {
+  readonly interest: Interest<unknown>
+  /** By name; empty for a state monitor. */
+  readonly ofEvents: ReadonlyMap<string, EventRead>
+  /** The newest sample or event that was judged in this run. Blocks are read several times, and in any order. */
+  newest: Cursor | null
+  /** Of the next trial; Infinity if none is needed. */
+  dueAt: number
+  problemSince: number | null
+  /** Trials in a row that got no answers. */
+  failures: number
+}
+
+/** The reads of one monitor that need no sample or event. */
+interface Trial {
+  readonly status: Status
+  readonly requests: ReadonlyArray<StateRequest>
+  readonly judge: (block: number, answerOf: AnswerOf) => Effect.Effect<void>
+}
+
+/**
+ * Reports the reads that have no value. It judges the answers of samples and events. It also tries a new monitor's reads
+ * at the head, and those of a monitor with a problem again, because the next sample or event may be a day away.
+ */
+export class ReadCheck {
+  readonly #nodes: Nodes
+  readonly #statuses = new Map<string, Status>()
+  #report: ((finding: Finding) => Effect.Effect<void>) | undefined
+  #routing: Routing | null = null
+
+  constructor(nodes: Nodes) {
+    this.#nodes = nodes
+  }
+
+  /** Reports to a run from now on. Without one, nothing is checked. */
+  begin(report: ((finding: Finding) => Effect.Effect<void>) | undefined): void {
+    this.#report = report
+    for (const status of this.#statuses.values()) status.newest = null
+  }
+
+  /** Notes which monitors were added, changed or removed. */
+  track(routing: Routing): void {
+    if (this.#report === undefined || routing.interests === this.#routing?.interests) return
+    this.#routing = routing
+    for (const [id, { interest }] of this.#statuses) {
+      const current = routing.interests.get(id)
+      if (current?.selector !== interest.selector || current?.revision !== interest.revision) this.#statuses.delete(id)
+    }
+    const add = (id: string, reads: ReadonlyArray<EventRead>) => {
+      const [interest, ofEvents] = [routing.interests.get(id)!, new Map(reads.map((one) => [one.read.name, one]))]
+      this.#statuses.set(id, { interest, ofEvents, newest: null, dueAt: 0, problemSince: null, failures: 0 })
+    }
+    for (const { id } of routing.states) if (!this.#statuses.has(id)) add(id, [])
+    for (const { id, reads, contracts } of routing.details.values())
+      if (reads !== null && !this.#statuses.has(id))
+        add(
+          id,
+          reads.map((read) => new EventRead(read, contracts)),
+        )
+  }
+
+  /** Judges the members that were read at a block. */
+  noteSample(
+    { id, watched, selector }: StateRoute,
+    block: number,
+    members: ReadonlyArray<Member>,
+    answerOf: (request: StateRequest, member: string) => string | null,
+  ): Effect.Effect<void> {
+    const status = this.#statusOf(id, selector)
+    if (status === undefined || block < (status.newest?.primary ?? 0)) return Effect.void
+    status.newest = { primary: block, secondary: 0 }
+    const hasEach = watched.keyKind !== null
+    const verdicts = watched.reads.map((read, i) => {
+      const faults = new Map<string, Fault>()
+      for (const { key, requests } of members) {
+        const request = requests[i]!
+        const fault = request.blocksAgo > block ? null : faultOf(read, answerOf(request, key))
+        if (fault !== null) faults.set(hasEach ? key : request.address, fault)
+      }
+      return [read.name, verdictOf(read, faults, hasEach ? members.length : null)] as const
+    })
+    return this.#tell(status, verdicts, members.length > 0)
+  }
+
+  /** Judges the answers for one monitor's events, which are in order. */
+  noteEvents({ id, selector }: DetailedInterest, answers: ReadonlyArray<EventAnswer>): Effect.Effect<void> {
+    const status = this.#statusOf(id, selector)
+    if (status === undefined) return Effect.void
+    const { newest } = status
+    for (const { cursor, read, request, answer } of answers) {
+      if ((newest !== null && compareCursors(cursor, newest) <= 0) || request.blocksAgo > cursor.primary) continue
+      status.ofEvents.get(read.name)!.note(request.address, faultOf(read, answer))
+      status.newest = cursor
+    }
+    return status.newest === newest ? Effect.void : this.#tellOfEvents(status, status.dueAt > 0)
+  }
+
+  /** Runs the trials that are due. They share requests, except those that got no answers before. */
+  readonly tryDue: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
+    const now = yield* Clock.currentTimeMillis
+    const due = [...this.#statuses.values()].filter(({ dueAt }) => dueAt <= now)
+    if (due.length === 0) return
+    const head = Math.max(...this.#nodes.list.map((node) => node.head))
+    const routes = new Map(this.#routing!.states.map((route) => [route.id, route]))
+    const trials = due.flatMap((status) => {
+      const route = routes.get(status.interest.id)
+      const trial = route === undefined ? this.#trialOfEvents(status) : this.#trialOfState(status, route, head)
+      // A list or factory may get its first member later.
+      status.dueAt = trial.requests.length === 0 && route !== undefined ? now + SOONEST_MS : Infinity
+      return trial.requests.length === 0 ? [] : [trial]
+    })
+    const groups = Map.groupBy(trials, ({ status }) => (status.failures === 0 ? null : status))
+    const retry = (some: ReadonlyArray<Trial>) =>
+      Effect.sync(() => {
+        for (const { status } of some) status.dueAt = now + SOONEST_MS
+      })
+    yield* Effect.forEach(groups.values(), (some) => this.#run(some).pipe(Effect.catch(() => retry(some))), {
+      concurrency: TRIALS_AT_ONCE,
+      discard: true,
+    }).pipe(Effect.onInterrupt(() => retry(trials)))
+  })
+
+  readonly #run = Effect.fnUntraced(function* (this: ReadCheck, trials: ReadonlyArray<Trial>) {
+    const latest = yield* this.#nodes.use(fetchLatestHeader)
+    const { answers, unread } = yield* readState(
+      this.#nodes,
+      latest,
+      trials.flatMap(({ requests }) => requests),
+    )
+    for (const { status, requests, judge } of trials) {
+      const why = unread.get(requests.find(({ key }) => unread.has(key))?.key ?? "")
+      if (why === undefined) yield* judge(latest.number, ({ key }) => answers.get(key) ?? null)
+      // A sample or event was read meanwhile, and reports its own failures.
+      else if (status.newest !== null) yield* this.#schedule(status, status.problemSince !== null)
+      else {
+        yield* this.#schedule(status, true)
+        if (++status.failures === 1) continue
+        const problem = `the reads cannot be tried: no node answered them (${why.reason})`
+        yield* this.#send(status, "reads", { level: why.isTemporary ? "warning" : "error", problem })
+      }
+    }
+  })
+
+  #trialOfState(status: Status, route: StateRoute, head: number): Trial {
+    const members = route
+      .membersAt(head)
+      .slice(0, MAX_MEMBERS)
+      .flatMap((row) => {
+        const requests = route.mayMatch?.({ kind: "state", key: row.key }) === false ? "" : route.requestsOf(row)
+        return typeof requests === "string" ? [] : [{ key: row.key, requests }]
+      })
+    return {
+      status,
+      requests: members.flatMap(({ requests }) => requests),
+      judge: (block, answerOf) =>
+        // The head may be lower than a sample that was judged, and the next trial must still be set.
+        Effect.andThen(this.#schedule(status, status.problemSince !== null), () =>
+          this.noteSample(route, block, members, answerOf),
+        ),
+    }
+  }
+
+  /** A read whose arguments come from the event is tried with zeros. That shows all but a revert, which they may cause. */
+  #trialOfEvents(status: Status): Trial {
+    const tried = [...status.ofEvents.values()].flatMap((one) =>
+      (one.addresses ?? []).slice(0, MAX_ADDRESSES).flatMap((address) => {
+        const { hasFixedData, selector4 } = one.read
+        if (selector4 === null || one.worksAt(address)) return []
+        const request = hasFixedData
+          ? one.read.request(() => address)
+          : stateRequest("view", address, selector4 + MADE_UP)
+        return "problem" in request ? [] : [{ one, request }]
+      }),
+    )
+    const judge = Effect.fnUntraced(function* (this: ReadCheck, block: number, answerOf: AnswerOf) {
+      for (const { one, request } of tried) {
+        if (request.blocksAgo > block) continue
+        const fault = faultOf(one.read, answerOf(request))
+        if (one.read.hasFixedData) one.note(request.address, fault)
+        else one.noteMadeUp(request.address, fault !== "reverted" || (yield* this.#lacks(request)) ? fault : null)
+      }
+      yield* this.#tellOfEvents(status, true)
+    })
+    return { status, requests: tried.map(({ request }) => request), judge: judge.bind(this) }
+  }
+
+  /** Whether the contract's code shows that it does not have the function. */
+  readonly #lacks = Effect.fnUntraced(function* (this: ReadCheck, { address, data }: StateRequest) {
+    const { client } = yield* this.#nodes.preferred
+    const code = yield* Effect.orElseSucceed(
+      client.call({ method: "eth_getCode", params: [address, "latest"] }),
+      () => null,
+    )
+    return typeof code === "string" && lackingHashes(code, new Set([data.slice(0, 10)])).size > 0
+  })
+
+  /** Undefined if the monitor has changed since the read began. */
+  #statusOf(id: string, selector: unknown): Status | undefined {
+    const status = this.#statuses.get(id)
+    return status?.interest.selector === selector ? status : undefined
+  }
+
+  #tellOfEvents(status: Status, isTried: boolean): Effect.Effect<void> {
+    const verdicts = Array.from(status.ofEvents, ([name, { verdict }]) => [name, verdict] as const)
+    return this.#tell(status, verdicts, isTried)
+  }
+
+  /** @param isTried whether the first trial is no longer needed */
+  readonly #tell = Effect.fnUntraced(function* (
+    this: ReadCheck,
+    status: Status,
+    verdicts: ReadonlyArray<readonly [read: string, verdict: Verdict]>,
+    isTried: boolean,
+  ) {
+    if (status.failures > 0) yield* this.#send(status, "reads", FINE)
+    status.failures = 0
+    const hasProblem = verdicts.some(([, { problem }]) => problem !== null)
+    if (isTried) yield* this.#schedule(status, hasProblem)
+    for (const [name, verdict] of verdicts) yield* this.#send(status, `reads.${name}`, verdict)
+  })
+
+  #schedule(status: Status, hasProblem: boolean): Effect.Effect<void> {
+    return Effect.map(Clock.currentTimeMillis, (now) => {
+      const since = (status.problemSince = hasProblem ? (status.problemSince ?? now) : null)
+      status.dueAt = since === null ? Infinity : now + Math.min(LATEST_MS, Math.max(SOONEST_MS, (now - since) / 4))
+    })
+  }
+
+  #send({ interest }: Status, subject: string, verdict: Verdict): Effect.Effect<void> {
+    return this.#report?.({ interest, subject, ...verdict }) ?? Effect.void
+  }
+}
