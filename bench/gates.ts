@@ -2,7 +2,7 @@
 import { join } from "node:path"
 import { monitorEventLoopDelay } from "node:perf_hooks"
 import { Console, Effect } from "effect"
-import { layer as layerPostgres } from "../core/storage/postgres/layer.ts"
+import { layer as layerPostgres } from "../core/storage/postgres/service.ts"
 import { layerSqlite } from "../core/storage/sqlite/layer.ts"
 import { makeStepper } from "../test/core/gates/stepper.ts"
 import { temporaryFolder } from "../test/support/process.ts"

@@ -11,7 +11,7 @@ import type { Storage } from "./storage.ts"
 export const layerPostgres = (options: { readonly url: string | Redacted.Redacted }): Layer.Layer<Storage, OpenError> =>
   Layer.unwrap(
     Effect.map(
-      Effect.promise(() => import("./postgres/layer.ts")),
+      Effect.promise(() => import("./postgres/service.ts")),
       ({ layer }) => layer(options.url),
     ),
   )
