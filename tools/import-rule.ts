@@ -19,7 +19,8 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "core/model": ["core/base"],
   "core/plugin": ["core/base", "core/model"],
   "core/predicate": ["core/base", "core/model"],
-  "core/storage": PLUGIN_CONTRACT,
+  "core/gates": ["core/base", "core/model"],
+  "core/storage": [...PLUGIN_CONTRACT, "core/gates"],
   ...layers(
     "core",
     [
@@ -35,7 +36,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
       "network",
       "services",
     ],
-    [...PLUGIN_CONTRACT, "core/predicate", "core/storage"],
+    [...PLUGIN_CONTRACT, "core/predicate", "core/gates", "core/storage"],
   ),
   "core/index.ts": ["core"],
   ...layers(

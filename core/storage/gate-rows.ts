@@ -1,6 +1,24 @@
 import type { EntityManager } from "@mikro-orm/core"
 import { setImmediate } from "node:timers/promises"
+import type { GateHit } from "../gates/evaluation.ts"
 import { GateHitEntity } from "./entities/rows.ts"
+
+export type HitTuple = readonly [
+  pk: number,
+  id: string,
+  primary: number,
+  secondary: number,
+  time: number,
+  amount: string | null,
+]
+
+export const storedHit = ([pk, id, primary, secondary, time, amount]: HitTuple): GateHit => ({
+  pk,
+  id,
+  cursor: { primary, secondary },
+  time,
+  amount: amount === null ? undefined : BigInt(amount),
+})
 
 /** Rows per statement. On SQLite, a statement blocks everything else. */
 const CHUNK = 1000

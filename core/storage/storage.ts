@@ -15,6 +15,7 @@ import type { ResourceOperations } from "./operations/resources.ts"
 import type { RollbackOperations } from "./operations/rollback.ts"
 import type { OrmOptions } from "./orm-options.ts"
 
+export type { NewMatch } from "../gates/emission.ts"
 export type { History, Lease, NetworkProgress, Owner, RolledBack } from "./network-row.ts"
 export type * from "./operations/alerts.ts"
 export type * from "./operations/deliveries.ts"

@@ -10,7 +10,7 @@ import {
 } from "../../core/index.ts"
 import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
 import type { OpenError } from "../../core/storage/open-error.ts"
-import { layerPostgres } from "../../core/storage/postgres.ts"
+import { layerPostgres } from "../../core/storage/postgres/layer.ts"
 import { layerSqlite } from "../../core/storage/sqlite/layer.ts"
 import { ScriptsDirectory } from "../../plugins/sinks/script/directory.ts"
 import type { Database } from "../environment/values.ts"

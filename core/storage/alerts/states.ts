@@ -1,7 +1,7 @@
+import type { NewMatch } from "../../gates/emission.ts"
 import { type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
 import type { NetworkRow } from "../network-row.ts"
 import { type KeyState, type SeriesKey, type StateChanges, UNSTARTED } from "../operations/alerts.ts"
-import type { NewMatch } from "../operations/minting.ts"
 import { all, type Queries, run } from "../queries.ts"
 import type { Sql } from "../sql.ts"
 import { readSeries } from "./series.ts"

@@ -1,21 +1,20 @@
 import { Effect } from "effect"
 import type { Cursor } from "../../../model/cursor.ts"
 import { windowOf } from "../../../model/gate.ts"
-import { newestOf } from "../../emission.ts"
+import { newestOf } from "../../../gates/emission.ts"
 import {
   type GatedMatch,
   type GateHit,
   type GateSession,
   gateSession,
-  type HitTuple,
   isGated,
   matchesOf,
   newHit,
   reachOf,
   roomOf,
   sessionOf,
-  storedHit,
-} from "../../gate-evaluation.ts"
+} from "../../../gates/evaluation.ts"
+import { type HitTuple, storedHit } from "../../gate-rows.ts"
 import type { NewMatch } from "../../storage.ts"
 import { QueryFailed, SERIALIZATION_FAILURE } from "../error.ts"
 import type { Group } from "../group.ts"

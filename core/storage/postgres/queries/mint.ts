@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import type { Cursor } from "../../../model/cursor.ts"
-import { distinct, type Emission, emissionOf } from "../../emission.ts"
+import { distinct, type Emission, emissionOf } from "../../../gates/emission.ts"
 import { countRows, rowsOf, type RowTerms } from "../../minted-rows.ts"
 import type { LateMintInput, Minted, MintInput, NewMatch, StartChange } from "../../storage.ts"
 import { deliveryValues } from "./delivery-columns.ts"

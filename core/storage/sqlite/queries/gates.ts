@@ -4,17 +4,16 @@ import {
   type GateHit,
   type GateSession,
   gateSession,
-  type HitTuple,
   isGated,
   matchesOf,
   newHit,
   reachOf,
   roomOf,
   sessionOf,
-  storedHit,
-} from "../../gate-evaluation.ts"
-import { newestOf } from "../../emission.ts"
+} from "../../../gates/evaluation.ts"
+import { newestOf } from "../../../gates/emission.ts"
 import type { NetworkRow } from "../../network-row.ts"
+import { type HitTuple, storedHit } from "../../gate-rows.ts"
 import type { NewMatch } from "../../storage.ts"
 import { bulkInsert } from "./bulk-insert.ts"
 import type { Group } from "../group.ts"

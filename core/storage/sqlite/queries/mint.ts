@@ -1,6 +1,6 @@
 import type { Cursor } from "../../../model/cursor.ts"
 import type { SourceRecord } from "../../../plugin/source.ts"
-import { distinct, type Emission, emissionOf, type OpenedMatch } from "../../emission.ts"
+import { distinct, type Emission, emissionOf, type OpenedMatch } from "../../../gates/emission.ts"
 import { countRows, rowsOf, type RowTerms } from "../../minted-rows.ts"
 import type { NetworkRow } from "../../network-row.ts"
 import type { LateMintInput, Minted, MintInput, NewMatch, StartChange } from "../../storage.ts"

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, References } from "effect"
 import { EventStore } from "../../../../core/actions/event-store.ts"
-import { layerPostgres } from "../../../../core/storage/postgres.ts"
+import { layerPostgres } from "../../../../core/storage/postgres/layer.ts"
 import { layerSqlite } from "../../../../core/storage/sqlite/layer.ts"
 import { waitUntil } from "../../../support/scripted-source.ts"
 import { watch } from "../../../support/watched-orm.ts"

@@ -1,6 +1,6 @@
 import { Effect, Layer, type Scope } from "effect"
 import { beforeAll } from "vitest"
-import { layerPostgres } from "../../../../core/storage/postgres.ts"
+import { layerPostgres } from "../../../../core/storage/postgres/layer.ts"
 import type { Postgres } from "../../../support/postgres.ts"
 import { isMissing } from "../../../support/programs.ts"
 

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Schedule, Stream } from "effect"
-import { layerPostgres } from "../../../../core/storage/postgres.ts"
+import { layerPostgres } from "../../../../core/storage/postgres/layer.ts"
 import { StorageError } from "../../../../core/storage/error.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { waitFor } from "../../../support/process.ts"

@@ -1,6 +1,33 @@
 import { type Cursor, isAfter } from "../model/cursor.ts"
+import type { JsonObject } from "../model/fields.ts"
+import type { Gate } from "../model/policy.ts"
 import { digestId } from "../model/sink-event.ts"
-import type { NewMatch } from "./storage.ts"
+
+/** A match to mint, with the sinks to deliver it to. */
+export interface NewMatch {
+  readonly id: string
+  readonly monitor: string
+  /** The monitor's `matchRevision`. */
+  readonly revision: string
+  readonly cursor: Cursor
+  readonly time: number | null
+  /** The result of `encodePayload`. */
+  readonly payload: string
+  /** The payload's event. It is passed on to the deliveries, so that they need not parse the payload. */
+  readonly event?: JsonObject
+  readonly sinks: ReadonlyArray<string>
+  /**
+   * Set when the predicate failed on this event: the rows are minted dead with this reason and the match is not shown
+   * in the feed.
+   */
+  readonly failure?: string
+  /** Set for a hit of a gated monitor. The gate decides in the same transaction whether it becomes a match. */
+  readonly gate?: { readonly gate: Gate; readonly key: string; readonly amount?: bigint | undefined }
+  /** Set for a match that fires or resolves an alert. */
+  readonly series?: number
+  /** Set to start a new life, and so to deliver it again, even if the match is canonical. */
+  readonly isRepeat?: boolean
+}
 
 /** A match that starts a new life. */
 export interface OpenedMatch {

@@ -1,6 +1,6 @@
 import { Effect, Layer, type Redacted } from "effect"
-import type { OpenError } from "./open-error.ts"
-import type { Storage } from "./storage.ts"
+import type { OpenError } from "../open-error.ts"
+import type { Storage } from "../storage.ts"
 
 /**
  * Storage in a PostgreSQL database, which several processes may share. Creates or migrates the tables. The driver is
@@ -11,7 +11,7 @@ import type { Storage } from "./storage.ts"
 export const layerPostgres = (options: { readonly url: string | Redacted.Redacted }): Layer.Layer<Storage, OpenError> =>
   Layer.unwrap(
     Effect.map(
-      Effect.promise(() => import("./postgres/service.ts")),
+      Effect.promise(() => import("./service.ts")),
       ({ layer }) => layer(options.url),
     ),
   )

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { Gate as AnyGate } from "../../../core/model/policy.ts"
-import { type GateHit, gateSession, reachOf } from "../../../core/storage/gate-evaluation.ts"
+import { type GateHit, gateSession, reachOf } from "../../../core/gates/evaluation.ts"
 
 type Gate = Extract<AnyGate, { readonly windowMs: number }>
 

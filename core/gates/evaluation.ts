@@ -2,7 +2,7 @@ import { compareCursors, type Cursor } from "../model/cursor.ts"
 import { windowOf } from "../model/gate.ts"
 import type { Gate } from "../model/policy.ts"
 import { encodePayload, type Match } from "../model/sink-event.ts"
-import type { NewMatch } from "./storage.ts"
+import type { NewMatch } from "./emission.ts"
 
 /** A hit of a gated monitor, before it is stored. */
 export type GatedMatch = NewMatch & Required<Pick<NewMatch, "gate">> & { readonly time: number }
@@ -25,23 +25,6 @@ export interface GateHit {
   /** What it adds to a `sum`. */
   readonly amount?: bigint | undefined
 }
-
-export type HitTuple = readonly [
-  pk: number,
-  id: string,
-  primary: number,
-  secondary: number,
-  time: number,
-  amount: string | null,
-]
-
-export const storedHit = ([pk, id, primary, secondary, time, amount]: HitTuple): GateHit => ({
-  pk,
-  id,
-  cursor: { primary, secondary },
-  time,
-  amount: amount === null ? undefined : BigInt(amount),
-})
 
 export const newHit = (pk: number, { id, cursor, time, gate }: GatedMatch): GateHit => ({
   pk,
