@@ -1,5 +1,6 @@
 import { Clock, Effect, Exit, Latch, Result, Scope } from "effect"
 import type { SinkDefinition } from "../model/resource.ts"
+import { makeSinkMetrics } from "../delivery/sink-metrics.ts"
 import { SinkSecret } from "../delivery/sink-secret.ts"
 import { SinkHandle, type SinkRuntime } from "../delivery/sink-handle.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
@@ -9,7 +10,6 @@ import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
 import type { Stored } from "../storage/stored.ts"
 import { type SecretFiles, trackSecretFiles } from "./secret-files.ts"
-import { withSinkMetrics } from "./sink-metrics.ts"
 
 interface SinkEntry {
   stored: Stored<SinkDefinition>
@@ -54,14 +54,11 @@ const buildRuntime = Effect.fnUntraced(function* (
     return { runtime: null, error: config.failure.map(({ path, message }) => `config.${path}: ${message}`).join("; ") }
   }
   const { retry, throttle, aggregate, concurrency } = definition
-  const built = Effect.flatMap(makeInTime(plugin.make(config.success)), (sink) => withSinkMetrics(sink, definition))
-  return yield* Effect.match(built, {
-    onFailure: ({ reason }) => ({ runtime: null, error: reason }),
-    onSuccess: ({ clearTrouble, ...sink }) => ({
-      runtime: { sink, clearTrouble, retry, throttle, aggregate, concurrency },
-      error: null,
-    }),
-  })
+  const built = yield* Effect.result(makeInTime(plugin.make(config.success)))
+  if (Result.isFailure(built)) return { runtime: null, error: built.failure.reason }
+  const sink = built.success
+  const metrics = yield* makeSinkMetrics(definition, sink.timeoutMs)
+  return { runtime: { sink, metrics, retry, throttle, aggregate, concurrency }, error: null }
 })
 
 export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return<
@@ -87,7 +84,7 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return
     )
     if (runtime === null || files.isEmpty()) return { scope, files, runtime, error }
     const secret = new SinkSecret(yield* Clock.currentTimeMillis)
-    return { scope, files, runtime: { ...runtime, sink: secret.observe(runtime.sink), secret }, error }
+    return { scope, files, runtime: { ...runtime, secret }, error }
   })
 
   const rotate = Effect.fnUntraced(function* (id: string) {

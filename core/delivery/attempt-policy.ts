@@ -37,7 +37,7 @@ export class Probation implements AttemptPolicy {
   ended(result: DeliveryResult): void {
     if (result._tag === "GivenUp") return
     // A rejection shows that the receiver is up.
-    if (result._tag === "Delivered" || result.rejected) this.#chances = null
+    if (result._tag === "Delivered" || result.cause !== "transient") this.#chances = null
     else if (this.#chances !== 0) this.#chances = this.#chances === null ? CHANCES : this.#chances - 1
   }
 }

@@ -1,15 +1,13 @@
 import { Clock, Context, Effect, Latch, Random, Semaphore, Stream } from "effect"
-import { retractedBody, retractionId } from "../model/sink-event.ts"
 import { type DeliveryError, RateLimited, Transient } from "../plugin/error.ts"
 import type { DeadRetraction } from "../storage/dead-letter.ts"
-import { generationOfRow } from "../storage/generation.ts"
 import { type DeliveryRow, Storage } from "../storage/storage.ts"
-import { attemptOnceInSpan, reasonOf, retryAfterOf } from "./attempts.ts"
+import { retryAfterOf } from "./attempts.ts"
 import { backoffMs } from "./backoff.ts"
 import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
 import type { SinkRuntime } from "./sink-handle.ts"
 import { untilStored } from "../ownership/until-stored.ts"
-import { deadRetractionsOf, isResendable, isTransient } from "./dead-retractions.ts"
+import { deadRetractionsOf, isResendable } from "./dead-retractions.ts"
 
 /**
  * Sends a network's retractions to one sink again after they failed with a transient error. Each stays a dead letter until
@@ -35,6 +33,12 @@ export interface Resender {
   readonly run: Effect.Effect<never, NetworkFault>
 }
 
+/** Makes one attempt and stores its result. Returns the error if the retraction is to be tried again. */
+export type Resend = (
+  retraction: DeadRetraction,
+  runtime: SinkRuntime,
+) => Effect.Effect<DeliveryError | null, NetworkFault>
+
 /** The timer's delays. They are independent of the sink's policy, so that its return is noticed well within a minute. */
 const TIMER = { initialBackoffMs: 2_000, maxBackoffMs: 15_000 }
 
@@ -53,9 +57,13 @@ const heldBackBy = (error: DeliveryError): DeliveryError => {
     : new Transient({ reason })
 }
 
-export const makeResender = (sink: string, context: Context.Context<Storage | OwnedNetwork>): Resender => {
+export const makeResender = (
+  sink: string,
+  resend: Resend,
+  context: Context.Context<Storage | OwnedNetwork>,
+): Resender => {
   const storage = Context.get(context, Storage)
-  const { network, owner, lease, status, metrics, sinkHandle, onGone } = Context.get(context, OwnedNetwork)
+  const { network, status, sinkHandle } = Context.get(context, OwnedNetwork)
   const handle = sinkHandle(sink)
   const exclusively = Semaphore.makeUnsafe(1).withPermits(1)
   const refreshed = Latch.makeUnsafe(false)
@@ -83,48 +91,6 @@ export const makeResender = (sink: string, context: Context.Context<Storage | Ow
     if (found.some(({ seq, died }) => backlog.get(seq)?.died !== died)) acceptsMatches = false
     backlog = new Map(found.map((retraction) => [retraction.seq, retraction]))
     loadedVersion = loading
-  })
-
-  /** Makes one attempt and records it. Returns the error if the retraction is to be tried again. */
-  const resend = Effect.fnUntraced(function* (
-    { seq, matchId, life }: DeadRetraction,
-    runtime: SinkRuntime,
-  ): Effect.fn.Return<DeliveryError | null, NetworkFault> {
-    // An operator may have discarded or offered it since it was loaded.
-    const letter = yield* storage.deadLetter(network, seq).pipe(untilStored(status))
-    if (letter === null || !isTransient(letter.reason)) return null
-    yield* lease.untilCovers(runtime.sink.timeoutMs)
-    // The caller is about to interrupt this.
-    if (handle.runtime !== runtime || handle.paused !== null) return yield* Effect.never
-    const attempts = letter.attempts + 1
-    const error = yield* attemptOnceInSpan(
-      runtime.sink,
-      { type: "retracted", match_id: matchId },
-      {
-        id: retractionId(matchId, life, generationOfRow(seq)),
-        body: retractedBody(matchId),
-        nonce: null,
-        attempt: attempts,
-      },
-      { network, sink },
-    )
-    const state = error === null ? "delivered" : "dead"
-    const reason = error === null ? null : reasonOf(error)
-    yield* storage.replayed(owner, { seq, state, attempts, reason }).pipe(untilStored(status))
-    if (reason !== null && isTransient(reason)) {
-      metrics.count("failedAttempts", 1, { sink })
-      return error
-    }
-    metrics.count("deliveries", 1, { sink, kind: "retracted", outcome: state })
-    const log =
-      reason === null
-        ? Effect.logInfo("a retraction that had failed is delivered")
-        : Effect.logError(`a resent retraction was refused: ${reason}; fix the receiver, then call offerRetractions`)
-    yield* Effect.annotateLogs(log, { sink, match: matchId })
-    if (error?._tag === "Permanent" && error.gone === true && handle.runtime === runtime) {
-      yield* onGone(sink, error.reason)
-    }
-    return null
   })
 
   /** Resends the chosen retractions in order, up to the first that fails. */

@@ -2,8 +2,7 @@ import { type Cause, Clock, Effect, Latch, Queue } from "effect"
 import { type Outcome, Storage, type Tried } from "../storage/storage.ts"
 import type { Slot } from "./checkpoint-tracker.ts"
 import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
-import { Resenders } from "./senders.ts"
-import type { DeliveryServices } from "./services.ts"
+import { type DeliveryServices, Senders } from "./senders.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 import type { WorkItem } from "./work-item.ts"
 
@@ -41,7 +40,7 @@ export const makeSettler = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Settler, never, DeliveryServices> {
   const storage = yield* Storage
   const { owner, status, metrics } = yield* OwnedNetwork
-  const resenders = yield* Resenders
+  const senders = yield* Senders
   const queue = yield* Queue.bounded<ReadonlyArray<Settlement>, Cause.Done>(2 * GROUP)
   const taken = Latch.makeUnsafe(true)
   const tried: Array<Tried> = []
@@ -62,7 +61,7 @@ export const makeSettler = Effect.fnUntraced(function* (
     const outcomes = group.map((settlement) => settlement.outcome)
     yield* storage.settle(owner, { outcomes, offered: [] }).pipe(untilStored(status))
     for (const { item, outcome } of group) {
-      if (outcome.state === "dead" && item.row.kind === "retracted") resenders.of(item.row.sink).refresh()
+      if (outcome.state === "dead" && item.row.kind === "retracted") senders.of(item.row.sink).resender.refresh()
     }
     rows.written += group.length
     progress.openUnsafe()

@@ -1,6 +1,7 @@
 import { Deferred, Effect } from "effect"
 import type { Aggregate, Retry, Throttle } from "../model/policy.ts"
 import type { Sink } from "../plugin/sink.ts"
+import type { SinkMetrics } from "./sink-metrics.ts"
 import type { SinkSecret } from "./sink-secret.ts"
 
 /** A built sink with its policies, shared by the workers of all networks. */
@@ -13,8 +14,7 @@ export interface SinkRuntime {
   readonly concurrency: number
   /** Only if the sink has `file:` secrets. */
   readonly secret?: SinkSecret
-  /** Removes from the metrics what was wrong with the last attempt. */
-  readonly clearTrouble?: () => void
+  readonly metrics: SinkMetrics
 }
 
 /**

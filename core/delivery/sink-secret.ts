@@ -1,6 +1,5 @@
-import { Effect } from "effect"
 import { type DeliveryError, Permanent } from "../plugin/error.ts"
-import type { Sink } from "../plugin/sink.ts"
+import type { DeadCause } from "../storage/dead-letter.ts"
 
 /** How long deliveries wait for a new secret after the receiver has refused the current one. */
 const WAIT_MS = 60_000
@@ -13,6 +12,8 @@ export const isUnauthorized = (error: DeliveryError): boolean =>
 
 /** How the receiver responds to one version of a sink's `file:` secrets. All networks share it. */
 export class SinkSecret {
+  /** The cause of the dead letters that its refusal leaves. */
+  readonly cause: DeadCause
   readonly #mark: string
   #accepted = 0
   /** The last wait, and the number of deliveries that were accepted before it. */
@@ -21,7 +22,9 @@ export class SinkSecret {
 
   /** @param readAt when the files were read, in ms */
   constructor(readAt: number) {
-    this.#mark = MARK + new Date(readAt).toISOString()
+    const time = new Date(readAt).toISOString()
+    this.cause = `secret:${time}`
+    this.#mark = MARK + time
   }
 
   /** The number of deliveries that the receiver has accepted with this secret. */
@@ -29,19 +32,11 @@ export class SinkSecret {
     return this.#accepted
   }
 
-  /** Wraps a sink to count its successes and mark its refusals. */
-  observe(sink: Sink): Sink {
-    return {
-      ...sink,
-      // A class may define it as a getter, which is not spread.
-      timeoutMs: sink.timeoutMs,
-      deliver: (event, delivery) =>
-        Effect.mapBoth(sink.deliver(event, delivery), {
-          onSuccess: () => void this.#accepted++,
-          onFailure: (error) =>
-            isUnauthorized(error) ? new Permanent({ reason: error.reason + this.#mark, unauthorized: true }) : error,
-        }),
-    }
+  /** Counts a success, and adds to a refusal what happens next. */
+  observe(failure: DeliveryError | null): DeliveryError | null {
+    if (failure === null) this.#accepted++
+    if (failure === null || !isUnauthorized(failure)) return failure
+    return new Permanent({ reason: failure.reason + this.#mark, unauthorized: true })
   }
 
   /**

@@ -1,21 +1,18 @@
 import { Clock, Effect } from "effect"
 import type { Throttle } from "../model/policy.ts"
-import type { Match } from "../model/sink-event.ts"
 import { Permanent } from "../plugin/error.ts"
-import type { Sink } from "../plugin/sink.ts"
-import { type DeliveryRow, type Outcome, Storage } from "../storage/storage.ts"
+import { type DeliveryRow, Storage } from "../storage/storage.ts"
 import type { AttemptPolicy } from "./attempt-policy.ts"
-import { deliverWithRetry, type DeliveryResult, reasonOf } from "./attempts.ts"
+import { type Dead, type Death, type DeliveryResult, outcomeOf, reasonOf } from "./attempts.ts"
 import type { Draining } from "./draining.ts"
 import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
-import { reopenedBy } from "./reopened.ts"
-import { Resenders } from "./senders.ts"
-import type { DeliveryServices } from "./services.ts"
+import { isGone, type Progress } from "./sender.ts"
+import { type DeliveryServices, Senders } from "./senders.ts"
 import type { Settlement, Settler } from "./settler.ts"
 import type { SinkHandle, SinkRuntime } from "./sink-handle.ts"
 import { secondsOf } from "../ownership/status.ts"
 import { throttleApplies, type Reservation, throttledReason, ThrottleWindow } from "./throttle.ts"
-import { halvesOf, isRetraction, nameOf, offersOf, partOf, spansOf, toSent, type Unit, withoutLeft } from "./unit.ts"
+import { halvesOf, isRetraction, nameOf, offersOf, partOf, spansOf, type Unit, withoutLeft } from "./unit.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 
 export interface UnitRunnerOptions {
@@ -60,6 +57,10 @@ interface Run {
   readonly more: () => boolean
 }
 
+interface InFlight extends Progress {
+  readonly timeoutMs: number
+}
+
 /** The units before `end` may be sent now, under this reservation. */
 interface Admission {
   readonly end: number
@@ -67,10 +68,8 @@ interface Admission {
   readonly reservation: Reservation
 }
 
-type Dead = DeliveryResult & { readonly _tag: "Dead" }
-
 /** The result of a delivery that gets no attempt because earlier ones showed that the sink is down. */
-const SINK_DOWN: Dead = { _tag: "Dead", attempts: 0, reason: "transient: sink down", rejected: false, failure: null }
+const SINK_DOWN: Dead = { _tag: "Dead", reason: "transient: sink down", cause: "transient", failure: null }
 
 /** Attempts that earlier runs made at a unit. */
 const earlierOf = ({ items }: Unit): number => items.reduce((most, { row }) => Math.max(most, row.attempts), 0)
@@ -80,13 +79,12 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
 ): Effect.fn.Return<UnitRunner, never, DeliveryServices> {
   const { sink, isDurable, settler, draining, policy } = options
   const storage = yield* Storage
-  const { owner, lease, metrics, status, sinkHandle, onGone } = yield* OwnedNetwork
-  const resender = (yield* Resenders).of(sink)
+  const { owner, lease, metrics, status, sinkHandle } = yield* OwnedNetwork
+  const sender = (yield* Senders).of(sink)
   const handle = sinkHandle(sink)
   const clock = yield* Clock.Clock
   const window = new ThrottleWindow()
-  /** Deliveries in flight. `since` is the start of the current attempt in ms, or null while there is none. */
-  const inFlight = new Set<{ since: number | null; readonly timeoutMs: number }>()
+  const inFlight = new Set<InFlight>()
   let lastOutcomeAt = 0
   /** The refusal that was logged last, so that it is logged only once. */
   let refusing: string | null = null
@@ -112,60 +110,39 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     for (const unit of units) unit.write = "nothing"
   })
 
-  /** Resends failed retractions before an attempt to deliver matches; null if there are none. */
-  const resendBefore = (unit: Unit, runtime: SinkRuntime, isLast: boolean) => {
-    if (isRetraction(unit) || (resender.isClear() && !hasUnwrittenFailure)) return null
-    return Effect.gen(function* () {
-      if (hasUnwrittenFailure) yield* settler.written
-      hasUnwrittenFailure = false
-      const matches = unit.items.map(({ row }) => row)
-      return yield* resender.before(matches, runtime, isLast)
-    })
-  }
+  const untilFailuresStored = () =>
+    hasUnwrittenFailure ? Effect.map(settler.written, () => void (hasUnwrittenFailure = false)) : null
 
-  const attempts = (
-    unit: Unit,
-    runtime: SinkRuntime,
-    reopens: Match | undefined,
-  ): Effect.Effect<DeliveryResult, NetworkFault> =>
+  /** Sends a unit with its retries, and adds the attempts to it. */
+  const send = (unit: Unit, runtime: SinkRuntime): Effect.Effect<DeliveryResult, NetworkFault> =>
     Effect.suspend(() => {
       const allowed = policy.next(runtime)
       if (allowed === null) return Effect.succeed(SINK_DOWN)
       const retry = isDurable ? { ...allowed, maxAttempts: Number.POSITIVE_INFINITY } : allowed
-      const { event, delivery } = toSent(unit)
-      const { timeoutMs } = runtime.sink
-      const earlier = earlierOf(unit)
-      const own: { since: number | null; readonly timeoutMs: number } = { since: null, timeoutMs }
-      inFlight.add(own)
-      let made = 0
-      const watched: Sink = {
-        timeoutMs,
-        deliver: (event, delivery) => {
-          own.since = clock.currentTimeMillisUnsafe()
-          made++
-          return runtime.sink.deliver(event, delivery)
+      const progress: InFlight = { attempts: 0, since: null, timeoutMs: runtime.sink.timeoutMs }
+      inFlight.add(progress)
+      const rows = unit.items.map(({ row }) => row)
+      const sending = sender.send(rows, runtime, {
+        retry,
+        earlier: earlierOf(unit),
+        progress,
+        draining,
+        waitsForSecret: true,
+        untilFailuresStored,
+        parents: () => spansOf(unit),
+        onRetry: (reason, attempt) => {
+          showError(reason, unit)
+          const count = isDurable ? `attempt ${attempt}` : `attempt ${attempt} of ${retry.maxAttempts}`
+          return Effect.logWarning(`${nameOf(unit)} failed (${count}): ${reason}`).pipe(annotate(unit))
         },
-      }
-      const onRetry = (reason: string, attempt: number) => {
-        own.since = null
-        showError(reason, unit)
-        metrics.count("failedAttempts", 1, { sink })
-        const count = isDurable ? `attempt ${attempt}` : `attempt ${attempt} of ${retry.maxAttempts}`
-        return Effect.logWarning(`${nameOf(unit)} failed (${count}): ${reason}`).pipe(annotate(unit))
-      }
-      const trace = { network: owner.network, sink, parents: () => spansOf(unit) }
-      const before = (isLast: boolean) => resendBefore(unit, runtime, isLast)
-      const terms = { trace, retry, earlier, lease, draining, before, onRetry, secret: runtime.secret }
-      return Effect.onExit(
-        deliverWithRetry(watched, event, reopens ? { ...delivery, reopens } : delivery, terms),
-        (exit) => {
-          inFlight.delete(own)
-          // No result counts the attempts of an interrupted delivery. One that a drain or a pause cuts off is left out.
-          const isCutOff = own.since !== null && (draining.isBegun || handle.paused !== null)
-          if (exit._tag === "Failure") unit.attempts += isCutOff ? made - 1 : made
-          return Effect.void
-        },
-      )
+      })
+      return Effect.onExit(sending, () => {
+        inFlight.delete(progress)
+        // An attempt that a drain or a pause cuts off does not count.
+        const isCutOff = progress.since !== null && (draining.isBegun || handle.paused !== null)
+        unit.attempts += isCutOff ? progress.attempts - 1 : progress.attempts
+        return Effect.void
+      })
     })
 
   const refusal = (): string | null => {
@@ -199,22 +176,19 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       return Effect.void
     })
 
-  const finish = (run: Run, unit: Unit, outcomeOf: (row: DeliveryRow) => Outcome): Effect.Effect<void> => {
-    run.ended = unit.items.map((item) => ({ item, outcome: outcomeOf(item.row) }))
+  /** @param deadOf null for a row that is delivered */
+  const finish = (run: Run, unit: Unit, deadOf: (row: DeliveryRow) => Death | null): Effect.Effect<void> => {
+    run.ended = unit.items.map((item) => {
+      const { row } = item
+      return { item, outcome: outcomeOf(row.seq, row.attempts + unit.attempts, deadOf(row)) }
+    })
     return enqueueOutcomes(run)
   }
 
   /** Turns units into dead letters without an attempt. */
   const refuse = Effect.fnUntraced(function* (run: Run, end: number, reason: string) {
     const units = run.units.slice(run.next, end)
-    for (const unit of units) {
-      yield* finish(run, unit, ({ seq, attempts }) => ({
-        seq,
-        state: "dead",
-        attempts: attempts + unit.attempts,
-        reason,
-      }))
-    }
+    for (const unit of units) yield* finish(run, unit, () => ({ reason, cause: "permanent" }))
     if (refusing === reason) return
     refusing = reason
     yield* Effect.logWarning(`deliveries become dead letters without an attempt: ${reason}`).pipe(
@@ -263,24 +237,42 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
   })
 
   /** Turns the matches that a sink blames for a digest into dead letters, and leaves the rest as the next unit. */
-  const dropBlamed = Effect.fnUntraced(function* (run: Run, unit: Unit, { failure, attempts: failed }: Dead) {
+  const dropBlamed = Effect.fnUntraced(function* (run: Run, unit: Unit, { failure }: Dead) {
     if (failure?._tag !== "Permanent" || failure.matches === undefined) return false
     const reasons = new Map(failure.matches.map(({ id, reason }) => [id, reasonOf(new Permanent({ reason }))]))
     const { bad, rest } = Object.groupBy(unit.items, ({ row }) => (reasons.has(row.matchId) ? "bad" : "rest"))
     if (bad === undefined) return false
-    const blamed = partOf(unit, bad, failed)
-    run.units.splice(run.next, 1, blamed, ...(rest === undefined ? [] : [partOf(unit, rest, failed)]))
+    const blamed = partOf(unit, bad)
+    run.units.splice(run.next, 1, blamed, ...(rest === undefined ? [] : [partOf(unit, rest)]))
     showError(null, unit)
-    yield* finish(run, blamed, ({ seq, attempts, matchId }) => ({
-      seq,
-      state: "dead",
-      attempts: attempts + blamed.attempts,
-      reason: reasons.get(matchId)!,
-    }))
-    yield* logDeadLetter(blamed, earlierOf(blamed) + blamed.attempts, reasons.get(bad[0]!.row.matchId)!)
+    yield* finish(run, blamed, ({ matchId }) => ({ reason: reasons.get(matchId)!, cause: "permanent" }))
+    yield* logDeadLetter(blamed, reasons.get(bad[0]!.row.matchId)!)
     // Otherwise a restart could find the rows of two digests interleaved, and cut the new one at the end of a page.
     yield* settler.written
     return true
+  })
+
+  /** Handles a unit that was not delivered. Returns false if the units after it must be admitted again. */
+  const fail = Effect.fnUntraced(function* (run: Run, unit: Unit, dead: Dead, runtime: SinkRuntime) {
+    const isTransient = dead.cause === "transient"
+    if (isTransient && isRetraction(unit)) hasUnwrittenFailure = true
+    if (isDurable && isGone(dead)) {
+      // The unit stays in the buffer until the sink is resumed.
+      yield* sender.pauseIfGone(dead, runtime)
+      return false
+    }
+    if (dead.failure?._tag === "TooLarge" && unit.items.length > 1) {
+      run.units.splice(run.next, 1, ...halvesOf(unit))
+      return false
+    }
+    if (yield* dropBlamed(run, unit, dead)) return false
+    // If this delivery used up its retries, the later rows are waiting for a failing sink.
+    const waits = isTransient && (run.next + 1 < run.units.length || run.more())
+    showError(waits ? dead.reason : null, unit)
+    yield* finish(run, unit, () => dead)
+    if (dead !== SINK_DOWN) yield* logDeadLetter(unit, dead.reason)
+    yield* sender.pauseIfGone(dead, runtime)
+    return !isGone(dead)
   })
 
   const deliverUpTo = Effect.fnUntraced(function* (
@@ -296,53 +288,17 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
         continue
       }
       run.units[run.next] = unit
-      const { row: first } = unit.items[0]!
-      const mayReopen = first.kind === "retracted" && first.payload !== ""
-      const reopens = mayReopen ? yield* reopenedBy(storage, first).pipe(untilStored(status)) : undefined
-      const result = yield* attempts(unit, runtime, reopens)
+      const result = yield* send(unit, runtime)
       policy.ended(result)
-      if (result._tag === "GivenUp") {
-        unit.attempts += result.attempts
-        return "given up"
-      }
-      if (result._tag === "Delivered" && !isRetraction(unit)) {
-        resender.matchDelivered()
-        if (throttle !== null && throttleApplies(unit))
-          window.spend(throttle, reservation, yield* Clock.currentTimeMillis)
-      }
-      const dead = result._tag === "Dead" ? result : null
-      if (dead !== null && !dead.rejected && isRetraction(unit)) hasUnwrittenFailure = true
-      const gone = dead?.failure?._tag === "Permanent" && dead.failure.gone === true ? dead.failure : null
-      if (gone !== null && isDurable) {
-        // The unit stays in the buffer until the sink is resumed.
-        unit.attempts += result.attempts
-        yield* onGone(sink, gone.reason)
+      if (result._tag === "GivenUp") return "given up"
+      if (result._tag === "Dead") {
+        if (yield* fail(run, unit, result, runtime)) continue
         return "continue"
       }
-      if (dead?.failure?._tag === "TooLarge" && unit.items.length > 1) {
-        run.units.splice(run.next, 1, ...halvesOf(unit, dead.attempts))
-        return "continue"
-      }
-      if (dead !== null && (yield* dropBlamed(run, unit, dead))) return "continue"
-      // If this delivery used up its retries, the later rows are waiting for a failing sink.
-      const waits = dead !== null && !dead.rejected && (run.next + 1 < run.units.length || run.more())
-      showError(waits ? dead.reason : null, unit)
-      const attempted = unit.attempts + result.attempts
-      yield* finish(run, unit, (row) => ({
-        seq: row.seq,
-        state: dead === null ? "delivered" : "dead",
-        attempts: row.attempts + attempted,
-        reason: dead === null ? null : dead.reason,
-      }))
-      if (dead === null) {
-        if (unit.items.length > 1) metrics.count("digests", 1, { sink })
-        continue
-      }
-      if (dead !== SINK_DOWN) yield* logDeadLetter(unit, earlierOf(unit) + attempted, dead.reason)
-      if (gone !== null) {
-        yield* onGone(sink, gone.reason)
-        return "continue"
-      }
+      if (throttle !== null && throttleApplies(unit))
+        window.spend(throttle, reservation, yield* Clock.currentTimeMillis)
+      showError(null, unit)
+      yield* finish(run, unit, () => null)
     }
     return "continue"
   })
@@ -355,10 +311,10 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     }
   }
 
-  const logDeadLetter = (unit: Unit, attempted: number, reason: string) =>
-    Effect.logError(`${nameOf(unit)} is dead after ${attempted} attempts, kept as a dead letter: ${reason}`).pipe(
-      annotate(unit),
-    )
+  const logDeadLetter = (unit: Unit, reason: string) =>
+    Effect.logError(
+      `${nameOf(unit)} is dead after ${earlierOf(unit) + unit.attempts} attempts, kept as a dead letter: ${reason}`,
+    ).pipe(annotate(unit))
 
   /** Removes the units that the drain skips. */
   const dropSkipped = (run: Run) => {

@@ -1,23 +1,13 @@
 import type { Tracer } from "effect"
-import {
-  deliveryId,
-  digestBody,
-  digestId,
-  type Match,
-  matchBody,
-  retractedBody,
-  retractionId,
-  type SinkEvent,
-} from "../model/sink-event.ts"
-import { generationOfRow } from "../storage/generation.ts"
-import type { DeliveryRow, Digest } from "../storage/storage.ts"
+import { digestId } from "../model/sink-event.ts"
+import type { Digest } from "../storage/storage.ts"
 import type { Draining } from "./draining.ts"
 import type { WorkItem } from "./work-item.ts"
 
 /** The rows of one message: a single row, or the rows of a digest in `seq` order. */
 export interface Unit {
   readonly items: ReadonlyArray<WorkItem>
-  /** Attempts that are not stored yet, made before a digest was split or the sink changed. */
+  /** Attempts that are not stored yet, including those of the digest that it was split from. */
   attempts: number
   /** What must be stored before it is sent: nothing, the offered state, or that state together with a new digest id. */
   write: "nothing" | "offered" | "digest"
@@ -54,17 +44,17 @@ export const unitOfDigest = (items: ReadonlyArray<WorkItem>): Unit => ({
   write: items.length === 1 ? "offered" : "digest",
 })
 
-/** Some rows of a digest, as a digest of their own. It inherits the `failed` attempts. */
-export const partOf = ({ attempts }: Unit, items: ReadonlyArray<WorkItem>, failed: number): Unit => ({
+/** Some rows of a digest, as a digest of their own. It inherits the attempts. */
+export const partOf = ({ attempts }: Unit, items: ReadonlyArray<WorkItem>): Unit => ({
   items,
-  attempts: attempts + failed,
+  attempts,
   write: "digest",
 })
 
 /** Splits a digest that is too large. */
-export const halvesOf = (unit: Unit, failed: number): ReadonlyArray<Unit> => {
+export const halvesOf = (unit: Unit): ReadonlyArray<Unit> => {
   const middle = Math.ceil(unit.items.length / 2)
-  return [unit.items.slice(0, middle), unit.items.slice(middle)].map((half) => partOf(unit, half, failed))
+  return [unit.items.slice(0, middle), unit.items.slice(middle)].map((half) => partOf(unit, half))
 }
 
 export const isRetraction = ({ items }: Unit): boolean => items[0]!.row.kind === "retracted"
@@ -109,41 +99,6 @@ const piecesOf = (seqs: ReadonlyArray<number>): ReadonlyArray<ReadonlyArray<numb
 }
 
 const idOf = (items: ReadonlyArray<WorkItem>): string => digestId(items.map(({ row }) => row))
-
-const matchOf = ({ matchId, monitor, network, payload, event }: DeliveryRow): Match =>
-  event === undefined ? (JSON.parse(payload) as Match) : { id: matchId, monitor, network, event }
-
-/** A unit as its sink gets it. */
-export interface Sent {
-  readonly event: SinkEvent
-  readonly delivery: { readonly id: string; readonly body: string; readonly nonce: null }
-}
-
-export const toSent = ({ items }: Unit): Sent => {
-  const { row } = items[0]!
-  if (items.length > 1) {
-    return {
-      event: { type: "digest", matches: items.map((item) => matchOf(item.row)) },
-      delivery: { id: idOf(items), body: digestBody(items.map((item) => item.row.payload)), nonce: null },
-    }
-  }
-  if (row.kind === "retracted") {
-    return {
-      event: { type: "retracted", match_id: row.matchId },
-      delivery: {
-        id: retractionId(row.matchId, row.life, generationOfRow(row.seq)),
-        body: retractedBody(row.matchId),
-        nonce: null,
-      },
-    }
-  }
-  const { matchId: id, life, monitor, network, payload, event } = row
-  return {
-    // A literal is several times faster than a spread.
-    event: event === undefined ? { type: "match", ...matchOf(row) } : { type: "match", id, monitor, network, event },
-    delivery: { id: deliveryId(id, life, "match"), body: matchBody(payload), nonce: null },
-  }
-}
 
 /** Describes a unit for the log. */
 export const nameOf = ({ items }: Unit): string => {

@@ -36,7 +36,7 @@ import { beforeAll } from "../delivery/draining.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
 import type { HeldLease } from "../ownership/held-lease.ts"
 import { claimNetwork, releaseNetwork } from "../ownership/claim-lease.ts"
-import { makeResenders, Resenders } from "../delivery/senders.ts"
+import { makeSenders, Senders } from "../delivery/senders.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 import { FeedHub } from "../feed/hub.ts"
 import type { Cursor } from "../model/cursor.ts"
@@ -237,7 +237,7 @@ export const makeLifecycle = Effect.gen(function* () {
     yield* (yield* SourceCache).clear
     const { run, stop } = yield* makeRetractions("pause")
     const resolving = resolveWithoutPipeline(catalogMonitors(supervised.catalog, sinks, network, supervised.interests))
-    yield* (yield* Resenders).during(retractIn("Paused", { run: Effect.andThen(resolving, run), stop }))
+    yield* (yield* Senders).during(retractIn("Paused", { run: Effect.andThen(resolving, run), stop }))
   })
 
   const running = Effect.fnUntraced(function* (replays: Replays) {
@@ -246,7 +246,7 @@ export const makeLifecycle = Effect.gen(function* () {
     const startedAt = yield* Clock.currentTimeMillis
     const untilEnded = (run: PipelineRun) =>
       Effect.tap(stayIn({ _tag: "Running", run }), (command) => leaveRunning(run, replays, command))
-    const command = yield* (yield* Resenders).during(withPipelineRun(opening, untilEnded))
+    const command = yield* (yield* Senders).during(withPipelineRun(opening, untilEnded))
     forkDelay.ranFor((yield* Clock.currentTimeMillis) - startedAt)
     // A node that alternates between two forks would otherwise restart the network without a pause.
     if (command._tag === "ForkGone") yield* waitIn("Recovering", Effect.sleep(forkDelay.nextMs()))
@@ -327,7 +327,7 @@ export const makeLifecycle = Effect.gen(function* () {
     const ownership = yield* claim
     if (ownership === null) return
     yield* runAsOwner.pipe(
-      Effect.provideServiceEffect(Resenders, makeResenders),
+      Effect.provideServiceEffect(Senders, makeSenders),
       Effect.provideServiceEffect(SourceCache, makeSourceCache),
       Effect.provideService(OwnedNetwork, {
         ...ownership,

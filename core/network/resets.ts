@@ -1,12 +1,12 @@
 import { Effect, Random } from "effect"
-import { attemptOnceInSpan, reasonOf, retryAfterOf } from "../delivery/attempts.ts"
+import { reasonOf, retryAfterOf } from "../delivery/attempts.ts"
 import { backoffMs } from "../delivery/backoff.ts"
 import { OwnedNetwork } from "../delivery/owned-network.ts"
 import { untilStored } from "../ownership/until-stored.ts"
+import { Senders } from "../delivery/senders.ts"
 import { type Cursor, formatCursor } from "../model/cursor.ts"
 import { defaultRetry } from "../model/policy.ts"
-import { type ResetEvent, resetId } from "../model/sink-event.ts"
-import { Transient } from "../plugin/error.ts"
+import type { ResetEvent } from "../model/sink-event.ts"
 import type { SourceRecord } from "../plugin/source.ts"
 import { RESET_RECORD, RESTORED_RECORD } from "../storage/generation.ts"
 import { Storage } from "../storage/storage.ts"
@@ -18,26 +18,14 @@ export const isRestoreRecord = ({ key }: SourceRecord): boolean => key === RESTO
 export const needsReset = (records: ReadonlyArray<SourceRecord>): boolean =>
   records.some(({ key }) => key === RESTORED_RECORD) && !records.some(({ key }) => key === RESET_RECORD)
 
-/** Returns null on success. */
-const attemptReset = Effect.fnUntraced(function* (sink: string, event: ResetEvent, attempt: number) {
-  const { generation } = yield* Storage
-  const { network, lease, sinkHandle } = yield* OwnedNetwork
-  const { runtime, paused, error } = sinkHandle(sink)
-  if (paused !== null) return new Transient({ reason: "the sink is paused" })
-  if (runtime?.sink.reset === undefined) return new Transient({ reason: error ?? "its plugin cannot send resets" })
-  const { reset, timeoutMs } = runtime.sink
-  yield* lease.untilCovers(timeoutMs)
-  const delivery = { id: resetId(event, generation), body: JSON.stringify(event), nonce: null, attempt }
-  return yield* attemptOnceInSpan({ deliver: reset.bind(runtime.sink), timeoutMs }, event, delivery, { network, sink })
-})
-
 /** A reset never becomes a dead letter: replayed later, it would make the receiver forget canonical matches. */
 const resetSink = Effect.fnUntraced(function* (sink: string, event: ResetEvent) {
   const { sinks } = yield* SupervisedNetwork
   const { status, sinkHandle } = yield* OwnedNetwork
+  const sender = (yield* Senders).of(sink)
   for (let attempt = 1; sinks.get(sink)?.definition.resets === true; attempt++) {
     const { changed, runtime } = sinkHandle(sink)
-    const failure = yield* attemptReset(sink, event, attempt)
+    const failure = yield* sender.reset(event, attempt)
     if (failure === null)
       return yield* Effect.logInfo(`sink ${sink} accepted the reset after ${formatCursor(event.after)}`)
     status.source = `waits until sink ${sink} accepts a reset, or "resets" is turned off: ${reasonOf(failure)}`

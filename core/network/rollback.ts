@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { OwnedNetwork } from "../delivery/owned-network.ts"
-import type { DeliveryServices } from "../delivery/services.ts"
+import type { DeliveryServices } from "../delivery/senders.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 import { type Cursor, formatCursor } from "../model/cursor.ts"
 import { inSpan } from "../plugin/tracing.ts"

@@ -5,8 +5,7 @@ import { CheckpointTracker, type Slot } from "../delivery/checkpoint-tracker.ts"
 import { Draining } from "../delivery/draining.ts"
 import { exposeBuffer } from "../ownership/metrics.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
-import { Resenders } from "../delivery/senders.ts"
-import type { DeliveryServices } from "../delivery/services.ts"
+import { type DeliveryServices, Senders } from "../delivery/senders.ts"
 import { makeSettler } from "../delivery/settler.ts"
 import { makeSinkWorker, type SinkWorker } from "../delivery/sink-worker.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
@@ -94,7 +93,7 @@ export const makePipeline = Effect.fnUntraced(function* (
 
   const scope = yield* Effect.scope
   // A worker can also be created from the fiber of an API call, which lacks these services.
-  const services = Context.pick(Storage, OwnedNetwork, Resenders)(yield* Effect.context<DeliveryServices>())
+  const services = Context.pick(Storage, OwnedNetwork, Senders)(yield* Effect.context<DeliveryServices>())
   const sinksWithBacklog = new Set(yield* storage.owedSinks(network))
   const workers = new Map<string, SinkWorker>()
   const workerFibers: Array<Fiber.Fiber<void, NetworkFault>> = []

@@ -1,17 +1,13 @@
 import { Effect, Exit, Fiber, Latch, Option, type Scope, Semaphore } from "effect"
 import type { AttemptPolicy } from "../delivery/attempt-policy.ts"
-import { deliverWithRetry, type DeliveryResult } from "../delivery/attempts.ts"
+import { type Dead, type DeliveryResult, GIVEN_UP, outcomeOf } from "../delivery/attempts.ts"
 import { Draining } from "../delivery/draining.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
-import { Resenders } from "../delivery/senders.ts"
-import type { DeliveryServices } from "../delivery/services.ts"
+import type { Progress } from "../delivery/sender.ts"
+import { type DeliveryServices, Senders } from "../delivery/senders.ts"
 import type { SinkHandle } from "../delivery/sink-handle.ts"
-import { untilStored } from "../ownership/until-stored.ts"
-import { deliveryId, type Match, matchBody, type SinkEvent } from "../model/sink-event.ts"
-import type { Sink } from "../plugin/sink.ts"
 import { type DeadLetterRow, type NoReplay, noReplay } from "../storage/dead-letter.ts"
-import { type Outbox, type Outcome, Storage } from "../storage/storage.ts"
-import { sinkRefusal } from "./sink-refusal.ts"
+import { Storage } from "../storage/storage.ts"
 
 export type Letter = Pick<DeadLetterRow, "seq" | "sink">
 
@@ -54,8 +50,6 @@ export interface Replays {
   readonly end: () => void
 }
 
-const GIVEN_UP: DeliveryResult = { _tag: "GivenUp", attempts: 0 }
-
 /** The time from one resume to the next. */
 interface Period {
   readonly draining: Draining
@@ -67,13 +61,21 @@ const newPeriod = (): Period => ({
   givesUp: Latch.makeUnsafe(false),
 })
 
+/** Why an operator cannot send to a sink now, and what to do; null if they can. */
+export const sinkRefusal = (sink: string, handle: SinkHandle): string | null => {
+  if (handle.isMissing) return `sink "${sink}" does not exist; create it with putSink, then try again`
+  if (handle.paused !== null) {
+    return `sink "${sink}" is paused (${handle.paused}); call resumeSink, then try again`
+  }
+  if (handle.runtime !== null) return null
+  return `sink "${sink}" is FAILED (${handle.error ?? "it is being built"}); fix it with putSink, then try again`
+}
+
 const sinkDown = (sink: string): string =>
   `sink "${sink}" is down: earlier replays used up their attempts; replay the rest when it is back`
 
 const retractionFirst = (sink: string): string =>
   `sink "${sink}" has an undelivered retraction of this match from an earlier reorganisation; replay it after that is sent`
-
-const eventOf = (payload: string): SinkEvent => ({ type: "match", ...(JSON.parse(payload) as Match) })
 
 export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
   Replays,
@@ -81,8 +83,8 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
   Scope.Scope | DeliveryServices
 > {
   const storage = yield* Storage
-  const { network, owner, lease, status, metrics, sinkHandle, onGone } = yield* OwnedNetwork
-  const resenders = yield* Resenders
+  const { network, sinkHandle } = yield* OwnedNetwork
+  const senders = yield* Senders
   const scope = yield* Effect.scope
   const turns = new Map<string, Semaphore.Semaphore>()
   const inFlight = new Set<number>()
@@ -110,100 +112,68 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
   /** Makes the attempts of one replay. Starts over if the sink changes. */
   const attempts = Effect.fnUntraced(function* (
     letter: DeadLetterRow,
-    payload: string,
-    handle: SinkHandle,
+    progress: Progress,
     policy: AttemptPolicy,
     { draining }: Period,
   ): Effect.fn.Return<DeliveryResult, NetworkFault> {
+    const handle = sinkHandle(letter.sink)
+    const sender = senders.of(letter.sink)
+    const rows = [{ ...letter, payload: letter.payload! }]
     // Constant across attempts, so that the receiver can distinguish a retry from another replay.
     const nonce = crypto.randomUUID()
-    const delivery = { id: deliveryId(letter.matchId, letter.life, letter.kind), body: matchBody(payload), nonce }
-    const event = eventOf(payload)
-    const trace = { network, sink: letter.sink }
-    const resender = resenders.of(letter.sink)
     // The retraction of an earlier life may have failed a moment ago, or under another owner.
-    if (letter.life > 1) resender.refresh()
-    /** Attempts with every config that the sink has had. */
-    let made = 0
+    if (letter.life > 1) sender.resender.refresh()
     while (!draining.isBegun) {
       const { runtime, changed } = handle
       const retry = runtime === null || handle.paused !== null ? null : policy.next(runtime)
       if (runtime === null || retry === null) return GIVEN_UP
-      const onRetry = (reason: string, attempt: number) => {
-        metrics.count("failedAttempts", 1, { sink: letter.sink })
-        return Effect.logWarning(`replay failed (attempt ${attempt} of ${retry.maxAttempts}): ${reason}`)
-      }
-      const counted: Sink = {
-        timeoutMs: runtime.sink.timeoutMs,
-        deliver: (...args) => {
-          made++
-          return runtime.sink.deliver(...args)
-        },
-      }
-      const before = (isLast: boolean) => (resender.isClear() ? null : resender.before([letter], runtime, isLast))
-      const end = yield* Effect.raceFirst(
-        deliverWithRetry(counted, event, delivery, { trace, retry, earlier: 0, lease, draining, before, onRetry }),
+      const onRetry = (reason: string, attempt: number) =>
+        Effect.logWarning(`replay failed (attempt ${attempt} of ${retry.maxAttempts}): ${reason}`)
+      const result = yield* Effect.raceFirst(
+        sender.send(rows, runtime, { retry, earlier: 0, progress, draining, nonce, onRetry }),
         Effect.as(changed, "changed" as const),
       )
-      if (end === "changed") continue
+      if (result === "changed") continue
       // Pause before the write, which may take so long that the sink is replaced in the meantime.
-      const failure = end._tag === "Dead" ? end.failure : null
-      if (failure?._tag === "Permanent" && failure.gone === true && handle.runtime === runtime) {
-        yield* onGone(letter.sink, failure.reason)
-      }
-      if (end._tag === "Delivered") resender.matchDelivered()
-      return { ...end, attempts: made }
+      if (result._tag === "Dead") yield* sender.pauseIfGone(result, runtime)
+      return result
     }
     return GIVEN_UP
   })
 
-  const write = (letter: DeadLetterRow, outcome: Omit<Outcome, "seq">, store: Outbox["replayed"] = storage.replayed) =>
-    store(owner, { seq: letter.seq, ...outcome }).pipe(
-      untilStored(status),
-      Effect.tap((written) =>
-        Effect.sync(() => {
-          if (written) metrics.count("deliveries", 1, { sink: letter.sink, kind: letter.kind, outcome: outcome.state })
-        }),
-      ),
-    )
+  const settle = ({ seq, sink, kind, attempts: earlier }: DeadLetterRow, made: number, dead: Dead | null) =>
+    senders.of(sink).settleLetter(kind, outcomeOf(seq, earlier + made, dead))
 
   const notFound: Replayed = { _tag: "Refused", why: "NOT_FOUND" }
 
   /** Sends a dead letter and stores the outcome. */
   const deliver = Effect.fnUntraced(function* (
     letter: DeadLetterRow,
-    payload: string,
     policy: AttemptPolicy,
     during: Period,
   ): Effect.fn.Return<Replayed, NetworkFault> {
     const { sink } = letter
-    const handle = sinkHandle(sink)
+    const progress: Progress = { attempts: 0, since: null }
     const given = Effect.as(during.givesUp.await, GIVEN_UP)
-    const result = yield* Effect.raceFirst(attempts(letter, payload, handle, policy, during), given)
+    const result = yield* Effect.raceFirst(attempts(letter, progress, policy, during), given)
     policy.ended(result)
-    if (result._tag === "GivenUp") return { _tag: "Left", reason: sinkRefusal(sink, handle) ?? cutShort }
-    const tried = letter.attempts + result.attempts
+    if (result._tag === "GivenUp") return { _tag: "Left", reason: sinkRefusal(sink, sinkHandle(sink)) ?? cutShort }
     if (result._tag === "Delivered") {
-      const written = yield* write(letter, { state: "delivered", attempts: tried, reason: null })
-      if (!written) {
+      if (!(yield* settle(letter, progress.attempts, null))) {
         yield* Effect.logWarning("a replay was delivered, but its dead letter had already been removed")
         return notFound
       }
       yield* Effect.logInfo("a dead letter was delivered by a replay")
       return { _tag: "Delivered" }
     }
-    if (!(yield* write(letter, { state: "dead", attempts: tried, reason: result.reason }))) return notFound
+    if (!(yield* settle(letter, progress.attempts, result))) return notFound
     yield* Effect.logWarning(`a replay failed, the dead letter is kept: ${result.reason}`)
     return { _tag: "Dead" }
   })
 
-  /** Replays a dead letter of the outbox sink. Its event commits with its outcome. */
-  const emit = Effect.fnUntraced(function* (
-    letter: DeadLetterRow,
-    outbox: Outbox,
-  ): Effect.fn.Return<Replayed, NetworkFault> {
-    const { attempts: tried } = letter
-    if (!(yield* write(letter, { state: "delivered", attempts: tried, reason: null }, outbox.replayed))) return notFound
+  /** Replays a dead letter of the outbox sink, which takes no attempt. */
+  const emit = Effect.fnUntraced(function* (letter: DeadLetterRow): Effect.fn.Return<Replayed, NetworkFault> {
+    if (!(yield* settle(letter, 0, null))) return notFound
     yield* Effect.logInfo("a dead letter was replayed to the program's actions")
     return { _tag: "Delivered" }
   })
@@ -225,8 +195,7 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
     if (letter.life > 1 && (yield* storage.isRetractionOwed(letter))) {
       return { _tag: "Left", reason: retractionFirst(sink) }
     }
-    const { outbox } = storage
-    const replaying = sink === outbox?.sink ? emit(letter, outbox) : deliver(letter, letter.payload!, policy, during)
+    const replaying = sink === storage.outbox?.sink ? emit(letter) : deliver(letter, policy, during)
     return yield* replaying.pipe(Effect.annotateLogs({ network, sink, monitor: letter.monitor, match: letter.matchId }))
   })
 

@@ -16,7 +16,7 @@ import { MAX_PAGE_SIZE } from "../feed/page-size.ts"
 import { awaitSlice } from "../feed/time-slices.ts"
 import { letterPages, letterSize } from "../replays/letter-pages.ts"
 import { type BulkOutcome, replayAll } from "../replays/replay-all.ts"
-import { sinkRefusal } from "../replays/sink-refusal.ts"
+import { sinkRefusal } from "../replays/replays.ts"
 
 export type { LetterFilter, NoReplay }
 

@@ -347,7 +347,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       const used = isHeldByOther(monitor.definition.network) ? elsewhere : here
       for (const id of monitor.definition.sinks) used.add(id)
     }
-    for (const id of elsewhere.difference(here)) sinks.handle(id).runtime?.clearTrouble?.()
+    for (const id of elsewhere.difference(here)) sinks.handle(id).runtime?.metrics.clearTrouble()
   }
 
   const follow = Effect.sleep(SYNC_EVERY).pipe(

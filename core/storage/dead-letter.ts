@@ -1,5 +1,14 @@
 import type { Cursor } from "../model/cursor.ts"
 
+/**
+ * Why a delivery is dead, which decides what sends it again.
+ *
+ * - `transient`: it used up its retries. A retraction is resent on a timer.
+ * - `permanent`: only an operator sends it again.
+ * - `secret:TIME`: the receiver refused the `file:` secrets that were read at this ISO time. It is sent again with later ones.
+ */
+export type DeadCause = "transient" | "permanent" | `secret:${string}`
+
 /** A dead letter as it is listed. Times are in ms since 1970. */
 export interface DeadLetterRow {
   readonly seq: number

@@ -25,4 +25,19 @@ describe("the source tree", () => {
     assert.deepStrictEqual(cyclesIn(cyclic), ["a.ts -> b.ts -> a.ts"])
     assert.deepStrictEqual(cyclesIn(sourcesIn("core", "plugins", "server")), [])
   })
+
+  it("calls a sink's deliver in one place", () => {
+    const others = [
+      // They test a plugin without a runtime.
+      "core/plugin/conformance/",
+      // It makes a sink of the program's function.
+      "core/definitions/host-sink.ts",
+      // The log's output has a method of the same name.
+      "server/logging/",
+    ]
+    const uses = [...sourcesIn("core", "plugins", "server")]
+      .filter(([file]) => !others.some((other) => file.startsWith(other)))
+      .flatMap(([file, source]) => Array.from(source.matchAll(/\.deliver\b|[{,] deliver\b[^}\n]*\} =/g), () => file))
+    assert.deepStrictEqual(uses, ["core/delivery/sender.ts"])
+  })
 })

@@ -1,10 +1,10 @@
 import { assert, it } from "@effect/vitest"
-import { Effect } from "effect"
-import { withSinkMetrics } from "../../../core/definitions/sink-metrics.ts"
-import { endOf } from "../../../core/model/cursor.ts"
+import { Effect, Layer, Schema } from "effect"
+import { Blockwatcher, SinkPlugin } from "../../../core/index.ts"
 import { restore } from "../../../core/storage/backup/restore.ts"
+import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
 import { waitFor } from "../../support/process.ts"
-import { resourcesOf, type Runtime } from "../../support/runtime.ts"
+import { resourcesOf, type Runtime, waitForCheckpoint } from "../../support/runtime.ts"
 import { backUp, newPath, onNewPostgres, onSqlite, SOAK_DATABASES } from "./databases.ts"
 import { logs, makeWorld } from "./world.ts"
 
@@ -43,7 +43,7 @@ it.live.each(SOAK_DATABASES)(
     }),
 )
 
-it.effect("a sink that is a class instance gets resets", () =>
+it.live("a sink that is a class instance gets resets", () =>
   Effect.gen(function* () {
     class CountingSink {
       readonly timeoutMs = 1
@@ -56,11 +56,24 @@ it.effect("a sink that is a class instance gets resets", () =>
       }
     }
     const sink = new CountingSink()
-    const wrapped = yield* withSinkMetrics(sink, { id: "class", module: "class" })
-    yield* wrapped.reset!(
-      { type: "reset", network: "net", after: endOf(1) },
-      { id: "", body: "", nonce: null, attempt: 1 },
+    const { chain, network, monitor } = yield* makeWorld
+    const database = onSqlite(yield* newPath)
+    const plugin = SinkPlugin.make({ name: "class", config: Schema.Struct({}), make: () => Effect.succeed(sink) })
+    const resources = {
+      networks: [network],
+      monitors: [{ ...monitor, sinks: ["class"] }],
+      sinks: [{ id: "class", module: "class", config: {}, resets: true }],
+    }
+    const catchUp = Layer.build(
+      Blockwatcher.layer({ storage: database.storage, plugins: [evmRpc, plugin], resources }),
+    ).pipe(
+      Effect.flatMap((runtime) => waitForCheckpoint(runtime, "net", chain.head.number)),
+      Effect.scoped,
     )
+    yield* catchUp
+    yield* restore(database, yield* backUp(database), "new-generation")
+    chain.mine(1, logs)
+    yield* catchUp
     assert.strictEqual(sink.resets, 1)
   }),
 )

@@ -1,19 +1,14 @@
 import { assert, describe, it } from "vitest"
 import { deliveryId, digestId } from "../../../core/model/sink-event.ts"
 import { beforeAll, Draining } from "../../../core/delivery/draining.ts"
+import { messageOf } from "../../../core/delivery/message.ts"
 import { OpenDigest } from "../../../core/delivery/open-digest.ts"
-import {
-  halvesOf,
-  offersOf,
-  toSent,
-  toUnits,
-  type Unit,
-  unitOfDigest,
-  withoutLeft,
-} from "../../../core/delivery/unit.ts"
+import { halvesOf, offersOf, toUnits, type Unit, unitOfDigest, withoutLeft } from "../../../core/delivery/unit.ts"
 import { owedItem } from "./items.ts"
 
 const seqsOf = (units: ReadonlyArray<Unit>) => units.map(({ items }) => items.map(({ row }) => row.seq))
+
+const idOf = ({ items }: Unit) => messageOf(items.map(({ row }) => row)).id
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
@@ -43,7 +38,10 @@ describe("units", () => {
   })
 
   it("that are too large are halved, each half a digest of its own", () => {
-    const halves = halvesOf(unitOfDigest(range(1, 5).map((seq) => owedItem(seq, { digest: "whole" }))), 2)
+    const halves = halvesOf({
+      ...unitOfDigest(range(1, 5).map((seq) => owedItem(seq, { digest: "whole" }))),
+      attempts: 2,
+    })
     assert.deepStrictEqual(seqsOf(halves), [
       [1, 2, 3],
       [4, 5],
@@ -55,8 +53,8 @@ describe("units", () => {
     const ids = offersOf(halves).flatMap(({ digests }) => digests.map(({ digest }) => digest))
     assert.strictEqual(new Set([...ids, "whole"]).size, 3)
     // One alone is a plain match.
-    const [one] = halvesOf(unitOfDigest([owedItem(1), owedItem(2)]), 1)
-    assert.strictEqual(toSent(one!).delivery.id, deliveryId("m1", 1, "match"))
+    const [one] = halvesOf(unitOfDigest([owedItem(1), owedItem(2)]))
+    assert.strictEqual(idOf(one!), deliveryId("m1", 1, "match"))
   })
 
   it("lose what a drain leaves, and then have the id of the rest", () => {
@@ -67,7 +65,7 @@ describe("units", () => {
     const rest = withoutLeft(unit, draining)!
     assert.deepStrictEqual(seqsOf([rest]), [[1, 2]])
     assert.strictEqual(
-      toSent(rest).delivery.id,
+      idOf(rest),
       digestId([
         { matchId: "m1", life: 1 },
         { matchId: "m2", life: 1 },
