@@ -18,7 +18,9 @@ const messageOf = ({ reason }: RpcFailure): string => reason.slice(reason.indexO
 /** Whether the node lacks the block or its state, either still or already. */
 export const lacksState = (failure: RpcFailure): boolean =>
   failure.kind === "missing" ||
-  (failure.kind !== "quota" && [NO_STATE, NO_BLOCK].some((words) => words.test(messageOf(failure))))
+  (failure.kind !== "quota" &&
+    !/override/i.test(messageOf(failure)) &&
+    [NO_STATE, NO_BLOCK].some((words) => words.test(messageOf(failure))))
 
 /** Whether the node may accept only numbers for blocks. */
 export const mayRefuseHashes = (failure: RpcFailure): boolean =>

@@ -212,6 +212,23 @@ describe("a read", () => {
   )
 
   live(
+    "needs no state override, however a node refuses it",
+    Effect.gen(function* () {
+      const chain = new SimulatedChain({ state: ({ kind }) => (kind === "call" ? 7n : 0n) }).mine(1)
+      const slots = [1, 2].map((n) => stateRequest("storage", addressOf(n), DATA.storage))
+      for (const fault of [
+        { error: { code: -32000, message: "state override is not available on your plan" } },
+        { http: { status: 500, body: "Internal Server Error" } },
+      ] satisfies Array<Fault>) {
+        const node = yield* simulatedNode(chain)
+        node.fault = (method, params) => (method === "eth_call" && params.length > 2 ? fault : undefined)
+        assert.strictEqual((yield* readState(yield* nodesOf(node), chain.head, slots)).answers.size, 2)
+        assert.deepStrictEqual(yield* (yield* reader(node))(1), [7, 7, 0, 0])
+      }
+    }),
+  )
+
+  live(
     "is null after any halt, but not after a failure of the node's database",
     Effect.gen(function* () {
       const node = yield* simulatedNode(countingChain().mine(1))
