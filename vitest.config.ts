@@ -50,7 +50,7 @@ class LongestFirst extends BaseSequencer {
 const TOGETHER = [
   "test/{core,examples,plugins,released,server,support,system}/**/*.test.ts",
   "test/simulation/{scripted,simulation}.test.ts",
-  "test/package/{behaviours,code-blocks,deployment,import-rule,scripts,structure}.test.ts",
+  "test/package/{backoff,behaviours,code-blocks,deployment,import-rule,scripts,structure}.test.ts",
 ]
 
 /** `npm run test:quick`: the unit tests and the main paths of the runtime, without servers, PostgreSQL or a browser. */

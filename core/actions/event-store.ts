@@ -1,5 +1,6 @@
 import type { MikroORM } from "@mikro-orm/core"
 import { Context, Effect, Layer, Redacted, Schema } from "effect"
+import { errorText } from "../base/error-text.ts"
 import { isForeign } from "../storage/backup/tables.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { DatabaseUnusable } from "../storage/open-error.ts"
@@ -113,8 +114,7 @@ export class EventStore extends Context.Service<
         }
         yield* Effect.tryPromise({
           try: () => prepare(orm),
-          catch: (cause) =>
-            new PrepareFailed({ reason: cause instanceof Error ? cause.message : String(cause), cause }),
+          catch: (cause) => new PrepareFailed({ reason: errorText(cause), cause }),
         })
         return EventStore.of({ name: RUNTIME, orm, database: storage.database, tenantProperty })
       }),

@@ -1,4 +1,5 @@
 import { Result } from "effect"
+import { errorText } from "../base/error-text.ts"
 import type { MonitorLists } from "../lists/monitor-lists.ts"
 import { eventRenderer } from "../model/event-json.ts"
 import type { EventShape } from "../model/fields.ts"
@@ -7,9 +8,9 @@ import { matchIdDeriver } from "../model/match-id.ts"
 import { firstProblems, type Problem, under } from "../model/problem.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 import { Findings } from "../pipeline/findings.ts"
-import { SkippedStatus } from "../pipeline/skipped.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import type { GateExpressions } from "../pipeline/matcher.ts"
+import { SkippedStatus } from "../pipeline/skipped.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { SelectorDescription, SourcePlugin } from "../plugin/source.ts"
 import { type CompiledPredicate, compileMayMatch, compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
@@ -25,8 +26,7 @@ const describe = (plugin: SourcePlugin, selector: unknown): ReturnType<SourcePlu
   try {
     return plugin.describe(selector)
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
-    return { problems: [{ path: "", message: `the plugin ${plugin.name} threw an error for it: ${reason}` }] }
+    return { problems: [{ path: "", message: `the plugin ${plugin.name} threw an error for it: ${errorText(error)}` }] }
   }
 }
 

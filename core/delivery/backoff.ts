@@ -1,3 +1,4 @@
+import { backoff } from "../base/backoff.ts"
 import type { Retry } from "../model/policy.ts"
 
 /** The longest wait that a receiver's `Retry-After` can impose, in ms. */
@@ -16,7 +17,7 @@ export const backoffMs = (
   random: number,
   retryAfterMs: number | null,
 ): number => {
-  const ceiling = Math.min(retry.maxBackoffMs, retry.initialBackoffMs * 2 ** Math.min(failed - 1, 30))
+  const ceiling = backoff(retry.initialBackoffMs, retry.maxBackoffMs, Math.min(failed, 31))
   const floor = Math.min(Math.max(retryAfterMs ?? 0, 0), MAX_RETRY_AFTER_MS)
   return Math.max(Math.floor((ceiling * (1 + random)) / 2), floor)
 }

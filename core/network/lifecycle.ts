@@ -31,26 +31,26 @@
  * a state can be left at any point and entered again, even by another process.
  */
 import { Cause, Clock, Effect, Exit, Fiber, Option, Semaphore } from "effect"
+import { errorText } from "../base/error-text.ts"
+import { Shutdown } from "../base/shutdown.ts"
 import { Placement } from "../cluster/advice.ts"
 import { beforeAll } from "../delivery/draining.ts"
 import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
-import type { HeldLease } from "../ownership/held-lease.ts"
-import { claimNetwork, releaseNetwork } from "../ownership/claim-lease.ts"
 import { makeSenders, Senders } from "../delivery/senders.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 import { FeedHub } from "../feed/hub.ts"
 import type { Cursor } from "../model/cursor.ts"
+import { claimNetwork, releaseNetwork } from "../ownership/claim-lease.ts"
+import type { HeldLease } from "../ownership/held-lease.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 import { resolveWithoutPipeline } from "../pipeline/alerts/ended.ts"
 import { makeReplays, type Replays } from "../replays/replays.ts"
 import type { StandbyProgress } from "../storage/cluster/leases.ts"
 import { describeHolder } from "../storage/holder.ts"
-import { Shutdown } from "../base/shutdown.ts"
 import { type DeliveryRow, type Invalidation, type Owner, Storage } from "../storage/storage.ts"
 import { watchBacklogs } from "./backlog.ts"
 import { catalogMonitors } from "./catalog-monitors.ts"
 import { makeLocalNetwork } from "./cluster/local-network.ts"
 import type { Command } from "./mailbox.ts"
-import { messageOf } from "./message-of.ts"
 import type { NetworkCondition } from "./network-condition.ts"
 import { deliverOutboxBacklog } from "./outbox-backlog.ts"
 import { type PipelineRun, withPipelineRun } from "./pipeline-run.ts"
@@ -359,7 +359,7 @@ export const makeLifecycle = Effect.gen(function* () {
       if (Exit.isSuccess(exit) && condition.ending === null) continue
       if (Exit.isSuccess(exit)) return
       condition.rollback = null
-      condition.fault = messageOf(exit.cause)
+      condition.fault = errorText(Cause.squash(exit.cause))
       if (condition.ending !== null) return yield* Effect.logError("the network failed while stopping", exit.cause)
       if (isFenced(exit.cause)) {
         yield* Effect.logWarning("another process took the network over; this one stands by")

@@ -1,4 +1,5 @@
 import { Cause, Effect, Exit, type Semaphore } from "effect"
+import { errorText } from "../base/error-text.ts"
 import type { NetworkFault } from "../delivery/owned-network.ts"
 import { FeedHub } from "../feed/hub.ts"
 import type { Cursor } from "../model/cursor.ts"
@@ -7,7 +8,6 @@ import { NetworkMonitors } from "../pipeline/monitors.ts"
 import { makePipeline, type Pipeline } from "../pipeline/pipeline.ts"
 import type { NewInvalidation } from "../storage/storage.ts"
 import { catalogMonitors } from "./catalog-monitors.ts"
-import { messageOf } from "./message-of.ts"
 import { readinessOf } from "./readiness.ts"
 import { SourceCache } from "./source-cache.ts"
 import { runSource } from "./source-runner.ts"
@@ -128,7 +128,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
       return yield* fail(error.value.reason)
     }
     status.reading = false
-    status.source = messageOf(exit.cause)
+    status.source = errorText(Cause.squash(exit.cause))
     yield* error._tag === "Some"
       ? Effect.logWarning(`the source stopped: ${status.source}; restarting it`)
       : Effect.logError("the source crashed; restarting it", exit.cause)

@@ -1,3 +1,5 @@
+import { backoff } from "../base/backoff.ts"
+
 const DELAY_MS = { first: 500, longest: 30_000 }
 
 /** A run of this length counts as a recovery. */
@@ -12,6 +14,6 @@ export class RestartDelay {
   }
 
   nextMs(): number {
-    return Math.min(DELAY_MS.longest, DELAY_MS.first * 2 ** Math.min(this.#failures++, 10))
+    return backoff(DELAY_MS.first, DELAY_MS.longest, ++this.#failures)
   }
 }

@@ -1,10 +1,11 @@
 import { Clock, Effect, Latch, Metric, Result, Schedule } from "effect"
+import { backoffSchedule } from "../base/backoff.ts"
 import { trackSecretFiles } from "../definitions/secret-files.ts"
 import { OwnedNetwork } from "../delivery/owned-network.ts"
-import type { NetworkStatus } from "../ownership/status.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 import { compareCursors, type Cursor, nextOf } from "../model/cursor.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
+import type { NetworkStatus } from "../ownership/status.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 import { withAnswers } from "../pipeline/answers.ts"
 import { noteFinding } from "../pipeline/findings.ts"
 import type { Pipeline } from "../pipeline/pipeline.ts"
@@ -28,9 +29,7 @@ import { SupervisedNetwork } from "./supervised-network.ts"
 /** A source gets up to this many anchors to verify its resume, or more if the journal is deeper. */
 const ANCHORS = 4096
 
-const startBackoff = Schedule.min([Schedule.exponential("500 millis"), Schedule.spaced("10 seconds")]).pipe(
-  Schedule.jittered,
-)
+const startBackoff = backoffSchedule(500, 10_000).pipe(Schedule.jittered)
 
 /** Builds a network's source from its definition. */
 export const buildSource = Effect.fnUntraced(function* (definition: NetworkDefinition) {

@@ -1,8 +1,9 @@
 import { Effect, Exit, Schedule } from "effect"
+import { backoffSchedule } from "../base/backoff.ts"
 import type { Held, NotOwner, StorageError } from "../storage/error.ts"
 import type { NetworkStatus } from "./status.ts"
 
-const backoff = Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced("1 second")]).pipe(Schedule.jittered)
+const backoff = backoffSchedule(20, 1_000).pipe(Schedule.jittered)
 
 /**
  * Retries a database operation until it succeeds, so that an outage only delays the network and never loses or repeats

@@ -1,3 +1,4 @@
+import { errorText } from "../base/error-text.ts"
 import type { MonitorLists } from "../lists/monitor-lists.ts"
 import { type Cursor, isAfter } from "../model/cursor.ts"
 import { type Fields, type JsonObject, unreadOf } from "../model/fields.ts"
@@ -81,8 +82,6 @@ export interface MatchFailure {
   readonly reason: string
 }
 
-const describe = (error: unknown): string => (error instanceof Error ? error.message : String(error))
-
 /** The text that is shown as the monitor's error. */
 export const failureText = ({ path, reason }: Omit<MatchFailure, "monitor">): string =>
   path === "predicate" || path === "selector" ? reason : `${path}: ${reason}`
@@ -110,7 +109,7 @@ const show = (monitor: CompiledMonitor, { cursor, index }: SourceEvent, fields: 
     return { id: monitor.matchId(cursor, index, fields), event: monitor.render(fields) }
   } catch (error) {
     // The fields do not have the types that the selector declares.
-    report.undecodable.push(describe(error))
+    report.undecodable.push(errorText(error))
     return null
   }
 }
@@ -178,7 +177,7 @@ export const matchEvents = (
         try {
           fields = event.fields()
         } catch (error) {
-          report.undecodable.push(describe(error))
+          report.undecodable.push(errorText(error))
           break
         }
       }

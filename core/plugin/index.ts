@@ -60,6 +60,8 @@ export {
 } from "./source.ts"
 export { presentTraceparent } from "./tracing.ts"
 
+export { backoff, backoffSchedule } from "../base/backoff.ts"
+export { errorText } from "../base/error-text.ts"
 export {
   compareCursors,
   Cursor,

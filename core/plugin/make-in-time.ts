@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { errorText } from "../base/error-text.ts"
 import { PluginRefused } from "./error.ts"
 
 /** How long a plugin may take to be built, in ms. */
@@ -12,7 +13,6 @@ export const makeInTime = <A, R>(make: Effect.Effect<A, PluginRefused, R>): Effe
       orElse: () => new PluginRefused({ reason: `the plugin was not built within ${LIMIT_MS} ms` }),
     }),
     Effect.catchDefect((cause) => {
-      const message = cause instanceof Error ? cause.message : String(cause)
-      return new PluginRefused({ reason: `the plugin crashed while it was being built: ${message}`, cause })
+      return new PluginRefused({ reason: `the plugin crashed while it was being built: ${errorText(cause)}`, cause })
     }),
   )

@@ -1,3 +1,4 @@
+import { errorText } from "../base/error-text.ts"
 import type { EventShape, Fields } from "../model/fields.ts"
 import type { Problem } from "../model/problem.ts"
 import { compileTree, type Program } from "./compile.ts"
@@ -7,8 +8,7 @@ import type { Purpose } from "./types.ts"
 
 const failureOf = (error: unknown): PredicateFailure => {
   if (error instanceof PredicateFailure) return error
-  const reason = error instanceof Error ? error.message : String(error)
-  return new PredicateFailure(`a field of the event could not be read: ${reason}`, { cause: error })
+  return new PredicateFailure(`a field of the event could not be read: ${errorText(error)}`, { cause: error })
 }
 
 export const syntaxProblems = (source: string, purpose: Purpose): ReadonlyArray<Problem> => {

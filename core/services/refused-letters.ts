@@ -1,4 +1,5 @@
 import { Effect, FiberMap } from "effect"
+import { backoff } from "../base/backoff.ts"
 import { repeatForever } from "../base/repeat-forever.ts"
 import { isTransient } from "../delivery/dead-retractions.ts"
 import type { SinkSecret } from "../delivery/sink-secret.ts"
@@ -21,7 +22,7 @@ const MAX_DELAY_MS = 30_000
 const replay = Effect.fnUntraced(function* (letter: DeadLetterRow, secret: SinkSecret) {
   const letters = yield* DeadLetters
   let acceptedAtFailure = Number.POSITIVE_INFINITY
-  for (let delayMs = 1_000; ; delayMs = Math.min(2 * delayMs, MAX_DELAY_MS)) {
+  for (let failures = 1; ; failures++) {
     const { accepted } = secret
     const isDone = yield* letters.replay(deadLetterId(letter)).pipe(
       Effect.map(
@@ -31,7 +32,7 @@ const replay = Effect.fnUntraced(function* (letter: DeadLetterRow, secret: SinkS
     )
     if (isDone) return
     acceptedAtFailure = secret.accepted
-    yield* Effect.sleep(delayMs)
+    yield* Effect.sleep(backoff(1_000, MAX_DELAY_MS, failures))
   }
 })
 

@@ -1,5 +1,6 @@
 import type { EntityManager, LockMode } from "@mikro-orm/core"
 import { Effect, Result, type Schema } from "effect"
+import { errorText } from "../base/error-text.ts"
 import { type Problem, under } from "../model/problem.ts"
 import { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
@@ -49,7 +50,7 @@ const decode = <D>(
 const parse = (definition: string): Result.Result<unknown, ReadonlyArray<Problem>> =>
   Result.try({
     try: () => JSON.parse(definition),
-    catch: (error) => [{ path: "", message: `is not JSON: ${error instanceof Error ? error.message : String(error)}` }],
+    catch: (error) => [{ path: "", message: `is not JSON: ${errorText(error)}` }],
   })
 
 /** Rows that were edited by hand, or come from a backup of another version. */

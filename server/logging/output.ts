@@ -1,5 +1,6 @@
 import { writeSync } from "node:fs"
 import { Effect, Metric, type Scope } from "effect"
+import { backoff } from "../../core/base/backoff.ts"
 import { Transient } from "../../core/plugin/error.ts"
 import { makeTrouble } from "../../core/plugin/trouble.ts"
 
@@ -48,7 +49,7 @@ export const makeLogOutput = Effect.fnUntraced(function* (
   let dropped = 0
   let dropReason = ""
   let retry: NodeJS.Timeout | undefined
-  let retryMs = 1
+  let failures = 0
   droppedLines.updateUnsafe(0, context)
 
   const add = (line: Line) => {
@@ -75,6 +76,7 @@ export const makeLogOutput = Effect.fnUntraced(function* (
   }
 
   const failed = ({ code, message }: NodeJS.ErrnoException) => {
+    const retryMs = backoff(1, LONGEST_RETRY_MS, failures + 1)
     if (code !== "EAGAIN") {
       setTrouble(code === "ENOSPC" || code === "EDQUOT" ? "log_disk_full" : "log_unwritable")
       for (const line of queue) {
@@ -86,7 +88,7 @@ export const makeLogOutput = Effect.fnUntraced(function* (
     } else if (retryMs === LONGEST_RETRY_MS) setTrouble("log_unwritable")
     retry ??= setTimeout(() => {
       retry = undefined
-      retryMs = Math.min(2 * retryMs, LONGEST_RETRY_MS)
+      failures++
       flush()
     }, retryMs).unref()
   }
@@ -99,7 +101,7 @@ export const makeLogOutput = Effect.fnUntraced(function* (
       } catch (error) {
         return failed(error as NodeJS.ErrnoException)
       }
-      retryMs = 1
+      failures = 0
       remove(line)
       if (queue.size === 0) addNotice()
       if (dropped === 0) setTrouble(null)

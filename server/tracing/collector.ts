@@ -1,7 +1,7 @@
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { Clock, Effect, Layer, References } from "effect"
 import { HttpClient, HttpClientError, type HttpClientRequest, type HttpClientResponse } from "effect/http"
-import { rootCause } from "../root-cause.ts"
+import { rootCause } from "../../core/base/error-text.ts"
 import type { TracingEnvironment } from "./environment.ts"
 
 /** The limit of concurrent requests. Further spans are dropped, not buffered. */

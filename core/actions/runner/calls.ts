@@ -1,4 +1,5 @@
 import { Cause, Clock, Effect, Exit, Schedule, Semaphore } from "effect"
+import { backoffSchedule } from "../../base/backoff.ts"
 import type { Operations } from "../action.ts"
 import { argumentsHash, callKey } from "../keys.ts"
 import type { Operation } from "../provider/operation.ts"
@@ -14,16 +15,14 @@ import {
 import { causeChain, describeError } from "../provider/reason.ts"
 import { hasKeyExpired, isSameCall, keyAfter, nextStep, type Request, trustsAction } from "../provider/rules.ts"
 import { mayBeRefusal } from "../provider/uncertain.ts"
-import { type RecordedCall, recordCall } from "../store/calls.ts"
+import { recordCall, type RecordedCall } from "../store/calls.ts"
 import { holdNumber, Overtaken, type RunId } from "../store/records.ts"
 import type { Store } from "../store/store.ts"
 import { currentTraceparent } from "./trace.ts"
 import { diverged, RunStopped, unhandledRefusal, unknownOutcome, type Verdict } from "./verdict.ts"
 
 /** Retries recording a call while the database is unavailable, so that its result is not lost. */
-const untilStored = Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced("1 second")]).pipe(
-  Schedule.upTo({ duration: "30 seconds" }),
-)
+const untilStored = backoffSchedule(20, 1_000).pipe(Schedule.upTo({ duration: "30 seconds" }))
 
 /** A call that has not given the action a recorded outcome. Only the latest call of a run can be open. */
 interface OpenCall {

@@ -1,5 +1,6 @@
 import { OptimisticLockError } from "@mikro-orm/core"
 import { Clock, Effect, Schedule } from "effect"
+import { backoffSchedule } from "../../base/backoff.ts"
 import type { Action } from "../action.ts"
 import { changedRows } from "../staging/changes.ts"
 import { insertRows, type NewRow } from "../staging/inserts.ts"
@@ -17,9 +18,7 @@ import type { Kind } from "../store/transactions.ts"
 import type { Executed } from "./execute.ts"
 import type { Job } from "./job.ts"
 
-const untilStored = Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced("1 second")]).pipe(
-  Schedule.upTo({ duration: "50 seconds" }),
-)
+const untilStored = backoffSchedule(20, 1_000).pipe(Schedule.upTo({ duration: "50 seconds" }))
 
 /** Updates a claimed delivery. While the database is unavailable, it retries for less than the lease margin. */
 export const settleDelivery = (

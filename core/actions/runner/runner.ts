@@ -1,16 +1,17 @@
 import { Clock, Effect, Fiber, FiberSet, Latch, Scope } from "effect"
-import { Shutdown } from "../../base/shutdown.ts"
+import { backoff } from "../../base/backoff.ts"
 import { repeatForever } from "../../base/repeat-forever.ts"
+import { Shutdown } from "../../base/shutdown.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
 import { readBacklog } from "../store/views.ts"
 import { makeClaim } from "./claims.ts"
+import type { Job } from "./job.ts"
 import { type Backlog, exposeBacklog } from "./metrics.ts"
 import { type InRunner, processJob, type Running } from "./process.ts"
-import type { Job } from "./job.ts"
-import { makeSweep } from "./sweep.ts"
 import { releaseAbandoned, releaseUnkeyed, tryUnreadableAgain } from "./recovery.ts"
 import { Slots } from "./slots.ts"
+import { makeSweep } from "./sweep.ts"
 import { makeFailUnknown } from "./unknown.ts"
 
 export interface RunnerOptions extends Running {
@@ -113,7 +114,7 @@ export const startRunner = Effect.fnUntraced(function* (
 
   let idle = IDLE_MS.least
   let turn = 0
-  let wasLeftOut = false
+  let leftOut = 0
   const work = Effect.gen(function* () {
     // Do not yield here: on SQLite, the claim shares a transaction with the commits of the previous batch.
     if (!isBatchFree()) yield* Effect.timeoutOption(untilBatchIsFree, GATHER_MS)
@@ -135,9 +136,9 @@ export const startRunner = Effect.fnUntraced(function* (
     isBlocked = contended && !more
     // A process with keys is woken when their runs end. One without polls often, to take over keys from the others.
     const isLeftOut = contended && !any && !hasKeys
-    if (isLeftOut) idle = wasLeftOut ? Math.min(idle * 1.25, IDLE_MS.most) : IDLE_MS.contended
-    else idle = any ? IDLE_MS.least : Math.min(idle * 2, IDLE_MS.most)
-    wasLeftOut = isLeftOut
+    leftOut = isLeftOut ? leftOut + 1 : 0
+    if (isLeftOut) idle = backoff(IDLE_MS.contended, IDLE_MS.most, leftOut, 1.25)
+    else idle = any ? IDLE_MS.least : backoff(idle, IDLE_MS.most, 2)
     // The process that a key was left for may not want it.
     const pause = spared ? Math.min(idle, GATHER_MS) : idle
     if (!wanted.isOpen() && !(more && slots.free > 0)) yield* Effect.timeoutOption(wanted.await, pause)

@@ -1,5 +1,6 @@
 import type { MikroORM } from "@mikro-orm/core"
 import { Effect, Schedule, Schema } from "effect"
+import { backoffSchedule } from "../../base/backoff.ts"
 import { eventTables, eventTablesExist, SHARED_DATABASE_ADVICE } from "../../storage/event-tables.ts"
 import { actionStatements } from "../../storage/migrations/0007-rules/index.ts"
 import { type Dialect, dialects } from "../../storage/migrations/dialect.ts"
@@ -52,9 +53,7 @@ const migrate = async (session: Session, dialect: Dialect): Promise<boolean> => 
   return executed.size === 0
 }
 
-const whileLocked = Schedule.min([Schedule.exponential("5 millis"), Schedule.spaced("100 millis")]).pipe(
-  Schedule.upTo({ duration: "10 seconds" }),
-)
+const whileLocked = backoffSchedule(5, 100).pipe(Schedule.upTo({ duration: "10 seconds" }))
 
 /** Creates or migrates the event tables in a program's database. A lock serialises processes that start together. */
 export const createEventTables = Effect.fnUntraced(function* (

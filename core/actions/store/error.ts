@@ -1,5 +1,6 @@
 import { OptimisticLockError } from "@mikro-orm/core"
 import { Schema } from "effect"
+import { errorText } from "../../base/error-text.ts"
 import { codeOf } from "../../storage/error.ts"
 
 /**
@@ -63,7 +64,7 @@ const failureOf = (cause: unknown): Failure => {
 /** Wraps a thrown error, with a one-line reason. */
 export const storeFailed = (store: string, operation: string, cause: unknown): StoreFailed => {
   if (cause instanceof StoreFailed) return cause
-  const text = cause instanceof Error ? cause.message : String(cause)
+  const text = errorText(cause)
   // MikroORM prefixes the database's message with the statement and its values.
   const reason = cause instanceof Error && "query" in cause ? text.slice(text.lastIndexOf(" - ") + 1) : text
   return new StoreFailed({ store, operation, failure: failureOf(cause), reason: reason.trim(), cause })

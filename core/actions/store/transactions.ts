@@ -1,6 +1,7 @@
 import { Effect, Exit, Schedule, type Scope } from "effect"
+import { backoffSchedule } from "../../base/backoff.ts"
 import { makeGroupCommit, type Queued } from "../../storage/group-commit.ts"
-import { type StoreFailed, storeFailed } from "./error.ts"
+import { storeFailed, type StoreFailed } from "./error.ts"
 import type { Session, Sessions } from "./session.ts"
 
 /** The most writes per transaction. */
@@ -47,10 +48,7 @@ type Attempt =
   | { readonly committed: true; readonly exits: ReadonlyArray<Exit.Exit<unknown, StoreFailed>> }
   | { readonly committed: false; readonly tried: number; readonly cause: unknown }
 
-const whileLocked = Schedule.min([Schedule.exponential("1 millis"), Schedule.spaced("40 millis")]).pipe(
-  Schedule.jittered,
-  Schedule.upTo({ duration: "5 seconds" }),
-)
+const whileLocked = backoffSchedule(1, 40).pipe(Schedule.jittered, Schedule.upTo({ duration: "5 seconds" }))
 
 /** Starts a group-commit queue for a store, until the scope closes. */
 export const makeTransactions = Effect.fnUntraced(function* (

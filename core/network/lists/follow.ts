@@ -1,8 +1,9 @@
 import { Effect, type Latch, Result } from "effect"
+import { backoff } from "../../base/backoff.ts"
 import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
-import { untilStored } from "../../ownership/until-stored.ts"
 import type { NetworkMarks } from "../../lists/network-marks.ts"
 import { nextOf } from "../../model/cursor.ts"
+import { untilStored } from "../../ownership/until-stored.ts"
 import { abortable } from "../../pipeline/answers.ts"
 import type { SourceError } from "../../plugin/error.ts"
 import { Plugins } from "../../plugin/registry.ts"
@@ -100,7 +101,7 @@ const whenDue = Effect.fnUntraced(function* <R>(
     if (failures >= SILENT_FAILURES) {
       for (const { lists } of yield* affectedBy([...pending.values()])) lists.errors.set(what, message)
     }
-    yield* Effect.sleep(Math.min(MAX_BACKOFF_MS, 100 * 2 ** failures))
+    yield* Effect.sleep(backoff(200, MAX_BACKOFF_MS, failures))
   }
 })
 

@@ -1,12 +1,11 @@
 import { Effect, Schedule, Schema } from "effect"
-import type { NetworkStatus } from "../../ownership/status.ts"
+import { backoffSchedule } from "../../base/backoff.ts"
 import type { BlockTime } from "../../model/block-time.ts"
+import type { NetworkStatus } from "../../ownership/status.ts"
 import { type SourceError, SourceRefused } from "../../plugin/error.ts"
 import type { Anchor, Source, SourceBatch } from "../../plugin/source.ts"
 
-const backoff = Schedule.min([Schedule.exponential("250 millis"), Schedule.spaced("10 seconds")]).pipe(
-  Schedule.jittered,
-)
+const backoff = backoffSchedule(250, 10_000).pipe(Schedule.jittered)
 
 /** The batch that ends in `block` cannot be completed, and must be read again. It is an ordinary reorganisation. */
 export class ForkGone extends Schema.TaggedError<ForkGone>()("ForkGone", { block: Schema.Int }) {

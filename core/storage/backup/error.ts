@@ -1,4 +1,5 @@
 import { Effect, Schema } from "effect"
+import { errorText } from "../../base/error-text.ts"
 import { codeOf } from "../error.ts"
 
 /** A backup, restore, downgrade or vacuum failed. */
@@ -27,7 +28,7 @@ export const attempt = <A>(what: string, work: () => A | Promise<A>): Effect.Eff
     try: async () => work(),
     catch: (cause) =>
       new MaintenanceFailed({
-        reason: `cannot ${what}: ${cause instanceof Error ? cause.message : String(cause)}${advise(codeOf(cause))}`,
+        reason: `cannot ${what}: ${errorText(cause)}${advise(codeOf(cause))}`,
         cause,
       }),
   })

@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { errorText } from "../../base/error-text.ts"
 import { codeOf, StorageError } from "../error.ts"
 
 /** A statement or a connection failed. */
@@ -21,7 +22,7 @@ export class QueryFailed extends Schema.TaggedError<QueryFailed>()("QueryFailed"
 const textOf = (cause: unknown): string => {
   // A host with several addresses fails once per address, and the aggregate error has no message.
   if (cause instanceof AggregateError && cause.message === "") return cause.errors.map(textOf).join("; ")
-  return cause instanceof Error ? cause.message : String(cause)
+  return errorText(cause)
 }
 
 export const queryFailed = (cause: unknown): QueryFailed => {

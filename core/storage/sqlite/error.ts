@@ -1,13 +1,15 @@
 import { Effect, Schedule, Schema } from "effect"
-import { codeOf, StorageError } from "../error.ts"
+import { backoffSchedule } from "../../base/backoff.ts"
+import { errorText } from "../../base/error-text.ts"
 import { Shutdown } from "../../base/shutdown.ts"
+import { codeOf, StorageError } from "../error.ts"
 
 /** Another connection holds the lock at this moment. */
 export class Locked extends Schema.TaggedError<Locked>()("Locked", { reason: Schema.String }) {}
 
 export const reasonOf = (cause: unknown): string => {
   const code = codeOf(cause)
-  const text = cause instanceof Error ? cause.message : String(cause)
+  const text = errorText(cause)
   return code === "" ? text : `${text} (${code})`
 }
 
@@ -31,7 +33,7 @@ export const classify = (operation: string, cause: unknown): StorageError | Lock
     ? new Locked({ reason: reasonOf(cause) })
     : new StorageError({ operation, reason: reasonOf(cause), retryable: isOneOf(codeOf(cause), transient), cause })
 
-const backoff = Schedule.min([Schedule.exponential("1 millis"), Schedule.spaced("40 millis")]).pipe(
+const backoff = backoffSchedule(1, 40).pipe(
   Schedule.jittered,
   Schedule.upTo({ duration: "5 seconds" }),
   Schedule.while(() => Shutdown.useSync(({ expired }) => !expired.isOpen())),

@@ -1,4 +1,5 @@
 import { Clock, Effect, Result } from "effect"
+import { backoff } from "../../../core/base/backoff.ts"
 import type { SourceRefused } from "../../../core/plugin/error.ts"
 import { Recent } from "../evm-rpc/head/recent.ts"
 import { waitAfter } from "../evm-rpc/rpc/backoff.ts"
@@ -27,7 +28,8 @@ interface Awaited {
   readonly since: number
   /** When to fetch it next. */
   readonly at: number
-  readonly wait: number
+  /** How often a node did not have it yet. */
+  readonly misses: number
 }
 
 /** Finds new pending transactions, through a subscription and by polling. */
@@ -104,7 +106,7 @@ export class PendingFeed {
         this.#awaited.delete(hash)
         this.#fresh.set(hash, one)
       } else if (this.#awaited.has(hash)) continue
-      else this.#awaited.set(hash, { since: now, at: now, wait: Math.min(FIRST_WAIT_MS, this.#pollMs) })
+      else this.#awaited.set(hash, { since: now, at: now, misses: 0 })
       hasNews = true
     }
     return hasNews
@@ -154,8 +156,8 @@ export class PendingFeed {
       if (answer !== null) this.#fresh.set(hash, yield* client.read(() => readPending(answer)))
       if (answer !== null || now - awaited.since > PATIENCE_MS) this.#awaited.delete(hash)
       else {
-        const { since, wait } = awaited
-        this.#awaited.set(hash, { since, at: now + wait, wait: Math.min(this.#pollMs, 2 * wait) })
+        const misses = awaited.misses + 1
+        this.#awaited.set(hash, { ...awaited, at: now + backoff(FIRST_WAIT_MS, this.#pollMs, misses), misses })
       }
     }
   })

@@ -1,4 +1,5 @@
-import { Effect, Schedule, type Scope, Stream } from "effect"
+import { Effect, type Scope, Stream } from "effect"
+import { backoffSchedule } from "../../../core/base/backoff.ts"
 import { type Cursor, startOf } from "../../../core/model/cursor.ts"
 import { type SourceError, SourceUnavailable } from "../../../core/plugin/error.ts"
 import type { Anchor, InterestSet, SourceBatch, SourceRecord } from "../../../core/plugin/source.ts"
@@ -105,7 +106,7 @@ const scanOnce = (
           Effect.retry({
             times: ATTEMPTS - 1,
             while: ({ _tag }) => _tag === "RpcFailure",
-            schedule: Schedule.exponential("200 millis"),
+            schedule: backoffSchedule(200, Infinity),
           }),
           Effect.catchTag("RpcFailure", unavailable),
         )

@@ -1,4 +1,5 @@
 import { Effect, Result } from "effect"
+import { backoff } from "../../../core/base/backoff.ts"
 import type { Settings } from "./config.ts"
 import { Elements, tooMuch } from "./elements.ts"
 import { nextUrl } from "./links.ts"
@@ -52,7 +53,7 @@ export const readAnswer = Effect.fnUntraced(function* (
       const { reason, waitMs } = page.failure
       if (waitMs === undefined || retries === RETRIES) return yield* page.failure
       yield* onRetry(reason)
-      yield* Effect.sleep(Math.max(waitMs, Math.min(everyMs, RETRY_MS * 2 ** retries)))
+      yield* Effect.sleep(Math.max(waitMs, backoff(RETRY_MS, everyMs, retries + 1)))
     }
   })
 

@@ -1,7 +1,7 @@
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { Effect, Redacted, Schema } from "effect"
 import { HttpClient, HttpClientRequest } from "effect/http"
-import { rootCause } from "../../root-cause.ts"
+import { rootCause } from "../../../core/base/error-text.ts"
 import type { Address } from "./address.ts"
 import { CommandFailed } from "./command-failed.ts"
 

@@ -1,4 +1,5 @@
 import * as Result from "effect/Result"
+import { errorText } from "../../../../core/base/error-text.ts"
 import type { Problem } from "../../../../core/model/problem.ts"
 import type { Engine } from "./engine.ts"
 import { codeOf, literalOf } from "./expression.ts"
@@ -9,14 +10,12 @@ import type { Names, Use } from "./parser.ts"
 const FUNCTIONS = new Set(["range", "dict", "namespace", "cycler", "joiner", "debug", "caller", "loop", "super"])
 const METHODS = new Set(["cycle", "changed", "next"])
 
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
-
 /** Tries our own filters with their arguments, if those are constants. */
 const argumentProblem = (engine: Engine, { name, args }: Use): string | null => {
   const areConstant = args.every((one) => literalOf(one) !== undefined || /^[-\d.()]+$/.test(one.code))
   if ((name !== "units" && name !== "date") || !areConstant) return null
   const tried = Result.try(() => engine.evaluate(`1|${name}(${codeOf(args)})`))
-  return Result.isFailure(tried) ? messageOf(tried.failure) : null
+  return Result.isFailure(tried) ? errorText(tried.failure) : null
 }
 
 /** Finds what can never render, in every branch. */
@@ -77,10 +76,10 @@ export const warningsOf = (
       Result.try(() => render(message)),
       {
         onFailure: (error) => {
-          const limit = limitIn(messageOf(error))
+          const limit = limitIn(errorText(error))
           // Without an event, the engine may give up on an empty value, which is no matter of size.
           if (limit !== undefined && (limit !== EXCEEDS.engine || "event" in message)) throw error
-          return messageOf(error)
+          return errorText(error)
         },
         onSuccess: ({ text, isJson }) => {
           if (text.trim() === "") return "the body is empty"

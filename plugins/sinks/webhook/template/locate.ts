@@ -1,4 +1,4 @@
-import { messageOf } from "./check.ts"
+import { errorText } from "../../../../core/base/error-text.ts"
 import { Refusal } from "./exact.ts"
 import { Renderer } from "./renderer.ts"
 import type { Rewritten } from "./rewrite.ts"
@@ -69,7 +69,7 @@ const whereIs = ({ written, tokens, index }: Place): string => {
 }
 
 const partsOf = (error: unknown) => {
-  const [, line, reason] = /^line (\d+): (.*)/s.exec(messageOf(error)) ?? []
+  const [, line, reason] = /^line (\d+): (.*)/s.exec(errorText(error)) ?? []
   return { line: Number(line), reason }
 }
 

@@ -1,7 +1,8 @@
 // The entry of the process that compiles and renders templates. It answers one job at a time.
 import { once } from "node:events"
 import { Worker } from "node:worker_threads"
-import { messageOf, problemsOf, warningsOf } from "./check.ts"
+import { errorText } from "../../../../core/base/error-text.ts"
+import { problemsOf, warningsOf } from "./check.ts"
 import { checkSyntax } from "./engine.ts"
 import { Refusal } from "./exact.ts"
 import { allowanceFor, EXCEEDS, limitIn, MAX_BODY_BYTES } from "./limits.ts"
@@ -55,7 +56,7 @@ const render = (source: string, variables: string) => {
     return renderer.render(variables)
   } catch (error) {
     hasCrashed ||= isCrash(error)
-    throw hasCrashed || limitIn(messageOf(error)) !== undefined ? error : locator(error, variables)
+    throw hasCrashed || limitIn(errorText(error)) !== undefined ? error : locator(error, variables)
   }
 }
 
@@ -99,7 +100,7 @@ const answerTo = ([job, source, input]: readonly [keyof Jobs, string, never]): A
     result = { value: JOBS[job](source, input) }
   } catch (error) {
     hasCrashed ||= isCrash(error)
-    result = { reason: messageOf(error) }
+    result = { reason: errorText(error) }
   }
   watchdog.postMessage(null, [])
   const isSpent = hasCrashed || compiled.size > MAX_COMPILED || process.memoryUsage.rss() > MAX_IDLE_BYTES

@@ -1,4 +1,5 @@
 import { Effect, Latch, Metric, Result } from "effect"
+import { backoff } from "../../../../core/base/backoff.ts"
 import type { Cursor } from "../../../../core/model/cursor.ts"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { Anchor, SourceRecord, SourceRun } from "../../../../core/plugin/source.ts"
@@ -168,7 +169,7 @@ export class Audit {
       this.#error = "the audit is off: no node answers eth_getBlockReceipts; add one that does to urls, or remove audit"
       yield* Effect.logWarning(this.#error)
     }
-    yield* Effect.sleep(Math.min(ASK_AGAIN_MS.longest, ASK_AGAIN_MS.first * 2 ** (this.#failures - 1)))
+    yield* Effect.sleep(backoff(ASK_AGAIN_MS.first, ASK_AGAIN_MS.longest, this.#failures))
   })
 
   /** A refusal of block receipts may have been transient, so a retry asks every node again. */

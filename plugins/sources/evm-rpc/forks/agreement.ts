@@ -1,4 +1,5 @@
 import { Clock, Effect, Latch } from "effect"
+import { backoff } from "../../../../core/base/backoff.ts"
 import type { SourceRefused } from "../../../../core/plugin/error.ts"
 import type { HeadPace } from "../head/pace.ts"
 import type { Chain } from "../reading/chain.ts"
@@ -89,8 +90,8 @@ export class Agreement {
     let agreedOn = ""
     for (;;) {
       yield* Effect.timeoutOption(this.#disputed.await, this.#intervalMs)
-      for (let part = FIRST_REPEAT; this.#disputed.isOpen(); part = Math.min(2, 2 * part)) {
-        yield* Effect.sleep(part * this.#intervalMs)
+      for (let votes = 1; this.#disputed.isOpen(); votes++) {
+        yield* Effect.sleep(backoff(FIRST_REPEAT, 2, votes) * this.#intervalMs)
         this.#due.openUnsafe()
       }
       const polled = this.#polled

@@ -1,3 +1,4 @@
+import { backoff } from "../../../../core/base/backoff.ts"
 import { LONGEST_RETRY_AFTER_MS } from "./backoff.ts"
 import type { FailureKind } from "./errors.ts"
 
@@ -24,12 +25,12 @@ const FORGIVEN_AFTER = 20
 
 /** Benches a node for twice as long as last time, and at least for its `Retry-After`. */
 export const afterFailure = (health: Health, now: number, retryAfterMs = 0): Health => {
-  const backoff = Math.min(LONGEST_BENCH_MS, FIRST_BENCH_MS * 2 ** Math.min(health.failures, 20))
+  const benchMs = backoff(FIRST_BENCH_MS, LONGEST_BENCH_MS, health.failures + 1)
   const asked = Math.min(retryAfterMs, LONGEST_RETRY_AFTER_MS)
   return {
     failures: health.failures + 1,
     successes: 0,
-    benchedUntil: now + Math.max(backoff, asked),
+    benchedUntil: now + Math.max(benchMs, asked),
     benched: true,
     notBefore: now + asked,
   }

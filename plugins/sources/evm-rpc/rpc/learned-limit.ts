@@ -1,3 +1,5 @@
+import { backoff } from "../../../../core/base/backoff.ts"
+
 /** Successful requests before a larger one is tried. The wait doubles while the trials fail. */
 const SHORTEST_WAIT = 16
 const LONGEST_WAIT = 512
@@ -10,7 +12,8 @@ export const half = (size: number): number => Math.max(1, size >> 1)
  */
 export class LearnedLimit {
   #known = Number.POSITIVE_INFINITY
-  #wait = SHORTEST_WAIT
+  /** Trials since a larger size was last accepted. */
+  #trials = 0
   #successes = 0
 
   /** The size that is expected to work. */
@@ -20,7 +23,8 @@ export class LearnedLimit {
 
   /** The largest size of the next request. */
   get next(): number {
-    return this.#successes < this.#wait ? this.#known : this.#known + half(this.#known)
+    const wait = backoff(SHORTEST_WAIT, LONGEST_WAIT, this.#trials + 1)
+    return this.#successes < wait ? this.#known : this.#known + half(this.#known)
   }
 
   /** The size of a request that is sent now. Uses up the trial, so that concurrent requests are not all refused. */
@@ -28,7 +32,7 @@ export class LearnedLimit {
     const size = Math.min(wanted, this.next)
     if (size > this.#known) {
       this.#successes = 0
-      this.#wait = Math.min(LONGEST_WAIT, this.#wait * 2)
+      this.#trials++
     }
     return size
   }
@@ -37,7 +41,7 @@ export class LearnedLimit {
     this.#successes++
     if (size <= this.#known) return
     this.#known = size
-    this.#wait = SHORTEST_WAIT
+    this.#trials = 0
     this.#successes = SHORTEST_WAIT
   }
 
@@ -45,6 +49,6 @@ export class LearnedLimit {
   lower(size: number, isNamed = false): void {
     this.#known = Math.min(this.#known, size)
     this.#successes = 0
-    if (isNamed) this.#wait = LONGEST_WAIT
+    if (isNamed) this.#trials = Infinity
   }
 }
