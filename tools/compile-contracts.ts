@@ -6,6 +6,7 @@ export const SOURCES = [
   "../plugins/sources/evm-rpc/reading/state/shared-call.yul",
   "../test/support/contracts/Payments.sol",
   "../test/support/contracts/State.sol",
+  "../test/support/contracts/Trees.sol",
 ]
 
 interface Output {
