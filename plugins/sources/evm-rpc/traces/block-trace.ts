@@ -59,10 +59,13 @@ const PRECOMPILED = /^0x0{37}(?:00[1-9a-f]|01[01]|100)$/
 /** Some chains run a transaction's own calls inside a system call. They must not count a second time. */
 const innerFrames = (
   own: ReadonlyArray<Transaction>,
-  to: string | null,
+  root: Calls,
   frames: ReadonlyArray<Frame>,
 ): ReadonlyArray<Frame> => {
-  if (own.length === 1 && (own[0]!.to ?? to) === to) return frames
+  const { from, to } = own[0]!
+  // A creation names no receiver, so only its sender tells it from a system call.
+  const isRoot = to === null ? from === null || (root.from ?? from) === from : to === root.to
+  if (own.length === 1 && isRoot) return frames
   const inner = [...frames]
   for (const call of own) {
     const at = inner.findIndex(
@@ -92,7 +95,7 @@ export const keptOf = (
 ): TracedTransaction => {
   const { hash, index, position, from, value } = own[0]!
   const all = withoutCopies({ from, to: calls.to, value }, standardFrames(calls, chainId))
-  const inner = innerFrames(own, calls.to, all)
+  const inner = innerFrames(own, calls, all)
   const frames = inner.flatMap((frame) => {
     if (functions.has(functionOf(frame)) && !PRECOMPILED.test(frame.to)) return [frame]
     return movesValue(frame) ? [{ ...frame, input: "0x" }] : []

@@ -39,7 +39,7 @@ const hasTransactions = (block: Raw, chainId: number | null): boolean =>
   !UNLISTED_STAKING.has(chainId)
 
 /** Reads the transactions of a block that was asked for with them. Throws `MalformedAnswer`. */
-export const readTransactions = (answer: unknown, chainId: number | null = null): ReadonlyArray<Transaction> => {
+export const readTransactions = (answer: unknown, chainId: number | null): ReadonlyArray<Transaction> => {
   const block = readObject(answer, "a block")
   const listed = block["transactions"]
   if (Array.isArray(listed)) {

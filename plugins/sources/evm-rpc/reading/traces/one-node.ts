@@ -47,7 +47,7 @@ export const fullBlockOf = Effect.fnUntraced(function* (node: RpcNode, { number,
 
 const transactionsOf = Effect.fnUntraced(function* (node: RpcNode, header: Header) {
   const block = yield* fullBlockOf(node, header)
-  const transactions = yield* node.client.read(() => readTransactions(block))
+  const transactions = yield* node.client.read(() => readTransactions(block, node.chainId))
   keepBlock(node, header.hash, block)
   return Map.groupBy(transactions, ({ hash }) => hash)
 })

@@ -31,7 +31,7 @@ const changesInBlock = Effect.fnUntraced(function* (
 ): Effect.fn.Return<BalanceChange, RpcFailure> {
   const { batch, read } = node.client
   const block = yield* fullBlockOf(node, header)
-  const others = (yield* read(() => readTransactions(block))).filter((one) => one.hash !== hash)
+  const others = (yield* read(() => readTransactions(block, node.chainId))).filter((one) => one.hash !== hash)
   if (!isComplete(trace) || others.some(({ to, value }) => to === null && value !== 0n)) return UNKNOWN
   const frames = trace.transactions.flatMap((one) => (one.hash === hash ? [] : one.frames))
   const shared = new Set([
