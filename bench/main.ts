@@ -21,7 +21,7 @@ import { type Round, report, reportActionProcesses, reportActions, reportLetters
 
 /**
  * `npm run bench` compares the pipeline with its baselines. Each contender runs once per round in its own process,
- * against nodes in other processes. The report shows the medians. See docs/performance.md.
+ * against nodes in other processes. The report shows the medians. See docs/internals/performance.md.
  *
  * `npm run bench -- 3 4 5` runs three rounds of lines 4 and 5 only.
  */

@@ -1,4 +1,4 @@
-# blockwatcher with PostgreSQL. See docs/deployment.md.
+# blockwatcher with PostgreSQL. See docs/guides/deployment.md.
 services:
   blockwatcher:
     build: ..

@@ -1,4 +1,4 @@
-# blockwatcher on an existing PostgreSQL database. docs/deployment.md creates the Secret and the ConfigMaps.
+# blockwatcher on an existing PostgreSQL database. docs/guides/deployment.md creates the Secret and the ConfigMaps.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,6 +1,6 @@
 import { Clock, Effect, Metric, type Scope } from "effect"
 
-/** The values of the label `cause`. docs/monitoring.md explains each, and deploy/alerts.yml has a rule for each. */
+/** The values of the label `cause`. docs/reference/monitoring.md explains each, and deploy/alerts.yml has a rule for each. */
 export type TroubleCause =
   | `node_${"down" | "behind" | "refusing_key" | "rate_limited"}`
   | "chain_silent"

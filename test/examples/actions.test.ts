@@ -8,9 +8,9 @@ import { ScriptedFeed, scriptedSource, waitUntil } from "../support/scripted-sou
 
 const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8")
 
-describe("the example of docs/actions.md", () => {
+describe("the example of docs/reference/actions.md", () => {
   it("is examples/actions.ts", () => {
-    assert.include(read("docs/actions.md"), `\`\`\`ts\n${read("examples/actions.ts")}\`\`\``)
+    assert.include(read("docs/reference/actions.md"), `\`\`\`ts\n${read("examples/actions.ts")}\`\`\``)
   })
 
   it.live("credits what stands, takes back what does not, and tells of each credit once", () =>

@@ -45,9 +45,9 @@ const programs = {
 }
 
 describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.ts", (name) => {
-  it("is in docs/actions.md, with at most 60 lines besides its table", () => {
+  it("is in docs/reference/actions.md, with at most 60 lines besides its table", () => {
     const source = readFileSync(new URL(`../../examples/${name}.ts`, import.meta.url), "utf8")
-    const documented = codeBlocks("ts").filter(({ place }) => place.startsWith("docs/actions.md"))
+    const documented = codeBlocks("ts").filter(({ place }) => place.startsWith("docs/reference/actions.md"))
     assert.include(
       documented.map(({ code }) => code),
       source,

@@ -17,11 +17,11 @@ const testRowsOf = (page: string): ReadonlyArray<string> =>
     .filter(([header]) => header!.endsWith("| test |"))
     .flatMap((table) => table.slice(2))
 
-/** The last cell of such a row: `[name](../test/file.ts "title of the test")`. */
-const CITATION = /\| \[[^\]]+\]\(\.\.\/(?<file>test\/\S+) "(?<title>[^"]+)"\) \|$/
+/** The last cell of such a row: `[name](../../test/file.ts "title of the test")`. */
+const CITATION = /\| \[[^\]]+\]\(\.\.\/\.\.\/(?<file>test\/\S+) "(?<title>[^"]+)"\) \|$/
 
-describe.each(["behaviours.md", "behaviours-actions.md", "providers.md"])("docs/%s", (page) => {
-  const rows = testRowsOf(join("docs", page))
+describe.each(["behaviours.md", "behaviours-actions.md", "node-faults.md"])("docs/internals/%s", (page) => {
+  const rows = testRowsOf(join("docs/internals", page))
 
   it("names a test for each behaviour", () => {
     assert.isAbove(rows.length, 40)

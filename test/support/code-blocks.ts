@@ -4,7 +4,7 @@ import { join } from "node:path"
 const root = join(import.meta.dirname, "../..")
 
 export interface CodeBlock {
-  /** The page and line, as in `docs/api.md:6`. */
+  /** The page and line, as in `docs/reference/api.md:6`. */
   readonly place: string
   readonly language: string
   readonly code: string

@@ -16,7 +16,7 @@ const ROOT = join(import.meta.dirname, "../..")
 /** The commands of each section that has some, by its heading. */
 const readSteps = () =>
   new Map(
-    readFileSync(join(ROOT, "docs/operating.md"), "utf8")
+    readFileSync(join(ROOT, "docs/guides/operating.md"), "utf8")
       .split(/^###? /m)
       .map((section) => {
         const blocks = [...section.matchAll(/^```sh\n(.*?)\n```/gms)]
@@ -28,7 +28,7 @@ const readSteps = () =>
 const postgres = postgresServer()
 
 it.live(
-  "every step of docs/operating.md leaves a deduplicating receiver with the canonical chain",
+  "every step of docs/guides/operating.md leaves a deduplicating receiver with the canonical chain",
   () =>
     Effect.gen(function* () {
       const { chain, network, monitor, sinks, receiver, holdsCanonical, faults, messages } = yield* makeWorld

@@ -4,12 +4,12 @@ import { Effect } from "effect"
 import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
 import { makeStepper } from "./stepper.ts"
 
-const page = readFileSync(new URL("../../../docs/gates.md", import.meta.url), "utf8")
+const page = readFileSync(new URL("../../../docs/reference/gates.md", import.meta.url), "utf8")
 const TABLE =
   /^With `(\{ "type": "(?:sum|edge|absence)".*?\})`(?: and the predicate `(.*)`)?:\n\n.*\n.*\n((?:\|.*\n)+)/gm
 const VERBS = { firing: "fires", resolved: "resolves" }
 
-it.live("the cases of sum, edge and absence in docs/gates.md give the matches that they list", () =>
+it.live("the cases of sum, edge and absence in docs/reference/gates.md give the matches that they list", () =>
   Effect.gen(function* () {
     const tables = [...page.matchAll(TABLE)]
     assert.lengthOf(tables, 5)

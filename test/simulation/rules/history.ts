@@ -34,7 +34,7 @@ export interface Period {
   readonly end: Change | null
 }
 
-/** The oracle's record of the lists. It follows "From when a change counts" of docs/lists.md. */
+/** The oracle's record of the lists. It follows "From when a change counts" of docs/reference/lists.md. */
 export class History {
   readonly changes: Array<Change>
   /** The order in which blocks were mined, by hash. */

@@ -19,7 +19,7 @@ export interface Template {
 }
 
 const withAdvice = (reason: string): string =>
-  limitIn(reason) === undefined ? reason : `${reason}; docs/templates.md lists the limits`
+  limitIn(reason) === undefined ? reason : `${reason}; docs/reference/templates.md lists the limits`
 
 const refusal = (reason: string) => PluginRefused.of([{ path: NAME, message: withAdvice(reason) }])
 

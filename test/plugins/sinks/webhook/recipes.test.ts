@@ -16,7 +16,7 @@ import { aMatch, digestDelivery, makeSink, matchDelivery, pluginServices, retrac
 import { ROUTING_KEY, SERVICES } from "./services.ts"
 import { rendered } from "./templates.ts"
 
-const page = readFileSync(new URL("../../../../docs/templates.md", import.meta.url), "utf8")
+const page = readFileSync(new URL("../../../../docs/reference/templates.md", import.meta.url), "utf8")
 const recipeOf = (name: string) => parse(/```yaml\n([^]*?)\n```/.exec(page.split(`### ${name}\n`)[1]!)![1]!)
 
 const NAMES = [

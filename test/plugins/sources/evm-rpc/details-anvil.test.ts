@@ -9,7 +9,7 @@ import { monitor, watch } from "./details-support.ts"
 import { until } from "./driver.ts"
 import { inRealTime } from "./live.ts"
 
-/** The addresses in docs/selectors.md. */
+/** The addresses in docs/reference/selectors.md. */
 const [VAULT, PROXY, WALLET, FEED, PAIR, UNUSUAL] = [..."123456"].map((digit) => `0x${digit.repeat(40)}`) as [
   Address,
   Address,
@@ -39,7 +39,7 @@ const view = (address: string, signature: string, returns: string, ...args: Arra
 
 const documented = (id: string) => {
   const { code } = codeBlocks("json", "yaml").find(
-    (block) => block.place.startsWith("docs/selectors.md") && block.code.includes(id),
+    (block) => block.place.startsWith("docs/reference/selectors.md") && block.code.includes(id),
   )!
   assert.isAtMost(code.trimEnd().split("\n").length, 15)
   return parse(code)

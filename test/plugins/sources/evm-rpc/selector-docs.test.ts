@@ -6,7 +6,7 @@ import { decodeConfig } from "../../../../core/plugin/decode-config.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { shapeOf } from "./driver.ts"
 
-const text = readFileSync(new URL("../../../../docs/selectors.md", import.meta.url), "utf8")
+const text = readFileSync(new URL("../../../../docs/reference/selectors.md", import.meta.url), "utf8")
 
 /** The JSON of each kind's section: a selector, and an event that it yields. */
 const examples = text
@@ -27,7 +27,7 @@ const outlineOf = (json: object): unknown =>
       : name,
   )
 
-describe("docs/selectors.md", () => {
+describe("docs/reference/selectors.md", () => {
   it("has an example of each kind, which is accepted and yields what it says", () => {
     assert.deepStrictEqual(
       examples.map(([selector]) => selector.kind),

@@ -110,9 +110,9 @@ describe("a monitor of native transfers", () => {
   )
 })
 
-it.live('the examples of "depth": "any" in docs/selectors.md yield the events that follow them', () =>
+it.live('the examples of "depth": "any" in docs/reference/selectors.md yield the events that follow them', () =>
   Effect.gen(function* () {
-    const blocks = codeBlocks("json").filter(({ place }) => place.startsWith("docs/selectors.md"))
+    const blocks = codeBlocks("json").filter(({ place }) => place.startsWith("docs/reference/selectors.md"))
     const examples = blocks.flatMap(({ code }, i) =>
       code.includes('"via"') ? [{ selector: JSON.parse(blocks[i - 1]!.code), event: JSON.parse(code) }] : [],
     )

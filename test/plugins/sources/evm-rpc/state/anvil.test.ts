@@ -7,7 +7,7 @@ import { codeBlocks } from "../../../../support/code-blocks.ts"
 import contracts from "../../../../support/contracts/State.json" with { type: "json" }
 import { assetsOf, monitorOf, Receiver, stateOf, watch } from "./support.ts"
 
-/** The first three are the addresses in docs/selectors.md. */
+/** The first three are the addresses in docs/reference/selectors.md. */
 const [VAULT, PROXY, WALLET, UNUSUAL] = [..."1236"].map((digit) => `0x${digit.repeat(40)}`) as [
   Address,
   Address,
@@ -19,7 +19,9 @@ const abi = parseAbi(["function setAssets(uint256)", "function upgradeTo(address
 
 const documented = (text: string) =>
   JSON.parse(
-    codeBlocks("json").find(({ place, code }) => place.startsWith("docs/selectors.md") && code.includes(text))!.code,
+    codeBlocks("json").find(
+      ({ place, code }) => place.startsWith("docs/reference/selectors.md") && code.includes(text),
+    )!.code,
   )
 
 describe("state monitors on a real node", { concurrent: false }, () => {
