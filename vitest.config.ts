@@ -50,7 +50,7 @@ class LongestFirst extends BaseSequencer {
 const TOGETHER = [
   "test/{core,examples,plugins,released,server,support,system}/**/*.test.ts",
   "test/simulation/{scripted,simulation}.test.ts",
-  "test/package/{backoff,behaviours,code-blocks,deployment,import-rule,scripts,structure}.test.ts",
+  "test/package/{backoff,code-blocks,deployment,import-rule,links,scripts,structure}.test.ts",
 ]
 
 /** `npm run test:quick`: the unit tests and the main paths of the runtime, without servers, PostgreSQL or a browser. */
@@ -59,7 +59,7 @@ const QUICK = [
   "test/core/engine/{delivery,dead-letters,gates,resources,rollback/forks,rollback/rewinds}.test.ts",
   "test/plugins/sinks/{log,webhook}/*.test.ts",
   "test/plugins/sources/evm-rpc/{config,decode,errors,logs,poll-schedule,range-size,reorg,routing,selector*,source}.test.ts",
-  "test/package/{behaviours,import-rule,structure}.test.ts",
+  "test/package/{import-rule,links,structure}.test.ts",
   "test/server/{environment,schema}.test.ts",
 ]
 

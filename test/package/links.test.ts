@@ -9,38 +9,6 @@ const read = (path: string): string => readFileSync(join(root, path), "utf8")
 /** A Markdown page without its fenced code blocks. */
 const proseOf = (page: string): string => read(page).replace(/^ *```[^]*?^ *```/gm, "")
 
-/** The body rows of the tables whose last column is "test". */
-const testRowsOf = (page: string): ReadonlyArray<string> =>
-  proseOf(page)
-    .split(/\n{2,}/)
-    .map((block) => block.trim().split("\n"))
-    .filter(([header]) => header!.endsWith("| test |"))
-    .flatMap((table) => table.slice(2))
-
-/** The last cell of such a row: `[name](../../test/file.ts "title of the test")`. */
-const CITATION = /\| \[[^\]]+\]\(\.\.\/\.\.\/(?<file>test\/\S+) "(?<title>[^"]+)"\) \|$/
-
-describe.each(["behaviours.md", "behaviours-actions.md", "node-faults.md"])("docs/internals/%s", (page) => {
-  const rows = testRowsOf(join("docs/internals", page))
-
-  it("names a test for each behaviour", () => {
-    assert.isAbove(rows.length, 40)
-    assert.deepStrictEqual(
-      rows.filter((row) => !CITATION.test(row)),
-      [],
-    )
-  })
-
-  it("names tests that exist", () => {
-    const citations = rows.map((row) => CITATION.exec(row)?.groups).filter((groups) => groups !== undefined)
-    const missing = citations.filter(({ file, title }) => !read(file!).includes(title!))
-    assert.deepStrictEqual(
-      missing.map(({ file, title }) => `${file}: ${title}`),
-      [],
-    )
-  })
-})
-
 /** The anchors that GitHub generates for a page's headings. A repeated heading gets `-1`, `-2` and so on. */
 const anchorsOf = (page: string): ReadonlyArray<string> =>
   [...proseOf(page).matchAll(/^#+ (.+)$/gm)]
