@@ -20,22 +20,22 @@ const NOT_OFFERED =
 /** What proxies answer for a method that they block. */
 const BLOCKED = /: HTTP (?:40[1235]|501)\b/
 
+/** Whether the node began to trace, and gave up for the time or the size. */
+export const exceedsLimit = (failure: RpcFailure): boolean =>
+  isTooLarge(failure) || /execution timeout|too (?:big|large)/i.test(failure.reason)
+
 export const refusalOf = ({ client }: RpcNode, failure: RpcFailure): Refusal => {
   const { kind } = failure
   const words = failure.reason.slice(client.label.length)
   if (kind === "quota" || /temporar|not JSON-RPC/i.test(words)) return "outage"
   if (PRUNED.test(words)) return "pruned"
   if (kind === "unsupported" || BLOCKED.test(words)) return "unsupported"
-  if (isTransient(failure)) return "outage"
+  if (isTransient(failure) && !exceedsLimit(failure)) return "outage"
   return !isTooLarge(failure) && NOT_OFFERED.test(words) ? "unsupported" : "unclear"
 }
 
 /** Whether asking the node in another way would only add to the wait. */
 export const isBusy = ({ kind, timedOut }: RpcFailure): boolean => kind === "quota" || timedOut === true
-
-/** Whether the node began to trace, and gave up for the time or the size. */
-export const exceedsLimit = (failure: RpcFailure): boolean =>
-  isTooLarge(failure) || /execution timeout|too (?:big|large)/i.test(failure.reason)
 
 /** Whether the node may still trace the block's transactions one by one. */
 export const isTooHeavy = (failure: RpcFailure): boolean =>

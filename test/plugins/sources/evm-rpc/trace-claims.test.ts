@@ -272,6 +272,20 @@ describe("one transaction never costs the others", () => {
   )
 
   live(
+    "and an old block whose transactions all take too long does not hold up the network",
+    Effect.gen(function* () {
+      const old = blockOf([byWallet(pay(1)), byWallet(pay(2))])
+        .mine(100)
+        .mine(1, [], payments)
+      const heavy = new Set([old.at(1)!.hash, ...nestedTraces(old.at(1)!).map(({ txHash }) => txHash)])
+      const node = yield* nodeWith(old, lacksMethod("trace_block"), lacksMethod("trace_transaction"))
+      node.fault = (method, [hash]) =>
+        method.startsWith("debug_") && heavy.has(hash) ? error("execution timeout") : undefined
+      yield* finds(read(DEPOSITS, [node]), [], /no node returned a complete trace/)
+    }),
+  )
+
+  live(
     "and is asked for again when its stored block is read again",
     Effect.gen(function* () {
       const answers = memoryAnswers()
