@@ -40,4 +40,12 @@ describe("the source tree", () => {
       .flatMap(([file, source]) => Array.from(source.matchAll(/\.deliver\b|[{,] deliver\b[^}\n]*\} =/g), () => file))
     assert.deepStrictEqual(uses, ["core/delivery/sender.ts"])
   })
+
+  it("defines mutations in one place", () => {
+    const uses = [...sourcesIn("server")].filter(([, source]) => source.includes(".mutationField"))
+    assert.deepStrictEqual(
+      uses.map(([file]) => file),
+      ["server/graphql/mutation.ts"],
+    )
+  })
 })

@@ -3,11 +3,11 @@ import { Actions } from "../../../core/actions/actions.ts"
 import { CANCELLABLE, RETRYABLE } from "../../../core/actions/decisions.ts"
 import type { DeliveryState, DeliveryView, ManyOutcome } from "../../../core/actions/views.ts"
 import { builder } from "../builder.ts"
-import type { GraphqlContext } from "../context.ts"
 import type { EngineError } from "../errors.ts"
 import { defined } from "../input.ts"
+import { arg, mutation } from "../mutation.ts"
 import { invalid } from "../problems.ts"
-import { run } from "../run.ts"
+import type { WithServices } from "../services.ts"
 import { ActionDeliveryStateType, ActionDeliveryType, shownOne } from "./action-delivery.ts"
 
 const ActionDeliveriesChangedType = builder.objectRef<ManyOutcome>("ActionDeliveriesChanged").implement({
@@ -56,121 +56,114 @@ const RETRIED = { verb: "retried", allowed: RETRYABLE, usual: ["failed", "parked
 const CANCELLED = { verb: "cancelled", allowed: CANCELLABLE, usual: [] }
 
 const decide = (
-  context: GraphqlContext,
+  context: WithServices,
   decision: (actions: Actions["Service"]) => Effect.Effect<DeliveryView, EngineError>,
-) => run(context, Actions.use(decision).pipe(Effect.map((delivery) => shownOne(context, delivery))))
+) => Effect.map(Actions.use(decision), (delivery) => shownOne(context, delivery))
 
-builder.mutationFields((t) => {
-  const id = t.arg.id({ description: "The delivery's id." })
-  const first = t.arg.int({
-    required: false,
-    defaultValue: 500,
-    description: "The maximum number of deliveries to change, 1 to 10000.",
-  })
-  const store = t.arg.id({ required: false, description: "Only deliveries in this store." })
-  const after = t.arg.string({
-    required: false,
-    description: "Continues after this `endCursor`, from an earlier call or a list.",
-  })
-  return {
-    retryActionDelivery: t.field({
-      type: ActionDeliveryType,
+const id = arg.id({ description: "The delivery's id." })
+const first = arg.int({
+  required: false,
+  defaultValue: 500,
+  description: "The maximum number of deliveries to change, 1 to 10000.",
+})
+const store = arg.id({ required: false, description: "Only deliveries in this store." })
+const after = arg.string({
+  required: false,
+  description: "Continues after this `endCursor`, from an earlier call or a list.",
+})
+
+mutation("retryActionDelivery", {
+  type: ActionDeliveryType,
+  description:
+    "Retries a FAILED, PARKED or CANCELLED delivery and resets its attempts, or runs a WAITING one now. Its " +
+    "database writes and recorded calls are not repeated. CONFLICT if it is running, has succeeded, or has " +
+    "an unknown outcome (resolve it instead).",
+  args: { id },
+  resolve: (args, context) => decide(context, (actions) => actions.retry(args.id)),
+})
+
+mutation("retryActionDeliveries", {
+  type: ActionDeliveriesChangedType,
+  description:
+    "Retries many deliveries, oldest first, and skips those with an unknown outcome. Returns once they are " +
+    "queued.",
+  args: {
+    state: arg({
+      type: ActionDeliveryStateType,
+      required: false,
       description:
-        "Retries a FAILED, PARKED or CANCELLED delivery and resets its attempts, or runs a WAITING one now. Its " +
-        "database writes and recorded calls are not repeated. CONFLICT if it is running, has succeeded, or has " +
-        "an unknown outcome (resolve it instead).",
-      args: { id },
-      resolve: (_, args, context) => decide(context, (actions) => actions.retry(args.id)),
+        "Only deliveries in this state: FAILED, PARKED, CANCELLED or WAITING. Defaults to FAILED and PARKED.",
     }),
-    retryActionDeliveries: t.field({
-      type: ActionDeliveriesChangedType,
+    action: arg.id({ required: false, description: "Only deliveries to this action." }),
+    store,
+    first,
+    after,
+  },
+  resolve: ({ state, action, ...args }) => {
+    const many = manyArgs(args.first, state, RETRIED)
+    return Actions.use((actions) =>
+      actions.retryAll({ ...many, ...defined({ action, store: args.store }), after: args.after ?? null }),
+    )
+  },
+})
+
+mutation("resolveActionDelivery", {
+  type: ActionDeliveryType,
+  description:
+    "Resolves a call whose outcome is unknown, so that its delivery can continue. Check with the provider " +
+    "first. If `done`, the run receives `result`; otherwise the call is sent. INVALID, with all problems, if " +
+    "the result does not fit the operation's output schema. CONFLICT if there is nothing to resolve.",
+  args: {
+    id,
+    done: arg.boolean({
       description:
-        "Retries many deliveries, oldest first, and skips those with an unknown outcome. Returns once they are " +
-        "queued.",
-      args: {
-        state: t.arg({
-          type: ActionDeliveryStateType,
-          required: false,
-          description:
-            "Only deliveries in this state: FAILED, PARKED, CANCELLED or WAITING. Defaults to FAILED and PARKED.",
-        }),
-        action: t.arg.id({ required: false, description: "Only deliveries to this action." }),
-        store,
-        first,
-        after,
-      },
-      resolve: (_, { state, action, ...args }, context) => {
-        const many = manyArgs(args.first, state, RETRIED)
-        return run(
-          context,
-          Actions.use((actions) =>
-            actions.retryAll({ ...many, ...defined({ action, store: args.store }), after: args.after ?? null }),
-          ),
-        )
-      },
+        "Whether the provider carried out the call. A wrong `false` makes it happen twice; a wrong `true` " +
+        "means it never happens.",
     }),
-    resolveActionDelivery: t.field({
-      type: ActionDeliveryType,
+    result: arg({
+      type: "JSON",
+      required: false,
       description:
-        "Resolves a call whose outcome is unknown, so that its delivery can continue. Check with the provider " +
-        "first. If `done`, the run receives `result`; otherwise the call is sent. INVALID, with all problems, if " +
-        "the result does not fit the operation's output schema. CONFLICT if there is nothing to resolve.",
-      args: {
-        id,
-        done: t.arg.boolean({
-          description:
-            "Whether the provider carried out the call. A wrong `false` makes it happen twice; a wrong `true` " +
-            "means it never happens.",
-        }),
-        result: t.arg({
-          type: "JSON",
-          required: false,
-          description:
-            "With `done: true`: the provider's result, as JSON that fits the operation's output schema. Defaults " +
-            "to null.",
-        }),
-      },
-      resolve: (_, args, context) => {
-        if (!args.done && args.result != null) {
-          throw invalid([
-            { path: "result", message: "requires done: true; a call that was not carried out has no result" },
-          ])
-        }
-        return decide(context, (actions) =>
-          actions.resolve(args.id, args.done ? { done: true, result: args.result ?? null } : { done: false }),
-        )
-      },
+        "With `done: true`: the provider's result, as JSON that fits the operation's output schema. Defaults " +
+        "to null.",
     }),
-    cancelActionDelivery: t.field({
-      type: ActionDeliveryType,
-      description:
-        "Cancels a WAITING, FAILED or PARKED delivery. Earlier provider calls are not undone. It can be retried " +
-        "until it is removed. CONFLICT in any other state.",
-      args: { id },
-      resolve: (_, args, context) => decide(context, (actions) => actions.cancel(args.id)),
+  },
+  resolve: (args, context) => {
+    if (!args.done && args.result != null) {
+      throw invalid([{ path: "result", message: "requires done: true; a call that was not carried out has no result" }])
+    }
+    return decide(context, (actions) =>
+      actions.resolve(args.id, args.done ? { done: true, result: args.result ?? null } : { done: false }),
+    )
+  },
+})
+
+mutation("cancelActionDelivery", {
+  type: ActionDeliveryType,
+  description:
+    "Cancels a WAITING, FAILED or PARKED delivery. Earlier provider calls are not undone. It can be retried " +
+    "until it is removed. CONFLICT in any other state.",
+  args: { id },
+  resolve: (args, context) => decide(context, (actions) => actions.cancel(args.id)),
+})
+
+mutation("cancelActionDeliveries", {
+  type: ActionDeliveriesChangedType,
+  description: "Cancels many deliveries to one action, oldest first.",
+  args: {
+    action: arg.id({ description: "The action whose deliveries are cancelled." }),
+    state: arg({
+      type: ActionDeliveryStateType,
+      description: "Only deliveries in this state: WAITING, FAILED or PARKED.",
     }),
-    cancelActionDeliveries: t.field({
-      type: ActionDeliveriesChangedType,
-      description: "Cancels many deliveries to one action, oldest first.",
-      args: {
-        action: t.arg.id({ description: "The action whose deliveries are cancelled." }),
-        state: t.arg({
-          type: ActionDeliveryStateType,
-          description: "Only deliveries in this state: WAITING, FAILED or PARKED.",
-        }),
-        store,
-        first,
-        after,
-      },
-      resolve: (_, { state, action, ...args }, context) => {
-        const many = manyArgs(args.first, state, CANCELLED)
-        return run(
-          context,
-          Actions.use((actions) =>
-            actions.cancelAll({ ...many, action, ...defined({ store: args.store }), after: args.after ?? null }),
-          ),
-        )
-      },
-    }),
-  }
+    store,
+    first,
+    after,
+  },
+  resolve: ({ state, action, ...args }) => {
+    const many = manyArgs(args.first, state, CANCELLED)
+    return Actions.use((actions) =>
+      actions.cancelAll({ ...many, action, ...defined({ store: args.store }), after: args.after ?? null }),
+    )
+  },
 })

@@ -2,8 +2,8 @@ import { Effect } from "effect"
 import { type DeadLetterReplay, DeadLetters, type ReplayCounts } from "../../../core/services/dead-letters.ts"
 import { builder } from "../builder.ts"
 import { defined } from "../input.ts"
+import { arg, mutation } from "../mutation.ts"
 import { invalid } from "../problems.ts"
-import { run } from "../run.ts"
 import { DeadLetterType, DeliveryKindType, ENDED, kindFilter } from "./dead-letter.ts"
 
 const DeadLetterReplayType = builder.objectRef<DeadLetterReplay>("DeadLetterReplay").implement({
@@ -53,96 +53,77 @@ const replayCount = (first: number | null | undefined): number => {
   throw invalid([{ path: "first", message: `is ${count}; one call replays 1 to ${MAX_REPLAYS} dead letters` }])
 }
 
-builder.mutationFields((t) => ({
-  replayDeadLetter: t.field({
-    type: DeadLetterReplayType,
-    description:
-      "Sends a dead letter again with its sink's current config and full retries, and returns the outcome. The " +
-      "replay continues if the client disconnects. The receiver gets the same id and bytes, with a new " +
-      "`blockwatcher-attempt`. CONFLICT while the sink is paused, FAILED or missing. RETRACTED, " +
-      "NO_REPLAY_RETRACTED or NO_REPLAY_PAYLOAD as shown in `whyNot`.",
-    args: { id: t.arg.id({ description: "The dead letter's id." }) },
-    resolve: (_, { id }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        DeadLetters.use((letters) => letters.replay(id)),
-      )
-    },
-  }),
-  replayDeadLetters: t.field({
-    type: DeadLetterReplaysType,
-    description:
-      "Replays dead letters, oldest first and one at a time per sink. If a sink is down, its remaining dead " +
-      "letters are skipped after one has used up its retries and three more attempts have failed.",
-    args: {
-      network: t.arg.id({ description: "The network whose dead letters are replayed." }),
-      sink: t.arg.id({ required: false, description: "Only dead letters for this sink." }),
-      monitor: t.arg.id({ required: false, description: "Only dead letters of this monitor." }),
-      first: t.arg.int({
-        required: false,
-        defaultValue: 500,
-        description: "The maximum number to send, 1 to 10000. Dead letters that are not replayable are skipped.",
-      }),
-      after: t.arg.string({
-        required: false,
-        description: "Continues after this `endCursor`, from a bulk replay or a list.",
-      }),
-    },
-    resolve: (_, { network, sink, monitor, first, after }, context) => {
-      context.views.forget()
-      const count = replayCount(first)
-      return run(
-        context,
-        DeadLetters.use((letters) => letters.replayAll({ network, ...defined({ sink, monitor }) }, count, after)),
-      )
-    },
-  }),
-  discardDeadLetter: t.boolean({
-    description:
-      "Discards a dead letter without sending it. The sink still gets any later retraction, because the match " +
-      "may have reached the receiver.",
-    args: { id: t.arg.id({ description: "The dead letter's id." }) },
-    resolve: (_, { id }, context) => {
-      context.views.forget()
-      return run(context, DeadLetters.use((letters) => letters.discard(id)).pipe(Effect.as(true)))
-    },
-  }),
-  discardDeadLetters: t.int({
-    description: "Discards all dead letters that pass the filter, without sending them. Returns how many.",
-    args: {
-      network: t.arg.id({ description: "The network whose dead letters are discarded." }),
-      sink: t.arg.id({ required: false, description: "Only dead letters for this sink." }),
-      monitor: t.arg.id({ required: false, description: "Only dead letters of this monitor." }),
-      kind: t.arg({ type: DeliveryKindType, required: false, description: "Only dead letters of this kind." }),
-      ended: t.arg.boolean({ required: false, description: ENDED }),
-    },
-    resolve: (_, { network, sink, monitor, kind, ended }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        DeadLetters.use((letters) =>
-          letters.discardAll({ network, ...defined({ sink, monitor }), ...kindFilter({ kind, ended }) }),
-        ),
-      )
-    },
-  }),
-  offerRetractions: t.int({
-    description:
-      "Queues a sink's dead retractions for delivery again, and returns how many. Those that failed with a " +
-      "transient error are also resent automatically. They are sent in order, and any that fails becomes a dead " +
-      "letter again. Retractions of matches that are canonical again are skipped. A paused network sends them " +
-      "too. CONFLICT while the sink is paused or missing.",
-    args: {
-      network: t.arg.id({ description: "The network of the retracted matches." }),
-      sink: t.arg.id({ description: "The sink that failed to deliver the retractions." }),
-    },
-    resolve: (_, { network, sink }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        DeadLetters.use((letters) => letters.offerRetractions(network, sink)),
-      )
-    },
-  }),
-}))
+mutation("replayDeadLetter", {
+  type: DeadLetterReplayType,
+  description:
+    "Sends a dead letter again with its sink's current config and full retries, and returns the outcome. The " +
+    "replay continues if the client disconnects. The receiver gets the same id and bytes, with a new " +
+    "`blockwatcher-attempt`. CONFLICT while the sink is paused, FAILED or missing. RETRACTED, " +
+    "NO_REPLAY_RETRACTED or NO_REPLAY_PAYLOAD as shown in `whyNot`.",
+  args: { id: arg.id({ description: "The dead letter's id." }) },
+  resolve: ({ id }) => DeadLetters.use((letters) => letters.replay(id)),
+})
+
+mutation("replayDeadLetters", {
+  type: DeadLetterReplaysType,
+  description:
+    "Replays dead letters, oldest first and one at a time per sink. If a sink is down, its remaining dead " +
+    "letters are skipped after one has used up its retries and three more attempts have failed.",
+  args: {
+    network: arg.id({ description: "The network whose dead letters are replayed." }),
+    sink: arg.id({ required: false, description: "Only dead letters for this sink." }),
+    monitor: arg.id({ required: false, description: "Only dead letters of this monitor." }),
+    first: arg.int({
+      required: false,
+      defaultValue: 500,
+      description: "The maximum number to send, 1 to 10000. Dead letters that are not replayable are skipped.",
+    }),
+    after: arg.string({
+      required: false,
+      description: "Continues after this `endCursor`, from a bulk replay or a list.",
+    }),
+  },
+  resolve: ({ network, sink, monitor, first, after }) => {
+    const count = replayCount(first)
+    return DeadLetters.use((letters) => letters.replayAll({ network, ...defined({ sink, monitor }) }, count, after))
+  },
+})
+
+mutation("discardDeadLetter", {
+  type: "Boolean",
+  description:
+    "Discards a dead letter without sending it. The sink still gets any later retraction, because the match " +
+    "may have reached the receiver.",
+  args: { id: arg.id({ description: "The dead letter's id." }) },
+  resolve: ({ id }) => DeadLetters.use((letters) => letters.discard(id)).pipe(Effect.as(true)),
+})
+
+mutation("discardDeadLetters", {
+  type: "Int",
+  description: "Discards all dead letters that pass the filter, without sending them. Returns how many.",
+  args: {
+    network: arg.id({ description: "The network whose dead letters are discarded." }),
+    sink: arg.id({ required: false, description: "Only dead letters for this sink." }),
+    monitor: arg.id({ required: false, description: "Only dead letters of this monitor." }),
+    kind: arg({ type: DeliveryKindType, required: false, description: "Only dead letters of this kind." }),
+    ended: arg.boolean({ required: false, description: ENDED }),
+  },
+  resolve: ({ network, sink, monitor, kind, ended }) =>
+    DeadLetters.use((letters) =>
+      letters.discardAll({ network, ...defined({ sink, monitor }), ...kindFilter({ kind, ended }) }),
+    ),
+})
+
+mutation("offerRetractions", {
+  type: "Int",
+  description:
+    "Queues a sink's dead retractions for delivery again, and returns how many. Those that failed with a " +
+    "transient error are also resent automatically. They are sent in order, and any that fails becomes a dead " +
+    "letter again. Retractions of matches that are canonical again are skipped. A paused network sends them " +
+    "too. CONFLICT while the sink is paused or missing.",
+  args: {
+    network: arg.id({ description: "The network of the retracted matches." }),
+    sink: arg.id({ description: "The sink that failed to deliver the retractions." }),
+  },
+  resolve: ({ network, sink }) => DeadLetters.use((letters) => letters.offerRetractions(network, sink)),
+})

@@ -5,7 +5,7 @@ import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toGraphQLError } from "../errors.ts"
 import { MAX_LIST_PAGE } from "../input.ts"
-import { run } from "../run.ts"
+import { arg, mutation } from "../mutation.ts"
 
 const PAGE = 1000
 
@@ -64,42 +64,36 @@ const ListInput = builder.inputType("ListInput", {
   }),
 })
 
-builder.mutationFields((t) => ({
-  putList: t.field({
-    type: ListType,
-    description: "Creates a list or replaces its members. INVALID if a value does not fit a monitor that uses it.",
-    args: { input: t.arg({ type: ListInput, description: "The list with all its members." }) },
-    resolve: (_, { input: { id, values, ifRevision } }, context) =>
-      run(
-        context,
-        Resources.use((resources) => resources.putList({ id, values }, ifRevision == null ? {} : { ifRevision })),
-      ),
-  }),
-  changeList: t.field({
-    type: ListType,
-    description: "Adds and removes values, for all blocks that are not stored yet. It is safe to repeat.",
-    args: {
-      id: t.arg.id({ description: "The list's id." }),
-      add: t.arg.stringList({ required: false, description: "The values to add." }),
-      remove: t.arg.stringList({ required: false, description: "The values to remove." }),
-      since: t.arg({
-        type: "DateTime",
-        required: false,
-        description: "The added values also count for blocks from this time on, whose matches are delivered late.",
-      }),
-    },
-    resolve: (_, { id, add, remove, since }, context) =>
-      run(
-        context,
-        Resources.use((resources) =>
-          resources.changeList(id, { add: add ?? [], remove: remove ?? [], since: since ?? undefined }),
-        ),
-      ),
-  }),
-  deleteList: t.boolean({
-    description: "Deletes a list. CONFLICT while a monitor uses it.",
-    args: { id: t.arg.id({ description: "The list's id." }) },
-    resolve: (_, { id }, context) =>
-      run(context, Resources.use((resources) => resources.deleteList(id)).pipe(Effect.as(true))),
-  }),
-}))
+mutation("putList", {
+  type: ListType,
+  description: "Creates a list or replaces its members. INVALID if a value does not fit a monitor that uses it.",
+  args: { input: arg({ type: ListInput, description: "The list with all its members." }) },
+  resolve: ({ input: { id, values, ifRevision } }) =>
+    Resources.use((resources) => resources.putList({ id, values }, ifRevision == null ? {} : { ifRevision })),
+})
+
+mutation("changeList", {
+  type: ListType,
+  description: "Adds and removes values, for all blocks that are not stored yet. It is safe to repeat.",
+  args: {
+    id: arg.id({ description: "The list's id." }),
+    add: arg.stringList({ required: false, description: "The values to add." }),
+    remove: arg.stringList({ required: false, description: "The values to remove." }),
+    since: arg({
+      type: "DateTime",
+      required: false,
+      description: "The added values also count for blocks from this time on, whose matches are delivered late.",
+    }),
+  },
+  resolve: ({ id, add, remove, since }) =>
+    Resources.use((resources) =>
+      resources.changeList(id, { add: add ?? [], remove: remove ?? [], since: since ?? undefined }),
+    ),
+})
+
+mutation("deleteList", {
+  type: "Boolean",
+  description: "Deletes a list. CONFLICT while a monitor uses it.",
+  args: { id: arg.id({ description: "The list's id." }) },
+  resolve: ({ id }) => Resources.use((resources) => resources.deleteList(id)).pipe(Effect.as(true)),
+})

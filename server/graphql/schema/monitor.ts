@@ -1,10 +1,10 @@
 import { Effect } from "effect"
-import { Resources } from "../../../core/services/resources.ts"
 import { NotFound } from "../../../core/definitions/error.ts"
+import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toGraphQLError } from "../errors.ts"
 import { toDefinition, toPutOptions } from "../input.ts"
-import { run } from "../run.ts"
+import { arg, mutation } from "../mutation.ts"
 import { CursorType } from "./cursor.ts"
 import { GateInput, GateType } from "./gate.ts"
 import { MonitorType, NetworkType } from "./refs.ts"
@@ -115,35 +115,24 @@ export const MonitorInput = builder.inputType("MonitorInput", {
   }),
 })
 
-builder.mutationFields((t) => ({
-  putMonitor: t.field({
-    type: MonitorType,
-    description: "Creates or replaces a monitor. Invalid input returns INVALID with its problems.",
-    args: { input: t.arg({ type: MonitorInput, description: "The monitor's complete definition." }) },
-    resolve: (_, { input }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        Resources.use((resources) => resources.putMonitor(toDefinition(input), toPutOptions(input))),
-      )
-    },
-  }),
-  deleteMonitor: t.boolean({
-    description: "Deletes a monitor. CONFLICT while it has undelivered matches, unless `discard` is set.",
-    args: {
-      id: t.arg.id({ description: "The monitor's id." }),
-      discard: t.arg.boolean({
-        required: false,
-        defaultValue: false,
-        description: "Also drops its backlog and dead letters.",
-      }),
-    },
-    resolve: (_, { id, discard }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        Resources.use((resources) => resources.deleteMonitor(id, { discard: discard ?? false })).pipe(Effect.as(true)),
-      )
-    },
-  }),
-}))
+mutation("putMonitor", {
+  type: MonitorType,
+  description: "Creates or replaces a monitor. Invalid input returns INVALID with its problems.",
+  args: { input: arg({ type: MonitorInput, description: "The monitor's complete definition." }) },
+  resolve: ({ input }) => Resources.use((resources) => resources.putMonitor(toDefinition(input), toPutOptions(input))),
+})
+
+mutation("deleteMonitor", {
+  type: "Boolean",
+  description: "Deletes a monitor. CONFLICT while it has undelivered matches, unless `discard` is set.",
+  args: {
+    id: arg.id({ description: "The monitor's id." }),
+    discard: arg.boolean({
+      required: false,
+      defaultValue: false,
+      description: "Also drops its backlog and dead letters.",
+    }),
+  },
+  resolve: ({ id, discard }) =>
+    Resources.use((resources) => resources.deleteMonitor(id, { discard: discard ?? false })).pipe(Effect.as(true)),
+})

@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import { type NetworkState, Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toDefinition, toPutOptions } from "../input.ts"
-import { run } from "../run.ts"
+import { arg, mutation } from "../mutation.ts"
 import { CheckpointType } from "./checkpoint.ts"
 import { CursorInput, CursorType, toCursor } from "./cursor.ts"
 import { MonitorType, NetworkType } from "./refs.ts"
@@ -120,85 +120,61 @@ const NetworkInput = builder.inputType("NetworkInput", {
   }),
 })
 
-builder.mutationFields((t) => ({
-  putNetwork: t.field({
-    type: NetworkType,
-    description: "Creates or replaces a network. Invalid input returns INVALID with its problems.",
-    args: { input: t.arg({ type: NetworkInput, description: "The network's complete definition." }) },
-    resolve: (_, { input }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        Resources.use((resources) => resources.putNetwork(toDefinition(input), toPutOptions(input))),
-      )
-    },
-  }),
-  pauseNetwork: t.field({
-    type: NetworkType,
-    description: "Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog.",
-    args: { id: t.arg.id({ description: "The network's id." }) },
-    resolve: (_, { id }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        Resources.use((resources) => resources.pauseNetwork(id)),
-      )
-    },
-  }),
-  resumeNetwork: t.field({
-    type: NetworkType,
-    description: "Resumes a paused network. Also restarts a FAILED network and its FAILED sinks.",
-    args: { id: t.arg.id({ description: "The network's id." }) },
-    resolve: (_, { id }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        Resources.use((resources) => resources.resumeNetwork(id)),
-      )
-    },
-  }),
-  rewindNetwork: t.field({
-    type: NetworkType,
-    description:
-      "Rolls back everything after a cursor, like a reorganisation: retracts the matches in the journal, then " +
-      "reads again from there (or stays paused). CONFLICT for a cursor after the checkpoint. Also CONFLICT " +
-      "before the start, unless `moveStart` is set or the node has lost its chain.",
-    args: {
-      id: t.arg.id({ description: "The network's id." }),
-      to: t.arg({ type: CursorInput, description: "The last cursor whose matches are kept." }),
-      moveStart: t.arg.boolean({
-        required: false,
-        defaultValue: false,
-        description: "Allows a position before the network's start, which then becomes the start.",
-      }),
-    },
-    resolve: (_, { id, to, moveStart }, context) => {
-      context.views.forget()
-      const cursor = toCursor("to", to)
-      return run(
-        context,
-        Resources.use((resources) => resources.rewindNetwork(id, cursor, { moveStart: moveStart ?? false })),
-      )
-    },
-  }),
-  deleteNetwork: t.boolean({
-    description:
-      "Deletes a network. CONFLICT while monitors use it. Also CONFLICT while it has a backlog, unless `discard` " +
-      "is set.",
-    args: {
-      id: t.arg.id({ description: "The network's id." }),
-      discard: t.arg.boolean({
-        required: false,
-        defaultValue: false,
-        description: "Also drops its backlog and dead letters.",
-      }),
-    },
-    resolve: (_, { id, discard }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        Resources.use((resources) => resources.deleteNetwork(id, { discard: discard ?? false })).pipe(Effect.as(true)),
-      )
-    },
-  }),
-}))
+mutation("putNetwork", {
+  type: NetworkType,
+  description: "Creates or replaces a network. Invalid input returns INVALID with its problems.",
+  args: { input: arg({ type: NetworkInput, description: "The network's complete definition." }) },
+  resolve: ({ input }) => Resources.use((resources) => resources.putNetwork(toDefinition(input), toPutOptions(input))),
+})
+
+mutation("pauseNetwork", {
+  type: NetworkType,
+  description: "Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog.",
+  args: { id: arg.id({ description: "The network's id." }) },
+  resolve: ({ id }) => Resources.use((resources) => resources.pauseNetwork(id)),
+})
+
+mutation("resumeNetwork", {
+  type: NetworkType,
+  description: "Resumes a paused network. Also restarts a FAILED network and its FAILED sinks.",
+  args: { id: arg.id({ description: "The network's id." }) },
+  resolve: ({ id }) => Resources.use((resources) => resources.resumeNetwork(id)),
+})
+
+mutation("rewindNetwork", {
+  type: NetworkType,
+  description:
+    "Rolls back everything after a cursor, like a reorganisation: retracts the matches in the journal, then " +
+    "reads again from there (or stays paused). CONFLICT for a cursor after the checkpoint. Also CONFLICT " +
+    "before the start, unless `moveStart` is set or the node has lost its chain.",
+  args: {
+    id: arg.id({ description: "The network's id." }),
+    to: arg({ type: CursorInput, description: "The last cursor whose matches are kept." }),
+    moveStart: arg.boolean({
+      required: false,
+      defaultValue: false,
+      description: "Allows a position before the network's start, which then becomes the start.",
+    }),
+  },
+  resolve: ({ id, to, moveStart }) => {
+    const cursor = toCursor("to", to)
+    return Resources.use((resources) => resources.rewindNetwork(id, cursor, { moveStart: moveStart ?? false }))
+  },
+})
+
+mutation("deleteNetwork", {
+  type: "Boolean",
+  description:
+    "Deletes a network. CONFLICT while monitors use it. Also CONFLICT while it has a backlog, unless `discard` " +
+    "is set.",
+  args: {
+    id: arg.id({ description: "The network's id." }),
+    discard: arg.boolean({
+      required: false,
+      defaultValue: false,
+      description: "Also drops its backlog and dead letters.",
+    }),
+  },
+  resolve: ({ id, discard }) =>
+    Resources.use((resources) => resources.deleteNetwork(id, { discard: discard ?? false })).pipe(Effect.as(true)),
+})

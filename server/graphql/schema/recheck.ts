@@ -2,7 +2,7 @@ import type { RecheckedMonitor, RecheckReport, UncheckedRange } from "../../../c
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { defined } from "../input.ts"
-import { run } from "../run.ts"
+import { arg, mutation } from "../mutation.ts"
 
 const UncheckedRangeType = builder.objectRef<UncheckedRange>("UncheckedRange").implement({
   description: "Blocks in which matches may still be missing after a recheck.",
@@ -52,28 +52,22 @@ const RecheckReportType = builder.objectRef<RecheckReport>("RecheckReport").impl
 
 const toNumber = (block: bigint | null | undefined): number | null => (block == null ? null : Number(block))
 
-builder.mutationFields((t) => ({
-  recheckNetwork: t.field({
-    type: RecheckReportType,
-    description:
-      "Reads blocks again, audits their logs against the receipts, and delivers missed matches as late matches. " +
-      "Nothing is repeated or retracted. Returns when it is done. CONFLICT unless the network is running.",
-    args: {
-      id: t.arg.id({ description: "The network's id." }),
-      last: t.arg.int({
-        required: false,
-        description: "How many of the most recently read blocks to check. Give this or `from`.",
-      }),
-      from: t.arg({ type: "BigInt", required: false, description: "The first block." }),
-      to: t.arg({ type: "BigInt", required: false, description: "The last block; by default the last one read." }),
-    },
-    resolve: (_, { id, last, from, to }, context) => {
-      context.views.forget()
-      const range = defined({ last, from: toNumber(from), to: toNumber(to) })
-      return run(
-        context,
-        Resources.use((resources) => resources.recheckNetwork(id, range)),
-      )
-    },
-  }),
-}))
+mutation("recheckNetwork", {
+  type: RecheckReportType,
+  description:
+    "Reads blocks again, audits their logs against the receipts, and delivers missed matches as late matches. " +
+    "Nothing is repeated or retracted. Returns when it is done. CONFLICT unless the network is running.",
+  args: {
+    id: arg.id({ description: "The network's id." }),
+    last: arg.int({
+      required: false,
+      description: "How many of the most recently read blocks to check. Give this or `from`.",
+    }),
+    from: arg({ type: "BigInt", required: false, description: "The first block." }),
+    to: arg({ type: "BigInt", required: false, description: "The last block; by default the last one read." }),
+  },
+  resolve: ({ id, last, from, to }) => {
+    const range = defined({ last, from: toNumber(from), to: toNumber(to) })
+    return Resources.use((resources) => resources.recheckNetwork(id, range))
+  },
+})

@@ -3,6 +3,7 @@ import { Cluster, type Server } from "../../../core/cluster/cluster.ts"
 import { NotFound } from "../../../core/definitions/error.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
+import { arg, mutation } from "../mutation.ts"
 import { run } from "../run.ts"
 import { NetworkType } from "./refs.ts"
 
@@ -36,38 +37,28 @@ const moveNetwork = Effect.fnUntraced(function* (id: string, to: string) {
   return networks.find((network) => network.id === id) ?? (yield* new NotFound({ resource: `network "${id}"` }))
 })
 
-builder.mutationFields((t) => ({
-  moveNetwork: t.field({
-    type: NetworkType,
-    description: "Moves a network to a server of the cluster, and returns once that server owns it.",
-    args: {
-      id: t.arg.id({ description: "The network's id." }),
-      to: t.arg.string({ description: "The server's `address`." }),
-    },
-    resolve: (_, { id, to }, context) => {
-      context.views.forget()
-      return run(context, moveNetwork(id, to))
-    },
-  }),
-  drainServer: t.field({
-    type: ServerType,
-    description:
-      "Moves all networks off a server, for example before its upgrade, and returns once it owns none. It still " +
-      "answers requests, and gets no network until it restarts.",
-    args: {
-      address: t.arg.string({ description: "The server's `address`." }),
-      draining: t.arg.boolean({
-        required: false,
-        defaultValue: true,
-        description: "False lets the server own networks again.",
-      }),
-    },
-    resolve: (_, { address, draining }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        Cluster.use((cluster) => cluster.drainServer(address, draining ?? true)),
-      )
-    },
-  }),
-}))
+mutation("moveNetwork", {
+  type: NetworkType,
+  description: "Moves a network to a server of the cluster, and returns once that server owns it.",
+  args: {
+    id: arg.id({ description: "The network's id." }),
+    to: arg.string({ description: "The server's `address`." }),
+  },
+  resolve: ({ id, to }) => moveNetwork(id, to),
+})
+
+mutation("drainServer", {
+  type: ServerType,
+  description:
+    "Moves all networks off a server, for example before its upgrade, and returns once it owns none. It still " +
+    "answers requests, and gets no network until it restarts.",
+  args: {
+    address: arg.string({ description: "The server's `address`." }),
+    draining: arg.boolean({
+      required: false,
+      defaultValue: true,
+      description: "False lets the server own networks again.",
+    }),
+  },
+  resolve: ({ address, draining }) => Cluster.use((cluster) => cluster.drainServer(address, draining ?? true)),
+})

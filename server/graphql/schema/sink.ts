@@ -1,9 +1,9 @@
 import { Effect } from "effect"
-import { Resources, type SinkState, type SinkView } from "../../../core/services/resources.ts"
 import type { Aggregate, Retry, Throttle } from "../../../core/model/policy.ts"
+import { Resources, type SinkState, type SinkView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toDefinition, toPutOptions } from "../input.ts"
-import { run } from "../run.ts"
+import { arg, mutation } from "../mutation.ts"
 
 const states = {
   RUNNING: { description: "Delivers." },
@@ -197,65 +197,44 @@ const SinkInput = builder.inputType("SinkInput", {
   }),
 })
 
-builder.mutationFields((t) => ({
-  putSink: t.field({
-    type: SinkType,
-    description: "Creates or replaces a sink. Invalid input returns INVALID with its problems.",
-    args: { input: t.arg({ type: SinkInput, description: "The sink's complete definition." }) },
-    resolve: (_, { input }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        Resources.use((resources) => resources.putSink(toDefinition(input), toPutOptions(input))),
-      )
-    },
-  }),
-  pauseSink: t.field({
-    type: SinkType,
-    description:
-      "Pauses a sink on all networks until `resumeSink`. Its matches become replayable dead letters, or wait in " +
-      "a durable buffer. `putSink` does not resume it.",
-    args: { id: t.arg.id({ description: "The sink's id." }) },
-    resolve: (_, { id }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        Resources.use((resources) => resources.pauseSink(id)),
-      )
-    },
-  }),
-  resumeSink: t.field({
-    type: SinkType,
-    description:
-      "Resumes a sink that was paused manually or because its receiver reported that it is gone. Also restarts a " +
-      "FAILED sink.",
-    args: { id: t.arg.id({ description: "The sink's id." }) },
-    resolve: (_, { id }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        Resources.use((resources) => resources.resumeSink(id)),
-      )
-    },
-  }),
-  deleteSink: t.boolean({
-    description:
-      "Deletes a sink. CONFLICT while monitors use it. Also CONFLICT while it has a backlog, unless `discard` is " +
-      "set.",
-    args: {
-      id: t.arg.id({ description: "The sink's id." }),
-      discard: t.arg.boolean({
-        required: false,
-        defaultValue: false,
-        description: "Also drops its backlog and dead letters.",
-      }),
-    },
-    resolve: (_, { id, discard }, context) => {
-      context.views.forget()
-      return run(
-        context,
-        Resources.use((resources) => resources.deleteSink(id, { discard: discard ?? false })).pipe(Effect.as(true)),
-      )
-    },
-  }),
-}))
+mutation("putSink", {
+  type: SinkType,
+  description: "Creates or replaces a sink. Invalid input returns INVALID with its problems.",
+  args: { input: arg({ type: SinkInput, description: "The sink's complete definition." }) },
+  resolve: ({ input }) => Resources.use((resources) => resources.putSink(toDefinition(input), toPutOptions(input))),
+})
+
+mutation("pauseSink", {
+  type: SinkType,
+  description:
+    "Pauses a sink on all networks until `resumeSink`. Its matches become replayable dead letters, or wait in " +
+    "a durable buffer. `putSink` does not resume it.",
+  args: { id: arg.id({ description: "The sink's id." }) },
+  resolve: ({ id }) => Resources.use((resources) => resources.pauseSink(id)),
+})
+
+mutation("resumeSink", {
+  type: SinkType,
+  description:
+    "Resumes a sink that was paused manually or because its receiver reported that it is gone. Also restarts a " +
+    "FAILED sink.",
+  args: { id: arg.id({ description: "The sink's id." }) },
+  resolve: ({ id }) => Resources.use((resources) => resources.resumeSink(id)),
+})
+
+mutation("deleteSink", {
+  type: "Boolean",
+  description:
+    "Deletes a sink. CONFLICT while monitors use it. Also CONFLICT while it has a backlog, unless `discard` is " +
+    "set.",
+  args: {
+    id: arg.id({ description: "The sink's id." }),
+    discard: arg.boolean({
+      required: false,
+      defaultValue: false,
+      description: "Also drops its backlog and dead letters.",
+    }),
+  },
+  resolve: ({ id, discard }) =>
+    Resources.use((resources) => resources.deleteSink(id, { discard: discard ?? false })).pipe(Effect.as(true)),
+})

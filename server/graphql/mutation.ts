@@ -1,0 +1,45 @@
+import {
+  InputFieldBuilder,
+  type InputFieldMap,
+  type InputShapeFromFields,
+  type OutputShape,
+  type OutputType,
+} from "@pothos/core"
+import type { Effect } from "effect"
+import type { GraphQLError } from "graphql"
+import { builder } from "./builder.ts"
+import type { EngineError } from "./errors.ts"
+import { run } from "./run.ts"
+import type { Services, WithServices } from "./services.ts"
+
+type Types = typeof builder.$inferSchemaTypes
+
+/** Defines the arguments of mutations. */
+export const arg = new InputFieldBuilder(builder, "Arg").argBuilder()
+
+interface Mutation<Type extends OutputType<Types>, Args extends InputFieldMap> {
+  readonly type: Type
+  readonly description: string
+  readonly args: Args
+  /** Returns the change as an effect. Before that, it may throw `invalid`. */
+  readonly resolve: (
+    args: InputShapeFromFields<Args>,
+    context: WithServices,
+  ) => Effect.Effect<NoInfer<OutputShape<Types, Type>>, EngineError | GraphQLError, Services>
+}
+
+/** Adds a mutation to the schema. Every mutation is defined here, so this is the place for what all of them do. */
+export const mutation = <Type extends OutputType<Types>, Args extends InputFieldMap>(
+  name: string,
+  { resolve, ...field }: Mutation<Type, Args>,
+): void =>
+  builder.mutationField(name, (t) =>
+    t.field<OutputType<Types>, unknown, unknown, false, Args>({
+      ...field,
+      resolve: (_, args, context) => {
+        // The result must show the resources as they are after the change.
+        context.views.forget()
+        return run(context, resolve(args, context))
+      },
+    }),
+  )
