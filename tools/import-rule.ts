@@ -25,6 +25,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
     "core",
     [
       "lists",
+      "sinks",
       "ownership",
       "delivery",
       "pipeline",

@@ -1,6 +1,6 @@
 import type { Retry } from "../model/policy.ts"
 import type { DeliveryResult } from "./attempts.ts"
-import type { SinkRuntime } from "./sink-handle.ts"
+import type { SinkRuntime } from "../sinks/sink-handle.ts"
 
 /** Decides how many attempts each delivery of a sink gets. */
 export interface AttemptPolicy {

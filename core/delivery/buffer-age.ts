@@ -1,6 +1,6 @@
 import { Clock, Effect } from "effect"
 import { Storage } from "../storage/storage.ts"
-import { OwnedNetwork } from "./owned-network.ts"
+import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 
 /** How long a reading stays valid while the worker makes progress. */

@@ -20,10 +20,10 @@ import { backoffMs } from "./backoff.ts"
 import { isTransient } from "./dead-retractions.ts"
 import type { Draining } from "./draining.ts"
 import { mayReopen, type Message, messageOf, reopenedBy, type Row } from "./message.ts"
-import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { makeResender, type Resend, type Resender } from "./resender.ts"
-import type { SinkRuntime } from "./sink-handle.ts"
-import { isUnauthorized } from "./sink-secret.ts"
+import type { SinkRuntime } from "../sinks/sink-handle.ts"
+import { isUnauthorized } from "../sinks/sink-secret.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 
 /** The attempts of a delivery. The sender updates it as it goes, so that it also holds after an interruption. */

@@ -1,6 +1,6 @@
 import { Context, Effect, FiberMap, Latch } from "effect"
 import type { Storage } from "../storage/storage.ts"
-import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 import { sinksWithDeadRetractions } from "./dead-retractions.ts"
 import { makeSender, type Sender } from "./sender.ts"

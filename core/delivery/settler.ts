@@ -1,7 +1,7 @@
 import { type Cause, Clock, Effect, Latch, Queue } from "effect"
 import { type Outcome, Storage, type Tried } from "../storage/storage.ts"
 import type { Slot } from "./checkpoint-tracker.ts"
-import { type NetworkFault, OwnedNetwork } from "./owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { type DeliveryServices, Senders } from "./senders.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 import type { WorkItem } from "./work-item.ts"

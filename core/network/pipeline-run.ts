@@ -1,6 +1,6 @@
 import { Cause, Effect, Exit, type Semaphore } from "effect"
 import { errorText } from "../base/error-text.ts"
-import type { NetworkFault } from "../delivery/owned-network.ts"
+import type { NetworkFault } from "../ownership/owned-network.ts"
 import { FeedHub } from "../feed/hub.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { ForkGone } from "../pipeline/alerts/block-times.ts"

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { NetworkFault } from "../delivery/owned-network.ts"
+import type { NetworkFault } from "../ownership/owned-network.ts"
 import { type Owner, type PruneInput, Storage } from "../storage/storage.ts"
 
 /** Rows that one pruning transaction may touch, which keeps it to a few ms. */

@@ -1,7 +1,7 @@
 import { Effect, Random } from "effect"
 import { reasonOf, retryAfterOf } from "../delivery/attempts.ts"
 import { backoffMs } from "../delivery/backoff.ts"
-import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 import { Senders } from "../delivery/senders.ts"
 import { type Cursor, formatCursor } from "../model/cursor.ts"

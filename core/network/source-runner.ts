@@ -1,7 +1,7 @@
 import { Clock, Effect, Latch, Metric, Result, Schedule } from "effect"
 import { backoffSchedule } from "../base/backoff.ts"
 import { trackSecretFiles } from "../definitions/secret-files.ts"
-import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { compareCursors, type Cursor, nextOf } from "../model/cursor.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
 import type { NetworkStatus } from "../ownership/status.ts"

@@ -1,5 +1,5 @@
 import { Clock, Effect, type Exit, FiberHandle, type Scope } from "effect"
-import type { NetworkFault } from "../delivery/owned-network.ts"
+import type { NetworkFault } from "../ownership/owned-network.ts"
 import type { PluginRefused, SourceRefused, SourceUnavailable } from "../plugin/error.ts"
 import type { SourceOutcome } from "../plugin/source.ts"
 import { RestartDelay } from "./restart-delay.ts"

@@ -1,5 +1,5 @@
 import { Deferred, Effect } from "effect"
-import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 import { type Answers, noAnswers } from "../plugin/answers.ts"
 import type { StorageError } from "../storage/error.ts"

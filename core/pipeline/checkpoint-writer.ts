@@ -1,6 +1,6 @@
 import { Clock, Effect, Latch } from "effect"
 import type { CheckpointTracker } from "../delivery/checkpoint-tracker.ts"
-import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 import { compareCursors, type Cursor } from "../model/cursor.ts"
 import { Storage } from "../storage/storage.ts"

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import type { NetworkMetrics } from "../ownership/metrics.ts"
-import { OwnedNetwork } from "../delivery/owned-network.ts"
+import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { failureText, type MatchReport } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
 

@@ -1,6 +1,6 @@
 import { type Cause, Clock, Deferred, Effect, Latch, Option, Queue, type Tracer } from "effect"
 import type { CheckpointTracker } from "../delivery/checkpoint-tracker.ts"
-import { type NetworkFault, OwnedNetwork } from "../delivery/owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { compareCursors, type Cursor, formatCursor, maxCursor, nextOf, startOf } from "../model/cursor.ts"

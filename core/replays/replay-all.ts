@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { Probation } from "../delivery/attempt-policy.ts"
-import type { NetworkFault } from "../delivery/owned-network.ts"
+import type { NetworkFault } from "../ownership/owned-network.ts"
 import type { Storage } from "../storage/storage.ts"
 import { type BulkReplay, chooseLetters, type Chosen, countSkipped } from "./choose-letters.ts"
 import type { Replays } from "./replays.ts"

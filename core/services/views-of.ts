@@ -6,7 +6,7 @@ import type { Stored } from "../storage/stored.ts"
 import type { MonitorEntry } from "../definitions/catalog.ts"
 import { errorOf } from "../definitions/monitor-errors.ts"
 import { type Surroundings, warningOf } from "../definitions/warnings.ts"
-import type { SinkHandle } from "../delivery/sink-handle.ts"
+import type { SinkHandle } from "../sinks/sink-handle.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
 import type { MonitorView, NetworkView, SinkView } from "../definitions/views.ts"
 

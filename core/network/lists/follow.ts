@@ -1,6 +1,6 @@
 import { Effect, type Latch, Result } from "effect"
 import { backoff } from "../../base/backoff.ts"
-import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import type { NetworkMarks } from "../../lists/network-marks.ts"
 import { nextOf } from "../../model/cursor.ts"
 import { untilStored } from "../../ownership/until-stored.ts"

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { OwnedNetwork } from "../../delivery/owned-network.ts"
+import { OwnedNetwork } from "../../ownership/owned-network.ts"
 import { untilStored } from "../../ownership/until-stored.ts"
 import type { NetworkMarks, PastMark } from "../../lists/network-marks.ts"
 import { type BlockTime, firstBlockAfter } from "../../model/block-time.ts"

@@ -1,5 +1,5 @@
 import { Effect, Result, Stream } from "effect"
-import { OwnedNetwork } from "../../delivery/owned-network.ts"
+import { OwnedNetwork } from "../../ownership/owned-network.ts"
 import { untilStored } from "../../ownership/until-stored.ts"
 import type { Lists } from "../../lists/lists.ts"
 import type { MonitorLists } from "../../lists/monitor-lists.ts"

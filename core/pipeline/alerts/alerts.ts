@@ -1,5 +1,5 @@
 import { Context, Effect } from "effect"
-import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import { untilStored } from "../../ownership/until-stored.ts"
 import { compareCursors, type Cursor } from "../../model/cursor.ts"
 import { expectsKeys, isAlertGate } from "../../model/gate.ts"

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { type NetworkFault, OwnedNetwork } from "../../delivery/owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import { untilStored } from "../../ownership/until-stored.ts"
 import { firstBlockAfter } from "../../model/block-time.ts"
 import { compareCursors, type Cursor, endOf, nextOf } from "../../model/cursor.ts"

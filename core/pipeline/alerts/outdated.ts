@@ -1,5 +1,5 @@
 import { Effect, Iterable } from "effect"
-import { OwnedNetwork } from "../../delivery/owned-network.ts"
+import { OwnedNetwork } from "../../ownership/owned-network.ts"
 import { untilStored } from "../../ownership/until-stored.ts"
 import { type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
 import { Storage } from "../../storage/storage.ts"

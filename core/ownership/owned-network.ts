@@ -1,10 +1,10 @@
 import { Context, type Effect } from "effect"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import type { Owner } from "../storage/storage.ts"
-import type { HeldLease } from "../ownership/held-lease.ts"
-import type { NetworkMetrics } from "../ownership/metrics.ts"
-import type { SinkHandle } from "./sink-handle.ts"
-import type { NetworkStatus } from "../ownership/status.ts"
+import type { HeldLease } from "./held-lease.ts"
+import type { NetworkMetrics } from "./metrics.ts"
+import type { SinkHandle } from "../sinks/sink-handle.ts"
+import type { NetworkStatus } from "./status.ts"
 
 /** An error that ends this process's ownership of a network, until it claims the network again. */
 export type NetworkFault = StorageError | NotOwner
