@@ -4,7 +4,7 @@ import { firstProblems, type Problem, refusalsOf, under } from "../model/problem
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { PluginRefused } from "../plugin/error.ts"
-import { makeInTime } from "../plugin/make-in-time.ts"
+import { makeSink, makeSource } from "../plugin/build.ts"
 import { unmaskConfig } from "../plugin/mask.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import type { Sink, SinkPlugin } from "../plugin/sink.ts"
@@ -34,8 +34,9 @@ export const checkConfig = Effect.fnUntraced(function* (
   }
   if (problems.length > 0) decoded = decode(without(config, problems))
   if (Result.isSuccess(decoded)) {
-    const built: Effect.Effect<unknown, PluginRefused, Scope.Scope | Egress | Secrets> = plugin.make(decoded.success)
-    const made = yield* Effect.result(Effect.scoped(makeInTime(built)))
+    const built: Effect.Effect<unknown, PluginRefused, Scope.Scope | Egress | Secrets> =
+      plugin.kind === "sink" ? makeSink(plugin, decoded.success, config) : makeSource(plugin, decoded.success, config)
+    const made = yield* Effect.result(Effect.scoped(built))
     if (Result.isFailure(made)) {
       problems.push(...firstProblems(made.failure.problems ?? [{ path: "", message: made.failure.reason }]))
     } else if (plugin.kind === "sink" && !isDeepStrictEqual(config, stored)) {

@@ -5,7 +5,7 @@ import { SinkSecret } from "../sinks/sink-secret.ts"
 import { SinkHandle, type SinkRuntime } from "../sinks/sink-handle.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { Egress } from "../plugin/egress.ts"
-import { makeInTime } from "../plugin/make-in-time.ts"
+import { makeSink } from "../plugin/build.ts"
 import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
 import type { Stored } from "../storage/stored.ts"
@@ -54,7 +54,7 @@ const buildRuntime = Effect.fnUntraced(function* (
     return { runtime: null, error: config.failure.map(({ path, message }) => `config.${path}: ${message}`).join("; ") }
   }
   const { retry, throttle, aggregate, concurrency } = definition
-  const built = yield* Effect.result(makeInTime(plugin.make(config.success)))
+  const built = yield* Effect.result(makeSink(plugin, config.success, definition.config))
   if (Result.isFailure(built)) return { runtime: null, error: built.failure.reason }
   const sink = built.success
   const metrics = yield* makeSinkMetrics(definition, sink.timeoutMs)

@@ -11,7 +11,7 @@ import { noteFinding } from "../pipeline/findings.ts"
 import type { Pipeline } from "../pipeline/pipeline.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import { PluginRefused, type SourceRefused } from "../plugin/error.ts"
-import { makeInTime } from "../plugin/make-in-time.ts"
+import { makeSource } from "../plugin/build.ts"
 import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
 import type { Resume, Source, SourceRecord, SourceRun } from "../plugin/source.ts"
@@ -42,7 +42,7 @@ export const buildSource = Effect.fnUntraced(function* (definition: NetworkDefin
     const reason = config.failure.map(({ path, message }) => `config.${path}: ${message}`).join("; ")
     return yield* new PluginRefused({ reason })
   }
-  return yield* makeInTime(plugin.make(config.success))
+  return yield* makeSource(plugin, config.success, definition.config)
 })
 
 /** Builds the source, and records which secret files to watch. */

@@ -42,6 +42,25 @@ export const isSensitive = (path: ReadonlyArray<string>, patterns: ReadonlyArray
     path.every((key, i) => i >= pattern.length || pattern[i] === "*" || pattern[i] === key),
   )
 
+/** The strings at and below the sensitive paths of a config, each with its key. */
+export const sensitiveStrings = (
+  config: unknown,
+  sensitive: ReadonlyArray<string>,
+): ReadonlyArray<readonly [key: string, value: string]> => {
+  const find = (
+    value: unknown,
+    key: string,
+    patterns: ReadonlyArray<Path>,
+  ): ReadonlyArray<readonly [string, string]> => {
+    if (typeof value === "string") return endsHere(patterns) ? [[key, value]] : []
+    if (!isRecord(value) || patterns.length === 0) return []
+    return Object.entries(value).flatMap(([name, inner]) =>
+      find(inner, name, endsHere(patterns) ? patterns : below(patterns, name)),
+    )
+  }
+  return find(config, "", segments(sensitive))
+}
+
 /** Copies a config, masking the values at the sensitive paths. */
 export const maskConfig = <Config>(config: Config, sensitive: ReadonlyArray<string>): Config =>
   mask(config, segments(sensitive)) as Config

@@ -41,6 +41,8 @@ export interface SinkPlugin<Config = any> {
   readonly config: Schema.Codec<Config, any>
   /** Paths in the config that are masked when shown: `url`, `headers.*`. */
   readonly sensitive: ReadonlyArray<string>
+  /** Set this if the plugin masks all external text itself, with `excerpt`. The runtime then shows its errors as they are. */
+  readonly masksSecrets?: boolean
   /** Builds the sink. Validate as much as possible here, but send nothing. */
   readonly make: (config: Config) => Effect.Effect<Sink, PluginRefused, Scope.Scope | Egress | Secrets>
 }
@@ -50,7 +52,7 @@ export const SinkPlugin = {
   make: <Config>(
     definition: Pick<SinkPlugin<Config>, "name" | "config"> &
       Builder<Config, Sink> &
-      Partial<Pick<SinkPlugin<Config>, "sensitive">>,
+      Partial<Pick<SinkPlugin<Config>, "sensitive" | "masksSecrets">>,
   ): SinkPlugin<Config> => ({ kind: "sink", sensitive: [], ...definition, make: makeOf(definition, (sink) => sink) }),
 }
 

@@ -312,6 +312,8 @@ export interface SourcePlugin<Config = any, Selector = any> {
   readonly selector: Schema.Codec<Selector, any>
   /** Paths in the config that are masked when shown: `url`, `urls.*`, `headers.*`. */
   readonly sensitive: ReadonlyArray<string>
+  /** Set this if the plugin masks all external text itself, with `excerpt`. The runtime then shows its errors as they are. */
+  readonly masksSecrets?: boolean
   /** Top-level config fields that cannot change while the network has a checkpoint. */
   readonly fixed: ReadonlyArray<string>
   /** How addresses are parsed and formatted. By default, any string is an address. */
@@ -352,7 +354,7 @@ export const SourcePlugin = {
       Partial<
         Pick<
           SourcePlugin<Config, Selector>,
-          "sensitive" | "fixed" | "address" | "eventTime" | "blockTimes" | "resumable" | "warnings"
+          "sensitive" | "masksSecrets" | "fixed" | "address" | "eventTime" | "blockTimes" | "resumable" | "warnings"
         >
       >,
   ): SourcePlugin<Config, Selector> => ({

@@ -68,6 +68,7 @@ export default SinkPlugin.make({
   name: "script",
   config: ScriptConfig,
   sensitive: ["env.*"],
+  masksSecrets: true,
   make: Effect.fn("script.make")(function* (config) {
     const scripts = yield* ScriptsDirectory
     const { problems, env, hidden } = yield* resolveVariables(config.env)

@@ -38,6 +38,7 @@ export default SinkPlugin.make({
   name: "webhook",
   config: WebhookConfig,
   sensitive: ["url", "headers.*", "body_secrets.*"],
+  masksSecrets: true,
   make: Effect.fn("webhook.make")(function* (config) {
     const egress = yield* Egress
     const resolved = yield* Effect.result(resolveConfig(config))

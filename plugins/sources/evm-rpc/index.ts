@@ -29,6 +29,7 @@ export default SourcePlugin.make({
   config: Config,
   selector: Selector,
   sensitive: ["url", "urls.*", "ws_url"],
+  masksSecrets: true,
   fixed: ["chain_id"],
   address: evmAddress,
   blockTimes: true,

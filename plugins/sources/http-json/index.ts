@@ -13,6 +13,7 @@ export default SourcePlugin.make({
   config: Config,
   selector: Selector,
   sensitive: ["url", "headers.*"],
+  masksSecrets: true,
   address: evmAddress,
   resumable: false,
   blockTimes: true,

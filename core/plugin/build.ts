@@ -1,0 +1,115 @@
+/* Builds a plugin's sink or source for the runtime. A plugin may hang, throw, or quote a secret in an error. */
+import { Cause, Effect, Predicate, Redacted, type Scope, Stream } from "effect"
+import { errorText } from "../base/error-text.ts"
+import type { Egress } from "./egress.ts"
+import { PluginRefused } from "./error.ts"
+import { sensitiveStrings } from "./mask.ts"
+import { maskSecrets } from "./secrets-excerpt.ts"
+import { secretsOf } from "./secrets-sent.ts"
+import { isSecretReference, Secrets } from "./secrets.ts"
+import type { Sink, SinkPlugin } from "./sink.ts"
+import type { Source, SourcePlugin } from "./source.ts"
+
+/** How long a plugin may take to be built, in ms. */
+const LIMIT_MS = 10_000
+
+type Building<Built> = Effect.Effect<Built, PluginRefused, Scope.Scope | Egress | Secrets>
+
+const inTime = <Built>(make: Building<Built>): Building<Built> =>
+  make.pipe(
+    Effect.timeoutOrElse({
+      duration: LIMIT_MS,
+      orElse: () => new PluginRefused({ reason: `the plugin was not built within ${LIMIT_MS} ms` }),
+    }),
+    Effect.catchDefect((cause) => {
+      return new PluginRefused({ reason: `the plugin crashed while it was being built: ${errorText(cause)}`, cause })
+    }),
+  )
+
+/** Masks a text, or the texts of an error or a report. */
+type Mask = <A>(value: A) => A
+
+/** The fields of errors and reports that are shown, or that hold such fields. */
+const SHOWN = ["reason", "message", "stack", "problem", "problems", "matches", "cause", "errors"]
+
+/** Changes an object in place, because an error of an unknown class cannot be copied. */
+const maskIn = <A>(value: A, secrets: ReadonlyArray<string>, seen = new Set<object>()): A => {
+  if (typeof value === "string") return maskSecrets(value, secrets) as A
+  if (!Predicate.isObjectKeyword(value) || seen.has(value)) return value
+  seen.add(value)
+  for (const key of Array.isArray(value) ? value.keys() : SHOWN) {
+    if (key in value) Reflect.set(value, key, maskIn(Reflect.get(value, key), secrets, seen))
+  }
+  return value
+}
+
+const masked = <A, E, R>(mask: Mask, call: () => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.catchCause(Effect.suspend(call), (cause) => Effect.failCause(maskCause(mask, cause)))
+
+const maskedStream = <A, E>(mask: Mask, call: () => Stream.Stream<A, E>): Stream.Stream<A, E> =>
+  Stream.catchCause(Stream.suspend(call), (cause) => Stream.failCause(maskCause(mask, cause)))
+
+const maskCause = <E>(mask: Mask, { reasons }: Cause.Cause<E>): Cause.Cause<E> =>
+  Cause.fromReasons(
+    reasons.map((reason) => {
+      if (Cause.isFailReason(reason)) return Cause.makeFailReason(mask(reason.error))
+      return Cause.isDieReason(reason) ? Cause.makeDieReason(mask(reason.defect)) : reason
+    }),
+  )
+
+// A plugin may return a class instance, whose getters and methods a spread would leave out.
+const maskSink = (sink: Sink, mask: Mask): Sink => ({
+  timeoutMs: sink.timeoutMs,
+  deliver: (event, delivery) => masked(mask, () => sink.deliver(event, delivery)),
+  ...(sink.reset && { reset: (event, delivery) => masked(mask, () => sink.reset!(event, delivery)) }),
+  ...(sink.noDigests && { noDigests: sink.noDigests }),
+  problems: mask(sink.problems ?? []),
+  warnings: mask(sink.warnings ?? []),
+})
+
+const maskSource = (source: Source<unknown>, mask: Mask): Source<unknown> => ({
+  start: masked(mask, () => source.start),
+  run: (run) =>
+    masked(mask, () =>
+      source.run({
+        ...run,
+        trouble: (reason) => run.trouble(mask(reason)),
+        ...(run.waiting && { waiting: (reason) => run.waiting!(mask(reason)) }),
+        ...(run.report && { report: (finding) => run.report!(mask(finding)) }),
+      }),
+    ),
+  scan: (range) => maskedStream(mask, () => source.scan(range)),
+  ...(source.blockAt && { blockAt: (primary, end) => masked(mask, () => source.blockAt!(primary, end)) }),
+  ...(source.recheck && { recheck: (request) => maskedStream(mask, () => source.recheck!(request)) }),
+  ...(source.configuredStart && { configuredStart: source.configuredStart }),
+  ...(source.fingerprint && { fingerprint: source.fingerprint }),
+  ...(source.reusable && { reusable: true }),
+})
+
+const build = Effect.fnUntraced(function* <Built>(
+  plugin: Pick<SinkPlugin, "sensitive" | "masksSecrets">,
+  written: unknown,
+  make: Building<Built>,
+  wrap: (built: Built, mask: Mask) => Built,
+) {
+  if (plugin.masksSecrets === true) return yield* inTime(make)
+  let secrets = sensitiveStrings(written, plugin.sensitive).flatMap(([name, value]) =>
+    isSecretReference(value) ? [] : secretsOf({ values: { [name]: value } }),
+  )
+  const { resolve } = yield* Secrets
+  const remember = (secret: Redacted.Redacted) =>
+    Effect.sync(() => {
+      secrets = [...new Set([...secrets, ...secretsOf({ secrets: [Redacted.value(secret)] })])]
+    })
+  const mask: Mask = (value) => (secrets.length === 0 ? value : maskIn(value, secrets))
+  const tracked = Effect.provideService(make, Secrets, { resolve: (name) => Effect.tap(resolve(name), remember) })
+  return yield* masked(mask, () => inTime(Effect.map(tracked, (built) => wrap(built, mask))))
+})
+
+/** Builds a sink from its decoded config. `written` is that config before it was decoded. */
+export const makeSink = (plugin: SinkPlugin, config: unknown, written: unknown): Building<Sink> =>
+  build(plugin, written, plugin.make(config), maskSink)
+
+/** Builds a source, like `makeSink`. */
+export const makeSource = (plugin: SourcePlugin, config: unknown, written: unknown): Building<Source<unknown>> =>
+  build(plugin, written, plugin.make(config), maskSource)
