@@ -28,6 +28,7 @@ const NUMBER = /^(?:0x[0-9a-f]+|-?\d+)$/i
 const ERRORS = [
   /#(?!TODO|FIXME|NOTE|IMPORTANT|WARNING|ATTENTION|CAUTION)[¡¿]?\p{Lu}[\p{Lu}\d/_.]{1,20}[!?]/u,
   /#\p{Lu}\/\p{Lu}{1,2}|#(?:NV|YOK|SAKNAS|HIÁNYZIK|NENÍ_K_DISPOZICI|GETTING_DATA)/u,
+  /#\p{Lo}{1,20}[!?]|#(?:ref!|value!|name\?|n\/a)|#N\/A [A-Z][\w/ .]*/u,
   /Err:\d{3}|Loading(?:\.\.\.|…)|N\/A|NULL|null|NaN|undefined|\\N/u,
 ]
 const ERROR_CELL = new RegExp(`^=?"?(${ERRORS.map(({ source }) => source).join("|")})"?\\s*(?:[,;\\t]|$)`, "u")

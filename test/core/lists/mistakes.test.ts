@@ -153,6 +153,7 @@ describe("a value that can never equal what it is compared with", () => {
 describe("a failed export", () => {
   const ROWS = [
     ..."#REF! #N/A #DIV/0! #NAME? #VALUE! #SPILL! #ERROR! #GETTING_DATA #BEZUG! #NV #¿NOMBRE? #Н/Д".split(" "),
+    ..."#名前?|#값!|#ref!|#n/a|#N/A N/A|#N/A Requesting Data...|#N/A Invalid Security,Alice".split("|"),
     ...`""|,|;;|" "|"#REF!"|#N/A,Alice|,Alice|,${C}|=""|"two\nlines"|Err:502|Loading...|NULL`.split("|"),
   ]
 
