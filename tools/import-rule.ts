@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url"
 /* Imports point one way. `node tools/import-rule.ts` names every import that does not. */
 
 const PLUGIN_CONTRACT = ["core/base", "core/model", "core/plugin"]
+const PLUGIN_BASE = [...PLUGIN_CONTRACT, "plugins/shared"]
 const EVM_RPC = "plugins/sources/evm-rpc"
 
 /** Each of `names` may import those before it, and `base`. */
@@ -57,11 +58,11 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
       "past",
       "audit",
     ],
-    PLUGIN_CONTRACT,
+    PLUGIN_BASE,
   ),
-  "plugins/sources/evm-mempool": [...PLUGIN_CONTRACT, EVM_RPC],
-  "plugins/sources/http-json": [...PLUGIN_CONTRACT, `${EVM_RPC}/wire`],
-  plugins: PLUGIN_CONTRACT,
+  "plugins/sources/evm-mempool": [...PLUGIN_BASE, EVM_RPC],
+  "plugins/shared": PLUGIN_CONTRACT,
+  plugins: PLUGIN_BASE,
   server: ["core", "plugins"],
 }
 

@@ -2,6 +2,7 @@ import { Effect, Schema } from "effect"
 import { headersSchema } from "../../../core/plugin/egress/headers.ts"
 import { parseHttpUrl } from "../../../core/plugin/egress/http.ts"
 import { isBrokenReference, SecretReference } from "../../../core/plugin/secrets.ts"
+import { RateLimit } from "../../shared/http/rate-limit.ts"
 
 const HttpUrl = Schema.String.check(
   Schema.makeFilter((text) => parseHttpUrl(text) !== null || "this is not an absolute http:// or https:// URL"),
@@ -21,11 +22,6 @@ const BodySecret = Schema.String.check(
 )
 
 const MAX_TIMEOUT_MS = 600_000
-
-const RateLimit = Schema.Struct({
-  max_requests: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 10_000 })),
-  window_ms: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 86_400_000 })),
-})
 
 /**
  * Set either `url` or `url_secret`. Header values may be secret references. `timeout_ms` limits one attempt.

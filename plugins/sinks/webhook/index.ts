@@ -7,12 +7,12 @@ import { excerpt } from "../../../core/plugin/secrets-excerpt.ts"
 import { type Delivery, SinkPlugin } from "../../../core/plugin/sink.ts"
 import { presentTraceparent } from "../../../core/plugin/tracing.ts"
 import { WebhookConfig } from "./config.ts"
-import { outcomeOf, outcomeOfFailure } from "./outcome.ts"
-import { makeRateLimit } from "./rate-limit.ts"
+import { outcomeOf, outcomeOfFailure } from "../../shared/http/outcome.ts"
+import { makeRateLimit } from "../../shared/http/rate-limit.ts"
 import { resolveConfig } from "./resolve.ts"
 import { signatureHeader } from "./signature.ts"
-import { blameMatches } from "./template/digest.ts"
-import { BASE_CPU_MS } from "./template/limits.ts"
+import { blameMatches } from "../../shared/template/digest.ts"
+import { BASE_CPU_MS } from "../../shared/template/limits.ts"
 
 const MAX_RESPONSE_BYTES = 65_536
 const EXCERPT_LENGTH = 200
@@ -26,7 +26,7 @@ const problemsOf = (result: Result.Result<unknown, PluginRefused>): ReadonlyArra
 /** The template engine is loaded only when a sink needs it. */
 const templateOf = Effect.fnUntraced(function* ({ body_template, body_secrets = {} }: WebhookConfig) {
   if (body_template === undefined) return null
-  const { compileTemplate } = yield* Effect.promise(() => import("./template/index.ts"))
+  const { compileTemplate } = yield* Effect.promise(() => import("../../shared/template/index.ts"))
   return yield* compileTemplate(body_template, Object.keys(body_secrets))
 })
 

@@ -20,7 +20,7 @@ import { scanChain } from "./scan.ts"
 import { describeSelector, Selector } from "./selectors/selector.ts"
 import { configuredStart, resolveStart } from "./start.ts"
 import { missedPayments } from "./traces/dialects.ts"
-import { evmAddress } from "./wire/address.ts"
+import { evmAddress } from "../../shared/evm-address.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 
 /** Watches events, calls, transactions and blocks of an EVM chain over the JSON-RPC of its nodes. */

@@ -1,5 +1,5 @@
 import type { FieldType, FieldValue } from "../../../core/model/fields.ts"
-import { evmAddress } from "../evm-rpc/wire/address.ts"
+import { evmAddress } from "../../shared/evm-address.ts"
 import { formatJson, parseInteger } from "./json.ts"
 
 /** Converts a JSON value to a field's type; undefined if it does not fit. Numbers may be written as strings. */

@@ -3,7 +3,7 @@ import type { Interest, SourceRun } from "../../../../core/plugin/source.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { WatchedEvent } from "../selectors/log-event.ts"
 import { readSelector, type Selector } from "../selectors/selector.ts"
-import { evmAddress } from "../wire/address.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
 import { lackingHashes } from "../wire/code.ts"
 import type { Log } from "../wire/logs.ts"
 

@@ -5,7 +5,7 @@ import { describeCalls, type WatchedCalls } from "../selectors/call.ts"
 import { describeEvents, type WatchedEvents } from "../selectors/event.ts"
 import { factoryAt, listedArguments, type WatchedFactory } from "../selectors/factory.ts"
 import type { WatchedState } from "../selectors/state.ts"
-import { evmAddress } from "../wire/address.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
 import type { Child, Factories } from "./factories.ts"
 
 const valueOf = (kind: string, text: string): FieldValue =>

@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import type { Problem } from "../../../../core/model/problem.ts"
 import { isListReference, ListReference } from "../../../../core/plugin/lists.ts"
-import { evmAddress } from "../wire/address.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
 
 /** One address or several, or the members of a list. */
 export const Addresses = Schema.Union([Schema.String, Schema.Array(Schema.String), ListReference])

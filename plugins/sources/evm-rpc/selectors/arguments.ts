@@ -2,7 +2,7 @@ import { Schema } from "effect"
 import { keccak256, stringToHex } from "viem/utils"
 import { ListReference } from "../../../../core/plugin/lists.ts"
 import { isWord, type NamedParameter } from "../wire/abi.ts"
-import { evmAddress } from "../wire/address.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
 
 const Value = Schema.Union([Schema.String, Schema.Finite, Schema.Boolean])
 

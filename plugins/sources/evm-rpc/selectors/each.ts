@@ -2,7 +2,7 @@ import { Schema } from "effect"
 import type { Fields } from "../../../../core/model/fields.ts"
 import type { Problem } from "../../../../core/model/problem.ts"
 import { ListReference } from "../../../../core/plugin/lists.ts"
-import { evmAddress } from "../wire/address.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
 import { Factory, readFactory, type WatchedFactory } from "./factory.ts"
 
 export const MAX_MEMBERS = 10_000

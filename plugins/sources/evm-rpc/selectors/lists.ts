@@ -1,6 +1,6 @@
 import { isListReference, type ListUse, type ListViews } from "../../../../core/plugin/lists.ts"
 import type { NamedParameter } from "../wire/abi.ts"
-import { evmAddress } from "../wire/address.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
 import { topicOf } from "./arguments.ts"
 import { areDigits } from "../wire/values.ts"
 

@@ -4,7 +4,7 @@ import type { Problem } from "../../../../core/model/problem.ts"
 import type { SelectorDescription } from "../../../../core/plugin/source.ts"
 import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
 import type { StateRequest } from "./reads/request.ts"
-import { evmAddress } from "../wire/address.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
 import { columnsOf, Each, readEach, type Row, type WatchedMembers } from "./each.ts"
 import { blockFields } from "./fields.ts"
 

@@ -1,6 +1,6 @@
 import type { Finding } from "../../../../../core/plugin/source.ts"
 import type { Read } from "../../selectors/reads/read.ts"
-import { evmAddress } from "../../wire/address.ts"
+import { evmAddress } from "../../../../shared/evm-address.ts"
 
 /** Why a read has no value. With `doubtful` it has one, but the answer looks like that of another type. */
 export type Fault = "reverted" | "empty" | "misfit" | "doubtful"

@@ -1,7 +1,7 @@
 // The entry of the process that compiles and renders templates. It answers one job at a time.
 import { once } from "node:events"
 import { Worker } from "node:worker_threads"
-import { errorText } from "../../../../core/base/error-text.ts"
+import { errorText } from "../../../core/base/error-text.ts"
 import { problemsOf, warningsOf } from "./check.ts"
 import { checkSyntax } from "./engine.ts"
 import { Refusal } from "./exact.ts"

@@ -1,12 +1,14 @@
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Schema } from "effect"
 import { RateLimited } from "../../../core/plugin/error.ts"
-import type { WebhookConfig } from "./config.ts"
+
+/** The `rate_limit` of a sink's config. */
+export const RateLimit = Schema.Struct({
+  max_requests: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 10_000 })),
+  window_ms: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 86_400_000 })),
+})
 
 /** Returns an effect that counts a request, or fails if the window before it is full. */
-export const makeRateLimit = ({
-  max_requests,
-  window_ms,
-}: NonNullable<WebhookConfig["rate_limit"]>): Effect.Effect<void, RateLimited> => {
+export const makeRateLimit = ({ max_requests, window_ms }: typeof RateLimit.Type): Effect.Effect<void, RateLimited> => {
   /** When the latest requests began, oldest first. */
   const times: Array<number> = []
   const reason = `rate_limit allows ${max_requests} requests in ${window_ms} ms`

@@ -1,20 +1,23 @@
 import { Effect, Result, type Scope } from "effect"
-import type { Problem } from "../../../../core/model/problem.ts"
-import { Permanent, PluginRefused, type Transient } from "../../../../core/plugin/error.ts"
-import { excerpt } from "../../../../core/plugin/secrets-excerpt.ts"
-import type { Sink } from "../../../../core/plugin/sink.ts"
-import type { ResolvedConfig } from "../resolve.ts"
+import type { Problem } from "../../../core/model/problem.ts"
+import { Permanent, PluginRefused, type Transient } from "../../../core/plugin/error.ts"
+import { excerpt } from "../../../core/plugin/secrets-excerpt.ts"
+import type { Sink } from "../../../core/plugin/sink.ts"
 import { EXCEEDS, limitIn, MAX_SOURCE_BYTES, NAME } from "./limits.ts"
 import { makeJobRunner } from "./process.ts"
 
 const MAX_REASON_LENGTH = 500
 
+interface TemplateSecrets {
+  /** What the template reads as `secrets.NAME`. */
+  readonly bodySecrets: Readonly<Record<string, string>>
+  /** What its errors must not show. */
+  readonly hidden: ReadonlyArray<string>
+}
+
 export interface Template {
   /** Renders a message's JSON. The engine sees plain data only; functions and prototypes do not exist in it. */
-  readonly render: (
-    message: string,
-    config: Pick<ResolvedConfig, "bodySecrets" | "hidden">,
-  ) => Effect.Effect<string, Permanent | Transient>
+  readonly render: (message: string, secrets: TemplateSecrets) => Effect.Effect<string, Permanent | Transient>
   readonly findings: Pick<Sink, "problems" | "warnings" | "noDigests">
 }
 
@@ -23,7 +26,7 @@ const withAdvice = (reason: string): string =>
 
 const refusal = (reason: string) => PluginRefused.of([{ path: NAME, message: withAdvice(reason) }])
 
-const variablesOf = (message: string, secrets: ResolvedConfig["bodySecrets"]): string =>
+const variablesOf = (message: string, secrets: TemplateSecrets["bodySecrets"]): string =>
   `{"secrets":${JSON.stringify(secrets)},${message.slice(1)}`
 
 const sizeProblems = (source: string): ReadonlyArray<Problem> => {

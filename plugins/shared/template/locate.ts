@@ -1,4 +1,4 @@
-import { errorText } from "../../../../core/base/error-text.ts"
+import { errorText } from "../../../core/base/error-text.ts"
 import { Refusal } from "./exact.ts"
 import { Renderer } from "./renderer.ts"
 import type { Rewritten } from "./rewrite.ts"
