@@ -4,7 +4,7 @@
  */
 import { Effect } from "effect"
 import { graphqlData } from "../../test/support/graphql.ts"
-import { waitUntil } from "../../test/support/scripted-source.ts"
+import { waitUntil } from "../../test/support/wait.ts"
 import { type BenchServer, makeWorld } from "./world.ts"
 
 const isChosen = (part: string) => process.argv.length === 2 || process.argv.includes(part)

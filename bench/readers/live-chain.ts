@@ -3,7 +3,8 @@ import { Effect } from "effect"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER } from "../../server/devnet/simulated/transfer.ts"
-import { waitUntil, writeFiles } from "../../test/support/process.ts"
+import { writeFiles } from "../../test/support/process.ts"
+import { waitUntil } from "../../test/support/wait.ts"
 
 export const BIN = `${import.meta.dirname}/../../bin/blockwatcher.js`
 const UP = /open (http\S+)/

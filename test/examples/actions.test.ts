@@ -3,8 +3,9 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { actions, Deposit, eventStore } from "../../examples/actions.ts"
 import { Actions, Blockwatcher, layerSqlite, Storage } from "../../core/index.ts"
-import { transfer } from "../core/engine/faults/support.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../support/scripted-source.ts"
+import { transfer } from "../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
+import { waitUntil } from "../support/wait.ts"
 
 const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8")
 

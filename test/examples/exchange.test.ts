@@ -14,7 +14,8 @@ import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { HOLDERS, logOf } from "../../server/devnet/simulated/token-logs.ts"
 import { TOKEN_ADDRESS } from "../../server/devnet/token.ts"
-import { launchNode, temporaryFolder, waitFor } from "../support/process.ts"
+import { launchNode, temporaryFolder } from "../support/process.ts"
+import { waitFor } from "../support/wait.ts"
 import { isSoak } from "../system/seed.ts"
 
 const MAIN = join(import.meta.dirname, "../../examples/exchange/main.ts")

@@ -11,7 +11,7 @@ import { recorded } from "../released/releases.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
 import { codeBlocks } from "../support/code-blocks.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
-import { waitUntil } from "../support/scripted-source.ts"
+import { waitUntil } from "../support/wait.ts"
 
 const postgres = postgresServer()
 const file = databaseFiles()

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
-import { waitUntil } from "../support/process.ts"
 import { startReceiver } from "../support/receiver.ts"
+import { waitUntil } from "../support/wait.ts"
 import { blockHash } from "./chain.ts"
 
 export const PATIENCE_MS = 30_000

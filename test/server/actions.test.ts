@@ -14,10 +14,11 @@ import {
   type RuntimeOptions,
 } from "../../core/index.ts"
 import { GraphqlServer } from "../../server/http.ts"
-import { allTransfers, transfer } from "../core/engine/faults/support.ts"
 import { COMPILE_CACHE, fromBundle } from "../support/bundle/bundled.ts"
 import { graphql, subscribe } from "../support/graphql.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../support/scripted-source.ts"
+import { allTransfers, transfer } from "../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
+import { waitUntil } from "../support/wait.ts"
 
 const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 const TOKEN = "token-of-the-test"

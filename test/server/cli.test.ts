@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { assert, describe, test } from "vitest"
 import { COMPILE_CACHE, fromBundle } from "../support/bundle/bundled.ts"
 import { graphqlData } from "../support/graphql.ts"
-import { until } from "./serve-fake.ts"
+import { waitUntilAsync } from "../support/wait.ts"
 
 const root = join(import.meta.dirname, "../..")
 const BIN = join(root, "bin/blockwatcher.js")
@@ -59,7 +59,7 @@ const it = test.extend<{
   serve: async ({ start }, use) => {
     await use(async (args = [], variables = {}) => {
       const server = start([FAKE, ...args], variables)
-      await until(() => /open http\S+/.test(server.output.stdout), "the server is up")
+      await waitUntilAsync("the server is up", () => /open http\S+/.test(server.output.stdout))
       return { ...server, url: /open (http\S+)/.exec(server.output.stdout)![1]! }
     })
   },
@@ -90,8 +90,8 @@ describe.concurrent("blockwatcher serve", () => {
   it("ends at once at a second signal", async ({ serve }) => {
     const { child, ended, output } = await serve(["60000"])
     child.kill("SIGTERM")
-    await until(() => output.stdout.includes("finishing what is in flight"), "the drain began")
-    await until(() => child.exitCode !== null || !child.kill("SIGTERM"), "it ended")
+    await waitUntilAsync("the drain began", () => output.stdout.includes("finishing what is in flight"))
+    await waitUntilAsync("it ended", () => child.exitCode !== null || !child.kill("SIGTERM"))
     assert.strictEqual(await ended, 143)
   })
 
@@ -116,9 +116,9 @@ describe.concurrent("blockwatcher serve", () => {
     let closed = false
     npm.once("close", () => (closed = true))
     try {
-      await until(() => /open http\S+/.test(output), "the server is up")
+      await waitUntilAsync("the server is up", () => /open http\S+/.test(output))
       npm.kill("SIGTERM")
-      await until(() => closed, "npm and the server ended")
+      await waitUntilAsync("npm and the server ended", () => closed)
     } finally {
       if (!closed) process.kill(-npm.pid!, "SIGKILL")
     }

@@ -3,8 +3,9 @@ import { Effect, Redacted } from "effect"
 import type { Page } from "playwright-core"
 import { assert, describe } from "vitest"
 import { launchBrowser } from "../support/browser.ts"
+import { waitUntilAsync } from "../support/wait.ts"
+import { serveFake } from "./serve-fake.ts"
 import { emitted } from "./fake-engine.ts"
-import { serveFake, until } from "./serve-fake.ts"
 
 const serve = (options: Parameters<typeof serveFake>[0] = {}) =>
   Effect.acquireRelease(
@@ -55,12 +56,12 @@ describe("GraphiQL in a browser", () => {
 
         await openTab(page, "Matches")
         await execute(page)
-        await until(() => server.engine.running === 1, "the subscription runs")
+        await waitUntilAsync("the subscription runs", () => server.engine.running === 1)
         server.engine.publish(emitted(1), emitted(2))
         await shows(page, `"id": "match-2"`)
         assert.deepEqual(sockets, [server.url.replace("http", "ws")])
         await stop(page)
-        await until(() => server.engine.running === 0, "the subscription was stopped")
+        await waitUntilAsync("the subscription was stopped", () => server.engine.running === 0)
 
         await openTab(page, "WatchTransfers")
         await execute(page)
@@ -91,7 +92,7 @@ describe("GraphiQL in a browser", () => {
         // The editor closes the brace itself.
         await page.keyboard.insertText(`{ "authorization": "Bearer s3cret"`)
         await execute(page)
-        await until(() => server.engine.running === 1, "the subscription runs")
+        await waitUntilAsync("the subscription runs", () => server.engine.running === 1)
         server.engine.publish(emitted(7))
         await shows(page, `"id": "match-7"`)
       })

@@ -5,10 +5,12 @@ import { readFeed } from "../../bench/readers/clients.ts"
 import { fillFeed, NETWORK } from "../../bench/readers/feed.ts"
 import { Blockwatcher, Feed, layerSqlite } from "../../core/index.ts"
 import { GraphqlServer } from "../../server/http.ts"
-import { definitions, recorder, transfer } from "../core/engine/faults/support.ts"
 import { graphqlData } from "../support/graphql.ts"
-import { temporaryFolder, waitUntil } from "../support/process.ts"
+import { recorder } from "../support/host-sinks.ts"
+import { temporaryFolder } from "../support/process.ts"
+import { definitions, transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
+import { waitUntil } from "../support/wait.ts"
 
 const ITEMS = 100_000
 

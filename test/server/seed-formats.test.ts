@@ -6,9 +6,10 @@ import { Context, Effect, Layer, Logger, Schema } from "effect"
 import { Seeds } from "../../core/index.ts"
 import { SinkPlugin } from "../../core/plugin/sink.ts"
 import { checkSeeds, followSeeds } from "../../server/seeds.ts"
-import { temporaryFolder, waitFor, writeFiles } from "../support/process.ts"
+import { temporaryFolder, writeFiles } from "../support/process.ts"
 import { resourcesOf, startRuntime } from "../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
+import { waitFor } from "../support/wait.ts"
 
 const any = SinkPlugin.make({
   name: "any",

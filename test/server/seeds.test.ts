@@ -8,7 +8,7 @@ import { Seeds } from "../../core/services/seeds.ts"
 import { StorageError } from "../../core/storage/error.ts"
 import { followSeeds, readSeeds, type SeedsRefused } from "../../server/seeds.ts"
 import { FakeEngine } from "./fake-engine.ts"
-import { until } from "./serve-fake.ts"
+import { waitUntilAsync } from "../support/wait.ts"
 
 let directory: string
 beforeEach(async () => {
@@ -82,12 +82,12 @@ describe("the seeds directory", () => {
     assert.strictEqual(engine.seeds.length, 1)
     await mkdir(join(directory, "sinks"))
     await writeFile(join(directory, "sinks/s.json"), `{"id":"s"}`)
-    await until(() => engine.seeds.at(-1)!.length === 4, "the new file was applied")
+    await waitUntilAsync("the new file was applied", () => engine.seeds.at(-1)!.length === 4)
     await writeFile(join(directory, "networks/a.json"), `{"id":"a","changed":1}`)
-    await until(() => engine.seeds.at(-1)![0]!.text.includes("changed"), "the changed file was applied")
+    await waitUntilAsync("the changed file was applied", () => engine.seeds.at(-1)![0]!.text.includes("changed"))
     await writeFile(join(directory, "b.tmp"), `{"id":"b","replaced":1}`)
     await rename(join(directory, "b.tmp"), join(directory, "networks/b.json"))
-    await until(() => engine.seeds.at(-1)![1]!.text.includes("replaced"), "the replaced file was applied")
+    await waitUntilAsync("the replaced file was applied", () => engine.seeds.at(-1)![1]!.text.includes("replaced"))
     await close()
   })
 
@@ -104,9 +104,9 @@ describe("the seeds directory", () => {
     const { close, log } = await follow({ layer: Layer.provideMerge(failing, engine.layer) })
     isDown = true
     await writeFile(join(directory, "networks/a.json"), `{"id":"a","changed":1}`)
-    await until(() => log.some((line) => line.includes("connection refused")), "the outage is logged")
+    await waitUntilAsync("the outage is logged", () => log.some((line) => line.includes("connection refused")))
     isDown = false
-    await until(() => engine.seeds.length === 2, "the change was applied")
+    await waitUntilAsync("the change was applied", () => engine.seeds.length === 2)
     await close()
   })
 
@@ -122,10 +122,12 @@ describe("the seeds directory", () => {
     const engine = new FakeEngine()
     const { close, log } = await follow(engine)
     await writeFile(join(directory, "networks/a.json"), "refuse me")
-    await until(() => log.some((line) => line.includes("networks/a.json: asks to be refused")), "the refusal is logged")
+    await waitUntilAsync("the refusal is logged", () =>
+      log.some((line) => line.includes("networks/a.json: asks to be refused")),
+    )
     assert.strictEqual(engine.seeds.length, 1)
     await writeFile(join(directory, "networks/a.json"), `{"id":"a","mended":1}`)
-    await until(() => engine.seeds.length === 2, "the mended set was applied")
+    await waitUntilAsync("the mended set was applied", () => engine.seeds.length === 2)
     await close()
   })
 })

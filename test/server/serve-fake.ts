@@ -13,12 +13,3 @@ export const serveFake = async (options: Partial<GraphqlServerOptions> = {}) => 
   const { url, address } = await runtime.runPromise(Effect.service(GraphqlServer))
   return { engine, url, origin: new URL(url).origin, address, close: () => runtime.dispose() }
 }
-
-/** Waits until a condition holds; fails after a while. */
-export const until = async (condition: () => boolean, what: string): Promise<void> => {
-  const deadline = Date.now() + 30_000
-  while (!condition()) {
-    if (Date.now() > deadline) throw new Error(`never happened: ${what}`)
-    await new Promise((resolve) => setTimeout(resolve, 5))
-  }
-}

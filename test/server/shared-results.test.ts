@@ -6,9 +6,10 @@ import { type Transport, transports } from "../../bench/readers/clients.ts"
 import { Blockwatcher, layerSqlite } from "../../core/index.ts"
 import { schema } from "../../server/graphql/schema.ts"
 import { GraphqlServer } from "../../server/http.ts"
-import { definitions, recorder, transfer } from "../core/engine/faults/support.ts"
-import { waitUntil } from "../support/process.ts"
+import { recorder } from "../support/host-sinks.ts"
+import { definitions, transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
+import { waitUntil } from "../support/wait.ts"
 
 const TRANSPORTS = ["websocket", "sse"] as const
 

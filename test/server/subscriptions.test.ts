@@ -3,8 +3,9 @@ import { afterEach, assert, beforeEach, describe, it } from "vitest"
 import { WebSocket } from "ws"
 import { StorageError } from "../../core/storage/error.ts"
 import { type GraphqlError, subscribe, webSocketClient } from "../support/graphql.ts"
+import { waitUntilAsync } from "../support/wait.ts"
+import { serveFake } from "./serve-fake.ts"
 import { emitted } from "./fake-engine.ts"
-import { serveFake, until } from "./serve-fake.ts"
 
 const MATCHES = `subscription ($after: String) { matches(after: $after) { position match { id } } }`
 
@@ -24,7 +25,7 @@ describe("a subscription over WebSocket", () => {
   it("delivers items as they come, and again behind a position", async () => {
     const live = subscribe(server.url, MATCHES)
     const first = live.next()
-    await until(() => server.engine.running === 1, "the stream runs")
+    await waitUntilAsync("the stream runs", () => server.engine.running === 1)
     server.engine.publish(emitted(1), emitted(2))
     assert.deepEqual(await first, { matches: { position: "p1", match: { id: "match-1" } } })
     assert.deepEqual(await live.next(), { matches: { position: "p2", match: { id: "match-2" } } })
@@ -150,9 +151,9 @@ describe("a subscription over WebSocket", () => {
   it("ends its stream when the client completes it, closes, or vanishes", async () => {
     const completed = subscribe(server.url, MATCHES)
     void completed.next().catch(() => undefined)
-    await until(() => server.engine.running === 1, "the stream runs")
+    await waitUntilAsync("the stream runs", () => server.engine.running === 1)
     await completed.close()
-    await until(() => server.engine.running === 0, "the stream of the completed subscription ended")
+    await waitUntilAsync("the stream of the completed subscription ended", () => server.engine.running === 0)
 
     const socket = new WebSocket(server.url.replace("http", "ws"), "graphql-transport-ws")
     socket.on("open", () => socket.send(JSON.stringify({ type: "connection_init" })))
@@ -161,9 +162,9 @@ describe("a subscription over WebSocket", () => {
         socket.send(JSON.stringify({ id: "1", type: "subscribe", payload: { query: MATCHES } }))
       }
     })
-    await until(() => server.engine.running === 1, "the stream runs")
+    await waitUntilAsync("the stream runs", () => server.engine.running === 1)
     socket.terminate()
-    await until(() => server.engine.running === 0, "the stream of the vanished client ended")
+    await waitUntilAsync("the stream of the vanished client ended", () => server.engine.running === 0)
   })
 
   it("waits for a client that does not read", async () => {
@@ -194,16 +195,16 @@ describe("a subscription over WebSocket", () => {
         return { ...item, match: { ...item.match, event: { large } } }
       }),
     )
-    await until(() => received > 0, "the first item arrived")
+    await waitUntilAsync("the first item arrived", () => received > 0)
     let before = -1
-    await until(() => {
+    await waitUntilAsync("the stream waits", () => {
       const steady = before === server.engine.pulled
       before = server.engine.pulled
       return steady && before > 0
-    }, "the stream waits")
+    })
     assert.isBelow(server.engine.pulled, total / 2)
     socket.terminate()
-    await until(() => server.engine.running === 0, "the stream ended")
+    await waitUntilAsync("the stream ended", () => server.engine.running === 0)
   })
 
   it("also answers queries and mutations, under the same limits", async () => {
@@ -311,7 +312,7 @@ describe("a subscription over server-sent events", () => {
     assert.include(text, `data: {"data":{"matches":{"position":"p1","match":{"id":"match-1"}}}}`)
     assert.strictEqual(server.engine.running, 1)
     abort.abort()
-    await until(() => server.engine.running === 0, "the stream ended")
+    await waitUntilAsync("the stream ended", () => server.engine.running === 0)
   })
 })
 
@@ -329,12 +330,12 @@ describe("a server that closes", () => {
       body: JSON.stringify({ query: MATCHES }),
     })
     const rest = events.text().catch(() => "cut")
-    await until(() => server.engine.running === 2, "both streams run")
+    await waitUntilAsync("both streams run", () => server.engine.running === 2)
     await server.close()
     await item
     assert.strictEqual(code, 1001)
     assert.notInclude(await rest, "event: complete")
-    await until(() => server.engine.running === 0, "the streams ended")
+    await waitUntilAsync("the streams ended", () => server.engine.running === 0)
     assert.isTrue(
       await fetch(server.url).then(
         () => false,

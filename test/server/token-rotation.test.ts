@@ -7,9 +7,9 @@ import { banner } from "../../server/cli/banner.ts"
 import { readAddress } from "../../server/cli/client/address.ts"
 import { readEnvironment } from "../../server/environment.ts"
 import { GraphqlServer } from "../../server/http.ts"
-import { tickUntil } from "../core/engine/outages/support.ts"
 import { graphql, webSocketClient } from "../support/graphql.ts"
 import { temporaryFolder } from "../support/process.ts"
+import { tickUntil } from "../support/test-clock.ts"
 import { FakeEngine } from "./fake-engine.ts"
 
 const withToken = (token: string) =>

@@ -9,7 +9,7 @@ import { edit, EDIT_KINDS } from "./rules/edits.ts"
 import type { ChainEvent, Event, LetterOperation, Round } from "./schedule.ts"
 import { CHANGING, monitorDefinition, NETWORK, sinkDefinition, SINKS } from "./setup.ts"
 import { startLife } from "./start-life.ts"
-import { hasLooked, isQuiet, quietMs, unrest, waitAsItFalls, waitFor, waitWhile } from "./waits.ts"
+import { hasLooked, isQuiet, quietMs, unrest, waitAsItFalls, comesTrue, waitWhile } from "./waits.ts"
 import type { World } from "./world.ts"
 
 /** The secondary after all events of a block. */
@@ -61,7 +61,7 @@ export class Driver {
         happen(world, this.#random, { _tag: "Reorg", depth: 3, longer: 1, same: false })
       yield* waitWhile(() => !hasFired() && world.minted < world.confirmed.number, this.#noticeMs)
     }
-    yield* waitFor(
+    yield* comesTrue(
       Effect.suspend(() => (hasFired() ? Effect.succeed(true) : isQuiet(world, this.life))),
       PATIENCE_MS.trigger,
     )
@@ -103,7 +103,7 @@ export class Driver {
     const { moods } = world
     world.moods = away
     yield* this.start
-    yield* waitFor(hasLooked(this.life), PATIENCE_MS.look)
+    yield* comesTrue(hasLooked(this.life), PATIENCE_MS.look)
     world.moods = moods
   })
 
@@ -211,7 +211,7 @@ export class Driver {
       const fork = happen(world, this.#random, event)
       if (fork === null) continue
       const hash = world.confirmed.hash
-      if (event._tag === "Flip" && event.isSeen) yield* waitFor(this.#hasSeen(hash), this.#noticeMs)
+      if (event._tag === "Flip" && event.isSeen) yield* comesTrue(this.#hasSeen(hash), this.#noticeMs)
       flipBack(world, this.#random, fork)
     }
   })
@@ -233,9 +233,9 @@ export class Driver {
     const { life } = this
     yield* waitWhile(() => world.owner !== life && !life.isOver, PATIENCE_MS.change)
     yield* this.#chain(meanwhile)
-    yield* waitFor(isQuiet(world, life), this.#random.between(0, 100))
+    yield* comesTrue(isQuiet(world, life), this.#random.between(0, 100))
     old.thaw()
-    yield* waitFor(this.#standsBy(old), this.#random.between(0, 100))
+    yield* comesTrue(this.#standsBy(old), this.#random.between(0, 100))
     if (this.#random.chance(0.5)) yield* old.stop
     else {
       old.die()
@@ -341,6 +341,6 @@ export class Driver {
         Effect.raceFirst(Effect.as(died, true)),
       )
     })
-    return (yield* waitFor(tried, PATIENCE_MS.change)) ? null : refusal
+    return (yield* comesTrue(tried, PATIENCE_MS.change)) ? null : refusal
   })
 }

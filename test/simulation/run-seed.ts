@@ -17,7 +17,7 @@ import { finishLists } from "./rules/checks.ts"
 import { killAt, killPoints } from "./rules/scripts.ts"
 import { BLOCKS, type Event, scheduleAbout, scheduleOf } from "./schedule.ts"
 import { CHANGING, CHANGING_SINK, FINALITY, NETWORK, SINKS } from "./setup.ts"
-import { isQuiet, quietMs, unrest, waitFor } from "./waits.ts"
+import { isQuiet, quietMs, unrest, comesTrue } from "./waits.ts"
 import { makeWorld, type World } from "./world.ts"
 
 export interface Options {
@@ -38,7 +38,7 @@ const ABOUT_SINKS: ReadonlySet<string> = new Set(["PutSink", "PauseSink", "Lette
 const PAST = [70, 130] as const
 
 const becomeQuiet = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  if (yield* waitFor(isQuiet(world, driver.life), quietMs(world))) return true
+  if (yield* comesTrue(isQuiet(world, driver.life), quietMs(world))) return true
   const { parts } = driver.life
   const [network] = parts === null ? [] : yield* parts.resources.networks
   const why = yield* unrest(world, driver.life)
@@ -63,7 +63,7 @@ const hasResent = ({ storage }: Life) =>
 
 /** Checks the receivers when only dead letters remain. */
 const checkWithLetters = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  if (!(yield* waitFor(hasResent(driver.life), quietMs(world))))
+  if (!(yield* comesTrue(hasResent(driver.life), quietMs(world))))
     world.violation("failed retractions are not sent again")
   yield* learn(world, driver.life)
   const letters = yield* listLetters(world, driver.life)

@@ -8,14 +8,14 @@ import { keyOfLetter, listLetters } from "./letters.ts"
 import { runSeed } from "./run-seed.ts"
 import { NETWORK } from "./setup.ts"
 import { startLife } from "./start-life.ts"
-import { isQuiet, waitFor } from "./waits.ts"
+import { isQuiet, comesTrue } from "./waits.ts"
 import type { World } from "./world.ts"
 
 /** A world of one node. */
 const SEED = 8
 
 const until = (condition: Effect.Effect<boolean>) =>
-  Effect.map(waitFor(condition, 30_000), (held) => assert.isTrue(held))
+  Effect.map(comesTrue(condition, 30_000), (held) => assert.isTrue(held))
 
 describe("the simulation finds no violation", () => {
   it("when a runtime is frozen right after its claim, and thawed after another took over", async () => {

@@ -19,7 +19,7 @@ const pause = (ms: number) =>
   })
 
 /** Waits for a condition, with a timeout in real ms. Returns whether it came true. */
-export const waitFor = (condition: Effect.Effect<boolean>, mostMs: number): Effect.Effect<boolean> =>
+export const comesTrue = (condition: Effect.Effect<boolean>, mostMs: number): Effect.Effect<boolean> =>
   Effect.suspend(() => {
     const until = steadyClock.currentTimeMillisUnsafe() + mostMs
     const look = (ms: number): Effect.Effect<boolean> =>
@@ -38,14 +38,14 @@ export const waitAsItFalls = (
   mostMs: number,
 ): Effect.Effect<boolean> => {
   const goOn = (least: number): Effect.Effect<boolean> =>
-    Effect.flatMap(waitFor(condition, mostMs), (holds) =>
+    Effect.flatMap(comesTrue(condition, mostMs), (holds) =>
       holds || left() >= least ? Effect.succeed(holds) : goOn(left()),
     )
   return Effect.suspend(() => goOn(left()))
 }
 
 export const waitWhile = (condition: () => boolean, mostMs: number): Effect.Effect<boolean> =>
-  waitFor(
+  comesTrue(
     Effect.sync(() => !condition()),
     mostMs,
   )

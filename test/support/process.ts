@@ -4,6 +4,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Deferred, Effect, type Scope } from "effect"
 import { COMPILE_CACHE, fromBundle } from "./bundle/bundled.ts"
+import { waitUntil } from "./wait.ts"
 
 /** A process with a group of its own. It and its group are killed when the scope ends, or when the tests' process does. */
 export interface Process {
@@ -36,11 +37,6 @@ export interface Server extends Process {
 }
 
 const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
-
-/** Generous, because a machine that is busy starts a process slowly. */
-const PATIENCE_MS = 90_000
-
-const LOOK_AGAIN_MS = 20
 
 /** What the server prints once it is up. */
 const UP = /open (http\S+)/
@@ -160,35 +156,6 @@ export const startServe = Effect.fnUntraced(function* (...args: Parameters<typeo
 
 /** A started server, whose GraphQL is at `url`. */
 export type StartedServer = Effect.Success<ReturnType<typeof startServe>>
-
-const pollAtLeastEvery =
-  (longestPauseMs: number) =>
-  <A, E, R>(
-    what: string,
-    look: Effect.Effect<A, E, R>,
-    isRight: (value: A) => boolean,
-    withinMs = PATIENCE_MS,
-  ): Effect.Effect<A, E, R> =>
-    Effect.gen(function* () {
-      const deadline = Date.now() + withinMs
-      for (let pauseMs = LOOK_AGAIN_MS; ; pauseMs = Math.min(pauseMs * 1.5, longestPauseMs)) {
-        const value = yield* look
-        if (isRight(value)) return value
-        if (Date.now() > deadline)
-          return yield* Effect.die(new Error(`never came true: ${what}; at last there was ${JSON.stringify(value)}`))
-        yield* Effect.sleep(pauseMs)
-      }
-    })
-
-/**
- * Polls a value until it passes the check. Dies with the last value on a timeout. The pauses grow, because most looks
- * are requests that take CPU time from the server under test.
- */
-export const waitFor = pollAtLeastEvery(200)
-
-/** Waits until a condition holds. */
-export const waitUntil = (what: string, condition: () => boolean, withinMs = PATIENCE_MS): Effect.Effect<void> =>
-  Effect.asVoid(pollAtLeastEvery(LOOK_AGAIN_MS)(what, Effect.sync(condition), (holds) => holds, withinMs))
 
 /** A folder that is removed with the scope. */
 export const temporaryFolder: Effect.Effect<string, never, Scope.Scope> = Effect.acquireRelease(

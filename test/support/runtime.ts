@@ -1,8 +1,15 @@
-import { Context, Effect, Layer } from "effect"
-import { Blockwatcher, type NetworkView, Resources, type RuntimeOptions } from "../../core/index.ts"
-import { endOf, isAfter } from "../../core/model/cursor.ts"
-import { layerSqlite } from "../../core/storage/sqlite/layer.ts"
-import { waitUntil } from "./scripted-source.ts"
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { Context, Effect, Exit, Layer, Scope } from "effect"
+import {
+  Blockwatcher,
+  layerSqlite,
+  type NetworkView,
+  Resources,
+  type RuntimeOptions,
+  Storage,
+} from "../../core/index.ts"
 
 type Options = Omit<RuntimeOptions<never>, "storage"> & { readonly path?: string }
 
@@ -11,7 +18,7 @@ export const startRuntime = Effect.fnUntraced(function* ({ path, ...options }: O
   return yield* Layer.build(Blockwatcher.layer({ storage: layerSqlite({ path: path ?? ":memory:" }), ...options }))
 })
 
-type Runtime = Effect.Success<ReturnType<typeof startRuntime>>
+export type Runtime = Effect.Success<ReturnType<typeof startRuntime>>
 
 export const resourcesOf = (runtime: Runtime): Resources["Service"] => Context.get(runtime, Resources)
 
@@ -22,13 +29,47 @@ export const networkNow = (runtime: Runtime, id: string): Effect.Effect<NetworkV
     Effect.orDie,
   )
 
-export const waitForCheckpoint = (runtime: Runtime, id: string, primary: number): Effect.Effect<void> =>
-  waitUntil(
-    `the checkpoint of ${id} is at ${primary}`,
-    Effect.map(
-      networkNow(runtime, id),
-      ({ checkpoint }) => checkpoint !== null && !isAfter(endOf(primary), checkpoint.cursor),
-    ),
-  )
+/** The path of a database that is removed with the scope. */
+export const databaseFile = Effect.acquireRelease(
+  Effect.sync(() => mkdtempSync(join(tmpdir(), "blockwatcher-runtime-"))),
+  (directory) => Effect.sync(() => rmSync(directory, { recursive: true })),
+).pipe(Effect.map((directory) => join(directory, "test.db")))
 
-export type { Runtime }
+/** Starts a runtime over a database in memory that differs as `alter` says; answers it with the database beneath. */
+export const startOver = Effect.fnUntraced(function* (
+  alter: (storage: Storage["Service"]) => Partial<Storage["Service"]>,
+  options: Omit<RuntimeOptions<never>, "storage">,
+) {
+  const storage = Context.get(yield* Layer.build(layerSqlite({ path: ":memory:" })), Storage)
+  const altered = Layer.succeed(Storage, { ...storage, ...alter(storage) })
+  return { runtime: yield* Layer.build(Blockwatcher.layer({ storage: altered, ...options })), storage }
+})
+
+/** Starts a runtime over a database that others use too. */
+export const runOver = (storage: Storage["Service"], options: Omit<RuntimeOptions<never>, "storage">) =>
+  Layer.build(Blockwatcher.layer({ storage: Layer.succeed(Storage, storage), ...options }))
+
+/** One of the processes that share a database: a runtime with a connection of its own. */
+export interface Process {
+  readonly runtime: Runtime
+  readonly resources: Resources["Service"]
+  /** Its storage, as it is beneath what `alter` changed. */
+  readonly storage: Storage["Service"]
+  /** Ends it, as SIGTERM does. */
+  readonly close: Effect.Effect<void>
+}
+
+/** Starts a runtime over a database file, with a storage that differs as `alter` says. It ends with the scope at last. */
+export const startProcess = Effect.fnUntraced(function* (
+  path: string,
+  options: Omit<RuntimeOptions<never>, "storage">,
+  alter: (storage: Storage["Service"]) => Partial<Storage["Service"]> = () => ({}),
+) {
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const context = yield* Layer.build(layerSqlite({ path })).pipe(Scope.provide(scope))
+  const storage = Context.get(context, Storage)
+  const altered = Layer.succeed(Storage, { ...storage, ...alter(storage) })
+  const runtime = yield* Layer.build(Blockwatcher.layer({ storage: altered, ...options })).pipe(Scope.provide(scope))
+  const close = Scope.close(scope, Exit.void)
+  return { runtime, resources: resourcesOf(runtime), storage, close } satisfies Process
+})

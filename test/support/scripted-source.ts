@@ -178,12 +178,3 @@ export const scriptedSource = (feed: ScriptedFeed, name = "scripted") =>
         scan: ({ from, to, interests }) => Stream.succeed(feed.batch(from, to, interests, null)),
       }),
   })
-
-/** Polls a condition until it holds. The pauses grow, so that a long wait costs little. */
-export const waitUntil = (what: string, condition: Effect.Effect<boolean> | (() => boolean)): Effect.Effect<void> =>
-  Effect.gen(function* () {
-    const check = typeof condition === "function" ? Effect.sync(condition) : condition
-    for (let looks = 0; !(yield* check); looks++) yield* Effect.sleep(Math.min(5 + looks, 50))
-  }).pipe(
-    Effect.timeoutOrElse({ duration: "60 seconds", orElse: () => Effect.die(new Error(`never came true: ${what}`)) }),
-  )

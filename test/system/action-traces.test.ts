@@ -9,7 +9,7 @@ import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { transfer, TRANSFER } from "../../server/devnet/simulated/transfer.ts"
 import { type ReceivedSpan, spansOf } from "../support/otlp.ts"
 import { startReceiver } from "../support/receiver.ts"
-import { waitUntil } from "../support/scripted-source.ts"
+import { waitUntil } from "../support/wait.ts"
 
 const Transfers = Match.of("all", Schema.Struct({ args: Schema.Struct({ value: Schema.BigIntFromString }) }))
 

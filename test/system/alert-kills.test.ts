@@ -8,11 +8,12 @@ import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../server/devnet/simulated/transfer.ts"
 import { type Failpoint, news } from "../support/failpoints.ts"
-import { temporaryFolder, waitUntil, writeFiles } from "../support/process.ts"
+import { waitForCheckpoint } from "../support/network.ts"
+import { temporaryFolder, writeFiles } from "../support/process.ts"
 import { type Receiver, startReceiver } from "../support/receiver.ts"
-import * as inProcess from "../support/runtime.ts"
+import { startRuntime } from "../support/runtime.ts"
+import { waitUntil } from "../support/wait.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
-import { waitForCheckpoint } from "./network.ts"
 import { isSoak } from "./seed.ts"
 
 const TIMEOUT_MS = 1_200_000
@@ -63,8 +64,8 @@ const keptBy = ({ requests }: Receiver) => {
 /** In this process, because it is not killed. */
 const runToEnd = Effect.fnUntraced(function* (url: string, receiver: Receiver, last: number, path: string) {
   const resources = resourcesOf(url, receiver)
-  const runtime = yield* inProcess.startRuntime({ path, plugins: [evmRpc, webhook], resources })
-  yield* inProcess.waitForCheckpoint(runtime, "net", last)
+  const runtime = yield* startRuntime({ path, plugins: [evmRpc, webhook], resources })
+  yield* waitForCheckpoint(runtime, "net", last)
   // The checkpoint does not wait for the deliveries of a gate.
   yield* waitUntil("the alert is resolved", () => receiver.requests.some(({ body }) => body.includes('"resolved"')))
 }, Effect.scoped)

@@ -15,8 +15,9 @@ import {
 } from "../core/backup/databases.ts"
 import { nameIn } from "../core/storage/postgres/databases.ts"
 import { postgresServer } from "../core/storage/postgres/server.ts"
-import { launchNode, type Process, waitFor, waitUntil } from "../support/process.ts"
+import { launchNode, type Process } from "../support/process.ts"
 import { canMount, smallDisk } from "../support/small-disk.ts"
+import { waitFor, waitUntil } from "../support/wait.ts"
 
 const postgres = postgresServer()
 

@@ -3,8 +3,9 @@ import { type AddressInfo, createServer } from "node:net"
 import { DatabaseSync } from "node:sqlite"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { launchServe, startServe, temporaryFolder, waitFor, writeFiles } from "../support/process.ts"
-import { networkNow, waitForCheckpoint } from "./network.ts"
+import { networkAt, waitForCheckpoint } from "../support/network.ts"
+import { launchServe, startServe, temporaryFolder, writeFiles } from "../support/process.ts"
+import { waitFor } from "../support/wait.ts"
 import { CHAIN_ID, startTokenChain, transferSelector } from "./token-chain.ts"
 
 const TIMEOUT_MS = 300_000
@@ -145,7 +146,7 @@ describe.concurrent("a network whose node is of another chain", () => {
         const server = yield* startServe({ DATABASE_URL: "memory:", SEEDS_DIR: folder })
         const failed = yield* waitFor(
           "the network is FAILED",
-          networkNow(server.url, "other"),
+          networkAt(server.url, "other"),
           ({ state }) => state === "FAILED",
         )
         assert.match(failed.error ?? "", /31337/)

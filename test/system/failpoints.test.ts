@@ -3,10 +3,11 @@ import { Context, Effect, Layer } from "effect"
 import { layerSqlite } from "../../core/storage/sqlite/layer.ts"
 import { Storage } from "../../core/storage/storage.ts"
 import { type Failpoint, news, onRequest, steps, stepsOf } from "../support/failpoints.ts"
+import { networkAt } from "../support/network.ts"
 import { postgres } from "../support/postgres.ts"
-import { type Server, waitFor, waitUntil } from "../support/process.ts"
+import type { Server } from "../support/process.ts"
+import { waitFor, waitUntil } from "../support/wait.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
-import { networkNow } from "./network.ts"
 import { isSoak } from "./seed.ts"
 import {
   mutate,
@@ -52,7 +53,7 @@ const live = Effect.fnUntraced(function* ({ chain, receiver, caughtUp }: World, 
   yield* caughtUp(url)
   yield* mutate(url, PAUSE)
   chain.mine(2, transfers())
-  yield* waitFor("the network rests", networkNow(url, "net"), ({ state }) => state === "PAUSED")
+  yield* waitFor("the network rests", networkAt(url, "net"), ({ state }) => state === "PAUSED")
   yield* mutate(url, RESUME)
   // Another one each time.
   const input = sinkOf(receiver.origin, PATHS[0], 2_000 + chain.head.number)
@@ -145,7 +146,7 @@ const freezeAt = Effect.fnUntraced(function* (failpoint: Failpoint, databaseUrl?
   yield* world.settled(otherUrl)
   yield* frozen.thaw
   const url = yield* frozen.url
-  yield* waitFor("it stands by", networkNow(url, "net"), ({ state }) => state === "STANDBY")
+  yield* waitFor("it stands by", networkAt(url, "net"), ({ state }) => state === "STANDBY")
   yield* flip(world, 0)
   yield* world.settled(otherUrl)
   yield* other.stop

@@ -1,6 +1,6 @@
 import { Effect, type Scope } from "effect"
 import { type GraphqlError, subscribe } from "../support/graphql.ts"
-import { waitUntil } from "../support/process.ts"
+import { waitUntil } from "../support/wait.ts"
 
 /** A subscription that is read as fast as it goes. */
 export interface Following<Item> {

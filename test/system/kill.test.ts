@@ -1,10 +1,10 @@
 import { DatabaseSync } from "node:sqlite"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
+import { waitForCheckpoint } from "../support/network.ts"
 import { launchServe, startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { type Answer, type Receiver, respond, startReceiver } from "../support/receiver.ts"
 import { type Expected, faultsOf } from "./deliveries.ts"
-import { waitForCheckpoint } from "./network.ts"
 import { type Choices, choices, isSoak, seed } from "./seed.ts"
 import { CHAIN_ID, startTokenChain, type TokenChain, transferSelector } from "./token-chain.ts"
 

@@ -8,8 +8,9 @@ import { logs, makeWorld } from "../core/backup/world.ts"
 import { downgrade } from "../core/storage/downgrade.ts"
 import { postgresServer } from "../core/storage/postgres/server.ts"
 import { graphql } from "../support/graphql.ts"
-import { launchNode, type StartedServer, startServe, temporaryFolder, waitFor, writeFiles } from "../support/process.ts"
-import { checkpointOf, networkNow } from "./network.ts"
+import { checkpointOf, networkAt } from "../support/network.ts"
+import { launchNode, type StartedServer, startServe, temporaryFolder, writeFiles } from "../support/process.ts"
+import { waitFor } from "../support/wait.ts"
 
 const ROOT = join(import.meta.dirname, "../..")
 
@@ -81,7 +82,7 @@ it.live(
       const mine = Effect.fnUntraced(function* (blocks: number) {
         chain.mine(blocks, logs)
         yield* holdsCanonical
-        yield* waitFor("the head", networkNow(server.url, "net"), (now) => checkpointOf(now) >= chain.head.number)
+        yield* waitFor("the head", networkAt(server.url, "net"), (now) => checkpointOf(now) >= chain.head.number)
       })
 
       const pageAfter = (after: string) =>

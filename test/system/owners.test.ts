@@ -1,10 +1,11 @@
 import { DatabaseSync } from "node:sqlite"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { networkAt } from "../support/network.ts"
 import { postgres } from "../support/postgres.ts"
-import { type StartedServer, startServe, waitFor, writeFiles } from "../support/process.ts"
+import { type StartedServer, startServe, writeFiles } from "../support/process.ts"
 import { respond } from "../support/receiver.ts"
-import { networkNow } from "./network.ts"
+import { waitFor } from "../support/wait.ts"
 import { isSoak } from "./seed.ts"
 import { PATHS, setUpWorld, sinkOf, transfers, type World } from "./simulated-world.ts"
 
@@ -25,7 +26,7 @@ const databases = [
 ] as const
 
 const stateIs = (server: StartedServer, state: string) =>
-  waitFor(`the network is ${state}`, networkNow(server.url, "net"), (network) => network.state === state)
+  waitFor(`the network is ${state}`, networkAt(server.url, "net"), (network) => network.state === state)
 
 /** Two servers over one database: the first runs the network and has caught up with it, the second stands by. */
 const twoServers = Effect.fnUntraced(function* (databaseUrl: string | undefined) {

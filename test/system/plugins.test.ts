@@ -3,8 +3,9 @@ import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { graphqlData } from "../support/graphql.ts"
-import { startServe, temporaryFolder, waitFor, writeFiles } from "../support/process.ts"
-import { networkNow } from "./network.ts"
+import { networkAt } from "../support/network.ts"
+import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
+import { waitFor } from "../support/wait.ts"
 
 const TIMEOUT_MS = 300_000
 
@@ -56,7 +57,7 @@ describe("plugins in BLOCKWATCHER_PLUGINS_DIR", () => {
         }
         const server = yield* startServe(variables)
         yield* waitFor("some ticks are in the file", lines(archive), (found) => found.length >= 3)
-        assert.strictEqual((yield* networkNow(server.url, "clock")).state, "RUNNING")
+        assert.strictEqual((yield* networkAt(server.url, "clock")).state, "RUNNING")
 
         const { plugins } = yield* Effect.promise(() =>
           graphqlData<{ plugins: ReadonlyArray<Plugin> }>(server.url, `{ plugins { name kind source error } }`),

@@ -3,8 +3,9 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { logs, makeWorld } from "../core/backup/world.ts"
 import { Postgres } from "../support/postgres.ts"
-import { startServe, temporaryFolder, waitFor, writeFiles } from "../support/process.ts"
+import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { canMount, smallDisk } from "../support/small-disk.ts"
+import { waitFor } from "../support/wait.ts"
 import { isSoak } from "./seed.ts"
 
 const MEGABYTES = 100

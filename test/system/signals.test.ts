@@ -1,9 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { waitForCheckpoint } from "../support/network.ts"
 import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 import { faultsOf } from "./deliveries.ts"
-import { waitForCheckpoint } from "./network.ts"
 import { CHAIN_ID, startTokenChain, transferSelector } from "./token-chain.ts"
 
 const TIMEOUT_MS = 300_000

@@ -1,15 +1,16 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import { graphql, graphqlData } from "../support/graphql.ts"
 import { consumerFaults } from "../support/consumer-faults.ts"
 import { accepted, deliveriesAt, type Delivery, heldAfter, heldFaults, type Place } from "../support/consumer.ts"
-import { temporaryFolder, waitFor, writeFiles } from "../support/process.ts"
+import { graphql, graphqlData } from "../support/graphql.ts"
+import { checkpointOf, networkAt } from "../support/network.ts"
+import { temporaryFolder, writeFiles } from "../support/process.ts"
 import { startReceiver } from "../support/receiver.ts"
+import { waitFor } from "../support/wait.ts"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, transfer, TRANSFER } from "../../server/devnet/simulated/transfer.ts"
 import type { LogSpec } from "../../server/devnet/simulated/view.ts"
-import { checkpointOf, networkNow } from "./network.ts"
 
 /** Where the two sinks deliver to. */
 export const PATHS = ["/one", "/two"] as const
@@ -87,7 +88,7 @@ export const setUpWorld = Effect.fnUntraced(function* (databaseUrl?: string) {
   /** Waits until both sinks hold what is canonical, and the network is finished with the newest block. */
   const caughtUp = Effect.fnUntraced(function* (url: string) {
     yield* waitFor("the sinks hold what is canonical", Effect.sync(missing), (faults) => faults.length === 0)
-    yield* waitFor("the network is finished", networkNow(url, "net"), (network) => {
+    yield* waitFor("the network is finished", networkAt(url, "net"), (network) => {
       return checkpointOf(network) >= chain.head.number && network.inFlightEvents === 0
     })
   })

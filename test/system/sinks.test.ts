@@ -2,9 +2,10 @@ import { chmod, readFile } from "node:fs/promises"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { graphqlData } from "../support/graphql.ts"
-import { startServe, temporaryFolder, waitFor, writeFiles } from "../support/process.ts"
+import { waitForCheckpoint } from "../support/network.ts"
+import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { type Received, respond, startReceiver } from "../support/receiver.ts"
-import { waitForCheckpoint } from "./network.ts"
+import { waitFor } from "../support/wait.ts"
 import { CHAIN_ID, startTokenChain, transferSelector } from "./token-chain.ts"
 
 const TIMEOUT_MS = 300_000

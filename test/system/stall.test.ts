@@ -3,10 +3,11 @@ import { Effect } from "effect"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, transfer, TRANSFER } from "../../server/devnet/simulated/transfer.ts"
-import { startServe, temporaryFolder, waitFor, writeFiles } from "../support/process.ts"
+import { checkpointOf, networkAt, waitForCheckpoint } from "../support/network.ts"
+import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
+import { waitFor } from "../support/wait.ts"
 import { faultsOf } from "./deliveries.ts"
-import { checkpointOf, networkNow, waitForCheckpoint } from "./network.ts"
 import { isSoak } from "./seed.ts"
 
 const TIMEOUT_MS = 300_000
@@ -83,7 +84,7 @@ describe.runIf(isSoak)("a webhook that takes 2 seconds to answer", () => {
 
         chain.mine(FILLING.blocks, transfers(WATCHED, FILLING.logs))
         yield* waitForCheckpoint(url, "quick", chain.head.number)
-        const full = yield* waitFor("the network is full", networkNow(url, "slow"), (now) => now.inFlightEvents > 1_000)
+        const full = yield* waitFor("the network is full", networkAt(url, "slow"), (now) => now.inFlightEvents > 1_000)
         assert.isBelow(checkpointOf(full), FIRST + 1)
 
         const flooding = [...transfers(WATCHED, 1), ...transfers(OTHER, FLOOD.logs - 1)]
@@ -100,7 +101,7 @@ describe.runIf(isSoak)("a webhook that takes 2 seconds to answer", () => {
         const warm = yield* flood(FLOOD.warmUp)
         assert.isBelow((yield* flood(FLOOD.blocks)) - warm, MOST_GROWTH)
         const head = chain.head.number
-        const stalled = yield* networkNow(url, "slow")
+        const stalled = yield* networkAt(url, "slow")
         assert.isAtMost(stalled.inFlightEvents, FILLING.blocks * FILLING.logs)
         assert.isBelow(checkpointOf(stalled), FIRST + 1)
         assert.strictEqual(stalled.state, "RUNNING")

@@ -1,9 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
-import { type GraphqlError, graphqlData } from "../support/graphql.ts"
+import { graphqlData, type GraphqlError } from "../support/graphql.ts"
+import { checkpointOf, waitForCheckpoint } from "../support/network.ts"
 import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { type Following, followOverSse, followOverWebSocket } from "./follow.ts"
-import { checkpointOf, waitForCheckpoint } from "./network.ts"
 import { CHAIN_ID, type ChainTransfer, startTokenChain, type TokenChain, transferSelector } from "./token-chain.ts"
 
 const TIMEOUT_MS = 300_000

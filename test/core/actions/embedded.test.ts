@@ -11,8 +11,9 @@ import {
   Provider,
   Resources,
 } from "../../../core/index.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
-import { allTransfers, transfer } from "../engine/faults/support.ts"
+import { allTransfers, transfer } from "../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 import { Credit, entities, prepare } from "./program.ts"
 
 /** What an action needs of its program. */

@@ -6,7 +6,7 @@ import { EventStore } from "../../../core/actions/event-store.ts"
 import type { DeliveryState, DeliveryView } from "../../../core/actions/views.ts"
 import type { MatchState } from "../../../core/storage/events.ts"
 import { Storage } from "../../../core/storage/storage.ts"
-import { waitUntil } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 /** Somebody's money. */
 export const Account = defineEntity({

@@ -6,10 +6,11 @@ import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer, TRANSFER } from "../../../server/devnet/simulated/transfer.ts"
 import { heldFaults } from "../../support/consumer.ts"
-import { waitFor } from "../../support/process.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
 import { startReceiver } from "../../support/receiver.ts"
 import { heldAt, messagesAt } from "../../support/resetting-receiver.ts"
-import { type Runtime, waitForCheckpoint } from "../../support/runtime.ts"
+import type { Runtime } from "../../support/runtime.ts"
+import { waitFor } from "../../support/wait.ts"
 import type { TestDatabase } from "./databases.ts"
 
 export const logs = (block: number) => [transfer(1, 2, 3, block)]

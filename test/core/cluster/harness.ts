@@ -11,7 +11,8 @@ import {
 import type { Owner } from "../../../core/storage/storage.ts"
 import { freePort } from "../../support/free-port.ts"
 import type { Postgres } from "../../support/postgres.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 import { makeWire } from "./wire.ts"
 
 export const SECRET = "a secret of the tests, long enough to be accepted"

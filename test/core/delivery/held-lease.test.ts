@@ -4,7 +4,7 @@ import { afterEach, vi } from "vitest"
 import { NotOwner, Storage, StorageError } from "../../../core/index.ts"
 import { HeldLease, instant, leaseMs } from "../../../core/ownership/held-lease.ts"
 import { NetworkStatus } from "../../../core/ownership/status.ts"
-import { waitUntil } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 const owner = { network: "test", epoch: 1 }
 

@@ -11,10 +11,13 @@ import {
   Storage,
 } from "../../../core/index.ts"
 import { ActionDeliveryEntity, EventEntity } from "../../../core/storage/entities/events.ts"
+import { lettersOf } from "../../support/dead-letters.ts"
+import { recorder } from "../../support/host-sinks.ts"
+import { waitForEnd, waitForNetwork } from "../../support/network.ts"
 import { networkNow, resourcesOf, type Runtime } from "../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
-import { allTransfers, recorder, sourceThatRuns, transfer, waitForNetwork } from "./faults/support.ts"
-import { lettersOf, waitForEnd } from "./rollback/support.ts"
+import { allTransfers, sourceThatRuns, transfer } from "../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 type Options = Omit<RuntimeOptions<never, Action<never, never>>, "storage">
 

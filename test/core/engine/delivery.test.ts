@@ -16,9 +16,12 @@ import {
   TooLarge,
   Transient,
 } from "../../../core/index.ts"
-import { networkNow, resourcesOf, startRuntime, waitForCheckpoint } from "../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
-import { receiver, waitFor, waitForLetters } from "./policies/support.ts"
+import { waitForLetters } from "../../support/dead-letters.ts"
+import { receiver } from "../../support/host-sinks.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { networkNow, resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 const transfer = (value: number) => ({ name: "Transfer", value: BigInt(value) })
 
@@ -100,12 +103,12 @@ describe("deliveries", () => {
         before: () => (limited ? Effect.fail(new RateLimited({ reason: "busy", retryAfterMs: 60_000 })) : Effect.void),
       })
       yield* startRuntime({ plugins: [scriptedSource(feed)], resources: resources(a.sink) })
-      yield* waitFor("it was attempted", () => a.attempts.length === 1)
+      yield* waitUntil("it was attempted", () => a.attempts.length === 1)
       limited = false
       yield* TestClock.adjust(59_999)
       assert.deepStrictEqual(a.words(), [])
       yield* TestClock.adjust(1)
-      yield* waitFor("it is told", () => a.told.length === 1)
+      yield* waitUntil("it is told", () => a.told.length === 1)
     }),
   )
 

@@ -1,9 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, Schema } from "effect"
 import { SinkPlugin } from "../../../core/index.ts"
-import { resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { databaseFile, resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { allTransfers } from "../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
-import { allTransfers, databaseFile } from "./faults/support.ts"
 
 const plugin = SinkPlugin.make({
   name: "plain",

@@ -1,10 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import { DeadLetters, Feed, type Match, type SinkEvent } from "../../../core/index.ts"
-import { networkNow, resourcesOf, type Runtime, startRuntime, waitForCheckpoint } from "../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, type ScriptedEvent, waitUntil } from "../../support/scripted-source.ts"
-import { allTransfers, databaseFile } from "./faults/support.ts"
-import { waitForEnd } from "./rollback/support.ts"
+import { waitForCheckpoint, waitForEnd } from "../../support/network.ts"
+import { databaseFile, networkNow, resourcesOf, type Runtime, startRuntime } from "../../support/runtime.ts"
+import { allTransfers } from "../../support/scripted-network.ts"
+import { type ScriptedEvent, ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 const at = (seconds: number | null, value: number): ScriptedEvent => ({
   name: "Transfer",

@@ -8,9 +8,12 @@ import {
   Permanent,
   type SinkEvent,
 } from "../../../core/index.ts"
-import { startRuntime, waitForCheckpoint } from "../../support/runtime.ts"
+import { reasonsOfDeath } from "../../support/dead-letters.ts"
+import { fast } from "../../support/host-sinks.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { startRuntime } from "../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
-import { allTransfers, definitions, fast, reasonsOfDeath, transfer } from "./faults/support.ts"
 
 class Mailer extends Context.Service<Mailer, { readonly sent: Array<string> }>()("Mailer") {}
 class Pager extends Context.Service<Pager, { readonly page: Effect.Effect<void> }>()("Pager") {}

@@ -2,8 +2,10 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import { describe } from "vitest"
 import { Blockwatcher, type SinkEvent } from "../../../core/index.ts"
-import { networkNow, resourcesOf, startRuntime, waitForCheckpoint } from "../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { networkNow, resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 const transfer = (value: number) => ({ name: "Transfer", value: BigInt(value) })
 

@@ -4,9 +4,11 @@ import { Context, Effect, Metric } from "effect"
 import { TestClock } from "effect/testing"
 import { PrometheusMetrics } from "effect/observability"
 import { Blockwatcher } from "../../../core/index.ts"
-import { resourcesOf, startRuntime, waitForCheckpoint } from "../../support/runtime.ts"
+import { fast } from "../../support/host-sinks.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { definitions, transfer } from "../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
-import { definitions, fast, transfer } from "./faults/support.ts"
 
 describe("health", () => {
   it.effect("tells of sinks that rest, and what each is owed and since when", () =>

@@ -1,9 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Scope } from "effect"
-import { networkNow, resourcesOf, startRuntime } from "../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
-import { allTransfers, databaseFile, definitions, Gate, transfer, waitForNetwork } from "./faults/support.ts"
-import { isRetraction, listener, waitForEnd, waitForState } from "./rollback/support.ts"
+import { Gate } from "../../support/gate.ts"
+import { isRetraction, listener } from "../../support/host-sinks.ts"
+import { waitForEnd, waitForNetwork, waitForState } from "../../support/network.ts"
+import { databaseFile, networkNow, resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 describe("a paused network", () => {
   it.live("reads and sends nothing, and goes on with what it owes when it is resumed", () =>

@@ -5,8 +5,10 @@ import { assert, beforeAll, describe, it, vi } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { reloadableDirectory } from "../../../core/plugin/loader.ts"
 import { followSeeds } from "../../../server/seeds.ts"
-import { temporaryFolder, waitFor, waitUntil, writeFiles } from "../../support/process.ts"
-import { networkNow, resourcesOf, type Runtime, startRuntime, waitForCheckpoint } from "../../support/runtime.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { temporaryFolder, writeFiles } from "../../support/process.ts"
+import { networkNow, resourcesOf, type Runtime, startRuntime } from "../../support/runtime.ts"
+import { waitFor, waitUntil } from "../../support/wait.ts"
 
 /** What a test shares with its plugins. */
 interface Probe {

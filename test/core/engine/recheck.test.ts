@@ -9,9 +9,10 @@ import { lacksMethod } from "../../../server/devnet/simulated/faults/transport.t
 import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { omit, three } from "../../plugins/sources/evm-rpc/omitting.ts"
-import { CREATED, created, FACTORY } from "../../support/factory.ts"
-import { resourcesOf, waitForCheckpoint } from "../../support/runtime.ts"
-import { waitUntil } from "../../support/scripted-source.ts"
+import { created, CREATED, FACTORY } from "../../support/factory.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { resourcesOf } from "../../support/runtime.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 const monitor = (id: string, address: unknown = addressOf(1)) => ({
   id,

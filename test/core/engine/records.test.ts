@@ -4,9 +4,11 @@ import { describe } from "vitest"
 import type { Schema } from "effect"
 import { endOf, startOf } from "../../../core/model/cursor.ts"
 import { SourcePlugin, type SourceBatch, type SourceRecord, type SourceRun } from "../../../core/plugin/source.ts"
-import { networkNow, resourcesOf, startRuntime, waitForCheckpoint } from "../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
 import { temporaryFolder } from "../../support/process.ts"
+import { networkNow, resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 /** The scripted source, whose runs a test changes. */
 const changing = (feed: ScriptedFeed, change: (run: SourceRun<any>) => SourceRun<any>) => {

@@ -2,8 +2,10 @@ import { assert, it } from "@effect/vitest"
 import { Deferred, Effect } from "effect"
 import { describe } from "vitest"
 import { type Conflict, type NotFound, type Refused, Resources } from "../../../core/index.ts"
-import { networkNow, resourcesOf, startRuntime, waitForCheckpoint } from "../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { networkNow, resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 const transfer = (value: number) => ({ name: "Transfer", value: BigInt(value) })
 const network = { id: "test", module: "scripted", config: { key: "https://rpc.example/v1/secret" } }

@@ -1,9 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { SourceRun } from "../../../core/index.ts"
-import { resourcesOf, startRuntime, waitForCheckpoint } from "../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
-import { allTransfers } from "./faults/support.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { allTransfers } from "../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 describe("a source that resumes", () => {
   it.live("gets the hashes of all that can still be taken back, however deep the journal is", () =>

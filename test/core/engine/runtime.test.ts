@@ -3,7 +3,8 @@ import { Effect, Stream } from "effect"
 import { describe } from "vitest"
 import { Blockwatcher, Feed, Resources, type SinkEvent } from "../../../core/index.ts"
 import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 const transfer = (value: number) => ({ name: "Transfer", value: BigInt(value) })
 

@@ -1,10 +1,19 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Scope } from "effect"
 import { DeadLetters, type HostSink, Permanent, StorageError } from "../../../core/index.ts"
-import { resourcesOf, type Runtime, startRuntime, waitForCheckpoint } from "../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
-import { allTransfers, databaseFile, definitions, recorder, startOver, transfer } from "./faults/support.ts"
-import { Sent, startProcess } from "./owners/support.ts"
+import { recorder, Sent } from "../../support/host-sinks.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import {
+  databaseFile,
+  resourcesOf,
+  type Runtime,
+  startOver,
+  startProcess,
+  startRuntime,
+} from "../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 const sinkNow = (runtime: Runtime, id: string) =>
   Effect.map(Effect.orDie(resourcesOf(runtime).sinks), (sinks) => sinks.find((sink) => sink.id === id)!)

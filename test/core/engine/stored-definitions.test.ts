@@ -3,9 +3,11 @@ import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { layerSqlite, Storage } from "../../../core/index.ts"
 import { defaultRetry } from "../../../core/model/policy.ts"
 import type { SinkDefinition } from "../../../core/model/resource.ts"
-import { networkNow, startRuntime } from "../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
-import { databaseFile, definitions, recorder } from "./faults/support.ts"
+import { recorder } from "../../support/host-sinks.ts"
+import { databaseFile, networkNow, startRuntime } from "../../support/runtime.ts"
+import { definitions } from "../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 const sink: SinkDefinition = {
   id: "a",

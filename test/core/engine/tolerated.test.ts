@@ -2,9 +2,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, Schema } from "effect"
 import { SinkPlugin } from "../../../core/plugin/sink.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
-import { resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { databaseFile, resourcesOf, startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
-import { databaseFile } from "./faults/support.ts"
 
 const scripted = scriptedSource(new ScriptedFeed())
 const tolerated = [{ path: "name", message: "is unusual" }]

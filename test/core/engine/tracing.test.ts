@@ -1,12 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, References, Tracer } from "effect"
 import { DeadLetters, type HostSink, Permanent, presentTraceparent, Transient } from "../../../core/index.ts"
+import { lettersOf } from "../../support/dead-letters.ts"
+import { fast, receiver, waitForWords } from "../../support/host-sinks.ts"
+import { waitForEnd } from "../../support/network.ts"
 import { hasFailed, parentOf, RecordingTracer } from "../../support/recording-tracer.ts"
 import { resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { allTransfers, definitions, sourceThatRuns, transfer } from "../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
-import { allTransfers, definitions, fast, sourceThatRuns, transfer } from "./faults/support.ts"
-import { receiver, waitFor, waitForWords } from "./policies/support.ts"
-import { lettersOf, waitForEnd } from "./rollback/support.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 /** A source that reads each batch in a span of its own. */
 const tracedSource = (feed: ScriptedFeed) =>
@@ -139,7 +141,7 @@ describe("a trace", () => {
       feed.append([transfer(1)])
       yield* startRuntime({ plugins: [scriptedSource(feed)], resources: definitions([sink]) })
       const before = heard.length
-      yield* waitFor("it is delivered", () => heard.length > before)
+      yield* waitUntil("it is delivered", () => heard.length > before)
     }).pipe(Effect.scoped)
     return Effect.gen(function* () {
       yield* Effect.withSpan(deliverOne, "of Effect's own tracer")

@@ -1,9 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { Blockwatcher, type HostSink, layerSqlite, Storage } from "../../../core/index.ts"
-import { networkNow, resourcesOf, waitForCheckpoint } from "../../support/runtime.ts"
-import { waitUntil } from "../../support/scripted-source.ts"
-import { Gate } from "../engine/faults/support.ts"
+import { Gate } from "../../support/gate.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { networkNow, resourcesOf } from "../../support/runtime.ts"
+import { waitUntil } from "../../support/wait.ts"
 import { type Reading, TimedChain } from "./chain.ts"
 
 const base = { id: "m", network: "net", selector: { samples: true }, sinks: ["mine"] }

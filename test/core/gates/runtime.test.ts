@@ -11,8 +11,10 @@ import {
   type MatchEvent,
 } from "../../../core/index.ts"
 import { MonitorDefinition } from "../../../core/model/resource.ts"
-import { networkNow, resourcesOf, waitForCheckpoint } from "../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../support/scripted-source.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { networkNow, resourcesOf } from "../../support/runtime.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 import { type Reading, TimedChain } from "./chain.ts"
 
 const base = { id: "m", network: "net", selector: { samples: true }, sinks: ["mine"] }

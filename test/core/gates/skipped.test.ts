@@ -2,8 +2,9 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { HostSink } from "../../../core/index.ts"
 import type { SourcePlugin } from "../../../core/plugin/index.ts"
-import { resourcesOf, startRuntime, waitForCheckpoint } from "../../support/runtime.ts"
-import { waitUntil } from "../../support/scripted-source.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { waitUntil } from "../../support/wait.ts"
 import { TimedChain } from "./chain.ts"
 
 const absence = { type: "absence", window: "10s" }

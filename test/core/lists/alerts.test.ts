@@ -3,8 +3,8 @@ import { Effect } from "effect"
 import type { Match } from "../../../core/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { transfer } from "../../../server/devnet/simulated/transfer.ts"
-import { waitUntil } from "../../support/scripted-source.ts"
-import { Gate } from "../engine/faults/support.ts"
+import { Gate } from "../../support/gate.ts"
+import { waitUntil } from "../../support/wait.ts"
 import { addresses, makeWorld, pay, payments, timeOf } from "./world.ts"
 
 const [OPEN, CLOSE] = [1, 2]

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { layerPostgres, layerSqlite } from "../../../core/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { Postgres } from "../../support/postgres.ts"
-import { waitUntil } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 import { addresses, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)

@@ -4,7 +4,7 @@ import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { noArchive } from "../../../server/devnet/simulated/faults/state.ts"
 import { noTraces } from "../../../server/devnet/simulated/faults/traces.ts"
 import { addressOf } from "../../../server/devnet/simulated/transfer.ts"
-import { waitUntil } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 import { addresses, DEPOSITS, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
 
 /** A contract pays accounts 1 and 2 the same value twice. */

@@ -4,8 +4,8 @@ import type { Match } from "../../../core/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { addressOf, transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { callData, TRANSFER_CALL } from "../../plugins/sources/evm-rpc/selector-support.ts"
-import { CREATED, created } from "../../support/factory.ts"
-import { waitUntil } from "../../support/scripted-source.ts"
+import { created, CREATED } from "../../support/factory.ts"
+import { waitUntil } from "../../support/wait.ts"
 import { addresses, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
 
 /** Factory 1 made the contract 11, and factory 2 the contract 22. */

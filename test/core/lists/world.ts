@@ -6,8 +6,9 @@ import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../server/devnet/simulated/transfer.ts"
-import { resourcesOf, waitForCheckpoint } from "../../support/runtime.ts"
-import { waitUntil } from "../../support/scripted-source.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { resourcesOf } from "../../support/runtime.ts"
+import { waitUntil } from "../../support/wait.ts"
 
 export const DEPOSITS = { list: "deposits" }
 export const TRANSFERS = { kind: "event", event: TRANSFER }

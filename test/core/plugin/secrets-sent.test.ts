@@ -12,9 +12,9 @@ import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER } from "../../../server/devnet/simulated/transfer.ts"
 import { aMatch, makeSink, matchDelivery, pluginServices } from "../../plugins/sinks/sink.ts"
-import { waitFor } from "../../support/process.ts"
 import { respond, startReceiver } from "../../support/receiver.ts"
 import { networkNow, resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { waitFor } from "../../support/wait.ts"
 
 const KEY = "sk_4eC39HqLyjWDarjtT1zdp7dc"
 const PASSWORD = 'p@s/w"é+7'

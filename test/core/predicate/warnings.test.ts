@@ -2,8 +2,8 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import log from "../../../plugins/sinks/log/index.ts"
 import { resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { allTransfers } from "../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
-import { allTransfers } from "../engine/faults/support.ts"
 
 it.live("size() of bytes is accepted with a warning that points to byteLength()", () => {
   const lines: Array<string> = []

@@ -5,6 +5,7 @@ import { createInterface } from "node:readline"
 import { join } from "node:path"
 import { assert, describe, it } from "vitest"
 import { describeHolder, isGone, makeHolder } from "../../../core/storage/holder.ts"
+import { waitUntilAsync } from "../../support/wait.ts"
 
 const MODULE = join(import.meta.dirname, "../../../core/storage/holder.ts")
 
@@ -29,10 +30,6 @@ const start = async (command: string, args: ReadonlyArray<string>) => {
 
 const stateOf = (pid: string): string => /^State:\s+(\w)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1]!
 
-const until = async (condition: () => boolean) => {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5))
-}
-
 /** The holder with another word in one place. */
 const withWord = (holder: string, place: number, word: string): string => holder.split(" ").with(place, word).join(" ")
 
@@ -49,7 +46,7 @@ describe("the holder of a lease", () => {
     const { child, holder, kill } = await start(process.execPath, ["--input-type=module", "-e", tellAndWait])
     assert.isFalse(isGone(holder))
     child.kill("SIGSTOP")
-    await until(() => stateOf(`${child.pid}`) === "T")
+    await waitUntilAsync("it is stopped", () => stateOf(`${child.pid}`) === "T")
     assert.isFalse(isGone(holder))
     await kill()
     assert.isTrue(isGone(holder))
@@ -60,7 +57,7 @@ describe("the holder of a lease", () => {
     const script = '"$0" --input-type=module -e "$1" & exec sleep 60'
     const { holder, kill } = await start("/bin/sh", ["-c", script, process.execPath, tellAndEnd])
     const pid = holder.split(" ")[3]!
-    await until(() => stateOf(pid) === "Z")
+    await waitUntilAsync("it is a zombie", () => stateOf(pid) === "Z")
     assert.isTrue(isGone(holder))
     await kill()
   })

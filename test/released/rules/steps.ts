@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { waitFor } from "../../support/process.ts"
+import { waitFor } from "../../support/wait.ts"
 import type { Program } from "../program.ts"
 import { bodyOf, type Deliveries, PATIENCE_MS } from "../receivers.ts"
 import { CONFIRMATIONS, FIRST_POOL, SECOND_POOL, VAULTS } from "./resources.ts"

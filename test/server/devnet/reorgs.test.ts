@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Logger, Schedule } from "effect"
+import { Effect, Logger } from "effect"
 import { BlockNotFoundError, createPublicClient, http, type PublicClient } from "viem"
 import { startAnvil } from "../../../server/devnet/anvil.ts"
 import { startDevnetThatReorganises } from "../../../server/devnet/devnet.ts"
@@ -7,6 +7,7 @@ import { DevnetError } from "../../../server/devnet/error.ts"
 import { keepReorganising } from "../../../server/devnet/reorgs.ts"
 import { deployToken, TOKEN_ADDRESS } from "../../../server/devnet/token.ts"
 import { makeWallet, type Wallet } from "../../../server/devnet/wallet.ts"
+import { waitFor } from "../../support/wait.ts"
 
 const REORGANISED =
   /^devnet: blocks? (\d+)(?: to (\d+))? w\w+ reorganised; (\d+) of (\d+) transactions were mined again$/
@@ -54,10 +55,6 @@ const transfersBehind = (client: PublicClient, block: bigint) =>
 
 const headOf = (chain: Chain): bigint => BigInt(chain.size - 1)
 
-/** Looks again and again until what is seen is as wanted. */
-const until = <A>(look: Effect.Effect<A>, isRight: (value: A) => boolean) =>
-  look.pipe(Effect.filterOrFail(isRight), Effect.retry(Schedule.spaced("50 millis")), Effect.timeout("30 seconds"))
-
 describe("a devnet's reorganisations", () => {
   it.live("replace the newest blocks by others with transfers in them, and the traffic goes on behind them", () => {
     const { lines, layer } = capture()
@@ -66,7 +63,8 @@ describe("a devnet's reorganisations", () => {
       const devnet = yield* startDevnetThatReorganises({ least: 4_000, most: 4_500 })
       const client = createPublicClient({ transport: http(devnet.url) })
       const seen: Array<Chain> = []
-      yield* until(
+      yield* waitFor(
+        "a reorganisation is logged",
         Effect.map(read(client), (chain) => seen.push(chain)),
         () => reorgs().length > 0,
       )
@@ -88,11 +86,12 @@ describe("a devnet's reorganisations", () => {
         )
       }
 
-      yield* until(Effect.sync(reorgs), ({ length }) => length >= 2)
+      yield* waitFor("two are logged", Effect.sync(reorgs), ({ length }) => length >= 2)
       const depths = reorgs().map(([from, to]) => Number(to ?? from) - Number(from) + 1)
       assert.strictEqual(depths[1], 4)
       const head = headOf(yield* read(client))
-      yield* until(
+      yield* waitFor(
+        "transfers go on",
         transfersBehind(client, head),
         (logs) => new Set(logs.map(({ blockNumber }) => blockNumber)).size >= 3,
       )
@@ -116,13 +115,15 @@ describe("a devnet's reorganisations", () => {
         attempt: (run) => (failures-- > 0 ? new DevnetError({ reason: "it is away" }) : wallet.attempt(run)),
       }
       yield* Effect.forkScoped(keepReorganising(flaky, holders, deployed, { least: 20, most: 30 }))
-      yield* until(
+      yield* waitFor(
+        "more attempts are made",
         Effect.sync(() => failures),
         (left) => left < -3,
       )
       assert.deepStrictEqual(lines, Array(2).fill("devnet: it is away; the reorganisation is skipped"))
       yield* wallet.attempt((node) => node.request<any>({ method: "anvil_mine", params: ["0x1"] }))
-      yield* until(
+      yield* waitFor(
+        "the next reorganisation is logged",
         Effect.sync(() => lines.slice(2)),
         ({ length }) => length > 2,
       )

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import type { Harness, TestServer } from "../../core/cluster/harness.ts"
-import { waitUntil } from "../../support/scripted-source.ts"
+import { waitUntil } from "../../support/wait.ts"
 import type { Choices } from "../../system/seed.ts"
 
 const KINDS = ["Join", "Leave", "Kill", "Move", "Drain", "Freeze", "CutLinks", "CutDatabase"] as const

@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { Life } from "../life.ts"
 import type { Member } from "../receivers.ts"
 import { NETWORK } from "../setup.ts"
-import { isQuiet, quietMs, waitFor } from "../waits.ts"
+import { isQuiet, quietMs, comesTrue } from "../waits.ts"
 import type { World } from "../world.ts"
 import type { Expected } from "./expected.ts"
 import type { History } from "./history.ts"
@@ -16,7 +16,7 @@ export const finishLists = Effect.fnUntraced(function* (world: World, life: Life
     if (marks.some(({ isOpen }) => isOpen)) world.chain.mine(1)
     return marks.every(({ isOpen, since }) => !isOpen && since === null)
   })
-  if (!(yield* waitFor(isFinished, quietMs(world)))) world.violation("the changes of lists are not finished")
+  if (!(yield* comesTrue(isFinished, quietMs(world)))) world.violation("the changes of lists are not finished")
 })
 
 function* differences(held: ReadonlyArray<Member>, expected: ReadonlyArray<Expected>) {

@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import { waitFor } from "../../support/process.ts"
+import { waitFor } from "../../support/wait.ts"
 import { choices } from "../seed.ts"
 import { transfers } from "../simulated-world.ts"
 import type { Deployment, Member } from "./deployment.ts"

@@ -4,8 +4,9 @@ import { Effect } from "effect"
 import { getAddress, getContractAddress, pad, toEventSelector } from "viem"
 import { ACCOUNT, anvil } from "../../support/anvil.ts"
 import { graphqlData } from "../../support/graphql.ts"
-import { launchNode, startServe, temporaryFolder, waitFor } from "../../support/process.ts"
-import { waitForCheckpoint } from "../network.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { launchNode, startServe, temporaryFolder } from "../../support/process.ts"
+import { waitFor } from "../../support/wait.ts"
 import { checkAlerts, samplesOf } from "./promtool.ts"
 
 const BIN = join(import.meta.dirname, "../../../bin/blockwatcher.js")

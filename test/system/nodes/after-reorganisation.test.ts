@@ -1,9 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { batchLimit } from "../../../server/devnet/simulated/faults/capacity.ts"
-import { waitFor } from "../../support/process.ts"
 import { networkNow } from "../../support/runtime.ts"
-import { waitUntil } from "../../support/scripted-source.ts"
+import { waitFor, waitUntil } from "../../support/wait.ts"
 import { makeWorld, NETWORK } from "./scenario.ts"
 
 describe("after a reorganisation, evm-rpc", () => {

@@ -9,7 +9,7 @@ import {
 } from "../../../server/devnet/simulated/faults/missing-logs.ts"
 import { countsSystemLogs, indexPerTransaction } from "../../../server/devnet/simulated/faults/numbering.ts"
 import { transfer } from "../../../server/devnet/simulated/transfer.ts"
-import { until } from "../../plugins/sources/evm-rpc/driver.ts"
+import { waitUntil } from "../../support/wait.ts"
 import { omit } from "../../plugins/sources/evm-rpc/omitting.ts"
 import { makeWorld, scenario } from "./scenario.ts"
 import { TOKEN, type Traffic, TRANSFERS } from "./traffic.ts"
@@ -68,7 +68,7 @@ it.live("after a restart on a node that numbers differently, the audit delivers 
       Effect.gen(function* () {
         yield* world.caughtUp(yield* world.start)
         world.mine(5)
-        yield* until("all but one arrived", () => world.held().length === 29)
+        yield* waitUntil("all but one arrived", () => world.held().length === 29)
       }),
     )
     Object.assign(world.config, { urls: [second.url], audit: "receipts" })

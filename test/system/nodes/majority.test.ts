@@ -3,8 +3,8 @@ import { Effect } from "effect"
 import { ownFork } from "../../../server/devnet/simulated/faults/chain.ts"
 import { drops } from "../../../server/devnet/simulated/faults/transport.ts"
 import type { SimulatedNode } from "../../../server/devnet/simulated/node.ts"
-import { waitFor } from "../../support/process.ts"
 import { networkNow, type Runtime } from "../../support/runtime.ts"
+import { waitFor } from "../../support/wait.ts"
 import { makeWorld, NETWORK, playLifecycle, scenario } from "./scenario.ts"
 
 const errorMatching = (runtime: Runtime, pattern: RegExp | null) =>

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Schedule } from "effect"
-import { waitFor } from "../../support/process.ts"
+import { waitFor } from "../../support/wait.ts"
 import { makeWorld } from "./scenario.ts"
 
 describe("a chain with several blocks per poll", () => {

@@ -2,7 +2,7 @@ import { assert } from "@effect/vitest"
 import { Context, Effect, Fiber, Metric, Stream } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import { makeHolder } from "../../../../core/storage/holder.ts"
-import { waitUntil } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import { start } from "../program.ts"
 import { AT_ONCE, Deposited, Noted, type Test } from "./support.ts"
 

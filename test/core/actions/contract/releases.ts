@@ -2,7 +2,7 @@ import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import { EventType } from "../../../../core/actions/event-type.ts"
-import { waitUntil } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import { start } from "../program.ts"
 import { Deposited, Noted, type Test } from "./support.ts"
 

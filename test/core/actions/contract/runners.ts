@@ -2,7 +2,7 @@ import { assert } from "@effect/vitest"
 import { Clock, Deferred, Effect, Schema } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import { Provider } from "../../../../core/actions/provider.ts"
-import { waitUntil } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import { Credit, start } from "../program.ts"
 import { Deposited, Noted, type Test, Transfers, writeMatch } from "./support.ts"
 

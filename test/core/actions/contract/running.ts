@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Deferred, Effect, Exit, Ref } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
-import { waitUntil } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import { Account, Credit, start } from "../program.ts"
 import { AMOUNT, AT_ONCE, Deposited, Noted, type Test } from "./support.ts"
 

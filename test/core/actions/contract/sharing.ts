@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect, Latch } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
-import { waitUntil } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import { Account, start } from "../program.ts"
 import { AT_ONCE, Deposited, Noted, type Test, Transfers, writeMatch } from "./support.ts"
 

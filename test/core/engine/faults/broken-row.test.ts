@@ -1,9 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
 import { Effect } from "effect"
-import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { databaseFile, definitions, recorder, transfer } from "./support.ts"
+import { recorder } from "../../../support/host-sinks.ts"
+import { databaseFile, networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 describe("a definition that is broken in the database while networks run", () => {
   it.live("does not end networks that have nothing to do with it", () =>

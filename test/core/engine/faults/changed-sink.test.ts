@@ -1,9 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { resourcesOf } from "../../../support/runtime.ts"
+import { waitForLetters } from "../../../support/dead-letters.ts"
+import { Gate } from "../../../support/gate.ts"
+import { receiver } from "../../../support/host-sinks.ts"
+import { resourcesOf, startOver } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { definitions, Gate, startOver, transfer } from "./support.ts"
-import { receiver, waitFor, waitForLetters } from "../policies/support.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 describe("a change of a sink", () => {
   it.live("that comes while rows are marked offered is heeded before the first of them is sent", () =>
@@ -26,7 +29,7 @@ describe("a change of a sink", () => {
       yield* delivering.reached
       yield* offering.close
       feed.append([transfer(2)])
-      yield* waitFor("2 is minted", () => minted === 2)
+      yield* waitUntil("2 is minted", () => minted === 2)
       yield* delivering.open
       yield* offering.reached
       yield* resourcesOf(runtime).pauseSink("a")

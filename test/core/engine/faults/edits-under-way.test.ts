@@ -2,21 +2,14 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { describe } from "vitest"
 import { Permanent, StorageError } from "../../../../core/index.ts"
-import { networkNow, resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
+import { reasonsOfDeath } from "../../../support/dead-letters.ts"
+import { Gate } from "../../../support/gate.ts"
+import { fast, recorder } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint, waitForInFlight, waitForNetwork } from "../../../support/network.ts"
+import { networkNow, resourcesOf, startOver, startRuntime } from "../../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import {
-  allTransfers,
-  definitions,
-  endsInTime,
-  fast,
-  Gate,
-  recorder,
-  reasonsOfDeath,
-  startOver,
-  transfer,
-  waitForInFlight,
-  waitForNetwork,
-} from "./support.ts"
+import { endsInTime } from "../../../support/wait.ts"
 
 /**
  * Two networks, the deletion of the first under way: it drains for as long as its one delivery waits at `delivering`.

@@ -1,9 +1,13 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { describe } from "vitest"
-import { resourcesOf, waitForCheckpoint } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { allTransfers, definitions, Gate, recorder, startOver, transfer } from "./support.ts"
+import { Gate } from "../../../support/gate.ts"
+import { recorder } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint } from "../../../support/network.ts"
+import { resourcesOf, startOver } from "../../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 /** A monitor was edited, and is switched off while its first batch since is being minted. */
 const switchedOffInItsFirstMint = Effect.gen(function* () {

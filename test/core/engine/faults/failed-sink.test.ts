@@ -1,9 +1,13 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Logger, Schema, Scope } from "effect"
 import { PluginRefused, SinkPlugin } from "../../../../core/index.ts"
-import { networkNow, resourcesOf, type Runtime, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { allTransfers, databaseFile, reasonsOfDeath, recorder, transfer, waitForNetwork } from "./support.ts"
+import { reasonsOfDeath } from "../../../support/dead-letters.ts"
+import { recorder } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint, waitForNetwork } from "../../../support/network.ts"
+import { databaseFile, networkNow, resourcesOf, type Runtime, startRuntime } from "../../../support/runtime.ts"
+import { allTransfers, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const waiting =
   "waits for sink f: its secret is not set; call pauseSink to let the network continue; the sink's deliveries then become dead letters"

@@ -1,10 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Metric } from "effect"
 import { Blockwatcher, Transient } from "../../../../core/index.ts"
+import { Gate } from "../../../support/gate.ts"
+import { receiver } from "../../../support/host-sinks.ts"
 import { networkNow, startRuntime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { receiver, waitFor } from "../policies/support.ts"
-import { definitions, Gate, transfer } from "./support.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const waiting = Effect.map(
   Metric.snapshot,
@@ -24,11 +26,11 @@ describe("a network that a hanging sink holds", () => {
       const delivering = new Gate("closed")
       const a = receiver("a", { timeoutMs: 3_600_000, before: () => delivering.pass })
       const runtime = yield* startRuntime({ plugins: [scriptedSource(feed)], resources: definitions([a.sink]) })
-      yield* waitFor(
+      yield* waitUntil(
         "as much waits as may",
         Effect.map(networkNow(runtime, "test"), ({ inFlightEvents }) => inFlightEvents > 1_024),
       )
-      yield* waitFor(
+      yield* waitUntil(
         "the sink is named",
         Effect.map(networkNow(runtime, "test"), ({ error }) => error !== null),
       )
@@ -39,7 +41,7 @@ describe("a network that a hanging sink holds", () => {
       assert.match((yield* Context.get(runtime, Blockwatcher).health).networks[0]!.error!, HANGS)
 
       yield* delivering.open
-      yield* waitFor("all is delivered", () => a.told.length === 1_300)
+      yield* waitUntil("all is delivered", () => a.told.length === 1_300)
       assert.isNull((yield* networkNow(runtime, "test")).error)
       assert.strictEqual(yield* waiting, 0)
     }),
@@ -63,11 +65,11 @@ describe("a network that a hanging sink holds", () => {
         plugins: [scriptedSource(feed)],
         resources: definitions([a.sink]),
       })
-      yield* waitFor(
+      yield* waitUntil(
         "as much waits as may",
         Effect.map(networkNow(runtime, "test"), ({ inFlightEvents }) => inFlightEvents > 1_024),
       )
-      yield* waitFor(
+      yield* waitUntil(
         "the sink is named",
         Effect.map(networkNow(runtime, "test"), ({ error }) => error !== null),
       )

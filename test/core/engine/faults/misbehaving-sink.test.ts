@@ -2,19 +2,13 @@ import { assert, it } from "@effect/vitest"
 import { Deferred, Effect, Exit, Schema, Scope } from "effect"
 import { describe } from "vitest"
 import { type HostSink, SinkPlugin, Transient } from "../../../../core/index.ts"
-import { networkNow, resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import {
-  allTransfers,
-  databaseFile,
-  definitions,
-  fast,
-  reasonsOfDeath,
-  recorder,
-  transfer,
-  waitForInFlight,
-  waitForNetwork,
-} from "./support.ts"
+import { reasonsOfDeath } from "../../../support/dead-letters.ts"
+import { fast, recorder } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint, waitForInFlight, waitForNetwork } from "../../../support/network.ts"
+import { databaseFile, networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 describe("a sink", () => {
   it.live("that interrupts itself has failed its attempt, and the checkpoint passes it", () =>

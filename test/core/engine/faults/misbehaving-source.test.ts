@@ -11,9 +11,11 @@ import { endOf, SourceUnavailable, Storage } from "../../../../core/index.ts"
 import { InterestVersions } from "../../../../core/pipeline/interest-versions.ts"
 import { NetworkMonitors } from "../../../../core/pipeline/monitors.ts"
 import { makeProcessor } from "../../../../core/pipeline/processor.ts"
-import { networkNow, resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
+import { recorder } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint, waitForNetwork } from "../../../support/network.ts"
+import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { definitions, sourceThatRuns, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { definitions, recorder, sourceThatRuns, transfer, waitForNetwork } from "./support.ts"
 
 describe("a source", () => {
   it.live("that ends by an interruption of its own is started again", () =>

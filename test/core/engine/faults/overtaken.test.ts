@@ -1,10 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { waitForCheckpoint } from "../../../support/runtime.ts"
+import { receiver } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint } from "../../../support/network.ts"
+import { startOver } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { NotOwner } from "../../../../core/storage/error.ts"
-import { definitions, startOver, transfer } from "./support.ts"
-import { receiver } from "../policies/support.ts"
 
 describe("an owner that is overtaken while it writes the outcomes of a digest", () => {
   for (const size of [100, 2_000]) {

@@ -3,9 +3,13 @@ import { Effect, Exit, Fiber, Latch, Layer, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { Blockwatcher, layerPostgres, layerSqlite } from "../../../../core/index.ts"
 import { open } from "../../../../core/storage/sqlite/open.ts"
+import { Gate } from "../../../support/gate.ts"
+import { recorder } from "../../../support/host-sinks.ts"
 import { postgres } from "../../../support/postgres.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { databaseFile, definitions, Gate, recorder, transfer } from "./support.ts"
+import { databaseFile } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const DRAIN_MS = 6_000
 

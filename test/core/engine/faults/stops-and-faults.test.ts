@@ -3,19 +3,13 @@ import { Deferred, Effect, Exit, Logger, Metric, Scope } from "effect"
 import { PrometheusMetrics } from "effect/observability"
 import { describe } from "vitest"
 import { StorageError } from "../../../../core/index.ts"
-import { resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
+import { Gate } from "../../../support/gate.ts"
+import { recorder } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint, waitForInFlight, waitForNetwork } from "../../../support/network.ts"
+import { resourcesOf, startOver, startRuntime } from "../../../support/runtime.ts"
+import { definitions, sourceThatRuns, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import {
-  definitions,
-  endsInTime,
-  Gate,
-  recorder,
-  sourceThatRuns,
-  startOver,
-  transfer,
-  waitForInFlight,
-  waitForNetwork,
-} from "./support.ts"
+import { endsInTime } from "../../../support/wait.ts"
 
 const corrupt = (operation: string) => Effect.fail(new StorageError({ operation, reason: "corrupt", retryable: false }))
 

@@ -2,14 +2,14 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, References } from "effect"
 import { Transient } from "../../../../core/index.ts"
 import { defaultRetry } from "../../../../core/model/policy.ts"
+import { lettersIn } from "../../../support/dead-letters.ts"
+import { listener } from "../../../support/host-sinks.ts"
 import { startRuntime } from "../../../support/runtime.ts"
+import { allTransfers, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { tick } from "../../../support/test-clock.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import { isSoak } from "../../../system/seed.ts"
-import { allTransfers, transfer } from "../faults/support.ts"
-import { waitFor } from "../policies/support.ts"
-import { lettersIn } from "../replays/support.ts"
-import { listener } from "../rollback/support.ts"
-import { tick } from "./support.ts"
 
 /** More than the four retractions that get attempts while a sink is down. */
 const DEPTH = isSoak ? 10 : 5
@@ -48,9 +48,9 @@ describe.each(["DURABLE", "MEMORY"] as const)("a %s sink that goes down at any p
             sinks: sinks.map(({ sink }) => sink),
           },
         })
-        yield* waitFor("the old fork is sent", () => sinks.every(({ outage }) => outage.requests > DEPTH))
+        yield* waitUntil("the old fork is sent", () => sinks.every(({ outage }) => outage.requests > DEPTH))
         feed.fork(1, "x", ...blocksOf(replacements))
-        yield* waitFor("every sink is down", () => sinks.every(({ outage }) => outage.until > 0))
+        yield* waitUntil("every sink is down", () => sinks.every(({ outage }) => outage.until > 0))
         for (let second = 0; second < seconds + 60; second++) yield* tick
 
         for (const { id, standing, words } of sinks) {

@@ -11,13 +11,13 @@ import {
   Transient,
 } from "../../../../core/index.ts"
 import { healthBody, isReady } from "../../../../server/http/health.ts"
-import { networkNow, resourcesOf, type Runtime } from "../../../support/runtime.ts"
+import { lettersIn, lettersOf, waitForLetters } from "../../../support/dead-letters.ts"
+import { receiver, waitForWords } from "../../../support/host-sinks.ts"
+import { networkNow, resourcesOf, runOver, type Runtime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { definitions, transfer } from "../faults/support.ts"
-import { receiver, waitFor, waitForLetters, waitForWords } from "../policies/support.ts"
-import { lettersIn } from "../replays/support.ts"
-import { lettersOf, runOver } from "../rollback/support.ts"
-import { tick, tickUntil } from "./support.ts"
+import { tick, tickUntil } from "../../../support/test-clock.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const down = new Transient({ reason: "down" })
 const aMinute = Effect.repeat(tick, { times: 59 })
@@ -37,7 +37,7 @@ const orphaned = Effect.fnUntraced(function* (error: DeliveryError = down, over:
   yield* waitForWords(a, ["+1", "+2", "+3"])
   a.told.length = 0
   feed.fork(1, "x", [], [], [])
-  yield* waitFor(
+  yield* waitUntil(
     "the network continues",
     Effect.map(networkNow(runtime, "test"), ({ checkpoint }) => checkpoint?.cursor.primary === 4),
   )
@@ -54,7 +54,7 @@ describe("retractions that failed with a transient error", () => {
         const { a, recover, feed, runtime } = yield* orphaned(down, { concurrency })
         recover()
         feed.append([transfer(5), transfer(6)])
-        yield* waitFor("all is sent", () => a.told.length === 4)
+        yield* waitUntil("all is sent", () => a.told.length === 4)
         assert.deepStrictEqual(a.words().slice(0, 2), ["-2", "-3"])
         assert.deepStrictEqual(yield* lettersOf(runtime), [])
       }),

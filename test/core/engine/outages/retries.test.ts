@@ -5,13 +5,13 @@ import { TestClock } from "effect/testing"
 import { Permanent, PluginRefused, SinkPlugin, Transient } from "../../../../core/index.ts"
 import { defaultRetry } from "../../../../core/model/policy.ts"
 import { Secrets } from "../../../../core/plugin/secrets.ts"
-import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { lettersIn, lettersOf, waitForLetters } from "../../../support/dead-letters.ts"
+import { receiver, waitForWords } from "../../../support/host-sinks.ts"
+import { databaseFile, networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { databaseFile, definitions, transfer } from "../faults/support.ts"
-import { receiver, waitFor, waitForLetters, waitForWords } from "../policies/support.ts"
-import { lettersIn } from "../replays/support.ts"
-import { lettersOf } from "../rollback/support.ts"
-import { tickUntil } from "./support.ts"
+import { tickUntil } from "../../../support/test-clock.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 /** A runtime whose sink is FAILED because its secret file is missing, and a match that waits for it. */
 const withFailedSink = Effect.gen(function* () {
@@ -39,7 +39,7 @@ const withFailedSink = Effect.gen(function* () {
   rmSync(file)
   feed.append([transfer(1)])
   const runtime = yield* startRuntime(options)
-  yield* waitFor("the network is owned", Effect.isSuccess(resourcesOf(runtime).resumeNetwork("test")))
+  yield* waitUntil("the network is owned", Effect.isSuccess(resourcesOf(runtime).resumeNetwork("test")))
   assert.match((yield* networkNow(runtime, "test")).error!, /waits for sink a: .*no such file/)
   return { a, file, runtime }
 })
@@ -86,7 +86,7 @@ const withSinkDown = Effect.gen(function* () {
   })
   const { sink } = receiver("a", { retry: defaultRetry, before })
   const runtime = yield* startRuntime({ plugins: [scriptedSource(feed)], resources: definitions([sink]) })
-  yield* waitFor("the first attempt is made", () => times.length === 1)
+  yield* waitUntil("the first attempt is made", () => times.length === 1)
   const put = (over: object) => resourcesOf(runtime).putSink({ id: "a", module: "host:a", config: {}, ...over })
   return { times, answer, runtime, put }
 })
@@ -108,7 +108,7 @@ describe("the attempts of a delivery", () => {
       Effect.gen(function* () {
         const { times, answer, runtime, put } = yield* withSinkDown
         yield* TestClock.adjust(200)
-        yield* waitFor("the second attempt is made", () => times.length === 2)
+        yield* waitUntil("the second attempt is made", () => times.length === 2)
         answer.error = new Permanent({ reason: "no" })
         yield* put(change)
         assert.deepStrictEqual(yield* waitForLetters(runtime, 1), [
@@ -125,7 +125,7 @@ describe("the attempts of a delivery", () => {
       assert.strictEqual((yield* waitForLetters(runtime, 1))[0]!.attempts, 1)
       yield* resourcesOf(runtime).resumeSink("a")
       const replay = yield* Effect.forkChild(lettersIn(runtime).replay((yield* lettersOf(runtime))[0]!.id))
-      yield* waitFor("the replay has begun", () => times.length === 2)
+      yield* waitUntil("the replay has begun", () => times.length === 2)
       yield* put({ retry: { maxAttempts: 1 } })
       assert.strictEqual((yield* Fiber.join(replay)).deadLetter?.attempts, 3)
     }),

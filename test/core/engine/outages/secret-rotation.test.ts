@@ -4,13 +4,14 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, ConfigProvider, Effect, Logger, Redacted, Schema } from "effect"
 import { Permanent, PluginRefused, SinkPlugin } from "../../../../core/index.ts"
 import { Secrets } from "../../../../core/plugin/secrets.ts"
+import { lettersOf, waitForLetters } from "../../../support/dead-letters.ts"
+import { receiver, waitForWords } from "../../../support/host-sinks.ts"
 import { temporaryFolder } from "../../../support/process.ts"
 import { networkNow, type Runtime, startRuntime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { definitions, transfer } from "../faults/support.ts"
-import { receiver, waitFor, waitForLetters, waitForWords } from "../policies/support.ts"
-import { lettersOf } from "../rollback/support.ts"
-import { tick, tickUntil } from "./support.ts"
+import { tick, tickUntil } from "../../../support/test-clock.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const readKey = (reference: string) =>
   Secrets.use(({ resolve }) => resolve(reference)).pipe(
@@ -91,7 +92,7 @@ describe("a secret file", () => {
     Effect.gen(function* () {
       const { a, feed, file, logged, mount, remote, runs, start } = yield* setUp()
       yield* start()
-      yield* waitFor("the source runs", () => runs.length === 1)
+      yield* waitUntil("the source runs", () => runs.length === 1)
       writeFileSync(file, "")
       yield* Effect.repeat(tick, { times: 5 })
       feed.append([transfer(1)])
@@ -168,7 +169,7 @@ describe("a refused secret", () => {
 
       mount("key-2")
       yield* tickUntilLetters(runtime, 1)
-      yield* waitFor("all is delivered", () => a.told.length === 4)
+      yield* waitUntil("all is delivered", () => a.told.length === 4)
       assert.sameMembers(a.attempts, ["+1", "+2", "-2", "+3", "+4"])
     }),
   )

@@ -1,9 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, type Exit, Fiber } from "effect"
-import { networkNow, resourcesOf } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { allTransfers, databaseFile, definitions, Gate } from "../faults/support.ts"
-import { type Process, Sent, startProcess, waitForState } from "./support.ts"
+import { Gate } from "../../../support/gate.ts"
+import { Sent } from "../../../support/host-sinks.ts"
+import { waitForState } from "../../../support/network.ts"
+import { databaseFile, networkNow, type Process, resourcesOf, startProcess } from "../../../support/runtime.ts"
+import { allTransfers, definitions } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const ROUNDS = 4
 

@@ -2,10 +2,13 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { afterEach, vi } from "vitest"
 import type { Storage } from "../../../../core/index.ts"
-import { networkNow, waitForCheckpoint } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { databaseFile, definitions, Gate, transfer, waitForInFlight, waitForNetwork } from "../faults/support.ts"
-import { Sent, startProcess, waitForState } from "./support.ts"
+import { Gate } from "../../../support/gate.ts"
+import { Sent } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint, waitForInFlight, waitForNetwork, waitForState } from "../../../support/network.ts"
+import { databaseFile, networkNow, startProcess } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 /** In ms; the sinks' attempts are short. */
 const LEASE = 15_000

@@ -2,10 +2,13 @@ import { hostname } from "node:os"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Stream } from "effect"
 import { Feed, type FeedItem, Permanent } from "../../../../core/index.ts"
-import { networkNow, waitForCheckpoint } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { allTransfers, databaseFile, definitions, fast, Gate, transfer } from "../faults/support.ts"
-import { Sent, startProcess, waitForState } from "./support.ts"
+import { Gate } from "../../../support/gate.ts"
+import { fast, Sent } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint, waitForState } from "../../../support/network.ts"
+import { databaseFile, networkNow, startProcess } from "../../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 /** The second in which another process's changes are taken up, and some more. */
 const TAKEN_UP_MS = 9_000

@@ -1,9 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, type Scope } from "effect"
-import { networkNow, waitForCheckpoint } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { databaseFile, definitions, Gate, transfer, waitForInFlight } from "../faults/support.ts"
-import { Sent, startProcess, waitForState } from "./support.ts"
+import { Gate } from "../../../support/gate.ts"
+import { Sent } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint, waitForInFlight, waitForState } from "../../../support/network.ts"
+import { databaseFile, networkNow, startProcess } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 /** More than the second in which a process that stands by looks again, and less than any lease. */
 const SECONDS_MS = 9_000

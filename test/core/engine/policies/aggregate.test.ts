@@ -3,12 +3,14 @@ import { Context, Deferred, Effect, Exit, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { DeadLetters, type HostSink, Permanent, Transient } from "../../../../core/index.ts"
 import { deliveryId, digestBody, digestId } from "../../../../core/model/sink-event.ts"
-import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { lettersIn, lettersOf, waitForLetters } from "../../../support/dead-letters.ts"
+import { Gate } from "../../../support/gate.ts"
+import { fast, receiver, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForInFlight } from "../../../support/network.ts"
+import { databaseFile, networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { databaseFile, definitions, fast, Gate, transfer } from "../faults/support.ts"
-import { lettersIn } from "../replays/support.ts"
-import { lettersOf } from "../rollback/support.ts"
-import { receiver, waitFor, waitForInFlight, waitForLetters, waitForWords } from "./support.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const start = (feed: ScriptedFeed, sink: HostSink) =>
   startRuntime({ plugins: [scriptedSource(feed)], resources: definitions([sink]) })
@@ -74,7 +76,7 @@ describe("a sink that aggregates", () => {
       yield* waitForWords(a, ["[1 2 3]"])
       feed.fork(1, "b", [5, 6].map(transfer))
       yield* waitForWords(a, ["[1 2 3]", "-2", "-3"])
-      yield* waitFor("the other branch is read", () => feed.emitted === 2)
+      yield* waitUntil("the other branch is read", () => feed.emitted === 2)
       yield* TestClock.adjust(30_000)
       yield* waitForWords(a, ["[1 2 3]", "-2", "-3", "[5 6]"])
     }),
@@ -129,7 +131,7 @@ describe("a sink that aggregates", () => {
       yield* waitForInFlight(runtime, 2)
       const { pauseNetwork, resumeNetwork } = resourcesOf(runtime)
       yield* pauseNetwork("test")
-      yield* waitFor(
+      yield* waitUntil(
         "it rests",
         Effect.map(networkNow(runtime, "test"), ({ state }) => state === "PAUSED"),
       )
@@ -212,7 +214,7 @@ describe("a sink that aggregates", () => {
       const runtime = yield* start(feed, a.sink)
       yield* delivering.reached
       yield* resourcesOf(runtime).putSink({ id: "a", module: "host:a", config: {}, concurrency: 3 })
-      yield* waitFor("it is attempted again", () => a.attempts.length === 2)
+      yield* waitUntil("it is attempted again", () => a.attempts.length === 2)
       yield* delivering.open
       yield* waitForInFlight(runtime, 0)
       assert.deepStrictEqual(a.words(), ["[1 2]"])

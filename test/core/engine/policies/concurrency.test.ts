@@ -1,10 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Transient } from "../../../../core/index.ts"
-import { resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
+import { waitForLetters } from "../../../support/dead-letters.ts"
+import { Gate } from "../../../support/gate.ts"
+import { receiver } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint, waitForInFlight } from "../../../support/network.ts"
+import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { definitions, Gate, transfer } from "../faults/support.ts"
-import { receiver, waitFor, waitForInFlight, waitForLetters } from "./support.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
@@ -37,7 +41,7 @@ describe("a sink that takes several deliveries at once", () => {
       const under = new UnderWay()
       const a = receiver("a", { concurrency: 3, before: (what) => under.through(what, delivering.pass) })
       const runtime = yield* startRuntime({ plugins: [scriptedSource(feed)], resources: definitions([a.sink]) })
-      yield* waitFor("three are under way", () => under.now.size === 3)
+      yield* waitUntil("three are under way", () => under.now.size === 3)
       yield* waitForInFlight(runtime, 20)
       assert.deepStrictEqual([...under.now], ["+1", "+2", "+3"])
       yield* delivering.open
@@ -65,9 +69,9 @@ describe("a sink that takes several deliveries at once", () => {
       const runtime = yield* startRuntime({ plugins: [scriptedSource(feed)], resources: definitions([a.sink]) })
       yield* waitForCheckpoint(runtime, "test", 1)
       feed.fork(0, "b", range(5, 6).map(transfer))
-      yield* waitFor("three are under way", () => under.now.size === 3)
+      yield* waitUntil("three are under way", () => under.now.size === 3)
       yield* retracting.open
-      yield* waitFor("all is told", () => a.told.length === 10)
+      yield* waitUntil("all is told", () => a.told.length === 10)
       assert.deepStrictEqual(
         a.words().slice(4, 8).toSorted(),
         range(1, 4).map((value) => `-${value}`),
@@ -98,14 +102,14 @@ describe("a sink that takes several deliveries at once", () => {
           ),
       })
       yield* startRuntime({ plugins: [scriptedSource(feed)], resources: definitions([a.sink]) })
-      yield* waitFor("all is told", () => a.told.length === 9)
+      yield* waitUntil("all is told", () => a.told.length === 9)
       feed.append(range(10, 12).map(transfer))
-      yield* waitFor("what follows is read", () => feed.emitted === 2)
+      yield* waitUntil("what follows is read", () => feed.emitted === 2)
       feed.fork(1, "b", range(21, 25).map(transfer), [], range(26, 27).map(transfer))
-      yield* waitFor("the other branch is read", () => feed.emitted === 3)
+      yield* waitUntil("the other branch is read", () => feed.emitted === 3)
       accepts = Number.POSITIVE_INFINITY
-      yield* waitFor("all is told", () => a.words().includes("+27") && under.now.size === 0)
-      yield* waitFor("all is told", () => a.told.length >= 9 + 4 + 7)
+      yield* waitUntil("all is told", () => a.words().includes("+27") && under.now.size === 0)
+      yield* waitUntil("all is told", () => a.told.length >= 9 + 4 + 7)
       const words = a.words()
       const first = words.findIndex((what) => what.startsWith("-"))
       const retracted = words.slice(first).filter((what) => what.startsWith("-"))
@@ -127,9 +131,9 @@ describe("a sink that takes several deliveries at once", () => {
       const delivering = new Gate("closed")
       const a = receiver("a", { concurrency: 4, before: () => delivering.pass })
       const runtime = yield* startRuntime({ plugins: [scriptedSource(feed)], resources: definitions([a.sink]) })
-      yield* waitFor("four are under way", () => a.attempts.length === 4)
+      yield* waitUntil("four are under way", () => a.attempts.length === 4)
       yield* resourcesOf(runtime).putSink({ id: "a", module: "host:a", config: {}, concurrency: 1 })
-      yield* waitFor("they are attempted again", () => a.attempts.length === 8)
+      yield* waitUntil("they are attempted again", () => a.attempts.length === 8)
       yield* delivering.open
       yield* waitForCheckpoint(runtime, "test", 1)
       assert.deepStrictEqual(

@@ -2,10 +2,12 @@ import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Exit, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { TooLarge, Transient } from "../../../../core/index.ts"
-import { startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
+import { waitForLetters } from "../../../support/dead-letters.ts"
+import { type Receiver, receiver, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint } from "../../../support/network.ts"
+import { databaseFile, startRuntime } from "../../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { allTransfers, databaseFile, definitions, transfer } from "../faults/support.ts"
-import { receiver, type Receiver, waitForLetters, waitForWords } from "./support.ts"
 
 const day = 86_400_000
 

@@ -2,12 +2,13 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { Transient } from "../../../../core/index.ts"
+import { lettersOf } from "../../../support/dead-letters.ts"
+import { type Receiver, receiver } from "../../../support/host-sinks.ts"
 import { networkNow, startRuntime } from "../../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import { isSoak } from "../../../system/seed.ts"
-import { allTransfers, definitions, transfer } from "../faults/support.ts"
-import { lettersOf } from "../rollback/support.ts"
-import { receiver, type Receiver, waitFor } from "./support.ts"
 
 /** Matches a second, while there are any. */
 const RATE = 100
@@ -55,7 +56,7 @@ describe("a sink with a durable buffer that is down for an hour, at 100 matches 
           resources: { ...definitions([a.sink, b.sink]), monitors: [allTransfers(["a", "b"])] },
         })
         const until = (what: string, sink: Receiver, count: number) =>
-          waitFor(`${what}: ${count}`, () => sink.told.length >= count)
+          waitUntil(`${what}: ${count}`, () => sink.told.length >= count)
         const each = BURST_S * RATE
         feed.append(...burst(0))
         yield* until("both hear of the first minute", a, each)
@@ -81,7 +82,7 @@ describe("a sink with a durable buffer that is down for an hour, at 100 matches 
         up = true
         yield* TestClock.adjust("1 minute")
         for (let minute = 2; minute <= MINUTES; minute++) yield* until("it is told", a, minute * each)
-        yield* waitFor("everything is told", () => a.told.at(-1)?.body === b.told.at(-1)?.body)
+        yield* waitUntil("everything is told", () => a.told.at(-1)?.body === b.told.at(-1)?.body)
         const { standing, unknown } = apply(a.words())
         assert.deepStrictEqual([...standing], [...apply(b.words()).standing])
         assert.strictEqual(standing.size, MINUTES * each)

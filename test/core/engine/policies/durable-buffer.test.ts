@@ -2,11 +2,14 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Metric, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { DeadLetters, Permanent, Transient } from "../../../../core/index.ts"
-import { networkNow, resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
+import { lettersOf, waitForLetters } from "../../../support/dead-letters.ts"
+import { Gate } from "../../../support/gate.ts"
+import { receiver, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint, waitForInFlight, waitForState } from "../../../support/network.ts"
+import { databaseFile, networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { allTransfers, databaseFile, definitions, Gate, transfer } from "../faults/support.ts"
-import { lettersOf, waitForState } from "../rollback/support.ts"
-import { receiver, waitFor, waitForInFlight, waitForLetters, waitForWords } from "./support.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
@@ -45,7 +48,7 @@ describe("a durable buffer", () => {
       })
       yield* waitForCheckpoint(runtime, "test", 3_000)
       yield* waitForWords(b, plus(1, 3_000))
-      yield* waitFor("it was retried often", () => a.attempts.length > 5)
+      yield* waitUntil("it was retried often", () => a.attempts.length > 5)
       assert.deepStrictEqual([...new Set(a.attempts)], ["+1"])
       assert.deepStrictEqual(yield* lettersOf(runtime), [])
       assert.isNull((yield* networkNow(runtime, "test")).error)
@@ -104,7 +107,7 @@ describe("a durable buffer", () => {
       yield* waitForWords(a, ["+1", "+2", "+3", "+4"])
       a.health.up = false
       feed.append([5, 6].map(transfer))
-      yield* waitFor("5 was tried", () => a.attempts.includes("+5"))
+      yield* waitUntil("5 was tried", () => a.attempts.includes("+5"))
       // The network takes back what it must, and goes on, while the sink cannot be told.
       feed.fork(1, "b", [7].map(transfer), [8].map(transfer), [9].map(transfer))
       yield* waitForCheckpoint(runtime, "test", 4)
@@ -133,7 +136,7 @@ describe("a durable buffer", () => {
       refuses = false
       assert.strictEqual(yield* Context.get(runtime, DeadLetters).offerRetractions("test", "a"), 2)
       feed.append([transfer(4)])
-      yield* waitFor("all is told", () => a.told.length === 6)
+      yield* waitUntil("all is told", () => a.told.length === 6)
       assert.deepStrictEqual(
         a.words().filter((what) => what.startsWith("-")),
         ["-1", "-2"],
@@ -151,7 +154,7 @@ describe("a durable buffer", () => {
       yield* delivering.reached
       yield* resourcesOf(runtime).putSink({ id: "a", module: "host:a", config: {}, buffer: "DURABLE" })
       feed.append(range(4, 6).map(transfer))
-      yield* waitFor("what follows is read", () => feed.emitted === 2)
+      yield* waitUntil("what follows is read", () => feed.emitted === 2)
       yield* waitForInFlight(runtime, 3)
       yield* delivering.open
       yield* waitForCheckpoint(runtime, "test", 2)
@@ -169,7 +172,7 @@ describe("a durable buffer", () => {
       feed.append(range(1, 5).map(transfer))
       const a = downAtFirst()
       const runtime = yield* startRuntime({ plugins: [scriptedSource(feed)], resources: definitions([a.sink]) })
-      yield* waitFor("it was tried", () => a.attempts.length > 0)
+      yield* waitUntil("it was tried", () => a.attempts.length > 0)
       const { putSink } = resourcesOf(runtime)
       const memory = { id: "a", module: "host:a", config: {}, buffer: "MEMORY" }
       const throttle = { maxDeliveries: 1, windowMs: 3_600_000 }
@@ -200,7 +203,7 @@ describe("a durable buffer", () => {
         resources: { ...definitions([a.sink, b.sink]), monitors: [allTransfers(["a", "b"])] },
       })
       yield* delivering.reached
-      yield* waitFor("as much waits as may", () => b.told.length > 1_024)
+      yield* waitUntil("as much waits as may", () => b.told.length > 1_024)
       yield* resourcesOf(runtime).putSink({ id: "a", module: "host:a", config: {}, buffer: "DURABLE" })
       yield* waitForWords(b, plus(1, 2_000))
       assert.deepStrictEqual(a.told, [])
@@ -216,14 +219,14 @@ describe("a durable buffer", () => {
       feed.append([1, 2].map(transfer))
       const a = downAtFirst({ retry: { maxAttempts: 1, initialBackoffMs: 60_000, maxBackoffMs: 60_000 } })
       yield* startRuntime({ plugins: [scriptedSource(feed)], resources: definitions([a.sink]) })
-      yield* waitFor("it was tried", () => a.attempts.length > 0)
+      yield* waitUntil("it was tried", () => a.attempts.length > 0)
       assert.strictEqual(yield* bufferAge, 0)
       yield* TestClock.adjust("1 hour")
       assert.strictEqual(yield* bufferAge, 3_600)
       a.health.up = true
       yield* TestClock.adjust("1 minute")
       yield* waitForWords(a, ["+1", "+2"])
-      yield* waitFor(
+      yield* waitUntil(
         "nothing waits",
         Effect.map(bufferAge, (age) => age === 0),
       )

@@ -1,10 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Permanent } from "../../../../core/index.ts"
-import { networkNow, resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { definitions, Gate, transfer } from "../faults/support.ts"
-import { receiver, waitFor, waitForLetters, waitForWords } from "./support.ts"
+import { waitForLetters } from "../../../support/dead-letters.ts"
+import { Gate } from "../../../support/gate.ts"
+import { receiver, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint } from "../../../support/network.ts"
+import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const byOperator = "permanent: sink paused: by an operator"
 
@@ -39,7 +43,7 @@ describe("a paused sink", () => {
       feed.append([1, 2].map(transfer))
       const a = receiver("a", { aggregate: { windowMs: 86_400_000, maxBatch: 100 } })
       const runtime = yield* startRuntime({ plugins: [scriptedSource(feed)], resources: definitions([a.sink]) })
-      yield* waitFor("it is read", () => feed.emitted === 1)
+      yield* waitUntil("it is read", () => feed.emitted === 1)
       yield* resourcesOf(runtime).pauseSink("a")
       yield* waitForCheckpoint(runtime, "test", 1)
       assert.strictEqual((yield* waitForLetters(runtime, 2)).length, 2)
@@ -86,7 +90,7 @@ describe("a paused sink", () => {
       yield* waitForCheckpoint(runtime, "test", 2)
       feed.fork(1, "b", [5, 6].map(transfer))
       yield* waitForCheckpoint(runtime, "test", 2)
-      yield* waitFor("the other branch is read", () => feed.emitted === 3)
+      yield* waitUntil("the other branch is read", () => feed.emitted === 3)
       assert.deepStrictEqual(a.words(), ["+1", "+2"])
       yield* resumeSink("a")
       // 3 and 4 were never sent.

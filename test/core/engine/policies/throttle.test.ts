@@ -2,10 +2,12 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { Permanent } from "../../../../core/index.ts"
+import { waitForLetters } from "../../../support/dead-letters.ts"
+import { receiver, waitForWords } from "../../../support/host-sinks.ts"
 import { startRuntime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { definitions, transfer } from "../faults/support.ts"
-import { receiver, waitFor, waitForLetters, waitForWords } from "./support.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const reasonOf = (deliveries: number, ms: number) =>
   `permanent: throttled: policy allows ${deliveries} deliveries per ${ms}ms; replay this dead letter to deliver it`
@@ -126,11 +128,11 @@ describe("a throttle", () => {
           sinks: [a.sink],
         },
       })
-      yield* waitFor("both networks told one", () => a.told.length === 2)
+      yield* waitUntil("both networks told one", () => a.told.length === 2)
       assert.deepStrictEqual(a.words().toSorted(), ["+1", "+11"])
       // Taking something back closes the pipeline, and another one follows.
       feeds.one.fork(0, "b", [3, 4].map(transfer))
-      yield* waitFor("what follows is told", () => a.told.length === 5)
+      yield* waitUntil("what follows is told", () => a.told.length === 5)
       assert.deepStrictEqual(a.words().slice(2), ["-1", "-?", "+3"])
     }),
   )

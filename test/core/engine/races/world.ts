@@ -9,7 +9,8 @@ import {
   Storage,
 } from "../../../../core/index.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
-import { type ScriptedEvent, ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
+import { type ScriptedEvent, ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 export const NETWORKS = ["n1", "n2", "n3"] as const
 export const MONITORS = ["m1", "m2", "m3", "m4"] as const

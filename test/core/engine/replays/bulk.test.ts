@@ -1,11 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Latch } from "effect"
 import { Transient } from "../../../../core/index.ts"
+import { deathOf, lettersOf, startWithLetters, waitForLetters } from "../../../support/dead-letters.ts"
+import { NO, refuser } from "../../../support/host-sinks.ts"
+import { waitForEnd, waitForNetwork, waitForState } from "../../../support/network.ts"
 import { networkNow, resourcesOf } from "../../../support/runtime.ts"
-import { waitUntil } from "../../../support/scripted-source.ts"
-import { allTransfers, transfer, waitForNetwork } from "../faults/support.ts"
-import { lettersOf, waitForEnd, waitForState } from "../rollback/support.ts"
-import { deathOf, NO, refuser, startWithLetters, waitForLetters } from "./support.ts"
+import { allTransfers, transfer } from "../../../support/scripted-network.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 /** What takes longer than this waits for a sink that hangs for an hour. */
 const SOON_MS = 10_000

@@ -1,12 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
 import { Permanent, Transient } from "../../../../core/index.ts"
-import { networkNow, resourcesOf } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { databaseFile, definitions, transfer } from "../faults/support.ts"
-import { startProcess } from "../owners/support.ts"
-import { lettersOf, waitForEnd, waitForState } from "../rollback/support.ts"
-import { deathOf, held, lettersIn, refuser, startWithLetters, waitForLetters } from "./support.ts"
+import { deathOf, lettersIn, lettersOf, startWithLetters, waitForLetters } from "../../../support/dead-letters.ts"
+import { held } from "../../../support/gate.ts"
+import { refuser } from "../../../support/host-sinks.ts"
+import { waitForEnd, waitForState } from "../../../support/network.ts"
+import { databaseFile, networkNow, resourcesOf, startProcess } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const hour = 3_600_000
 

@@ -1,10 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { lettersIn, lettersOf } from "../../../support/dead-letters.ts"
+import { refuser } from "../../../support/host-sinks.ts"
+import { waitForEnd, waitForState } from "../../../support/network.ts"
+import { databaseFile, startProcess } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { databaseFile, definitions, transfer } from "../faults/support.ts"
-import { startProcess, waitForState } from "../owners/support.ts"
-import { lettersOf, waitForEnd } from "../rollback/support.ts"
-import { lettersIn, refuser } from "./support.ts"
 
 describe("the dead letters of a network that another process runs", () => {
   it.live("are listed, and answer NotOwner to everything else", () =>

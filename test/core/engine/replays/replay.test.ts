@@ -1,11 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Schema } from "effect"
 import { Permanent, PluginRefused, SinkPlugin, Transient } from "../../../../core/index.ts"
-import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { allTransfers, databaseFile, fast, transfer, waitForNetwork } from "../faults/support.ts"
-import { lettersOf, waitForEnd, waitForState } from "../rollback/support.ts"
-import { deathOf, held, lettersIn, NO, refuser, startWithLetters, waitForLetters } from "./support.ts"
+import { deathOf, lettersIn, lettersOf, startWithLetters, waitForLetters } from "../../../support/dead-letters.ts"
+import { held } from "../../../support/gate.ts"
+import { fast, NO, refuser } from "../../../support/host-sinks.ts"
+import { waitForEnd, waitForNetwork, waitForState } from "../../../support/network.ts"
+import { databaseFile, networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { allTransfers, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const hour = 3_600_000
 

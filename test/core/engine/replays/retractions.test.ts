@@ -1,9 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { lettersOf, startWithLetters, waitForLetters } from "../../../support/dead-letters.ts"
+import { refuser, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForEnd, waitForState } from "../../../support/network.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
-import { transfer } from "../faults/support.ts"
-import { lettersOf, waitForEnd, waitForState, waitForWords } from "../rollback/support.ts"
-import { refuser, startWithLetters, waitForLetters } from "./support.ts"
+import { transfer } from "../../../support/scripted-network.ts"
 
 /** Four matches that the sink was offered, of which it did not take two back. */
 const withDeadRetractions = Effect.gen(function* () {

@@ -2,10 +2,13 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Latch, Layer, Scope } from "effect"
 import { Conflict, layerSqlite, Storage } from "../../../../core/index.ts"
 import { endOf } from "../../../../core/model/cursor.ts"
-import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { allTransfers, definitions, endsInTime, Gate, sourceThatRuns, startOver, transfer } from "../faults/support.ts"
-import { isRetraction, listener, runOver, waitForEnd, waitForState, waitForWords } from "./support.ts"
+import { Gate } from "../../../support/gate.ts"
+import { isRetraction, listener, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForEnd, waitForState } from "../../../support/network.ts"
+import { resourcesOf, runOver, startOver, startRuntime } from "../../../support/runtime.ts"
+import { allTransfers, definitions, sourceThatRuns, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { endsInTime, waitUntil } from "../../../support/wait.ts"
 
 /** A network whose sink `a`, that no monitor names any more, holds its first retraction at a gate; `b` is at hand. */
 const hanging = Effect.gen(function* () {

@@ -2,10 +2,13 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber } from "effect"
 import { DeadLetters, Permanent, Transient } from "../../../../core/index.ts"
 import { endOf } from "../../../../core/model/cursor.ts"
+import { Gate } from "../../../support/gate.ts"
+import { isRetraction, listener, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForEnd, waitForNetwork, waitForState } from "../../../support/network.ts"
 import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { allTransfers, definitions, endsInTime, Gate, transfer, waitForNetwork } from "../faults/support.ts"
-import { isRetraction, listener, waitForEnd, waitForState, waitForWords } from "./support.ts"
+import { allTransfers, definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { endsInTime, waitUntil } from "../../../support/wait.ts"
 
 /** A network whose sink has a durable buffer, was told of three transfers, and takes something only while `health.up`. */
 const told = Effect.gen(function* () {

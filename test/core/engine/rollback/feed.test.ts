@@ -2,10 +2,11 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Scope, Stream } from "effect"
 import { Feed, type FeedItem } from "../../../../core/index.ts"
 import { endOf } from "../../../../core/model/cursor.ts"
-import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { listener, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForEnd, waitForState } from "../../../support/network.ts"
+import { databaseFile, resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { databaseFile, definitions, transfer } from "../faults/support.ts"
-import { listener, waitForEnd, waitForState, waitForWords } from "./support.ts"
 
 /** What subscribers are shown, in short: the value of a match, and the life. */
 const reader = () => {

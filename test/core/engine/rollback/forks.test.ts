@@ -1,10 +1,13 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Scope } from "effect"
 import { Transient } from "../../../../core/index.ts"
-import { networkNow, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { allTransfers, databaseFile, definitions, transfer } from "../faults/support.ts"
-import { lettersOf, listener } from "./support.ts"
+import { lettersOf } from "../../../support/dead-letters.ts"
+import { listener } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint } from "../../../support/network.ts"
+import { databaseFile, networkNow, startRuntime } from "../../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 describe("a fork that cuts into what was delivered", () => {
   it.live("is told to each sink: all retractions, then all replacements; what lies before it stays", () =>

@@ -3,10 +3,13 @@ import { Effect, Logger, Metric, References } from "effect"
 import { PrometheusMetrics } from "effect/observability"
 import { endOf } from "../../../../core/model/cursor.ts"
 import type { Owner } from "../../../../core/storage/storage.ts"
-import { networkNow, resourcesOf } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { definitions, Gate, startOver, transfer } from "../faults/support.ts"
-import { isRetraction, listener, waitForEnd, waitForWords } from "./support.ts"
+import { Gate } from "../../../support/gate.ts"
+import { isRetraction, listener, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForEnd } from "../../../support/network.ts"
+import { networkNow, resourcesOf, startOver } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 /** Lines of the log with their level and annotations. */
 const logged = () => {

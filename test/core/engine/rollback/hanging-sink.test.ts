@@ -2,10 +2,13 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Permanent, Transient } from "../../../../core/index.ts"
 import { endOf } from "../../../../core/model/cursor.ts"
-import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { allTransfers, definitions, startOver, transfer, waitForNetwork } from "../faults/support.ts"
-import { isRetraction, lettersOf, listener, waitForEnd } from "./support.ts"
+import { lettersOf } from "../../../support/dead-letters.ts"
+import { isRetraction, listener } from "../../../support/host-sinks.ts"
+import { waitForEnd, waitForNetwork } from "../../../support/network.ts"
+import { networkNow, resourcesOf, startOver, startRuntime } from "../../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 const hour = 3_600_000
 const total = 1_000

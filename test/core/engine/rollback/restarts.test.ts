@@ -1,10 +1,13 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { layerSqlite, Storage } from "../../../../core/index.ts"
-import { networkNow, startRuntime } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { databaseFile, definitions, Gate, transfer } from "../faults/support.ts"
-import { isRetraction, listener, runOver, waitForEnd, waitForWords } from "./support.ts"
+import { Gate } from "../../../support/gate.ts"
+import { isRetraction, listener, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForEnd } from "../../../support/network.ts"
+import { databaseFile, networkNow, runOver, startRuntime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 /** Each delivery with the bytes that it had, however often it was told. */
 const bodies = ({ told }: ReturnType<typeof listener>): ReadonlyMap<string, ReadonlySet<string>> => {

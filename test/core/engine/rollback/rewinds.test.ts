@@ -2,10 +2,12 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Conflict, NotFound } from "../../../../core/index.ts"
 import { endOf } from "../../../../core/model/cursor.ts"
+import { Gate } from "../../../support/gate.ts"
+import { isRetraction, listener, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForEnd, waitForNetwork, waitForState } from "../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { definitions, Gate, transfer, waitForNetwork } from "../faults/support.ts"
-import { isRetraction, listener, waitForEnd, waitForState, waitForWords } from "./support.ts"
 
 /** Blocks of one transfer each, with the number of the block. */
 const numbered = (blocks: number) => {

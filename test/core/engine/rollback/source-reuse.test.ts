@@ -1,10 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Latch } from "effect"
 import { endOf } from "../../../../core/index.ts"
-import { resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { definitions, transfer } from "../faults/support.ts"
-import { isRetraction, listener, waitForState, waitForWords } from "./support.ts"
+import { isRetraction, listener, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForCheckpoint, waitForState } from "../../../support/network.ts"
+import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 /** Starts a network and holds it in a rollback until `finish` runs. `sources` counts how often its source is built and closed. */
 const inRollback = Effect.fnUntraced(function* (traits: { readonly reusable?: boolean }) {

@@ -1,10 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Permanent } from "../../../../core/index.ts"
-import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
-import { ScriptedFeed, scriptedSource, waitUntil } from "../../../support/scripted-source.ts"
-import { allTransfers, definitions, Gate, startOver, transfer, waitForNetwork } from "../faults/support.ts"
-import { isRetraction, lettersOf, listener, waitForEnd, waitForState, waitForWords } from "./support.ts"
+import { lettersOf } from "../../../support/dead-letters.ts"
+import { Gate } from "../../../support/gate.ts"
+import { isRetraction, listener, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForEnd, waitForNetwork, waitForState } from "../../../support/network.ts"
+import { resourcesOf, startOver, startRuntime } from "../../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 describe("what is retracted", () => {
   it.live("is what was offered; what was never attempted is neither sent nor retracted", () =>

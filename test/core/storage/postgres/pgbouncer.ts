@@ -5,8 +5,8 @@ import { join } from "node:path"
 import { Effect } from "effect"
 import { freePort } from "../../../support/free-port.ts"
 import type { Postgres } from "../../../support/postgres.ts"
-import { waitUntil } from "../../../support/process.ts"
 import { programPath } from "../../../support/programs.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 /** Runs PgBouncer for the scope, in front of the database `postgres`. Returns its URL. */
 export const pgbouncer = Effect.fnUntraced(function* (server: Postgres, settings: ReadonlyArray<string>) {

@@ -3,7 +3,7 @@ import { Deferred, Effect, Fiber, Stream } from "effect"
 import { layerPostgres } from "../../../../core/storage/postgres/layer.ts"
 import { NotOwner } from "../../../../core/storage/error.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
-import { waitFor } from "../../../support/process.ts"
+import { waitFor } from "../../../support/wait.ts"
 import { at, batch, hit, lease, match, monitor, sink } from "../builders.ts"
 import { postgresServer } from "./server.ts"
 

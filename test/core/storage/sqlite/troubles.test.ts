@@ -6,11 +6,13 @@ import { join } from "node:path"
 import { Blockwatcher, Resources } from "../../../../core/index.ts"
 import { isAfter } from "../../../../core/model/cursor.ts"
 import { open } from "../../../../core/storage/sqlite/open.ts"
-import { startRuntime, type Runtime } from "../../../support/runtime.ts"
+import { lettersOf } from "../../../support/dead-letters.ts"
+import { listener, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForEnd, waitForNetwork } from "../../../support/network.ts"
+import { type Runtime, startRuntime } from "../../../support/runtime.ts"
+import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { canMount, smallDisk } from "../../../support/small-disk.ts"
-import { definitions, transfer, waitForNetwork } from "../../engine/faults/support.ts"
-import { lettersOf, listener, waitForEnd, waitForWords } from "../../engine/rollback/support.ts"
 
 /** A database that can be brought into trouble. `says`: what the network then tells. */
 interface Troubled {

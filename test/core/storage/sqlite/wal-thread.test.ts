@@ -4,7 +4,7 @@ import { TestClock } from "effect/testing"
 import { existsSync, statSync } from "node:fs"
 import { layerSqlite } from "../../../../core/storage/sqlite/layer.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
-import { waitUntil } from "../../../support/process.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import { at, batch, lease, match } from "../builders.ts"
 import { databaseFiles } from "./files.ts"
 

@@ -1,8 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import webhook from "../../../../plugins/sinks/webhook/index.ts"
-import { databaseFile } from "../../../core/engine/faults/support.ts"
-import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { databaseFile, resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { renderer } from "./templates.ts"
 
 const doubling = (times: string) =>

@@ -4,9 +4,8 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { privateMempool } from "../../../../server/devnet/simulated/faults/transactions.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
-import { waitFor } from "../../../support/process.ts"
 import { networkNow } from "../../../support/runtime.ts"
-import { until } from "../evm-rpc/driver.ts"
+import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { Told, watchMempool } from "./support.ts"
 
 describe("a node that never reports a pending transaction", () => {
@@ -19,9 +18,9 @@ describe("a node that never reports a pending transaction", () => {
       const selectors = { all: { kind: "transaction" } }
       const runtime = yield* watchMempool({ urls: [node.url], chainId: 1, pollMs: 10, selectors, told })
       const network = networkNow(runtime, "pool")
-      yield* until("the head is known", () => node.count("eth_getBlockByNumber") > 0)
+      yield* waitUntil("the head is known", () => node.count("eth_getBlockByNumber") > 0)
       chain.mine(4)
-      yield* until("the empty blocks are read", () => node.count("eth_getBlockByNumber") > 6)
+      yield* waitUntil("the empty blocks are read", () => node.count("eth_getBlockByNumber") > 6)
       assert.isNull((yield* network).error)
 
       chain.mine(3, [], [{ to: addressOf(1) }])
@@ -30,7 +29,7 @@ describe("a node that never reports a pending transaction", () => {
       const batch = { hash: `0x${"ab".repeat(32)}`, calls: [{ to: addressOf(1) }, { to: addressOf(1) }] }
       node.fault = (method) => (method === "eth_getFilterChanges" ? { result: [batch] } : undefined)
       yield* waitFor("no error", network, ({ error }) => error === null)
-      yield* until("both calls are delivered", () => new Set(told.ids).size === 2)
+      yield* waitUntil("both calls are delivered", () => new Set(told.ids).size === 2)
     }),
   )
 })

@@ -5,7 +5,7 @@ import { refusesSockets, repeatingSockets, silentSockets } from "../../../../ser
 import { type FaultHook, type SimulatedNode, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { networkNow, type Runtime } from "../../../support/runtime.ts"
-import { waitUntil } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import { Told, watchMempool } from "./support.ts"
 
 /** A poll interval that no test waits for. */

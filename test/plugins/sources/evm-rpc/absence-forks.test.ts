@@ -8,7 +8,7 @@ import { ownFork } from "../../../../server/devnet/simulated/faults/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { monitor, watch } from "./details-support.ts"
-import { until } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import { live } from "./live.ts"
 
 const silent = { ...monitor("silent", { kind: "event", event: TRANSFER }), gate: { type: "absence", window: "2m" } }
@@ -40,7 +40,7 @@ const watchWith = (url: string, change: () => () => void, { at = DUE, monitors =
 /** Waits for the alert in a block, and checks that no other one still holds. */
 const firesOnlyIn = Effect.fnUntraced(function* (hash: string, events: (monitor: string) => ReadonlyArray<any>) {
   const hashes = () => events("silent").map(({ block }) => block.hash)
-  yield* until("it fires on the new fork", () => hashes().includes(hash))
+  yield* waitUntil("it fires on the new fork", () => hashes().includes(hash))
   assert.deepStrictEqual(hashes(), [hash])
 })
 
@@ -51,7 +51,7 @@ describe("an absence that is due inside a range", () => {
       const { chain, node } = yield* setUp
       const { events, reach } = yield* watchWith(node.url, () => node.misbehave(ownFork(1, 149)))
       yield* reach(150)
-      yield* until("it fires", () => events("silent").length > 0)
+      yield* waitUntil("it fires", () => events("silent").length > 0)
       assert.deepStrictEqual(
         events("silent").map(({ block }) => block.hash),
         [chain.at(DUE)!.hash],
@@ -70,7 +70,7 @@ describe("an absence that is due inside a range", () => {
         return () => {}
       }).pipe(Effect.provide(Logger.layer([logger])))
       yield* reach(151)
-      yield* until("it fires", () => events("silent").length > 0)
+      yield* waitUntil("it fires", () => events("silent").length > 0)
       assert.deepStrictEqual(
         events("silent").map(({ block }) => block.hash),
         [chain.at(DUE)!.hash],
@@ -102,7 +102,7 @@ describe("an absence that is due inside a range", () => {
       const chain = new SimulatedChain().mine(150)
       const { events, reach } = yield* watch({ url: (yield* simulatedNode(chain)).url }, [silent])
       yield* reach(150)
-      yield* until("it fires", () => events("silent").length > 0)
+      yield* waitUntil("it fires", () => events("silent").length > 0)
       const { number } = events("silent")[0].block
       chain.reorg(145, { length: 146 })
       yield* reach(151)
@@ -116,10 +116,10 @@ describe("an absence that is due inside a range", () => {
       const { chain, node } = yield* setUp
       const { events, reach, retracted } = yield* watch({ url: node.url }, [silent])
       yield* reach(150)
-      yield* until("it fires", () => events("silent").length > 0)
+      yield* waitUntil("it fires", () => events("silent").length > 0)
       chain.reorg(130, { length: 131 })
       yield* reach(151)
-      yield* until("it fires again", () => retracted.length > 0 && events("silent").length > 0)
+      yield* waitUntil("it fires again", () => retracted.length > 0 && events("silent").length > 0)
       assert.deepStrictEqual(
         [...retracted.map(({ event }) => event), ...events("silent")].map(({ block }) => block.hash),
         [chain.at(DUE)!.hash, chain.at(DUE)!.hash],
@@ -142,7 +142,7 @@ describe("an absence that is due inside a range", () => {
           }),
         }))
       yield* watch({ url: node.url }, [silent], { plugin: { ...evmRpc, make } })
-      yield* until("it has restarted twice", () => lookups.length >= 3)
+      yield* waitUntil("it has restarted twice", () => lookups.length >= 3)
       assert.isAtLeast(lookups[1]! - lookups[0]!, 500)
       assert.isAtLeast(lookups[2]! - lookups[1]!, 1000)
     }),

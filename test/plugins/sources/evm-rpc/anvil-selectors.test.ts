@@ -3,8 +3,10 @@ import { Effect } from "effect"
 import { type Hex, getAddress, getContractAddress, toEventSignature, toFunctionSignature } from "viem"
 import type { SourceEvent } from "../../../../core/plugin/source.ts"
 import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
-import { ACCOUNT, type Anvil, anvil } from "../../../support/anvil.ts"
+import { ACCOUNT, anvil, type Anvil } from "../../../support/anvil.ts"
 import { EMITTER_BYTECODE } from "../../../support/emitter.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, jsonOf, makeSource, plain, quick, scan, shapeOf, watching } from "./driver.ts"
 import {
   encodeCall,
   encodeLog,
@@ -15,7 +17,6 @@ import {
   viemArguments,
   viemCallArguments,
 } from "./abi-samples.ts"
-import { drive, jsonOf, makeSource, plain, quick, scan, shapeOf, until, watching } from "./driver.ts"
 import { inRealTime } from "./live.ts"
 
 const config = (node: Anvil) => ({ ...quick, chain_id: 31337, url: node.url })
@@ -165,7 +166,7 @@ describe("a real node", () => {
       const { driven } = yield* drive(source, { interests: watching(selector) })
       yield* Effect.promise(() => node.send([{ to: ACCOUNT }, { to: ACCOUNT }]))
       yield* Effect.promise(() => node.mine(3))
-      yield* until("the head is reached", () => driven.upTo === 4)
+      yield* waitUntil("the head is reached", () => driven.upTo === 4)
       for (const event of driven.events) {
         const number = BigInt(event.cursor.primary)
         const block = yield* Effect.promise(() => node.client.getBlock({ blockNumber: number }))
@@ -182,7 +183,7 @@ describe("a real node", () => {
         })
       }
       yield* Effect.promise(() => node.reorg(2))
-      yield* until("the run ends", () => driven.exit !== undefined)
+      yield* waitUntil("the run ends", () => driven.exit !== undefined)
       assert.strictEqual((driven.outcome as any).from.primary, 2)
     }),
   )

@@ -2,9 +2,10 @@ import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { endOf, startOf } from "../../../../core/model/cursor.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
-import { type Anvil, anvil } from "../../../support/anvil.ts"
+import { anvil, type Anvil } from "../../../support/anvil.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, plain, quick, scan } from "./driver.ts"
 import { encodeLog, everyType, parseEvent, viemArguments } from "./abi-samples.ts"
-import { drive, makeSource, plain, quick, scan, until } from "./driver.ts"
 import { inRealTime } from "./live.ts"
 
 const COUNTED = "event Counted(uint256 indexed number, string text)"
@@ -68,10 +69,10 @@ describe("a real node", () => {
       const source = yield* makeSource(config(node))
       const { driven } = yield* drive(source, { interests: interests(COUNTED) })
       yield* Effect.promise(() => node.emit(emitter, [1, 2, 3].map(countedLog)))
-      yield* until("three events", () => driven.events.length === 3)
+      yield* waitUntil("three events", () => driven.events.length === 3)
       yield* Effect.promise(() => node.mine(70))
       yield* Effect.promise(() => node.emit(emitter, [4, 5].map(countedLog)))
-      yield* until("five events", () => driven.events.length === 5)
+      yield* waitUntil("five events", () => driven.events.length === 5)
       assert.deepStrictEqual(numbers(driven.events), [1, 2, 3, 4, 5])
       assert.deepStrictEqual(driven.troubles, [])
     }),
@@ -91,7 +92,7 @@ describe("a real node", () => {
       const emit = Effect.promise(() => node.emit(emitter, [countedLog(1)]))
       // The first blocks may come before the subscription.
       yield* Effect.raceFirst(
-        until("events", () => driven.events.length >= 3),
+        waitUntil("events", () => driven.events.length >= 3),
         Effect.forever(Effect.andThen(emit, Effect.sleep("50 millis"))),
       )
       assert.deepStrictEqual(driven.troubles, [])
@@ -108,17 +109,17 @@ describe("a real node", () => {
           yield* Effect.promise(() => node.emit(emitter, [countedLog(number)]))
         const source = yield* makeSource(config(node))
         const first = yield* drive(source, { interests: interests(COUNTED) })
-        yield* until("all events", () => first.driven.events.length === depth + 2)
+        yield* waitUntil("all events", () => first.driven.events.length === depth + 2)
         const head = first.driven.upTo
         yield* Effect.promise(() => node.reorg(depth))
-        yield* until("the run ends", () => first.driven.exit !== undefined)
+        yield* waitUntil("the run ends", () => first.driven.exit !== undefined)
         const from = endOf(head - depth)
         assert.deepStrictEqual((first.driven.outcome as any).from, from)
 
         const anchors = first.driven.anchors.filter(({ primary }) => primary <= from.primary)
         const second = yield* drive(source, { cursor: from, anchors, interests: interests(COUNTED) })
         yield* Effect.promise(() => node.emit(emitter, [countedLog(99)]))
-        yield* until("the new block", () => second.driven.events.length === 1)
+        yield* waitUntil("the new block", () => second.driven.events.length === 1)
         assert.deepStrictEqual(numbers(second.driven.events), [99])
       }),
     )
@@ -130,7 +131,7 @@ describe("a real node", () => {
       yield* Effect.promise(() => node.mine(30))
       const source = yield* makeSource(config(node))
       const first = yield* drive(source, { interests: interests(COUNTED) })
-      yield* until("the head is reached", () => first.driven.upTo === 30)
+      yield* waitUntil("the head is reached", () => first.driven.upTo === 30)
       yield* first.stop
       yield* Effect.promise(() => node.reorg(5))
       const second = yield* drive(source, {
@@ -138,7 +139,7 @@ describe("a real node", () => {
         anchors: first.driven.anchors,
         interests: interests(COUNTED),
       })
-      yield* until("the run ends", () => second.driven.exit !== undefined)
+      yield* waitUntil("the run ends", () => second.driven.exit !== undefined)
       assert.deepStrictEqual((second.driven.outcome as any).from, endOf(25))
     }),
   )

@@ -5,8 +5,9 @@ import { endOf } from "../../../../core/model/cursor.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { CREATED, created, FACTORY } from "../../../support/factory.ts"
-import { drive, makeSource, positions, quick, transferInterests, until, watching } from "./driver.ts"
+import { created, CREATED, FACTORY } from "../../../support/factory.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, positions, quick, transferInterests, watching } from "./driver.ts"
 import { live } from "./live.ts"
 import { omit, three } from "./omitting.ts"
 
@@ -24,9 +25,9 @@ describe("the audit of receipts", () => {
       omit(node, 7, 150, 295, 303)
       const source = yield* makeSource({ ...audited, url: node.url, max_block_range: 50 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 300)
+      yield* waitUntil("the head is reached", () => driven.upTo === 300)
       chain.mine(8, three)
-      yield* until("all are found", () => found(driven.late).length === 4)
+      yield* waitUntil("all are found", () => found(driven.late).length === 4)
       assert.deepStrictEqual(found(driven.late), ["7:1", "150:1", "295:1", "303:1"])
       for (const { events, resume, interests } of driven.late) {
         const [event] = events
@@ -37,7 +38,7 @@ describe("the audit of receipts", () => {
         assert.strictEqual(interests, 1)
       }
       chain.mine(4, three)
-      yield* until("the audit goes on", () => node.count("eth_getBlockReceipts") >= 309 && driven.upTo === 312)
+      yield* waitUntil("the audit goes on", () => node.count("eth_getBlockReceipts") >= 309 && driven.upTo === 312)
       assert.strictEqual(driven.late.length, 4)
       assert.strictEqual(driven.events.length, 3 * 312 - 4)
     }),
@@ -51,11 +52,11 @@ describe("the audit of receipts", () => {
       omit(lazy, 12)
       const source = yield* makeSource({ ...audited, urls: [lazy.url, good.url] })
       const { driven } = yield* drive(source)
-      yield* until("it is found", () => found(driven.late).length === 1)
+      yield* waitUntil("it is found", () => found(driven.late).length === 1)
       assert.deepStrictEqual(found(driven.late), ["12:1"])
       assert.strictEqual(lazy.count("eth_getBlockReceipts"), 0)
       chain.mine(1, three)
-      yield* until("the other one is asked", () => good.count("eth_getLogs") > 0)
+      yield* waitUntil("the other one is asked", () => good.count("eth_getLogs") > 0)
     }),
   )
 
@@ -73,9 +74,9 @@ describe("the audit of receipts", () => {
       const { driven } = yield* drive(source, {
         interests: watching({ kind: "event", event: TRANSFER, address: { factory } }),
       })
-      yield* until("the audit is at the head", () => found(driven.late).length + driven.events.length >= 108)
+      yield* waitUntil("the audit is at the head", () => found(driven.late).length + driven.events.length >= 108)
       chain.mine(4, () => [transfer(20, 1, 2, 1)])
-      yield* until("the audit goes on", () => found(driven.late).length + driven.events.length === 115)
+      yield* waitUntil("the audit goes on", () => found(driven.late).length + driven.events.length === 115)
       const all = [...found(driven.late), ...positions(driven.events)]
       assert.deepStrictEqual(new Set(all), new Set(["100:2", ...Array.from({ length: 114 }, (_, i) => `${101 + i}:0`)]))
       assert.lengthOf(all, 115)
@@ -102,10 +103,10 @@ describe("the audit of receipts", () => {
       const { driven } = yield* drive(source, {
         interests: watching({ kind: "event", event: TRANSFER, address: { factory } }),
       })
-      yield* until("all are found", () => driven.events.length === 121 && found(driven.late).length === 30)
+      yield* waitUntil("all are found", () => driven.events.length === 121 && found(driven.late).length === 30)
       assert.deepStrictEqual(found(driven.late), ["50:2", ...Array.from({ length: 29 }, (_, i) => `${51 + i}:0`)])
       chain.mine(4, () => [transfer(20, 1, 2, 1)])
-      yield* until("the new place is recorded", () => driven.upTo === 204)
+      yield* waitUntil("the new place is recorded", () => driven.upTo === 204)
       const places = driven.batches.flatMap(({ records = [] }) =>
         records.flatMap(({ value, cursor }) => (value === addressOf(20) ? [cursor.primary] : [])),
       )
@@ -121,9 +122,9 @@ describe("the audit of receipts", () => {
       omit(node, 18, 19)
       const source = yield* makeSource({ ...audited, url: node.url, max_block_range: 50 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 20)
+      yield* waitUntil("the head is reached", () => driven.upTo === 20)
       chain.reorg(4, { length: 8, logs: three })
-      yield* until("the fork is found", () => driven.outcome !== undefined)
+      yield* waitUntil("the fork is found", () => driven.outcome !== undefined)
       assert.strictEqual(driven.outcome!._tag, "Invalidated")
       assert.deepStrictEqual(found(driven.late), [])
       omit(node, 18)
@@ -131,7 +132,7 @@ describe("the audit of receipts", () => {
         cursor: endOf(16),
         anchors: driven.anchors.filter(({ primary }) => primary <= 16),
       })
-      yield* until("it is found on the new fork", () => found(again.driven.late).some((one) => one === "18:1"))
+      yield* waitUntil("it is found on the new fork", () => found(again.driven.late).some((one) => one === "18:1"))
       const late = again.driven.late.find(({ events }) => events.some(({ cursor }) => cursor.primary === 18))!
       assert.deepStrictEqual(late.resume, [{ primary: 18, hash: chain.at(18)!.hash }])
     }),
@@ -148,7 +149,7 @@ describe("the audit of receipts", () => {
         hash: chain.at(primary)!.hash,
       }))
       const { driven } = yield* drive(source, { cursor: endOf(190), anchors, interests: transferInterests(5) })
-      yield* until("it is read anew", () => found(driven.late).length >= 3 * 64)
+      yield* waitUntil("it is read anew", () => found(driven.late).length >= 3 * 64)
       assert.strictEqual(found(driven.late)[0], "127:0")
       assert.strictEqual(found(driven.late).length, 3 * 64)
       assert.isTrue(driven.late.every(({ interests }) => interests === 5))
@@ -166,7 +167,7 @@ describe("the audit of receipts", () => {
         hash: chain.at(primary)!.hash,
       }))
       const { driven } = yield* drive(source, { cursor: endOf(290), anchors })
-      yield* until("it is read anew", () => found(driven.late).length >= 3 * 189)
+      yield* waitUntil("it is read anew", () => found(driven.late).length >= 3 * 189)
       assert.strictEqual(found(driven.late)[0], "102:0")
       assert.strictEqual(found(driven.late).length, 3 * 189)
     }),
@@ -181,10 +182,10 @@ describe("the audit of receipts", () => {
         method === "eth_getBlockReceipts" ? { error: { code: -32601, message: "method not found" } } : undefined
       const source = yield* makeSource({ ...audited, url: node.url, max_block_range: 10 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 200)
-      yield* until("it is told", () => driven.troubles.length > 0)
+      yield* waitUntil("the head is reached", () => driven.upTo === 200)
+      yield* waitUntil("it is told", () => driven.troubles.length > 0)
       chain.mine(5, three)
-      yield* until("it goes on", () => driven.upTo === 205)
+      yield* waitUntil("it goes on", () => driven.upTo === 205)
       assert.strictEqual(driven.troubles.length, 1)
       assert.match(driven.trouble!, /the audit is off: no node answers eth_getBlockReceipts/)
       assert.isAtMost(node.count("eth_getBlockReceipts"), 32)
@@ -201,11 +202,11 @@ describe("the audit of receipts", () => {
       node.fault = (method, params) =>
         method === "eth_getBlockReceipts" ? { error: { code: -32000, message: "not now" } } : omitting(method, params)
       const { driven } = yield* drive(yield* makeSource({ ...audited, url: node.url }))
-      yield* until("the audit is off", () => driven.trouble !== null)
+      yield* waitUntil("the audit is off", () => driven.trouble !== null)
       chain.mine(5, three)
-      yield* until("the head is reached", () => driven.upTo === 15)
+      yield* waitUntil("the head is reached", () => driven.upTo === 15)
       node.fault = omitting
-      yield* until("the audit has caught up", () => found(driven.late).length === 2 && driven.trouble === null)
+      yield* waitUntil("the audit has caught up", () => found(driven.late).length === 2 && driven.trouble === null)
       assert.deepStrictEqual(found(driven.late), ["2:1", "12:1"])
     }),
   )
@@ -223,7 +224,7 @@ describe("the audit of receipts", () => {
           ? { result: [] }
           : omitting(method, params)
       const { driven } = yield* drive(yield* makeSource({ ...audited, url: node.url }))
-      yield* until("the omitted log is found", () => driven.late.length > 0)
+      yield* waitUntil("the omitted log is found", () => driven.late.length > 0)
       assert.strictEqual(driven.late[0]!.events[0]!.cursor.primary, 8)
     }),
   )
@@ -242,9 +243,9 @@ describe("the audit of receipts", () => {
           : omitting(method, params)
       const source = yield* makeSource({ ...audited, url: node.url })
       const { driven } = yield* drive(source)
-      yield* until("receipts came", () => driven.upTo === 200 && node.count("eth_getBlockReceipts") >= 190)
+      yield* waitUntil("receipts came", () => driven.upTo === 200 && node.count("eth_getBlockReceipts") >= 190)
       chain.mine(20, three)
-      yield* until("it is found", () => found(driven.late).length === 1)
+      yield* waitUntil("it is found", () => found(driven.late).length === 1)
       assert.deepStrictEqual(found(driven.late), ["208:1"])
       assert.strictEqual(driven.trouble, null)
     }),
@@ -264,10 +265,10 @@ describe("the audit of receipts", () => {
           : omitting(method, params)
       const source = yield* makeSource({ ...audited, url: node.url, max_block_range: 10 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 200)
+      yield* waitUntil("the head is reached", () => driven.upTo === 200)
       isDown = false
       chain.mine(5, three)
-      yield* until("it is found", () => found(driven.late).length === 1)
+      yield* waitUntil("it is found", () => found(driven.late).length === 1)
       assert.deepStrictEqual(found(driven.late), ["198:1"])
     }),
   )

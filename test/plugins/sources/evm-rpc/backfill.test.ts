@@ -3,7 +3,8 @@ import { Effect } from "effect"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { type SimulatedNode, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, positions, quick, scan, until, watching } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, positions, quick, scan, watching } from "./driver.ts"
 import { inRealTime } from "./live.ts"
 
 const LATENCY_MS = 200
@@ -38,7 +39,7 @@ describe("ranges far from the head", () => {
       const calls = watchCalls(node, isRange)
       const source = yield* makeSource({ ...quick, url: node.url, max_block_range: 20 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 1000)
+      yield* waitUntil("the head is reached", () => driven.upTo === 1000)
       assert.deepStrictEqual(positions(driven.events), all(1000))
       assert.isAtLeast(calls.most, 8)
       assert.isAtMost(calls.most, 17)
@@ -75,11 +76,11 @@ describe("ranges far from the head", () => {
       behind.lag = 1190
       const source = yield* makeSource({ ...quick, urls: nodes.map(({ url }) => url), max_block_range: 10 })
       const { driven } = yield* drive(source)
-      yield* until("half is read", () => driven.upTo > 600)
+      yield* waitUntil("half is read", () => driven.upTo > 600)
       assert.isAtLeast(Math.min(one.count("eth_getLogs"), other.count("eth_getLogs")), 10)
       assert.isAtMost(behind.count("eth_getLogs"), 10)
       one.fault = () => "drop"
-      yield* until("the head is reached", () => driven.upTo === 1200)
+      yield* waitUntil("the head is reached", () => driven.upTo === 1200)
       assert.deepStrictEqual(positions(driven.events), all(1200))
       assert.deepStrictEqual(driven.troubles, [])
     }),
@@ -106,7 +107,7 @@ describe("ranges far from the head", () => {
       }
       const source = yield* makeSource({ ...quick, urls: [node.url, other.url], max_block_range: 20 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 1000)
+      yield* waitUntil("the head is reached", () => driven.upTo === 1000)
       assert.deepStrictEqual(positions(driven.events), all(1000))
       assert.isAtMost(refusals, 30)
       assert.isTrue([...spans].every((span) => span === 20 || span === 937 % 20))
@@ -125,7 +126,7 @@ describe("ranges far from the head", () => {
         isRange(method, params) && Number(params[0].fromBlock) === 200 && left-- > 0 ? { result: null } : undefined
       const source = yield* makeSource({ ...quick, url: node.url, max_block_range: 20 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 500)
+      yield* waitUntil("the head is reached", () => driven.upTo === 500)
       assert.deepStrictEqual(positions(driven.events), all(500))
       assert.match(driven.troubles[0]!, /the logs should be a list/)
       assert.isAtMost(node.count("eth_getLogs"), 22 + 64 + 8)
@@ -143,7 +144,7 @@ describe("ranges far from the head", () => {
       const calls = watchCalls(node, isRange)
       const source = yield* makeSource({ ...quick, url: node.url, max_block_range: 30 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 400)
+      yield* waitUntil("the head is reached", () => driven.upTo === 400)
       assert.deepStrictEqual(positions(driven.events), all(400))
       assert.isAtMost(calls.most, 4)
       assert.deepStrictEqual(driven.troubles, [])

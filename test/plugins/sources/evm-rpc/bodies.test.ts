@@ -5,7 +5,8 @@ import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
 import { onBlocks } from "../../../../server/devnet/simulated/faults/answers.ts"
 import { missingFields, noTransactions, noWithdrawals } from "../../../../server/devnet/simulated/faults/shapes.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
-import { drive, makeSource, quick, until, watching } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, quick, watching } from "./driver.ts"
 import { live } from "./live.ts"
 import { DEPOSIT, expectedLines, lineOf, payingChain } from "./trace-support.ts"
 
@@ -16,7 +17,7 @@ const follow = Effect.fnUntraced(function* (chain: SimulatedChain, ...faults: Re
   const source = yield* makeSource({ ...quick, chain_id: chain.chainId, urls: nodes.map(({ url }) => url) })
   const { driven } = yield* drive(source, { interests: watching({ kind: "native_transfer", depth: "transaction" }) })
   const findsAll = Effect.gen(function* () {
-    yield* until("the head is emitted", () => driven.upTo === chain.head.number)
+    yield* waitUntil("the head is emitted", () => driven.upTo === chain.head.number)
     assert.deepStrictEqual(
       driven.events.map((event) => lineOf(event.fields())),
       expectedLines(chain, chain.head.number),
@@ -45,7 +46,7 @@ describe("a node that omits", () => {
       `${what} stops the network with an error if it is alone`,
       Effect.gen(function* () {
         const { driven } = yield* follow(payingChain(2), [fault])
-        yield* until("an error is shown", () => driven.trouble !== null)
+        yield* waitUntil("an error is shown", () => driven.trouble !== null)
         assert.match(driven.trouble!, error)
         assert.isBelow(driven.upTo, 1)
       }),

@@ -5,10 +5,11 @@ import { type Address, encodeFunctionData, type Hex, parseAbi } from "viem"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { anvil } from "../../../support/anvil.ts"
 import { codeBlocks } from "../../../support/code-blocks.ts"
+import { waitForCheckpoint } from "../../../support/network.ts"
+import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { waitFor } from "../../../support/wait.ts"
 import manual from "../../../support/contracts/Manual.json" with { type: "json" }
 import state from "../../../support/contracts/State.json" with { type: "json" }
-import { waitFor } from "../../../support/process.ts"
-import { resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
 import { quick } from "./driver.ts"
 
 const of = (digit: number): Address => `0x${`${digit}`.repeat(40)}`

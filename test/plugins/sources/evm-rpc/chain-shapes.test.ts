@@ -12,7 +12,8 @@ import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { fastClock } from "../../../simulation/clock.ts"
 import { created } from "../../../support/factory.ts"
-import { drive, idOf, jsonOf, makeSource, quick, until, watching } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, idOf, jsonOf, makeSource, quick, watching } from "./driver.ts"
 import { moved, ofChildren } from "./factory-support.ts"
 import { live } from "./live.ts"
 import { callData, callSelector, places, scanned } from "./selector-support.ts"
@@ -100,7 +101,7 @@ describe("a transaction without a receipt", () => {
       Effect.gen(function* () {
         const chain = mined()
         const { driven } = yield* follow(chain, ...faults)
-        yield* until("the head is reached", () => driven.upTo === chain.head.number)
+        yield* waitUntil("the head is reached", () => driven.upTo === chain.head.number)
         assert.deepStrictEqual(
           places(driven.events),
           blocks.map((block) => `${block}:1`),
@@ -126,7 +127,7 @@ describe("a transaction without a receipt", () => {
       Effect.gen(function* () {
         const { driven, node } = yield* follow(mined(), fault)
         // Four receipts per attempt; the eighth attempt comes after 25 s.
-        yield* until("it was asked for many times", () => node.count("eth_getTransactionReceipt") > 4 * 8)
+        yield* waitUntil("it was asked for many times", () => node.count("eth_getTransactionReceipt") > 4 * 8)
         assert.match(driven.trouble!, /does not have the receipt of transaction .* add a node/)
         assert.isBelow(driven.upTo, 3)
       }),

@@ -3,9 +3,8 @@ import { Effect, Fiber, Latch } from "effect"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { waitUntil } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import { monitor, watch } from "./details-support.ts"
-import { until } from "./driver.ts"
 import { live } from "./live.ts"
 import { assetsOf, countingChain, stateOf } from "./state/support.ts"
 
@@ -36,7 +35,7 @@ const setUp = Effect.fnUntraced(function* (
   const mine = () => watched.reach(chain.mine(1, one).head.number)
   yield* mine()
   yield* mine()
-  yield* until("block 2 is late", () => seen.late > 0)
+  yield* waitUntil("block 2 is late", () => seen.late > 0)
   const alerts = () =>
     watched
       .matches(definition.id)
@@ -59,7 +58,7 @@ describe("deferred reads", () => {
       yield* resources.changeList("vaults", { add: [addressOf(3)] })
       yield* released.open
       yield* Effect.andThen(mine(), () => mine())
-      yield* until("block 4 fires", () => alerts().includes("3 firing 4"))
+      yield* waitUntil("block 4 fires", () => alerts().includes("3 firing 4"))
       assert.deepStrictEqual(alerts(), ["3 firing 1", "3 key_removed 1", "1 firing 2", "1 resolved 3", "3 firing 4"])
     }),
   )
@@ -73,11 +72,11 @@ describe("deferred reads", () => {
       yield* mine()
       const recheck = yield* Effect.forkScoped(resources.recheckNetwork("mainnet", { from: 3 }))
       const { polls } = seen
-      yield* until("it has had its chance", () => recheck.pollUnsafe() !== undefined || seen.polls > polls + 20)
+      yield* waitUntil("it has had its chance", () => recheck.pollUnsafe() !== undefined || seen.polls > polls + 20)
       yield* released.open
       assert.strictEqual((yield* Fiber.join(recheck)).checked, 1)
       yield* mine()
-      yield* until("block 4 fires", () => alerts().includes("0 firing 4"))
+      yield* waitUntil("block 4 fires", () => alerts().includes("0 firing 4"))
       assert.deepStrictEqual(alerts(), ["0 firing 2", "0 resolved 3", "0 firing 4"])
     }),
   )

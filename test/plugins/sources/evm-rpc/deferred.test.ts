@@ -7,9 +7,9 @@ import { type Fault, simulatedNode } from "../../../../server/devnet/simulated/n
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { memoryAnswers } from "../../../support/memory-answers.ts"
 import { temporaryFolder } from "../../../support/process.ts"
-import { waitUntil } from "../../../support/scripted-source.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, quick, scan, watching } from "./driver.ts"
 import { monitor, watch } from "./details-support.ts"
-import { drive, makeSource, quick, scan, until, watching } from "./driver.ts"
 import { live } from "./live.ts"
 import { assetsOf, stateOf } from "./state/support.ts"
 
@@ -57,7 +57,7 @@ describe("reads that nodes do not answer", () => {
         edge,
         monitor("plain", transfers),
       ])
-      yield* until("block 1 matches", () => waiting.every(({ id }) => events(id).length === 1))
+      yield* waitUntil("block 1 matches", () => waiting.every(({ id }) => events(id).length === 1))
       breakReads(BUSY, (block, input) => block === 2 || input.includes(SYMBOL))
       yield* reach(chain.mine(2, one).head.number)
       assert.deepStrictEqual(
@@ -65,7 +65,10 @@ describe("reads that nodes do not answer", () => {
         [3, 1, 1, 1],
       )
       breakReads(undefined)
-      yield* until("all arrive", () => waiting.every(({ id }) => events(id).length === 3) && events("edge").length > 1)
+      yield* waitUntil(
+        "all arrive",
+        () => waiting.every(({ id }) => events(id).length === 3) && events("edge").length > 1,
+      )
       assert.deepStrictEqual(valuesOf(events("reads")), [1, 2, 3])
       assert.deepStrictEqual(
         events("state").map(({ previous }) => previous?.reads.x),
@@ -110,8 +113,8 @@ describe("reads that nodes do not answer", () => {
             for (let block = 2; block <= 4; block++) {
               chain.mine(1, one)
               yield* reach(block)
-              yield* until("the others match", () => events("other-reads").length === block)
-              yield* until("the others sample", () => events("other-state").length === block)
+              yield* waitUntil("the others match", () => events("other-reads").length === block)
+              yield* waitUntil("the others sample", () => events("other-state").length === block)
             }
             assert.isAtMost(
               failed.filter((input) => input.includes(healthy.slice(2))).length,
@@ -124,7 +127,7 @@ describe("reads that nodes do not answer", () => {
         breakReads(undefined)
         const { events } = yield* start
         const expected = [2, 3, 4].filter((block) => block >= hangsFrom)
-        yield* until("they arrive", () => ["reads", "state"].every((id) => events(id).length === expected.length))
+        yield* waitUntil("they arrive", () => ["reads", "state"].every((id) => events(id).length === expected.length))
         assert.deepStrictEqual(valuesOf(events("reads")), expected)
         assert.deepStrictEqual(
           events("state").map(({ previous }) => Number(previous.reads.x) + 1),
@@ -141,15 +144,15 @@ describe("reads that nodes do not answer", () => {
       const source = makeSource({ ...quick, url: node.url })
       chain.mine(1)
       const first = yield* drive(yield* source, shared)
-      yield* until("block 2 is sampled", () => first.driven.upTo === 2)
+      yield* waitUntil("block 2 is sampled", () => first.driven.upTo === 2)
       yield* first.stop
       chain.mine(1)
       breakReads(BUSY)
       const { cursor } = first.driven.events.at(-1)!
       const { driven } = yield* drive(yield* source, { ...shared, cursor, anchors: first.driven.anchors })
-      yield* until("block 3 is deferred", () => driven.upTo === 3 && failed.length > 0)
+      yield* waitUntil("block 3 is deferred", () => driven.upTo === 3 && failed.length > 0)
       breakReads(undefined)
-      yield* until("it arrives", () => driven.late.length > 0)
+      yield* waitUntil("it arrives", () => driven.late.length > 0)
       const { block, previous } = driven.late[0]!.events[0]!.fields() as any
       assert.deepStrictEqual([block.number, previous.block.number], [3, 2])
     }),
@@ -168,7 +171,7 @@ describe("reads that nodes do not answer", () => {
       }
       const source = yield* makeSource({ ...quick, url: node.url, poll_interval_ms: 10 })
       const { driven } = yield* drive(source, { interests: watching(sampling(BROKEN)) })
-      yield* until("a sample is on time again", () => driven.late.length > 0 && driven.events.length > 0)
+      yield* waitUntil("a sample is on time again", () => driven.late.length > 0 && driven.events.length > 0)
     }),
   )
 
@@ -193,7 +196,7 @@ describe("reads that nodes do not answer", () => {
       )
       chain.reorg(3, { logs: (number) => one(10 * number) })
       breakReads(undefined)
-      yield* until("the new fork matches", () => events("reads").length === 4)
+      yield* waitUntil("the new fork matches", () => events("reads").length === 4)
       assert.deepStrictEqual(
         events("reads").map(({ args }) => args.value),
         ["1", "20", "30", "40"],
@@ -219,7 +222,7 @@ describe("reads that nodes do not answer", () => {
         ),
       )
       chain.mine(1, one)
-      yield* until("the new revision matches", () => events("reads").length > 0)
+      yield* waitUntil("the new revision matches", () => events("reads").length > 0)
       assert.deepStrictEqual(valuesOf(events("reads")), [2])
     }),
   )
@@ -247,7 +250,7 @@ describe("reads that nodes do not answer", () => {
       breakReads(BUSY, () => failed.length < 2)
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source, { interests: watching(reading(BROKEN)) })
-      yield* until("the head is reached", () => driven.upTo === 71)
+      yield* waitUntil("the head is reached", () => driven.upTo === 71)
       assert.deepStrictEqual([driven.events.length, driven.late.length], [1, 0])
     }),
   )

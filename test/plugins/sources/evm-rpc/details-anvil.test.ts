@@ -4,9 +4,9 @@ import { type Address, encodeFunctionData, getAddress, type Hex, parseAbi } from
 import { parse } from "yaml"
 import { ACCOUNT, Anvil, type SentTransaction } from "../../../support/anvil.ts"
 import { codeBlocks } from "../../../support/code-blocks.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import contracts from "../../../support/contracts/State.json" with { type: "json" }
 import { monitor, watch } from "./details-support.ts"
-import { until } from "./driver.ts"
 import { inRealTime } from "./live.ts"
 
 /** The addresses in docs/reference/selectors.md. */
@@ -186,7 +186,7 @@ describe("contracts on a real node", { concurrent: false }, () => {
       yield* Effect.promise(() => node.client.revert({ id }))
       yield* send(call(VAULT, "withdraw", 1))
       yield* reach(yield* send(call(VAULT, "withdraw", 2e6)))
-      yield* until("the fork is retracted", () => retracted.length > 0)
+      yield* waitUntil("the fork is retracted", () => retracted.length > 0)
       assert.deepStrictEqual(
         retracted.map(({ event }) => event.reads.total),
         ["5000500000"],
@@ -210,7 +210,7 @@ describe("contracts on a real node", { concurrent: false }, () => {
       yield* reach(yield* send(call(VAULT, "withdraw", 600), call(VAULT, "setAssets", 1000)))
       yield* reach(yield* send(call(VAULT, "withdraw", 350), call(VAULT, "withdraw", 350)))
       yield* reach(yield* send(call(VAULT, "withdraw", 150)))
-      yield* until("the last withdrawal matches", () => events("pool-lost-half").at(-1)?.args.assets === "150")
+      yield* waitUntil("the last withdrawal matches", () => events("pool-lost-half").at(-1)?.args.assets === "150")
       assert.deepStrictEqual(
         events("pool-lost-half").map(({ args, reads }) => `${args.assets} of ${reads.before}`),
         ["600 of 1000", "150 of 300"],

@@ -1,8 +1,9 @@
 import { Context, Effect } from "effect"
 import { DeadLetters, type HostSink } from "../../../../core/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
-import { resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
-import { waitUntil } from "../../../support/scripted-source.ts"
+import { waitForCheckpoint } from "../../../support/network.ts"
+import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import { quick } from "./driver.ts"
 
 export const monitor = (id: string, selector: object, predicate?: string) => ({

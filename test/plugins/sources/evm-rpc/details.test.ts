@@ -23,9 +23,10 @@ import {
 import { lacksMethod } from "../../../../server/devnet/simulated/faults/transport.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { CREATED, created, FACTORY } from "../../../support/factory.ts"
+import { created, CREATED, FACTORY } from "../../../support/factory.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { jsonOf, makeSource, quick, scan, watching } from "./driver.ts"
 import { monitor, watch } from "./details-support.ts"
-import { jsonOf, makeSource, quick, scan, until, watching } from "./driver.ts"
 import { live } from "./live.ts"
 import { omit, three } from "./omitting.ts"
 import { callData, TRANSFER_CALL } from "./selector-support.ts"
@@ -155,7 +156,7 @@ describe("reads and include", () => {
         [transfer(51, 2, 3, 1), transfer(52, 2, 3, 1)],
       ]) {
         chain.mine(1, () => logs)
-        yield* until("the new block is read", () => readBlocks.has(chain.head.number))
+        yield* waitUntil("the new block is read", () => readBlocks.has(chain.head.number))
       }
       chain.mine(10, () => [])
       chain.finalized = chain.safe = 4
@@ -184,7 +185,7 @@ describe("reads and include", () => {
         monitor("reads", withRead),
         monitor("plain", transfers),
       ])
-      yield* until("the event is read", () => events("reads").length === 1)
+      yield* waitUntil("the event is read", () => events("reads").length === 1)
       failures = Infinity
       chain.mine(1, one)
       yield* reach(2)
@@ -223,7 +224,7 @@ describe("reads and include", () => {
       yield* reach(1)
       repair()
       chain.mine(1, () => [])
-      yield* until("the block is read", () => readBlocks.has(2))
+      yield* waitUntil("the block is read", () => readBlocks.has(2))
       node.misbehave(noArchive(1))
       chain.finalized = chain.safe = 2
       yield* reach(2)
@@ -244,7 +245,7 @@ describe("reads and include", () => {
       }
       chain.mine(1, one)
       const { events } = yield* watch({ url: node.url }, [monitor("reads", withRead)])
-      yield* until("the event is read", () => events("reads").length === 1)
+      yield* waitUntil("the event is read", () => events("reads").length === 1)
     }),
   )
 
@@ -336,7 +337,7 @@ describe("reads and include", () => {
         )
         yield* reach(6)
         if (by === "recheck") yield* resources.recheckNetwork("mainnet", { from: 1 })
-        yield* until("the log is found", () => events("late").length > 0)
+        yield* waitUntil("the log is found", () => events("late").length > 0)
         assert.deepStrictEqual(
           events("late").map(({ reads, transaction }) => [reads.n, transaction.status]),
           [["23", "success"]],

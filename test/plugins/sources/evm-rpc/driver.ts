@@ -22,6 +22,7 @@ import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
 import { memoryAnswers } from "../../../support/memory-answers.ts"
+import { waitUntil } from "../../../support/wait.ts"
 
 /** Config that reacts fast enough for a test. */
 export const quick = { poll_interval_ms: 20, confirmations: 0, start: 0, chain_id: 1 }
@@ -49,20 +50,6 @@ export const transferInterests = (version = 1): InterestSet<Selector> => ({
   version,
   interests: [{ id: "transfers", selector: { kind: "event", event: TRANSFER } }],
 })
-
-/** Waits until the condition holds, and fails with `what` if it does not in time. */
-export const until = (what: string, condition: () => boolean, seconds = 60): Effect.Effect<void> =>
-  Effect.callback((resume) => {
-    if (condition()) return resume(Effect.void)
-    const deadline = performance.now() + seconds * 1000
-    const timer = setInterval(() => {
-      const holds = condition()
-      if (!holds && performance.now() < deadline) return
-      clearInterval(timer)
-      resume(holds ? Effect.void : Effect.die(new Error(`this did not happen within ${seconds} s: ${what}`)))
-    }, 4)
-    return Effect.sync(() => clearInterval(timer))
-  })
 
 /** What a run did so far, as the runtime would see it. */
 export class Driven {
@@ -130,7 +117,7 @@ export const drive = Effect.fnUntraced(function* (
       emit: (batch) =>
         Effect.gen(function* () {
           driven.waiting++
-          yield* until("the pipeline takes batches again", () => driven.accepting)
+          yield* waitUntil("the pipeline takes batches again", () => driven.accepting)
           driven.waiting--
           driven.batches.push(batch)
         }),

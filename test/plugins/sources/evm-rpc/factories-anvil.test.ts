@@ -4,8 +4,9 @@ import { endOf } from "../../../../core/model/cursor.ts"
 import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { anvil } from "../../../support/anvil.ts"
 import { emitterCall } from "../../../support/emitter.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, positions, quick, scan, watching } from "./driver.ts"
 import { encodeLog, parseEvent } from "./abi-samples.ts"
-import { drive, makeSource, positions, quick, scan, until, watching } from "./driver.ts"
 import { inRealTime } from "./live.ts"
 
 const MADE = "event Made(address indexed by, string name, address child)"
@@ -35,14 +36,14 @@ describe("a real node", () => {
         ]),
       )
       yield* Effect.promise(() => node.emit(child, [used, used]))
-      yield* until("the child is watched", () => first.driven.upTo === block + 1)
+      yield* waitUntil("the child is watched", () => first.driven.upTo === block + 1)
       const expected = [`${block}:2`, `${block + 1}:0`, `${block + 1}:1`]
       assert.deepStrictEqual(positions(first.driven.events), expected)
       const scanned = yield* scan(source, 0, block + 1, watching(selector))
       assert.deepStrictEqual(positions(scanned.flatMap(({ events }) => events)), expected)
 
       yield* Effect.promise(() => node.reorg(2))
-      yield* until("the fork is seen", () => first.driven.exit !== undefined)
+      yield* waitUntil("the fork is seen", () => first.driven.exit !== undefined)
       assert.deepStrictEqual(first.driven.outcome, { ...first.driven.outcome!, from: endOf(block - 1) } as object)
       const kept = first.driven.batches.flatMap(({ records = [] }) => records)
       const second = yield* drive(source, {
@@ -52,7 +53,7 @@ describe("a real node", () => {
         records: kept.filter(({ cursor }) => cursor.primary < block),
       })
       yield* Effect.promise(() => node.emit(child, [used]))
-      yield* until("the fork is read", () => second.driven.upTo === block + 2)
+      yield* waitUntil("the fork is read", () => second.driven.upTo === block + 2)
       assert.deepStrictEqual(positions(second.driven.events), [])
     }),
   )

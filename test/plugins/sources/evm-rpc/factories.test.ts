@@ -5,10 +5,11 @@ import { decodeConfig } from "../../../../core/plugin/decode-config.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
-import { CREATED, created, FACTORY } from "../../../support/factory.ts"
+import { created, CREATED, FACTORY } from "../../../support/factory.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, idOf, jsonOf, positions, scan, watching } from "./driver.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, idOf, jsonOf, positions, scan, until, watching } from "./driver.ts"
 import { childrenOf, factory, moved, ofChildren, recordsOf, resumed, source, spy } from "./factory-support.ts"
 import { live } from "./live.ts"
 
@@ -93,7 +94,7 @@ describe("the contracts that a factory made", () => {
         const node = yield* simulatedNode(new SimulatedChain().mine(blocks, logs))
         const evm = yield* source(node)
         const { driven } = yield* drive(evm, { interests: watching(ofChildren()) })
-        yield* until("the head is reached", () => driven.upTo === blocks)
+        yield* waitUntil("the head is reached", () => driven.upTo === blocks)
         assert.deepStrictEqual(positions(driven.events), expected(blocks))
         assert.deepStrictEqual(childrenOf(recordsOf(driven)), { "20": "3:1", "21": "5:1" })
         const [first] = driven.events
@@ -120,7 +121,7 @@ describe("the contracts that a factory made", () => {
       const calls = spy(node)
       const evm = yield* source(node, { max_block_range: 20 })
       const { driven } = yield* drive(evm, { interests: watching(ofChildren()) })
-      yield* until("the head is reached", () => driven.upTo === 1100)
+      yield* waitUntil("the head is reached", () => driven.upTo === 1100)
       const first = Array.from({ length: 110 }, (_, i) => 9 + 10 * i)
       assert.deepStrictEqual(
         positions(driven.events),
@@ -132,11 +133,11 @@ describe("the contracts that a factory made", () => {
       assert.isAtMost(ranges.length, 52 * 2)
       const before = node.count("eth_getLogs")
       chain.mine(5, [moved(1050)])
-      yield* until("new blocks are read", () => driven.upTo === 1105)
+      yield* waitUntil("new blocks are read", () => driven.upTo === 1105)
       assert.isAtMost(node.count("eth_getLogs") - before, 5)
       assert.strictEqual(positions(driven.events).at(-1), "1105:0")
       chain.mine(1, [created(5), moved(5)])
-      yield* until("a new one is read", () => driven.upTo === 1106)
+      yield* waitUntil("a new one is read", () => driven.upTo === 1106)
       assert.strictEqual(positions(driven.events).at(-1), "1106:1")
     }),
   )
@@ -160,7 +161,7 @@ describe("the contracts that a factory made", () => {
         ],
       }
       const { driven } = yield* drive(evm, { interests })
-      yield* until("the head is reached", () => driven.upTo === 120)
+      yield* waitUntil("the head is reached", () => driven.upTo === 120)
       assert.lengthOf(driven.events, 200)
       for (const { interests } of driven.events) assert.deepStrictEqual(interests, ["a", "b"])
       assert.lengthOf(Object.keys(childrenOf(recordsOf(driven))), total)
@@ -169,7 +170,7 @@ describe("the contracts that a factory made", () => {
       assert.isTrue(calls.every(({ filter }) => (filter?.address?.length ?? 0) <= 500))
       assert.isTrue(calls.every(({ filter, method }) => method !== "eth_getLogs" || filter.topics?.[0].length > 0))
       const again = yield* drive(evm, { interests, ...resumed(driven, endOf(60)) })
-      yield* until("the head is reached again", () => again.driven.upTo === 120)
+      yield* waitUntil("the head is reached again", () => again.driven.upTo === 120)
       assert.lengthOf(again.driven.events, 120)
       assert.deepStrictEqual(recordsOf(again.driven), [])
     }),
@@ -182,7 +183,7 @@ describe("the contracts that a factory made", () => {
         new SimulatedChain().mine(1, [{ ...created(20), data: "0x12" }, created(0), created(21), moved(21)]),
       )
       const { driven } = yield* drive(yield* source(node), { interests: watching(ofChildren()) })
-      yield* until("the head is reached", () => driven.upTo === 1)
+      yield* waitUntil("the head is reached", () => driven.upTo === 1)
       assert.deepStrictEqual(positions(driven.events), ["1:3"])
       assert.deepStrictEqual(driven.troubles, [])
     }),
@@ -205,7 +206,7 @@ describe("a contract whose logs could not be read at once", () => {
             ? { error: { code: -32603, message: "out of order" } }
             : undefined
         const { driven } = yield* drive(yield* source(node), { interests: watching(ofChildren()) })
-        yield* until("the head is reached", () => driven.upTo === blocks + 1)
+        yield* waitUntil("the head is reached", () => driven.upTo === blocks + 1)
         assert.isAbove(failures, 1)
         assert.deepStrictEqual(positions(driven.events), ["1:1"])
         assert.deepStrictEqual(childrenOf(recordsOf(driven)), { "20": "1:0" })
@@ -228,14 +229,14 @@ describe("what is known of a factory", () => {
     Effect.gen(function* () {
       const { chain, node, evm } = yield* quiet
       const first = yield* drive(evm, { interests: watching(ofChildren()) })
-      yield* until("the head is reached", () => first.driven.upTo === 211)
+      yield* waitUntil("the head is reached", () => first.driven.upTo === 211)
       yield* first.stop
       chain
         .mine(1, [moved(20), created(21), moved(21), created(22), moved(22)])
         .mine(1, [moved(20), moved(21), moved(22)])
       const calls = spy(node)
       const second = yield* drive(evm, { interests: watching(ofChildren()), ...resumed(first.driven) })
-      yield* until("new blocks are read", () => second.driven.upTo === 213)
+      yield* waitUntil("new blocks are read", () => second.driven.upTo === 213)
       assert.deepStrictEqual(positions(second.driven.events), ["212:0", "212:2", "212:4", "213:0", "213:1", "213:2"])
       assert.isTrue(
         calls.every(({ filter }) => filter?.fromBlock === undefined),
@@ -255,7 +256,7 @@ describe("what is known of a factory", () => {
         anchors: [],
         records,
       })
-      yield* until("the rest is read", () => third.driven.upTo === 213)
+      yield* waitUntil("the rest is read", () => third.driven.upTo === 213)
       assert.deepStrictEqual(positions(third.driven.events), ["212:4", "213:0", "213:1", "213:2"])
       assert.deepStrictEqual(childrenOf(recordsOf(third.driven)), { "22": "212:3" })
     }),
@@ -267,7 +268,7 @@ describe("what is known of a factory", () => {
       const { chain, node, evm } = yield* quiet
       const other = { id: "other", selector: { kind: "event", event: TRANSFER, address: addressOf(21) } as const }
       const { driven } = yield* drive(evm, { interests: { version: 1, interests: [other] } })
-      yield* until("the head is reached", () => driven.upTo === 211)
+      yield* waitUntil("the head is reached", () => driven.upTo === 211)
       let isPruned = true
       node.fault = (method, [filter]) =>
         isPruned && method === "eth_getLogs" && filter.fromBlock !== undefined
@@ -276,7 +277,7 @@ describe("what is known of a factory", () => {
       driven.interests = { version: 2, interests: [other, { id: "watch", selector: ofChildren() }] }
       for (let block = 212; block < 220; block++) {
         chain.mine(1, [moved(20), moved(21)])
-        yield* until("a new block is read", () => driven.upTo === block)
+        yield* waitUntil("a new block is read", () => driven.upTo === block)
       }
       const { pending, interests } = driven.batches.at(-1)!
       assert.strictEqual(interests, 2)
@@ -287,10 +288,10 @@ describe("what is known of a factory", () => {
       assert.deepStrictEqual([...pending!.keys()], ["watch"])
       assert.isTrue(driven.events.every(({ interests }) => interests[0] === "other"))
       isPruned = false
-      yield* until("the past is known", () => driven.batches.at(-1)!.pending!.size === 0)
+      yield* waitUntil("the past is known", () => driven.batches.at(-1)!.pending!.size === 0)
       assert.strictEqual(childrenOf(recordsOf(driven))["20"], "11:0")
       chain.mine(1, [moved(20), moved(21)])
-      yield* until("a block is read with it", () => driven.upTo === 220)
+      yield* waitUntil("a block is read with it", () => driven.upTo === 220)
       const last = driven.events.slice(-2).map(({ interests }) => interests)
       assert.deepStrictEqual(last, [["watch"], ["other"]])
     }),
@@ -308,15 +309,15 @@ describe("what is known of a factory", () => {
           ? { error: { code: -32000, message: "the history is not available" } }
           : undefined
       const first = yield* drive(evm, { interests, cursor: start, start })
-      yield* until("the first part is read", () => (recordsOf(first.driven).at(-1)?.cursor.primary ?? 0) >= 54)
-      yield* until("it is told", () => first.driven.trouble?.includes("the history is not available") === true)
+      yield* waitUntil("the first part is read", () => (recordsOf(first.driven).at(-1)?.cursor.primary ?? 0) >= 54)
+      yield* waitUntil("it is told", () => first.driven.trouble?.includes("the history is not available") === true)
       assert.match(first.driven.trouble!, /made in blocks 5 to 189, read up to 104: .*the history is not available/)
       assert.isTrue(first.driven.batches.every(({ upTo, events }) => upTo.primary === 189 && events.length === 0))
       yield* first.stop
       failing = false
       const calls = spy(node)
       const second = yield* drive(evm, { interests, start, ...resumed(first.driven, start) })
-      yield* until("the head is reached", () => second.driven.upTo === 211)
+      yield* waitUntil("the head is reached", () => second.driven.upTo === 211)
       assert.deepStrictEqual(positions(second.driven.events).slice(0, 2), ["190:0", "191:0"])
       assert.lengthOf(second.driven.events, 22)
       assert.isAtLeast(
@@ -337,10 +338,10 @@ describe("what is known of a factory", () => {
       const evm = yield* source(yield* simulatedNode(chain), { max_block_range: 10 })
       const other = { id: "other", selector: { kind: "event", event: TRANSFER, address: addressOf(21) } as const }
       const { driven } = yield* drive(evm, { interests: { version: 1, interests: [other] } })
-      yield* until("the first round is under way", () => driven.upTo >= 100)
+      yield* waitUntil("the first round is under way", () => driven.upTo >= 100)
       const late = { id: "watch", selector: ofChildren({ start: 643 }) }
       driven.interests = { version: 2, interests: [other, late] }
-      yield* until("the head is reached", () => driven.upTo === 846)
+      yield* waitUntil("the head is reached", () => driven.upTo === 846)
       assert.strictEqual(driven.events.filter(({ interests }) => interests[0] === "watch").length, 200)
     }),
   )
@@ -350,20 +351,20 @@ describe("what is known of a factory", () => {
     Effect.gen(function* () {
       const { chain, evm } = yield* quiet
       const { driven } = yield* drive(evm, { interests: watching(ofChildren()) })
-      yield* until("the head is reached", () => driven.upTo === 211)
+      yield* waitUntil("the head is reached", () => driven.upTo === 211)
       assert.lengthOf(recordsOf(driven), 2)
       driven.interests = watching({ kind: "event", event: TRANSFER, address: addressOf(21) }, 2)
       chain.mine(1, [created(23)])
-      yield* until("a block is read without it", () => driven.upTo === 212)
+      yield* waitUntil("a block is read without it", () => driven.upTo === 212)
       assert.deepStrictEqual(recordsOf(driven), [])
       driven.interests = watching(ofChildren(), 3)
-      yield* until(
+      yield* waitUntil(
         "its past is known again",
         () => driven.batches.at(-1)!.interests === 3 && recordsOf(driven).length === 3,
       )
       assert.deepStrictEqual(childrenOf(recordsOf(driven)), { "20": "11:0", "23": "212:0" })
       chain.mine(1, [moved(20), moved(23)])
-      yield* until("a block is read with it", () => driven.upTo === 213)
+      yield* waitUntil("a block is read with it", () => driven.upTo === 213)
       assert.deepStrictEqual(positions(driven.events).slice(-2), ["213:0", "213:1"])
     }),
   )
@@ -375,19 +376,19 @@ describe("what is known of a factory", () => {
       const chain = new SimulatedChain().mine(15, made)
       const evm = yield* source(yield* simulatedNode(chain))
       const { driven } = yield* drive(evm, { interests: watching(ofChildren()) })
-      yield* until("the head is reached", () => driven.upTo === 15)
+      yield* waitUntil("the head is reached", () => driven.upTo === 15)
       assert.lengthOf(recordsOf(driven), 1501)
       driven.interests = watching({ kind: "event", event: TRANSFER, address: addressOf(21) }, 2)
       chain.mine(1, [created(23)])
-      yield* until("a block is read without it", () => driven.upTo === 16)
+      yield* waitUntil("a block is read without it", () => driven.upTo === 16)
       const left = recordsOf(driven)
       assert.isAbove(left.length, 100)
       assert.isTrue(left.every(({ value }) => value.startsWith("0x")))
       driven.interests = watching(ofChildren(), 3)
-      yield* until("its past is known again", () => recordsOf(driven).some(({ value }) => value === "followed"))
+      yield* waitUntil("its past is known again", () => recordsOf(driven).some(({ value }) => value === "followed"))
       assert.lengthOf(Object.keys(childrenOf(recordsOf(driven))), 1501)
       chain.mine(1, [moved(23), moved(10_100), moved(11_599)])
-      yield* until("a block is read with it", () => driven.upTo === 17)
+      yield* waitUntil("a block is read with it", () => driven.upTo === 17)
       assert.deepStrictEqual(positions(driven.events), ["17:0", "17:1", "17:2"])
     }),
   )

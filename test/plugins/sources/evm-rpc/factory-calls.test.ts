@@ -5,7 +5,8 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { created } from "../../../support/factory.ts"
-import { drive, idOf, jsonOf, scan, until, watching } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, idOf, jsonOf, scan, watching } from "./driver.ts"
 import { childrenOf, factory, moved, ofChildren, recordsOf, resumed, source } from "./factory-support.ts"
 import { live } from "./live.ts"
 import { callData, places, TRANSFER_CALL } from "./selector-support.ts"
@@ -50,7 +51,7 @@ describe("calls of the contracts that a factory made", () => {
         const node = yield* simulatedNode(new SimulatedChain().mine(blocks, logs, transactions))
         const evm = yield* source(node)
         const { driven } = yield* drive(evm, { interests: watching(callsOfChildren) })
-        yield* until("the head is reached", () => driven.upTo === blocks)
+        yield* waitUntil("the head is reached", () => driven.upTo === blocks)
         assert.deepStrictEqual(places(driven.events), expected(blocks))
         assert.deepStrictEqual(childrenOf(recordsOf(driven)), { "20": "3:1", "21": "5:0" })
         assert.deepStrictEqual(driven.troubles, [])
@@ -79,7 +80,7 @@ describe("calls of the contracts that a factory made", () => {
       const chain = new SimulatedChain().mine(600, make, calling)
       const node = yield* simulatedNode(chain)
       const { driven } = yield* drive(yield* source(node), { interests: watching(callsOfChildren) })
-      yield* until("the head is reached", () => driven.upTo === 600)
+      yield* waitUntil("the head is reached", () => driven.upTo === 600)
       const wanted = Array.from({ length: 600 }, (_, number) => number).filter(made)
       assert.deepStrictEqual(
         places(driven.events),
@@ -104,13 +105,13 @@ describe("calls of the contracts that a factory made", () => {
         ],
       }
       const first = yield* drive(evm, { interests })
-      yield* until("the head is reached", () => first.driven.upTo === 110)
+      yield* waitUntil("the head is reached", () => first.driven.upTo === 110)
       yield* first.stop
       chain
         .mine(1, [moved(20), created(21), moved(21)], [call(20), call(21), call(21)])
         .mine(1, [moved(21)], [call(20), call(21)])
       const second = yield* drive(evm, { interests, ...resumed(first.driven) })
-      yield* until("new blocks are read", () => second.driven.upTo === 112)
+      yield* waitUntil("new blocks are read", () => second.driven.upTo === 112)
       const log = (index: number) => 2 ** 20 + index
       const rest = ["111:2", "111:3", `111:${log(0)}`, `111:${log(2)}`, "112:1", "112:2", `112:${log(0)}`]
       assert.deepStrictEqual(places(second.driven.events), ["111:1", ...rest])
@@ -124,7 +125,7 @@ describe("calls of the contracts that a factory made", () => {
         anchors: [],
         records: recordsOf(first.driven),
       })
-      yield* until("the rest is read", () => third.driven.upTo === 112)
+      yield* waitUntil("the rest is read", () => third.driven.upTo === 112)
       assert.deepStrictEqual(places(third.driven.events), rest)
     }),
   )

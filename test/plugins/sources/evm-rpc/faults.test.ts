@@ -6,7 +6,8 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { answer } from "../../../../server/devnet/simulated/methods.ts"
 import { type Fault, simulatedNode, SimulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, positions, quick, scan, secretsFrom, until } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, positions, quick, scan, secretsFrom } from "./driver.ts"
 import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
@@ -54,7 +55,7 @@ describe("limits of ranges", () => {
         }
         const source = yield* makeSource({ ...quick, url: node.url, max_block_range: 300 })
         const { driven } = yield* drive(source)
-        yield* until("the head is reached", () => driven.upTo === 400)
+        yield* waitUntil("the head is reached", () => driven.upTo === 400)
         assert.deepStrictEqual(positions(driven.events), all(400))
         assert.isAtMost(refusals, 4 * most) // ranges in flight at the same time learn it at the same time
         assert.deepStrictEqual(driven.troubles, [])
@@ -75,7 +76,7 @@ describe("limits of ranges", () => {
       }
       const source = yield* makeSource({ ...quick, url: node.url, max_block_range: 100 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 400)
+      yield* waitUntil("the head is reached", () => driven.upTo === 400)
       assert.deepStrictEqual(positions(driven.events), all(400))
       assert.isTrue(spans.every((blocks) => blocks === 100 || blocks === 37))
       assert.match(driven.troubles[0]!, /daily request count/)
@@ -102,7 +103,7 @@ describe("limits of ranges", () => {
       }
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 3)
+      yield* waitUntil("the head is reached", () => driven.upTo === 3)
       assert.isAtLeast(answered! - refused!, 950)
     }),
   )
@@ -135,7 +136,7 @@ describe("answers that are none", () => {
         node.fault = (method) => (method === "eth_getLogs" && left-- > 0 ? fault : undefined)
         const source = yield* makeSource({ ...quick, url: node.url })
         const { driven } = yield* drive(source)
-        yield* until("the head is reached", () => driven.upTo === 100)
+        yield* waitUntil("the head is reached", () => driven.upTo === 100)
         assert.deepStrictEqual(positions(driven.events), all(100))
         assert.isAtLeast(driven.troubles.length, 1)
         assert.strictEqual(driven.trouble, null)
@@ -178,7 +179,7 @@ describe("answers that are none", () => {
       node.batches = false
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 100)
+      yield* waitUntil("the head is reached", () => driven.upTo === 100)
       assert.deepStrictEqual(positions(driven.events), all(100))
     }),
   )
@@ -193,7 +194,7 @@ describe("logs that are missing", () => {
       lazy.fault = (method) => (method === "eth_getLogs" ? { result: [] } : undefined)
       const source = yield* makeSource({ ...quick, urls: [lazy.url, good.url] })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 5)
+      yield* waitUntil("the head is reached", () => driven.upTo === 5)
       assert.deepStrictEqual(positions(driven.events), all(5))
     }),
   )
@@ -217,7 +218,7 @@ describe("logs that are missing", () => {
         })),
       }
       const { driven } = yield* drive(source, { interests })
-      yield* until("the head is reached", () => driven.upTo === 5)
+      yield* waitUntil("the head is reached", () => driven.upTo === 5)
       assert.deepStrictEqual(
         positions(driven.events),
         [1, 2, 3, 4, 5].flatMap((number) => [`${number}:0`, `${number}:1`]),
@@ -233,7 +234,7 @@ describe("logs that are missing", () => {
       node.fault = (method) => (method === "eth_getLogs" ? { result: [] } : undefined)
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 5)
+      yield* waitUntil("the head is reached", () => driven.upTo === 5)
       assert.strictEqual(node.count("eth_getLogs"), 6 + 2 * 5) // blocks 0 to 5, then twice those in doubt
       assert.deepStrictEqual(driven.troubles, [])
     }),
@@ -246,7 +247,7 @@ describe("logs that are missing", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 5)
+      yield* waitUntil("the head is reached", () => driven.upTo === 5)
       assert.deepStrictEqual(positions(driven.events), all(5))
     }),
   )
@@ -267,7 +268,7 @@ describe("logs that are missing", () => {
       }
       const source = yield* makeSource({ ...quick, urls: [behind.url, good.url], max_block_range: 50 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 300)
+      yield* waitUntil("the head is reached", () => driven.upTo === 300)
       assert.deepStrictEqual(positions(driven.events), all(300))
     }),
   )
@@ -286,7 +287,7 @@ describe("logs that are missing", () => {
       }
       const source = yield* makeSource({ ...quick, urls: [young.url, good.url], max_block_range: 10 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 300)
+      yield* waitUntil("the head is reached", () => driven.upTo === 300)
       assert.deepStrictEqual(positions(driven.events), all(300))
       assert.isAtMost(refusals, 8)
       assert.isAtLeast(young.count("eth_getLogs"), 10)
@@ -302,15 +303,15 @@ describe("nodes that come and go", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 10)
+      yield* waitUntil("the head is reached", () => driven.upTo === 10)
       yield* Effect.promise(() => node.stop())
-      yield* until("the trouble is told", () => driven.trouble !== null)
+      yield* waitUntil("the trouble is told", () => driven.trouble !== null)
       assert.include(driven.trouble!, `127.0.0.1:${node.port}`)
       chain.mine(5, valued)
       const again = yield* Effect.promise(() => SimulatedNode.start(chain, node.port))
       yield* Effect.addFinalizer(() => Effect.promise(() => again.stop()))
-      yield* until("it goes on", () => driven.upTo === 15)
-      yield* until("the trouble is over", () => driven.trouble === null)
+      yield* waitUntil("it goes on", () => driven.upTo === 15)
+      yield* waitUntil("the trouble is over", () => driven.trouble === null)
       assert.deepStrictEqual(positions(driven.events), all(15))
     }),
   )
@@ -322,19 +323,19 @@ describe("nodes that come and go", () => {
       const [first, second] = [yield* simulatedNode(chain), yield* simulatedNode(chain)]
       const source = yield* makeSource({ ...quick, urls: [first.url, second.url] })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 10)
+      yield* waitUntil("the head is reached", () => driven.upTo === 10)
       assert.strictEqual(second.count("eth_getLogs"), 0)
       first.fault = () => "drop"
       chain.mine(1, valued)
-      yield* until("the second takes over", () => driven.upTo === 11)
+      yield* waitUntil("the second takes over", () => driven.upTo === 11)
       assert.isAtLeast(second.count("eth_getLogs"), 1)
       assert.deepStrictEqual(driven.troubles, [])
       first.fault = () => undefined
       const before = first.count("eth_getBlockByNumber")
-      yield* until("the first is used again", () => first.count("eth_getBlockByNumber") > before + 2)
+      yield* waitUntil("the first is used again", () => first.count("eth_getBlockByNumber") > before + 2)
       const served = second.count("eth_getLogs")
       chain.mine(1, valued)
-      yield* until("the first serves", () => driven.upTo === 12)
+      yield* waitUntil("the first serves", () => driven.upTo === 12)
       assert.strictEqual(second.count("eth_getLogs"), served)
     }),
   )
@@ -346,10 +347,10 @@ describe("nodes that come and go", () => {
       const [stuck, good] = [yield* simulatedNode(chain), yield* simulatedNode(chain)]
       const source = yield* makeSource({ ...quick, urls: [stuck.url, good.url] })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 10)
+      yield* waitUntil("the head is reached", () => driven.upTo === 10)
       stuck.lag = 3
       chain.mine(3, valued)
-      yield* until("the other one is followed", () => driven.upTo === 13)
+      yield* waitUntil("the other one is followed", () => driven.upTo === 13)
       assert.deepStrictEqual(positions(driven.events), all(13))
     }),
   )
@@ -365,11 +366,11 @@ describe("nodes that come and go", () => {
       const source = yield* makeSource({ ...quick, urls: [wrong.url, right.url] })
       yield* source.start
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 10)
+      yield* waitUntil("the head is reached", () => driven.upTo === 10)
       assert.strictEqual(wrong.count("eth_getLogs"), 0)
       const lonely = yield* makeSource({ ...quick, urls: [wrong.url] })
       const run = yield* drive(lonely)
-      yield* until("the run ends", () => run.driven.exit !== undefined)
+      yield* waitUntil("the run ends", () => run.driven.exit !== undefined)
       assert.include(JSON.stringify(run.driven.exit), "SourceRefused")
     }),
   )
@@ -406,7 +407,7 @@ describe("nodes that come and go", () => {
       }
       const source = yield* makeSource({ ...quick, url: node.url, requests_per_second: 20 })
       yield* drive(source)
-      yield* until("some were sent", () => times.length >= 40)
+      yield* waitUntil("some were sent", () => times.length >= 40)
       assert.isAtLeast(times.at(-1)! - times[0]!, 800)
     }),
   )

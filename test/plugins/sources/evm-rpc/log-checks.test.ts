@@ -15,8 +15,9 @@ import { lacksMethod } from "../../../../server/devnet/simulated/faults/transpor
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { created } from "../../../support/factory.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, positions, quick, watching } from "./driver.ts"
 import { moved, ofChildren } from "./factory-support.ts"
-import { drive, makeSource, positions, quick, until, watching } from "./driver.ts"
 import { live } from "./live.ts"
 
 const noReceipts = lacksMethod("eth_getBlockReceipts")
@@ -53,14 +54,14 @@ const follow = Effect.fnUntraced(function* (
         .filter(({ log }) => address.includes(log.address))
         .map(({ block, index }) => `${block}:${index}`),
     )
-  const atHead = until("the head is reached", () => driven.upTo === chain.head.number)
+  const atHead = waitUntil("the head is reached", () => driven.upTo === chain.head.number)
   return {
     node: nodes[0]!,
     driven,
     atHead,
     complete: Effect.map(atHead, assertComplete),
     stopped: Effect.map(
-      until("there is an error", () => driven.trouble !== null),
+      waitUntil("there is an error", () => driven.trouble !== null),
       assertComplete,
     ),
   }
@@ -216,7 +217,7 @@ describe("logs that are numbered differently", () => {
       })
       const source = yield* makeSource({ ...quick, urls: [node.url] })
       const { driven } = yield* drive(source, { interests: watching(ofChildren()) })
-      yield* until("the head is reached", () => driven.upTo === 100)
+      yield* waitUntil("the head is reached", () => driven.upTo === 100)
       assert.deepStrictEqual(positions(driven.events), ["10:2", "90:2"])
     }),
   )
@@ -238,7 +239,7 @@ describe("logs that are numbered differently", () => {
           : undefined
       const source = yield* makeSource({ ...quick, urls: [first.url, second.url] })
       const { driven } = yield* drive(source, { interests: watching(ofChildren()) })
-      yield* until("the head is reached", () => driven.upTo === 100)
+      yield* waitUntil("the head is reached", () => driven.upTo === 100)
       assert.deepStrictEqual(
         driven.events.map(({ cursor }) => cursor.primary),
         [10, 90],

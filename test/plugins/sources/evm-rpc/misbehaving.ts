@@ -12,7 +12,8 @@ import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { Random } from "../../../../server/devnet/simulated/random.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { fastClock, withTimeout } from "../../../simulation/clock.ts"
-import { drive, type Driven, makeSource, outside, quick, secretsFrom, until } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, type Driven, makeSource, outside, quick, secretsFrom } from "./driver.ts"
 
 /** How many times faster than the machine's the source's clock runs. */
 const SPEED = 50
@@ -185,7 +186,7 @@ const play = Effect.fnUntraced(function* (
     }
     mine()
     yield* goOn
-    yield* Effect.timeoutOption(until("the block is seen", isAtHead), BLOCK_MS)
+    yield* Effect.timeoutOption(waitUntil("the block is seen", isAtHead), BLOCK_MS)
     if (step % LOOK_EVERY === 0) problems.push(...(yield* caughtUp(`after ${step} blocks`)))
   }
   mischief.heal()

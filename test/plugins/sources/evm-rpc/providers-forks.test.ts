@@ -7,7 +7,8 @@ import { overloaded } from "../../../../server/devnet/simulated/faults/limits.ts
 import { drops } from "../../../../server/devnet/simulated/faults/transport.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, idOf, makeSource, positions, quick, scan, until, watching } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, idOf, makeSource, positions, quick, scan, watching } from "./driver.ts"
 import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
@@ -34,14 +35,14 @@ describe("what looks like a fork", () => {
       behind.misbehave(staysBehind(25))
       const source = yield* makeSource({ ...quick, urls: [first.url, behind.url] })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 50)
+      yield* waitUntil("the head is reached", () => driven.upTo === 50)
       for (let i = 0; i < 2; i++) {
         const asked = behind.count("eth_getBlockByNumber")
         const heal = first.misbehave(drops())
-        yield* until("the one behind is asked", () => behind.count("eth_getBlockByNumber") > asked + 2)
+        yield* waitUntil("the one behind is asked", () => behind.count("eth_getBlockByNumber") > asked + 2)
         heal()
         chain.mine(1, valued)
-        yield* until("the next block is read", () => driven.upTo === chain.head.number)
+        yield* waitUntil("the next block is read", () => driven.upTo === chain.head.number)
       }
       assert.strictEqual(driven.exit, undefined)
       assert.deepStrictEqual(positions(driven.events), all(52))
@@ -55,11 +56,11 @@ describe("what looks like a fork", () => {
       const [liar, good] = [yield* simulatedNode(chain), yield* simulatedNode(chain)]
       const source = yield* makeSource({ ...quick, urls: [liar.url, good.url] })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 30)
+      yield* waitUntil("the head is reached", () => driven.upTo === 30)
       liar.misbehave(ownFork(1, 3))
       for (let i = 0; i < 8; i++) {
         chain.mine(1, valued)
-        yield* until("the next block is read", () => driven.upTo === chain.head.number)
+        yield* waitUntil("the next block is read", () => driven.upTo === chain.head.number)
         yield* Effect.sleep("200 millis") // long enough for the liar to be tried again now and then
       }
       assert.strictEqual(driven.exit, undefined)
@@ -77,7 +78,7 @@ describe("what looks like a fork", () => {
         chain.reorg(3, { length: 4 })
         const urls = isFirst ? [stale.url, good.url] : [good.url, stale.url]
         const { driven } = yield* drive(yield* makeSource({ ...quick, urls }), { cursor: endOf(30), anchors })
-        yield* until("the run ends", () => driven.exit !== undefined)
+        yield* waitUntil("the run ends", () => driven.exit !== undefined)
         assert.deepStrictEqual((driven.outcome as any).from, endOf(27))
       }
     }),
@@ -90,7 +91,7 @@ describe("what looks like a fork", () => {
         const { chain, stale, good } = yield* staleAndGood(head)
         const source = yield* makeSource({ ...quick, urls: [stale.url, good.url] })
         const { driven } = yield* drive(source, { cursor: endOf(20), anchors: anchorsOf(chain, 20) })
-        yield* until("the head is reached", () => driven.upTo === head || driven.exit !== undefined)
+        yield* waitUntil("the head is reached", () => driven.upTo === head || driven.exit !== undefined)
         assert.strictEqual(driven.exit, undefined)
         assert.isTrue(driven.anchors.every(({ primary, hash }) => chain.at(primary)!.hash === hash))
       }
@@ -106,7 +107,7 @@ describe("what looks like a fork", () => {
         liar.misbehave(ownFork(1, 120))
         const urls = isFirst ? [liar.url, good.url] : [good.url, liar.url]
         const { driven } = yield* drive(yield* makeSource({ ...quick, urls, max_block_range: 10 }))
-        yield* until("the head is reached", () => driven.upTo === 150 || driven.exit !== undefined)
+        yield* waitUntil("the head is reached", () => driven.upTo === 150 || driven.exit !== undefined)
         const forks = driven.anchors.filter(({ primary }) => primary > 30)
         assert.strictEqual(new Set(forks.map(({ primary, hash }) => chain.at(primary)!.hash === hash)).size, 1)
       }
@@ -120,16 +121,16 @@ describe("what looks like a fork", () => {
       const [liar, good] = [yield* simulatedNode(chain), yield* simulatedNode(chain)]
       liar.misbehave(ownFork(1, 90))
       const { driven, stop } = yield* drive(yield* makeSource({ ...quick, url: liar.url }))
-      yield* until("the head is reached", () => driven.upTo === 110)
+      yield* waitUntil("the head is reached", () => driven.upTo === 110)
       yield* stop
       const anchors = driven.anchors.filter(({ primary }) => primary <= 40)
       for (const urls of [[good.url], [liar.url, good.url]]) {
         const rewound = yield* drive(yield* makeSource({ ...quick, urls }), { cursor: endOf(40), anchors })
         if (urls.length === 2) {
-          yield* until("it reads on", () => rewound.driven.upTo > 40)
+          yield* waitUntil("it reads on", () => rewound.driven.upTo > 40)
           liar.misbehave(drops())
         }
-        yield* until("the fork is found", () => rewound.driven.exit !== undefined)
+        yield* waitUntil("the fork is found", () => rewound.driven.exit !== undefined)
         assert.deepStrictEqual((rewound.driven.outcome as any).from, endOf(20))
       }
     }),
@@ -144,7 +145,7 @@ describe("what looks like a fork", () => {
       const source = yield* makeSource({ ...quick, urls: [liar.url, good.url] })
       const { driven } = yield* drive(source)
       for (let i = 0; i < 10; i++) {
-        yield* until("the head is read", () => driven.upTo === chain.head.number)
+        yield* waitUntil("the head is read", () => driven.upTo === chain.head.number)
         chain.mine(1, valued)
       }
       assert.strictEqual(driven.exit, undefined)
@@ -189,11 +190,11 @@ describe("a node that recovers", () => {
       const source = yield* makeSource({ ...quick, url: node.url })
       const heal = node.misbehave(overloaded())
       const { driven } = yield* drive(source)
-      yield* until("the trouble is told", () => driven.trouble !== null)
+      yield* waitUntil("the trouble is told", () => driven.trouble !== null)
       assert.match(driven.trouble!, /no backend is currently healthy/)
       heal()
-      yield* until("the head is reached", () => driven.upTo === 10)
-      yield* until("the trouble is over", () => driven.trouble === null)
+      yield* waitUntil("the head is reached", () => driven.upTo === 10)
+      yield* waitUntil("the trouble is over", () => driven.trouble === null)
       assert.deepStrictEqual(positions(driven.events), all(10))
     }),
   )
@@ -207,9 +208,9 @@ describe("a node that recovers", () => {
       node.misbehave(tagsGoDown(20))
       const source = yield* makeSource({ ...quick, url: node.url, confirmations: "finalized" })
       const { driven } = yield* drive(source)
-      yield* until("block 50 is handed over", () => driven.upTo === 50)
+      yield* waitUntil("block 50 is handed over", () => driven.upTo === 50)
       chain.finalized = 60
-      yield* until("block 60 is handed over", () => driven.upTo === 60)
+      yield* waitUntil("block 60 is handed over", () => driven.upTo === 60)
       assert.strictEqual(driven.exit, undefined)
       assert.deepStrictEqual(positions(driven.events), all(60))
     }),

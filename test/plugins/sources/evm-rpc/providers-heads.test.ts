@@ -6,7 +6,8 @@ import { inventedHead, pruned } from "../../../../server/devnet/simulated/faults
 import { rawBlock } from "../../../../server/devnet/simulated/methods.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, positions, quick, until } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, positions, quick } from "./driver.ts"
 import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
@@ -21,11 +22,11 @@ describe("a head that nobody has", () => {
         const [liar, good] = [yield* simulatedNode(chain), yield* simulatedNode(chain)]
         const source = yield* makeSource({ ...quick, urls: [liar.url, good.url] })
         const { driven } = yield* drive(source)
-        yield* until("the head is reached", () => driven.upTo === 20)
+        yield* waitUntil("the head is reached", () => driven.upTo === 20)
         liar.misbehave(inventedHead(ahead))
         for (let i = 0; i < 5; i++) {
           chain.mine(1, valued)
-          yield* until("the next block is read", () => driven.upTo === chain.head.number)
+          yield* waitUntil("the next block is read", () => driven.upTo === chain.head.number)
         }
         assert.deepStrictEqual(positions(driven.events), all(25))
         assert.strictEqual(driven.exit, undefined)
@@ -39,13 +40,13 @@ describe("a head that nobody has", () => {
       const [liar, good] = [yield* simulatedNode(chain), yield* simulatedNode(chain)]
       const source = yield* makeSource({ ...quick, urls: [liar.url, good.url] })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 20)
+      yield* waitUntil("the head is reached", () => driven.upTo === 20)
       const invented = rawBlock(new SimulatedChain({ seed: "invented" }).mine(60).head, false)
       liar.fault = (method, [tag]) =>
         method === "eth_getBlockByNumber" && (tag === "latest" || Number(tag) === 60) ? { result: invented } : undefined
       for (let i = 0; i < 3; i++) {
         chain.mine(1, valued)
-        yield* until("the next block is read", () => driven.upTo === chain.head.number)
+        yield* waitUntil("the next block is read", () => driven.upTo === chain.head.number)
       }
       assert.deepStrictEqual(positions(driven.events), all(23))
     }),
@@ -59,9 +60,9 @@ describe("a head that nobody has", () => {
       liar.misbehave(inventedHead(1000))
       const source = yield* makeSource({ ...quick, urls: [liar.url, good.url], confirmations: 10, max_block_range: 7 })
       const { driven } = yield* drive(source)
-      yield* until("what is deep enough is read", () => driven.upTo >= 290)
+      yield* waitUntil("what is deep enough is read", () => driven.upTo >= 290)
       chain.mine(1, valued)
-      yield* until("the next block is read", () => driven.upTo >= 291)
+      yield* waitUntil("the next block is read", () => driven.upTo >= 291)
       assert.strictEqual(driven.upTo, 291)
       assert.deepStrictEqual(positions(driven.events), all(291))
     }),
@@ -89,11 +90,11 @@ describe("a head that nobody has", () => {
       const heal = liar.misbehave(inventedHead(1000))
       const source = yield* makeSource({ ...quick, url: liar.url, confirmations: 5 })
       const { driven } = yield* drive(source)
-      yield* until("the trouble is told", () => driven.trouble !== null)
+      yield* waitUntil("the trouble is told", () => driven.trouble !== null)
       assert.match(driven.trouble!, /says that its newest block is 1020 .*, and does not have it/)
       heal()
-      yield* until("what is deep enough is read", () => driven.upTo === 15)
-      yield* until("the trouble is over", () => driven.trouble === null)
+      yield* waitUntil("what is deep enough is read", () => driven.upTo === 15)
+      yield* waitUntil("the trouble is over", () => driven.trouble === null)
     }),
   )
 })
@@ -106,10 +107,10 @@ describe("a provider that lacks the blocks that were handed over", () => {
       const [young, good] = [yield* simulatedNode(chain), yield* simulatedNode(chain)]
       const source = yield* makeSource({ ...quick, urls: [young.url, good.url] })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 30)
+      yield* waitUntil("the head is reached", () => driven.upTo === 30)
       young.misbehave(pruned(1_000_000, "an error"))
       chain.reorg(2, { length: 3 })
-      yield* until("the run ends", () => driven.exit !== undefined)
+      yield* waitUntil("the run ends", () => driven.exit !== undefined)
       assert.strictEqual((driven.outcome as any).from.primary, 28)
     }),
   )

@@ -9,7 +9,8 @@ import * as shapes from "../../../../server/devnet/simulated/faults/shapes.ts"
 import * as transport from "../../../../server/devnet/simulated/faults/transport.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, positions, quick, scan, until } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, positions, quick, scan } from "./driver.ts"
 import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
@@ -31,7 +32,7 @@ const followed = Effect.fnUntraced(function* (nodes: ReadonlyArray<ReadonlyArray
   }
   const source = yield* makeSource({ ...quick, urls })
   const { driven } = yield* drive(source)
-  yield* until("the head is reached", () => driven.upTo === blocks)
+  yield* waitUntil("the head is reached", () => driven.upTo === blocks)
   return { driven, chain }
 })
 
@@ -52,7 +53,7 @@ describe("logs that are missing near the head", () => {
       lazy.misbehave(logs.omitsLogs(7, 0.4))
       const source = yield* makeSource({ ...quick, urls: [lazy.url, good.url] })
       const { driven } = yield* drive(source, { interests: { version: 1, interests: [at(1), at(2)] } })
-      yield* until("the head is reached", () => driven.upTo === 40)
+      yield* waitUntil("the head is reached", () => driven.upTo === 40)
       assert.strictEqual(driven.events.length, 80)
     }),
   )
@@ -65,7 +66,7 @@ describe("logs that are missing near the head", () => {
       node.misbehave(logs.fullBlooms())
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 20)
+      yield* waitUntil("the head is reached", () => driven.upTo === 20)
       assert.isAtMost(node.count("eth_getLogs"), 21 + 4)
       assert.deepStrictEqual(driven.troubles, [])
     }),

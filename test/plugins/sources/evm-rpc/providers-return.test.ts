@@ -5,7 +5,8 @@ import { otherChain, pruned } from "../../../../server/devnet/simulated/faults/c
 import { drops } from "../../../../server/devnet/simulated/faults/transport.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, positions, quick, until } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, positions, quick } from "./driver.ts"
 import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
@@ -21,12 +22,12 @@ describe("a provider that was left out", () => {
       const source = yield* makeSource({ ...quick, urls: [astray.url, good.url] })
       yield* source.start
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 10)
+      yield* waitUntil("the head is reached", () => driven.upTo === 10)
       assert.strictEqual(astray.count("eth_getLogs"), 0)
       heal()
       good.misbehave(drops())
       chain.mine(1, valued)
-      yield* until("the next block is read", () => driven.upTo === 11)
+      yield* waitUntil("the next block is read", () => driven.upTo === 11)
       assert.deepStrictEqual(positions(driven.events), all(11))
     }),
   )
@@ -39,11 +40,11 @@ describe("a provider that was left out", () => {
       const heal = young.misbehave(pruned(1000, "an error"))
       const source = yield* makeSource({ ...quick, urls: [young.url, good.url] })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 10)
+      yield* waitUntil("the head is reached", () => driven.upTo === 10)
       heal()
       good.misbehave(drops())
       chain.mine(3, valued)
-      yield* until("the next blocks are read", () => driven.upTo === 13)
+      yield* waitUntil("the next blocks are read", () => driven.upTo === 13)
       assert.deepStrictEqual(positions(driven.events), all(13))
     }),
   )

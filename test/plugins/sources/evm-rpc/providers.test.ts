@@ -4,7 +4,8 @@ import { endOf } from "../../../../core/model/cursor.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, positions, quick, until } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, positions, quick } from "./driver.ts"
 import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
@@ -21,7 +22,7 @@ const twoNodes = Effect.fnUntraced(function* (blocks: number, config: Readonly<R
 /** Mines a block now and then until the condition holds. */
 const mineUntil = (what: string, chain: SimulatedChain, condition: () => boolean) =>
   Effect.raceFirst(
-    until(what, condition),
+    waitUntil(what, condition),
     Effect.forever(Effect.andThen(Effect.sleep("15 millis"), () => Effect.sync(() => chain.mine(1, valued)))),
   )
 
@@ -65,7 +66,7 @@ describe("the head of several nodes", () => {
       const polled = () => first.count("eth_getBlockByNumber")
       // Every poll finds a block, however slow the machine is.
       first.fault = (_, [tag]) => void (tag === "latest" && chain.mine(1, valued))
-      yield* until("a hundred polls were made", () => polled() > 100)
+      yield* waitUntil("a hundred polls were made", () => polled() > 100)
       assert.isBelow(second.count("eth_getBlockByNumber"), polled() / 8)
       assert.strictEqual(second.count("eth_getLogs"), 0)
       assert.deepStrictEqual(driven.troubles, [])
@@ -78,7 +79,7 @@ describe("the head of several nodes", () => {
       const { chain, first, second, source } = yield* twoNodes(100)
       first.lag = 25
       const { driven } = yield* drive(source)
-      yield* until("it is followed as far as it is", () => driven.upTo >= 75)
+      yield* waitUntil("it is followed as far as it is", () => driven.upTo >= 75)
       yield* mineUntil("the other is followed", chain, () => driven.upTo > chain.head.number - 10)
       const before = second.count("eth_getLogs")
       yield* mineUntil("the other serves", chain, () => second.count("eth_getLogs") > before + 20)
@@ -97,14 +98,14 @@ describe("the head of several nodes", () => {
       const { chain, first, second, source } = yield* twoNodes(100)
       second.lag = 25
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 100)
+      yield* waitUntil("the head is reached", () => driven.upTo === 100)
       for (let i = 1; i <= 2; i++) {
         const asked = second.count("eth_getBlockByNumber")
         first.fault = () => "drop"
-        yield* until("the other is asked", () => second.count("eth_getBlockByNumber") > asked + 2)
+        yield* waitUntil("the other is asked", () => second.count("eth_getBlockByNumber") > asked + 2)
         first.fault = () => undefined
         chain.mine(1, valued)
-        yield* until("the first goes on", () => driven.upTo === 100 + i)
+        yield* waitUntil("the first goes on", () => driven.upTo === 100 + i)
       }
       assert.strictEqual(driven.exit, undefined)
       assert.deepStrictEqual(positions(driven.events), all(102))
@@ -121,8 +122,8 @@ describe("the head of several nodes", () => {
           ? { result: { number: "0xf4240", hash: high.hash, parentHash: high.parentHash, timestamp: "0x1" } }
           : undefined
       const { driven } = yield* drive(source)
-      yield* until("the blocks are read", () => driven.upTo === 100)
-      yield* until("the head is the true one", () => driven.head?.primary === 100)
+      yield* waitUntil("the blocks are read", () => driven.upTo === 100)
+      yield* waitUntil("the head is the true one", () => driven.head?.primary === 100)
       yield* mineUntil("it goes on", chain, () => driven.upTo > 110)
       assert.deepStrictEqual(positions(driven.events), all(driven.upTo))
     }),
@@ -138,20 +139,20 @@ describe("the head of several nodes", () => {
       const { driven } = yield* drive(source).pipe(Effect.provideService(Clock.Clock, clock))
       for (let block = 11; block <= 14; block++) {
         chain.mine(1, valued)
-        yield* until("the block is read", () => driven.upTo === block)
+        yield* waitUntil("the block is read", () => driven.upTo === block)
       }
       forward(45_000)
       yield* Effect.sleep("60 millis")
       assert.deepStrictEqual(driven.troubles, [])
       forward(16_000)
-      yield* until("it is told", () => driven.trouble !== null)
+      yield* waitUntil("it is told", () => driven.trouble !== null)
       assert.match(
         driven.trouble!,
         /^no node has had a new block since \d{4}-.*Z, while one usually comes every [\d.]+ s; the newest is 14, at 127/,
       )
       assert.isAtLeast(Math.max(...(yield* valueOf("blockwatcher_rpc_head_age_seconds"))), 60)
       chain.mine(1, valued)
-      yield* until("it is over", () => driven.upTo === 15 && driven.trouble === null)
+      yield* waitUntil("it is over", () => driven.upTo === 15 && driven.trouble === null)
     }),
   )
 
@@ -162,9 +163,9 @@ describe("the head of several nodes", () => {
       const node = yield* simulatedNode(new SimulatedChain().mine(10))
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source).pipe(Effect.provideService(Clock.Clock, clock))
-      yield* until("the head is reached", () => driven.upTo === 10)
+      yield* waitUntil("the head is reached", () => driven.upTo === 10)
       forward(105_000)
-      yield* until("it is told", () => driven.trouble?.includes("usually comes every 12 s") === true)
+      yield* waitUntil("it is told", () => driven.trouble?.includes("usually comes every 12 s") === true)
     }),
   )
 })
@@ -175,7 +176,7 @@ describe("what one of several nodes asks for or lacks", () => {
     Effect.gen(function* () {
       const { first, second, source } = yield* twoNodes(10)
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 10)
+      yield* waitUntil("the head is reached", () => driven.upTo === 10)
       const clock = yield* Clock.Clock
       const times: Array<number> = []
       first.fault = () => {
@@ -185,10 +186,10 @@ describe("what one of several nodes asks for or lacks", () => {
           : undefined
       }
       second.fault = () => "drop"
-      yield* until("it is asked again", () => times.length > 1)
+      yield* waitUntil("it is asked again", () => times.length > 1)
       assert.isAtLeast(times[1]! - times[0]!, 1400)
       assert.match(driven.troubles[0]!, /slow down|Retry-After ends/)
-      yield* until("the trouble is over", () => driven.trouble === null)
+      yield* waitUntil("the trouble is over", () => driven.trouble === null)
     }),
   )
 
@@ -199,21 +200,21 @@ describe("what one of several nodes asks for or lacks", () => {
       chain.finalized = 120
       first.tags = false
       const { driven } = yield* drive(source)
-      yield* until("the finalized block is reached", () => driven.upTo === 120)
+      yield* waitUntil("the finalized block is reached", () => driven.upTo === 120)
       assert.isAtLeast(first.count("eth_getLogs"), 1)
       chain.finalized = 130
-      yield* until("it is followed", () => driven.upTo === 130)
+      yield* waitUntil("it is followed", () => driven.upTo === 130)
       chain.finalized = 110
       second.fault = () => "drop"
       chain.mine(100, valued)
-      yield* until("the trouble is told", () => driven.trouble !== null)
-      yield* until("it is that of the tag", () =>
+      yield* waitUntil("the trouble is told", () => driven.trouble !== null)
+      yield* waitUntil("it is that of the tag", () =>
         /does not report the finalized block any more/.test(driven.trouble ?? ""),
       )
       assert.strictEqual(driven.upTo, 130)
       second.fault = () => undefined
       chain.finalized = 290
-      yield* until("it is followed again", () => driven.upTo === 290 && driven.trouble === null)
+      yield* waitUntil("it is followed again", () => driven.upTo === 290 && driven.trouble === null)
       assert.deepStrictEqual(positions(driven.events), all(290))
     }),
   )
@@ -227,7 +228,7 @@ describe("a fork that one of several nodes tells of again and again", () => {
       const other = new SimulatedChain({ seed: "other" }).mine(30)
       second.lag = 1 // what it says about the newest block proves nothing
       const { driven } = yield* withoutTime(drive(source))
-      yield* until("the head is reached", () => driven.upTo === 30)
+      yield* waitUntil("the head is reached", () => driven.upTo === 30)
       // each poll and the comparison after it show the fork, the second comparison does not
       let asked = 0
       let isLie = false
@@ -239,13 +240,13 @@ describe("a fork that one of several nodes tells of again and again", () => {
           ? { result: { number: `0x${number.toString(16)}`, hash, parentHash, timestamp: "0x1" } }
           : undefined
       }
-      yield* until("the first told of it twice", () => asked >= 6)
+      yield* waitUntil("the first told of it twice", () => asked >= 6)
       const served = second.count("eth_getBlockByNumber")
-      yield* until("the other is polled", () => second.count("eth_getBlockByNumber") > served + 10)
+      yield* waitUntil("the other is polled", () => second.count("eth_getBlockByNumber") > served + 10)
       assert.strictEqual(asked, 6)
       second.lag = 0
       chain.mine(1, valued)
-      yield* until("the next block is read", () => driven.upTo === 31)
+      yield* waitUntil("the next block is read", () => driven.upTo === 31)
       assert.strictEqual(driven.exit, undefined)
     }),
   )
@@ -259,19 +260,19 @@ describe("a fork that one of several nodes tells of again and again", () => {
         cursor: endOf(27),
         anchors: [{ primary: 27, hash: chain.at(27)!.hash }],
       })
-      yield* until("the head is reached", () => driven.upTo === 30)
+      yield* waitUntil("the head is reached", () => driven.upTo === 30)
       const before = chain.fork()
       second.chain = before
       chain.reorg(3, { length: 4 })
       // Two of its requests are for the vote.
       const requests = second.requests
-      yield* until("the other is polled", () => second.requests > requests + 3)
+      yield* waitUntil("the other is polled", () => second.requests > requests + 3)
       first.fault = () => "drop"
       second.lag = 0
       yield* Effect.sleep("100 millis")
       assert.strictEqual(driven.exit, undefined)
       second.chain = chain
-      yield* until("the fork that both have is believed", () => driven.exit !== undefined)
+      yield* waitUntil("the fork that both have is believed", () => driven.exit !== undefined)
       assert.deepStrictEqual((driven.outcome as any).from, endOf(27))
     }),
   )

@@ -7,7 +7,8 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { transactionHash } from "../../../../server/devnet/simulated/methods.ts"
 import { type FaultHook, type SimulatedNode, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, quick, scan, until, watching } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, quick, scan, watching } from "./driver.ts"
 import { live } from "./live.ts"
 
 const all: Selector = { kind: "transaction" }
@@ -112,12 +113,12 @@ describe("the status of a transaction", () => {
         method === "eth_getBlockReceipts" || hash === late ? { result: null } : undefined
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source, { interests: watching(some) })
-      yield* until("it is told", () => driven.trouble !== null)
+      yield* waitUntil("it is told", () => driven.trouble !== null)
       assert.match(driven.trouble!, new RegExp(`does not have the receipt of transaction ${late} in block 98`))
       assert.isAbove(driven.upTo, 30)
       assert.isBelow(driven.upTo, 98)
       node.fault = () => undefined
-      yield* until("it goes on", () => driven.upTo === 100)
+      yield* waitUntil("it goes on", () => driven.upTo === 100)
       assert.strictEqual(driven.events.length, 100)
     }),
   )
@@ -134,11 +135,11 @@ describe("the status of a transaction", () => {
           : undefined
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source, { interests: watching(some) })
-      yield* until("it is told", () => driven.trouble !== null)
+      yield* waitUntil("it is told", () => driven.trouble !== null)
       assert.match(driven.trouble!, /the receipts of block 1 belong to another block/)
       assert.strictEqual(driven.events.length, 0)
       wrong = false
-      yield* until("it goes on", () => driven.upTo === 100)
+      yield* waitUntil("it goes on", () => driven.upTo === 100)
       assert.deepStrictEqual(statuses(driven.events), new Set(["reverted"]))
     }),
   )
@@ -170,10 +171,10 @@ describe("a full block", () => {
           method === "eth_getBlockByHash" && hash === chain.at(100)!.hash ? { result: spoil(full) } : undefined
         const source = yield* makeSource({ ...quick, url: node.url })
         const { driven } = yield* drive(source, { interests: watching(some) })
-        yield* until("it is told", () => driven.trouble !== null)
+        yield* waitUntil("it is told", () => driven.trouble !== null)
         assert.match(driven.trouble!, reason)
         node.fault = () => undefined
-        yield* until("it goes on", () => driven.upTo === 100)
+        yield* waitUntil("it goes on", () => driven.upTo === 100)
         assert.strictEqual(driven.events.length, 100)
       }),
     )
@@ -249,10 +250,10 @@ describe("a full block", () => {
         const source = yield* makeSource({ ...quick, url: node.url })
         node.fault = fault(chain)
         const { driven } = yield* drive(source, { cursor: startOf(1), interests: both })
-        yield* until("it is told", () => driven.trouble !== null)
+        yield* waitUntil("it is told", () => driven.trouble !== null)
         assert.match(driven.trouble!, reason)
         node.fault = () => undefined
-        yield* until("it goes on", () => driven.upTo === 100)
+        yield* waitUntil("it goes on", () => driven.upTo === 100)
         assert.strictEqual(driven.events.length, 400)
       }),
     )

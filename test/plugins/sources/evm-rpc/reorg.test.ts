@@ -6,7 +6,8 @@ import type { Anchor } from "../../../../core/plugin/source.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, positions, quick, scan, until } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, positions, quick, scan } from "./driver.ts"
 import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
@@ -23,9 +24,9 @@ describe("a fork that cuts into what was handed over", () => {
         const node = yield* simulatedNode(chain)
         const source = yield* makeSource({ ...quick, url: node.url })
         const { driven } = yield* drive(source)
-        yield* until("the head is reached", () => driven.upTo === 100)
+        yield* waitUntil("the head is reached", () => driven.upTo === 100)
         chain.reorg(depth, { length: depth + 1 })
-        yield* until("the run ends", () => driven.exit !== undefined)
+        yield* waitUntil("the run ends", () => driven.exit !== undefined)
         assert.strictEqual(driven.outcome?._tag, "Invalidated")
         assert.deepStrictEqual((driven.outcome as any).from, endOf(100 - depth))
         assert.match((driven.outcome as any).cause, /reorganisation: block \d+ was 0x[0-9a-f]{64} and is now 0x/)
@@ -40,9 +41,9 @@ describe("a fork that cuts into what was handed over", () => {
         const node = yield* simulatedNode(chain)
         const source = yield* makeSource({ ...quick, url: node.url })
         const { driven } = yield* drive(source)
-        yield* until("the head is reached", () => driven.upTo === 30)
+        yield* waitUntil("the head is reached", () => driven.upTo === 30)
         chain.reorg(3, { length })
-        yield* until("the run ends", () => driven.exit !== undefined)
+        yield* waitUntil("the run ends", () => driven.exit !== undefined)
         assert.deepStrictEqual((driven.outcome as any).from, endOf(27))
       }
     }),
@@ -55,12 +56,12 @@ describe("a fork that cuts into what was handed over", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 100)
+      yield* waitUntil("the head is reached", () => driven.upTo === 100)
       node.pause()
       chain.reorg(4)
       chain.mine(200, valued)
       node.resume()
-      yield* until("the run ends", () => driven.exit !== undefined)
+      yield* waitUntil("the run ends", () => driven.exit !== undefined)
       assert.deepStrictEqual((driven.outcome as any).from, endOf(96))
       assert.strictEqual(driven.upTo, 100)
     }),
@@ -73,9 +74,9 @@ describe("a fork that cuts into what was handed over", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url, confirmations: 4 })
       const { driven } = yield* drive(source)
-      yield* until("block 26 is reached", () => driven.upTo === 26)
+      yield* waitUntil("block 26 is reached", () => driven.upTo === 26)
       chain.reorg(6)
-      yield* until("the run ends", () => driven.exit !== undefined)
+      yield* waitUntil("the run ends", () => driven.exit !== undefined)
       assert.deepStrictEqual((driven.outcome as any).from, endOf(24))
     }),
   )
@@ -87,13 +88,13 @@ describe("a fork that cuts into what was handed over", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url })
       const first = yield* drive(source)
-      yield* until("the head is reached", () => first.driven.upTo === 20)
+      yield* waitUntil("the head is reached", () => first.driven.upTo === 20)
       chain.reorg(2, { length: 3, logs: (number) => valued(1000 + number) })
-      yield* until("the run ends", () => first.driven.exit !== undefined)
+      yield* waitUntil("the run ends", () => first.driven.exit !== undefined)
       const from = (first.driven.outcome as any).from
       const anchors = first.driven.anchors.filter(({ primary }) => primary <= from.primary)
       const second = yield* drive(source, { cursor: from, anchors })
-      yield* until("the new head is reached", () => second.driven.upTo === 21)
+      yield* waitUntil("the new head is reached", () => second.driven.upTo === 21)
       assert.deepStrictEqual(positions(second.driven.events), ["19:0", "20:0", "21:0"])
       assert.deepStrictEqual(
         second.driven.events.map((event) => (event.fields()["args"] as any).value),
@@ -114,9 +115,9 @@ describe("another chain in place of all that was handed over", () => {
         const node = yield* simulatedNode(new SimulatedChain().mine(30, valued))
         const source = yield* makeSource({ ...quick, url: node.url })
         const { driven } = yield* drive(source, { cursor: startOf(oldest) })
-        yield* until("the head is reached", () => driven.upTo === 30)
+        yield* waitUntil("the head is reached", () => driven.upTo === 30)
         node.chain = new SimulatedChain({ seed: "other" }).mine(31, valued)
-        yield* until("the run ends", () => driven.exit !== undefined)
+        yield* waitUntil("the run ends", () => driven.exit !== undefined)
         const { from, cause } = driven.outcome as any
         assert.deepStrictEqual(from, endOf(before))
         assert.match(cause, new RegExp(`none of the recorded blocks down to ${oldest} is on the chain any more`))
@@ -133,9 +134,9 @@ describe("what is no fork of what was handed over", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url, confirmations: 4 })
       const { driven } = yield* drive(source)
-      yield* until("block 26 is reached", () => driven.upTo === 26)
+      yield* waitUntil("block 26 is reached", () => driven.upTo === 26)
       chain.reorg(4, { length: 6, logs: (number) => valued(1000 + number) })
-      yield* until("block 28 is reached", () => driven.upTo === 28)
+      yield* waitUntil("block 28 is reached", () => driven.upTo === 28)
       assert.strictEqual(driven.exit, undefined)
       assert.deepStrictEqual(
         driven.events.slice(-3).map((event) => (event.fields()["args"] as any).value),
@@ -151,13 +152,13 @@ describe("what is no fork of what was handed over", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 50)
+      yield* waitUntil("the head is reached", () => driven.upTo === 50)
       node.lag = 25
-      yield* until("the trouble is told", () => driven.trouble !== null)
+      yield* waitUntil("the trouble is told", () => driven.trouble !== null)
       assert.match(driven.trouble!, /is at block 25; waiting until it has block 51/)
       chain.mine(1, valued)
       node.lag = 0
-      yield* until("the next block is read", () => driven.upTo === 51)
+      yield* waitUntil("the next block is read", () => driven.upTo === 51)
       assert.strictEqual(driven.exit, undefined)
       assert.strictEqual(driven.trouble, null)
       assert.strictEqual(driven.events.length, 51)
@@ -172,16 +173,16 @@ describe("what is no fork of what was handed over", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 30)
+      yield* waitUntil("the head is reached", () => driven.upTo === 30)
       let lies = 1
       node.fault = (method, [tag]) => {
         if (method !== "eth_getBlockByNumber" || tag !== "latest" || lies-- <= 0) return undefined
         const { logs: _, ...block } = other.head
         return { result: { ...block, number: "0x1e", timestamp: "0x1" } }
       }
-      yield* until("it was answered", () => lies <= 0)
+      yield* waitUntil("it was answered", () => lies <= 0)
       chain.mine(1, valued)
-      yield* until("the next block is read", () => driven.upTo === 31)
+      yield* waitUntil("the next block is read", () => driven.upTo === 31)
       assert.strictEqual(driven.exit, undefined)
     }),
   )
@@ -194,10 +195,10 @@ describe("what is no fork of what was handed over", () => {
       const bad = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, urls: [bad.url, good.url] })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 30)
+      yield* waitUntil("the head is reached", () => driven.upTo === 30)
       bad.chain = new SimulatedChain({ seed: "other" }).mine(30)
       chain.mine(1, valued)
-      yield* until("the next block is read", () => driven.upTo === 31)
+      yield* waitUntil("the next block is read", () => driven.upTo === 31)
       yield* someTime
       assert.strictEqual(driven.exit, undefined)
       assert.strictEqual(driven.events.length, 31)
@@ -211,14 +212,14 @@ describe("what is no fork of what was handed over", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url, poll_interval_ms: 100 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 30)
+      yield* waitUntil("the head is reached", () => driven.upTo === 30)
       const gone = chain.reorg(2)
       const asked = node.count("eth_getBlockByNumber")
       // the first comparison asks for many blocks at once; flip back before the second
-      yield* until("the fork was compared", () => node.count("eth_getBlockByNumber") > asked + 20)
+      yield* waitUntil("the fork was compared", () => node.count("eth_getBlockByNumber") > asked + 20)
       chain.restore(gone)
       chain.mine(1, valued)
-      yield* until("the next block is read", () => driven.upTo === 31)
+      yield* waitUntil("the next block is read", () => driven.upTo === 31)
       assert.strictEqual(driven.exit, undefined)
     }),
   )
@@ -235,7 +236,7 @@ describe("resuming", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source, { cursor: endOf(40), anchors: anchorsOf(chain, [40, 39, 38]) })
-      yield* until("the head is reached", () => driven.upTo === 50)
+      yield* waitUntil("the head is reached", () => driven.upTo === 50)
       assert.strictEqual(driven.events.length, 10)
     }),
   )
@@ -249,7 +250,7 @@ describe("resuming", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source, { cursor: endOf(50), anchors })
-      yield* until("the run ends", () => driven.exit !== undefined)
+      yield* waitUntil("the run ends", () => driven.exit !== undefined)
       assert.deepStrictEqual((driven.outcome as any).from, endOf(30))
       assert.strictEqual(driven.batches.length, 0)
     }),
@@ -264,7 +265,7 @@ describe("resuming", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source, { cursor: endOf(50), anchors })
-      yield* until("the run ends", () => driven.exit !== undefined)
+      yield* waitUntil("the run ends", () => driven.exit !== undefined)
       assert.deepStrictEqual((driven.outcome as any).from, endOf(47))
       assert.match((driven.outcome as any).cause, /none of the recorded blocks down to 48/)
     }),
@@ -280,10 +281,10 @@ describe("resuming", () => {
       node.lag = 30
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source, { cursor: endOf(50), anchors })
-      yield* until("the trouble is told", () => driven.trouble !== null)
+      yield* waitUntil("the trouble is told", () => driven.trouble !== null)
       assert.strictEqual(driven.exit, undefined)
       node.lag = 0
-      yield* until("the run ends", () => driven.exit !== undefined)
+      yield* waitUntil("the run ends", () => driven.exit !== undefined)
       assert.deepStrictEqual((driven.outcome as any).from, endOf(47))
     }),
   )
@@ -305,7 +306,7 @@ describe("a fork in the middle of a read", () => {
       }
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 21)
+      yield* waitUntil("the head is reached", () => driven.upTo === 21)
       assert.deepStrictEqual(
         driven.events.map((event) => Number((event.fields()["args"] as any).value)),
         [...Array.from({ length: 15 }, (_, i) => i + 1), 1016, 1017, 1018, 1019, 1020, 1021],
@@ -332,7 +333,7 @@ describe("a fork in the middle of a read", () => {
       }
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 21)
+      yield* waitUntil("the head is reached", () => driven.upTo === 21)
       assert.deepStrictEqual(
         driven.events.slice(14).map((event) => Number((event.fields()["args"] as any).value)),
         [15, 1016, 1017, 1018, 1019, 1020, 1021],
@@ -396,9 +397,9 @@ describe("a fork deeper than the usual window of hashes", () => {
       const resume = { cursor: endOf(2_048), anchors: anchorsOf(chain, numbers) }
       const [deep, shallow] = [yield* drive(source, { ...resume, depth: 3_000 }), yield* drive(source, resume)]
       const both = [deep.driven, shallow.driven]
-      yield* until("the head is reached", () => both.every(({ upTo }) => upTo === 2_100))
+      yield* waitUntil("the head is reached", () => both.every(({ upTo }) => upTo === 2_100))
       chain.reorg(2_080)
-      yield* until("the runs end", () => both.every(({ exit }) => exit !== undefined), 30)
+      yield* waitUntil("the runs end", () => both.every(({ exit }) => exit !== undefined), 30_000)
       assert.deepStrictEqual(
         both.map(({ outcome }) => (outcome as any).from.primary),
         [20, 2_100 - 2_048],

@@ -8,7 +8,8 @@ import { rawBlock } from "../../../../server/devnet/simulated/methods.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { monitor, watch } from "./details-support.ts"
-import { drive, makeSource, quick, until, watching } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, quick, watching } from "./driver.ts"
 import { live } from "./live.ts"
 
 const LOGS = { kind: "event", event: TRANSFER } as const
@@ -24,7 +25,7 @@ describe("a run that resumes inside block 10, far from the head,", () => {
     const source = yield* makeSource({ ...quick, url: node.url })
     const cursor = { primary: 10, secondary: 1 }
     const { driven } = yield* drive(source, { cursor, anchors, interests: watching(selector) })
-    yield* until("the run ends or emits", () => driven.exit !== undefined || driven.batches.length > 0)
+    yield* waitUntil("the run ends or emits", () => driven.exit !== undefined || driven.batches.length > 0)
     assert.deepInclude(driven.outcome, { _tag: "Invalidated", from: endOf(9) })
     assert.isEmpty(driven.batches)
   })

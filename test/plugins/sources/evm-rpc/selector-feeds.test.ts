@@ -7,7 +7,8 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { TRANSFER, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { callEach, callSelector, places, scanned } from "./selector-support.ts"
-import { drive, idOf, makeSource, quick, until, watching } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, idOf, makeSource, quick, watching } from "./driver.ts"
 import { live } from "./live.ts"
 
 describe("the ids of matches", () => {
@@ -57,9 +58,9 @@ describe("several kinds on one network", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url, max_block_range: 40 })
       const { driven } = yield* drive(source, { interests: all })
-      yield* until("the head is reached", () => driven.upTo === 120)
+      yield* waitUntil("the head is reached", () => driven.upTo === 120)
       chain.mine(3, () => [transfer(1, 2, 3, 4)], callEach)
-      yield* until("new blocks are seen", () => driven.upTo === 123)
+      yield* waitUntil("new blocks are seen", () => driven.upTo === 123)
       const told = driven.events.map(({ cursor, interests }) => `${cursor.primary}:${cursor.secondary} ${interests}`)
       const block = (number: number) => [
         `${number}:0 block`,
@@ -75,7 +76,7 @@ describe("several kinds on one network", () => {
         anchors: driven.anchors.filter(({ primary }) => primary <= 60),
         interests: all,
       })
-      yield* until("the head is reached again", () => second.driven.upTo === 123)
+      yield* waitUntil("the head is reached again", () => second.driven.upTo === 123)
       assert.deepStrictEqual(places(second.driven.events).slice(0, 2), [`60:${2 ** 20}`, "61:0"])
     }),
   )
@@ -87,7 +88,7 @@ describe("several kinds on one network", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url })
       const first = yield* drive(source, { interests: all })
-      yield* until("the head is reached", () => first.driven.upTo === 120)
+      yield* waitUntil("the head is reached", () => first.driven.upTo === 120)
       const last = (events: ReadonlyArray<SourceEvent>) =>
         events
           .filter(({ cursor }) => cursor.primary === 120)
@@ -98,12 +99,12 @@ describe("several kinds on one network", () => {
             ),
           )
       chain.reorg(4, { logs: "same", transactions: callEach })
-      yield* until("the run ends", () => first.driven.exit !== undefined)
+      yield* waitUntil("the run ends", () => first.driven.exit !== undefined)
       const from = endOf(116)
       assert.deepStrictEqual((first.driven.outcome as any).from, from)
       const anchors = first.driven.anchors.filter(({ primary }) => primary <= 116)
       const second = yield* drive(source, { cursor: from, anchors, interests: all })
-      yield* until("the head is reached again", () => second.driven.upTo === 120)
+      yield* waitUntil("the head is reached again", () => second.driven.upTo === 120)
       assert.strictEqual(second.driven.events.length, 16)
       const ids = [...last(first.driven.events), ...last(second.driven.events)]
       assert.strictEqual(new Set(ids).size, 8)
@@ -117,11 +118,11 @@ describe("several kinds on one network", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source, { interests: watching({ kind: "event", event: TRANSFER }) })
-      yield* until("the head is reached", () => driven.upTo === 120)
+      yield* waitUntil("the head is reached", () => driven.upTo === 120)
       assert.strictEqual(node.count("eth_getBlockByHash"), 0)
       driven.interests = { ...all, version: 2 }
       chain.mine(1, [], callEach)
-      yield* until("a new block is seen", () => driven.upTo === 121)
+      yield* waitUntil("a new block is seen", () => driven.upTo === 121)
       assert.deepStrictEqual(places(driven.events).slice(-3), ["121:0", "121:1", "121:1"])
     }),
   )

@@ -6,8 +6,9 @@ import { noTimestamps } from "../../../../server/devnet/simulated/faults/shapes.
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer, transfer721 } from "../../../../server/devnet/simulated/transfer.ts"
 import type { LogSpec } from "../../../../server/devnet/simulated/view.ts"
-import { CREATED, created } from "../../../support/factory.ts"
-import { resourcesOf, startRuntime, waitForCheckpoint } from "../../../support/runtime.ts"
+import { created, CREATED } from "../../../support/factory.ts"
+import { waitForCheckpoint } from "../../../support/network.ts"
+import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { quick } from "./driver.ts"
 import { ofChildren } from "./factory-support.ts"
 

@@ -6,7 +6,8 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { hangingSockets, refusesSockets, silentSockets } from "../../../../server/devnet/simulated/faults/sockets.ts"
 import { type SimulatedNode, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { transfer } from "../../../../server/devnet/simulated/transfer.ts"
-import { type Driven, drive, makeSource, positions, quick, secretsFrom, until } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, type Driven, makeSource, positions, quick, secretsFrom } from "./driver.ts"
 import { live } from "./live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
@@ -51,8 +52,8 @@ const follow = Effect.fnUntraced(function* (
   })
   const { driven } = yield* drive(source).pipe(Effect.provide(Logger.layer([logger])))
   const deep = options.config?.confirmations ?? 0
-  yield* until("the head is reached", () => driven.upTo === 5 - deep)
-  if (options.waits !== false) yield* until("it is subscribed", () => announcer.sockets.subscriptions === 1)
+  yield* waitUntil("the head is reached", () => driven.upTo === 5 - deep)
+  if (options.waits !== false) yield* waitUntil("it is subscribed", () => announcer.sockets.subscriptions === 1)
   return { chain, node, announcer, driven, lines } satisfies Followed
 })
 
@@ -75,7 +76,7 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
       const { chain, node, announcer, driven } = yield* follow(HOUR)
       for (let block = 6; block <= 10; block++) {
         chain.mine(1, valued)
-        yield* until("the block is seen", () => driven.upTo === block)
+        yield* waitUntil("the block is seen", () => driven.upTo === block)
       }
       assert.deepStrictEqual(positions(driven.events), all(10))
       const polls = node.count("eth_getBlockByNumber")
@@ -85,10 +86,10 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
       for (const message of ["no JSON", "[]", '{"method":"eth_subscription","params":null}', '{"id":7,"error":"x"}'])
         announcer.sockets.send(message)
       chain.mine(1, valued)
-      yield* until("the block is seen", () => driven.upTo === 11)
+      yield* waitUntil("the block is seen", () => driven.upTo === 11)
       assert.isAtMost(node.count("eth_getBlockByNumber"), polls + 1)
       chain.reorg(1, { logs: () => valued(100) })
-      yield* until("the fork is found", () => driven.exit !== undefined)
+      yield* waitUntil("the fork is found", () => driven.exit !== undefined)
       assert.strictEqual(driven.outcome?._tag, "Invalidated")
     }),
   )
@@ -100,7 +101,7 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
         const { chain, node, driven } = yield* follow(HOUR, { config: { confirmations } })
         const next = Effect.suspend(() => {
           chain.mine(1, valued)
-          return until("the block is seen", () => driven.upTo === chain.head.number - confirmations)
+          return waitUntil("the block is seen", () => driven.upTo === chain.head.number - confirmations)
         })
         yield* Effect.repeat(next, { times: confirmations })
         const before = node.requests
@@ -129,9 +130,9 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
       node.lag = 1
       const before = node.count("eth_getBlockByNumber")
       chain.mine(1, valued)
-      yield* until("it was looked for", () => node.count("eth_getBlockByNumber") >= before + 3)
+      yield* waitUntil("it was looked for", () => node.count("eth_getBlockByNumber") >= before + 3)
       node.lag = 0
-      yield* until("the block is seen", () => driven.upTo === 6)
+      yield* waitUntil("the block is seen", () => driven.upTo === 6)
     }),
   )
 
@@ -154,10 +155,10 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
       assert.strictEqual(driven.upTo, 5)
       assert.deepStrictEqual(driven.troubles, [])
       chain.mine(1, valued)
-      yield* until("the interval's poll sees the block", () => driven.upTo === 6)
+      yield* waitUntil("the interval's poll sees the block", () => driven.upTo === 6)
       const polls = node.count("eth_getBlockByNumber")
       chain.mine(1, valued)
-      yield* until("the next is seen", () => driven.upTo === 7)
+      yield* waitUntil("the next is seen", () => driven.upTo === 7)
       assert.isAtMost(node.count("eth_getBlockByNumber"), polls + 2)
       assert.deepStrictEqual(positions(driven.events), all(7))
     }),
@@ -169,16 +170,16 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
       const { chain, announcer, driven, lines } = yield* follow(50)
       const heal = announcer.misbehave(refusesSockets())
       announcer.sockets.drop()
-      yield* until("it was tried again", () => announcer.sockets.tried >= 3)
+      yield* waitUntil("it was tried again", () => announcer.sockets.tried >= 3)
       chain.mine(1, valued)
-      yield* until("polling sees the block", () => driven.upTo === 6)
+      yield* waitUntil("polling sees the block", () => driven.upTo === 6)
       heal()
-      yield* until("it is subscribed again", () => announcer.sockets.subscriptions === 1)
+      yield* waitUntil("it is subscribed again", () => announcer.sockets.subscriptions === 1)
       for (let block = 7; block <= 9; block++) {
         chain.mine(1, valued)
-        yield* until("the block is seen", () => driven.upTo === block)
+        yield* waitUntil("the block is seen", () => driven.upTo === block)
       }
-      yield* until("its return is logged", () => lines.length === 2)
+      yield* waitUntil("its return is logged", () => lines.length === 2)
       const { host } = new URL(announcer.url)
       assert.match(lines[0]!, new RegExp(`^Warn.* ws_url ${host} is lost: .*connection was closed; new blocks`))
       assert.match(lines[1]!, new RegExp(`^Info.* ws_url ${host} announces new blocks again$`))
@@ -196,7 +197,7 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
       announcer.misbehave(silentSockets())
       for (let block = 6; announcer.sockets.tried === 1; block++) {
         chain.mine(1, valued)
-        yield* until("polling sees the block", () => driven.upTo === block)
+        yield* waitUntil("polling sees the block", () => driven.upTo === block)
         assert.isBelow(block, 20)
       }
       assert.strictEqual(yield* lossesOf(announcer, "silent"), 1)
@@ -226,10 +227,10 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
       `that ${what} changes nothing but latency`,
       Effect.gen(function* () {
         const { chain, announcer, driven, lines } = yield* follow(20, { prepare, waits: false })
-        yield* until("it was tried", () => announcer.sockets.tried >= (reason === null ? 1 : 2))
+        yield* waitUntil("it was tried", () => announcer.sockets.tried >= (reason === null ? 1 : 2))
         for (let block = 6; block <= 8; block++) {
           chain.mine(1, valued)
-          yield* until("the block is seen", () => driven.upTo === block)
+          yield* waitUntil("the block is seen", () => driven.upTo === block)
         }
         if (reason !== null) assert.match(lines[0]!, reason)
         assert.isAtMost(lines.length, 1)
@@ -245,7 +246,7 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
       const logger = Logger.make(({ message }) => void lines.push(String(message)))
       const source = yield* makeSource({ ...quick, url: announcer.url, ws_url: announcer.wsUrl })
       yield* drive(source).pipe(Effect.provide(Logger.layer([logger])))
-      yield* until("it was refused", () => lines.some((line) => line.includes("ws_url")))
+      yield* waitUntil("it was refused", () => lines.some((line) => line.includes("ws_url")))
       assert.match(
         lines.find((line) => line.includes("ws_url"))!,
         /egress policy does not allow 127.0.0.1/,

@@ -4,7 +4,8 @@ import { startOf } from "../../../../core/model/cursor.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer, transfer721 } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, positions, quick, scan, transferInterests, until } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, positions, quick, scan, transferInterests } from "./driver.ts"
 import { live } from "./live.ts"
 
 /** One transfer in each block, whose value is the block's number. */
@@ -18,11 +19,11 @@ describe("the way from the past to the head", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url, max_block_range: 40 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 300)
+      yield* waitUntil("the head is reached", () => driven.upTo === 300)
       chain.mine(1, oneEach)
-      yield* until("a new block is seen", () => driven.upTo === 301)
+      yield* waitUntil("a new block is seen", () => driven.upTo === 301)
       chain.mine(5, oneEach)
-      yield* until("more new blocks are seen", () => driven.upTo === 306)
+      yield* waitUntil("more new blocks are seen", () => driven.upTo === 306)
       assert.deepStrictEqual(
         positions(driven.events),
         Array.from({ length: 306 }, (_, i) => `${i + 1}:0`),
@@ -47,7 +48,7 @@ describe("the way from the past to the head", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url, max_block_range: 50 })
       const { driven } = yield* drive(source)
-      yield* until("the head is reached", () => driven.upTo === 200)
+      yield* waitUntil("the head is reached", () => driven.upTo === 200)
       const anchors = driven.anchors.map(({ primary }) => primary)
       assert.deepStrictEqual(anchors.slice(64), [136, 99, 49, 0])
       assert.deepStrictEqual(
@@ -65,9 +66,9 @@ describe("the way from the past to the head", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url, confirmations: 5 })
       const { driven } = yield* drive(source)
-      yield* until("block 15 is handed over", () => driven.upTo === 15)
+      yield* waitUntil("block 15 is handed over", () => driven.upTo === 15)
       chain.mine(1)
-      yield* until("block 16 is handed over", () => driven.upTo === 16)
+      yield* waitUntil("block 16 is handed over", () => driven.upTo === 16)
       assert.strictEqual(driven.head?.primary, 21)
     }),
   )
@@ -80,13 +81,13 @@ describe("the way from the past to the head", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url, confirmations: "finalized" })
       const { driven } = yield* drive(source)
-      yield* until("block 100 is handed over", () => driven.upTo === 100)
+      yield* waitUntil("block 100 is handed over", () => driven.upTo === 100)
       chain.finalized = null
       chain.mine(100, oneEach)
-      yield* until("the head moved on", () => driven.head?.primary === 220)
+      yield* waitUntil("the head moved on", () => driven.head?.primary === 220)
       assert.strictEqual(driven.upTo, 100)
       chain.finalized = 210
-      yield* until("block 210 is handed over", () => driven.upTo === 210)
+      yield* waitUntil("block 210 is handed over", () => driven.upTo === 210)
     }),
   )
 
@@ -98,7 +99,7 @@ describe("the way from the past to the head", () => {
       node.tags = false
       const source = yield* makeSource({ ...quick, url: node.url, confirmations: "safe" })
       const { driven } = yield* drive(source)
-      yield* until("block 88 is handed over", () => driven.upTo === 88)
+      yield* waitUntil("block 88 is handed over", () => driven.upTo === 88)
       assert.deepStrictEqual(driven.troubles, [])
     }),
   )
@@ -111,12 +112,12 @@ describe("the way from the past to the head", () => {
       const source = yield* makeSource({ ...quick, url: node.url, max_block_range: 10 })
       const { driven } = yield* drive(source)
       driven.accepting = false
-      yield* until("a batch waits", () => driven.waiting === 1)
+      yield* waitUntil("a batch waits", () => driven.waiting === 1)
       const before = node.count("eth_getLogs")
       yield* Effect.sleep("100 millis")
       assert.isAtMost(node.count("eth_getLogs"), Math.max(before, 8))
       driven.accepting = true
-      yield* until("the head is reached", () => driven.upTo === 1000)
+      yield* waitUntil("the head is reached", () => driven.upTo === 1000)
       assert.strictEqual(driven.events.length, 1000)
     }),
   )
@@ -128,12 +129,12 @@ describe("the way from the past to the head", () => {
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...quick, url: node.url })
       const { driven } = yield* drive(source, { interests: { version: 1, interests: [] } })
-      yield* until("the head is reached", () => driven.upTo === 10)
+      yield* waitUntil("the head is reached", () => driven.upTo === 10)
       assert.strictEqual(driven.events.length, 0)
       assert.strictEqual(node.count("eth_getLogs"), 0)
       driven.interests = transferInterests(2)
       chain.mine(1, oneEach)
-      yield* until("a new block is seen", () => driven.upTo === 11)
+      yield* waitUntil("a new block is seen", () => driven.upTo === 11)
       assert.deepStrictEqual(positions(driven.events), ["11:0"])
       assert.strictEqual(driven.batches.at(-1)!.interests, 2)
       assert.strictEqual(driven.batches.at(0)!.interests, 1)
@@ -154,7 +155,7 @@ describe("the way from the past to the head", () => {
         cursor: { primary: 2, secondary: 2 ** 20 + 1 },
         anchors: [{ primary: 2, hash: chain.at(2)!.hash }],
       })
-      yield* until("the head is reached", () => driven.upTo === 3)
+      yield* waitUntil("the head is reached", () => driven.upTo === 3)
       assert.deepStrictEqual(positions(driven.events), ["2:2", "3:0", "3:1", "3:2"])
     }),
   )

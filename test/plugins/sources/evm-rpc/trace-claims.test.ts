@@ -13,7 +13,8 @@ import type { CallSpec, TransactionSpec } from "../../../../server/devnet/simula
 import { nestedTraces } from "../../../../server/devnet/simulated/traces.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { memoryAnswers } from "../../../support/memory-answers.ts"
-import { drive, idOf, makeSource, quick, until, watching } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, idOf, makeSource, quick, watching } from "./driver.ts"
 import { live } from "./live.ts"
 import { callData, TRANSFER_CALL } from "./selector-support.ts"
 import {
@@ -152,10 +153,10 @@ describe("a self-destruct that may repeat a payment", () => {
       const node = yield* nodeWith(real)
       const source = yield* makeSource({ ...quick, url: node.url, confirmations: 3 })
       const { driven } = yield* drive(source, { interests: watching(DEPOSITS) })
-      yield* until("the proof is asked for", () => node.counts.has("debug_traceTransaction"))
+      yield* waitUntil("the proof is asked for", () => node.counts.has("debug_traceTransaction"))
       node.misbehave(faults.noTraces())
       real.mine(3)
-      yield* until("the block is emitted", () => driven.upTo === 1)
+      yield* waitUntil("the block is emitted", () => driven.upTo === 1)
       assert.lengthOf(driven.events, 2)
     }),
   )

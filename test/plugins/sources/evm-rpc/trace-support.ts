@@ -6,7 +6,8 @@ import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
 import { type Fault, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import type { TransactionSpec } from "../../../../server/devnet/simulated/pool.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
-import { drive, makeSource, quick, until, watching } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, quick, watching } from "./driver.ts"
 import { callData } from "./selector-support.ts"
 
 export const WALLET = addressOf(0xa000)
@@ -56,12 +57,15 @@ export const follow = Effect.fnUntraced(function* (
 ) {
   const source = yield* makeSource({ ...quick, chain_id: chain.chainId, urls: nodes.map(({ url }) => url) })
   const { driven } = yield* drive(source, { interests: watching(TRANSFERS) })
-  const reachesHead = until("the head is emitted", () => driven.upTo === chain.head.number)
+  const reachesHead = waitUntil("the head is emitted", () => driven.upTo === chain.head.number)
   return {
     driven,
     reachesHead,
     waitsFor: (block: number) =>
-      until("the network waits", () => driven.trouble?.includes(`waiting for the trace of block ${block}:`) === true),
+      waitUntil(
+        "the network waits",
+        () => driven.trouble?.includes(`waiting for the trace of block ${block}:`) === true,
+      ),
     /** Asserts that everything is found, except that blocks 1 to `untraced` are reported as skipped. */
     findsAll: Effect.fnUntraced(function* (untraced = 0, reason = /./) {
       yield* reachesHead

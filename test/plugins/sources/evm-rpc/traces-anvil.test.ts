@@ -19,8 +19,9 @@ import { matchIdDeriver } from "../../../../core/model/match-id.ts"
 import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { ACCOUNT, Anvil } from "../../../support/anvil.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, quick, scan, shapeOf, watching } from "./driver.ts"
 import contracts from "../../../support/contracts/Payments.json" with { type: "json" }
-import { drive, makeSource, quick, scan, shapeOf, until, watching } from "./driver.ts"
 import { inRealTime } from "./live.ts"
 
 const NOTE = "function note(uint256 id)"
@@ -274,9 +275,9 @@ describe("on anvil, with callTracer and with trace_block", () => {
         interests: watching({ kind: "native_transfer", to: deposit(1000), depth: "any" }),
       })
       yield* Effect.promise(() => mine([call(A, 0, run(call(deposit(1000), 5)))]))
-      yield* until("the transfer is emitted", () => driven.events.length === 1)
+      yield* waitUntil("the transfer is emitted", () => driven.events.length === 1)
       yield* Effect.promise(() => node.reorg(1))
-      yield* until("the run ends", () => driven.outcome !== undefined)
+      yield* waitUntil("the run ends", () => driven.outcome !== undefined)
       assert.nestedInclude(driven.outcome, { _tag: "Invalidated", "from.primary": head })
     }),
   )

@@ -14,9 +14,10 @@ import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import type { TransactionSpec } from "../../../../server/devnet/simulated/pool.ts"
 import { flatTraces, nestedTraces } from "../../../../server/devnet/simulated/traces.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
-import { CREATED, created, FACTORY } from "../../../support/factory.ts"
+import { created, CREATED, FACTORY } from "../../../support/factory.ts"
 import { memoryAnswers } from "../../../support/memory-answers.ts"
-import { drive, makeSource, quick, scan, until, watching } from "./driver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { drive, makeSource, quick, scan, watching } from "./driver.ts"
 import { live } from "./live.ts"
 import { places, scanned, TRANSFER_CALL } from "./selector-support.ts"
 import {
@@ -52,7 +53,7 @@ describe("a deeply nested answer", () => {
     Effect.gen(function* () {
       const chain = payingChain(1)
       const { driven } = yield* follow(chain, yield* nodeWith(chain, deepJson()))
-      yield* until("the limit is named", () => driven.trouble?.includes("nested more than 2500 levels") === true)
+      yield* waitUntil("the limit is named", () => driven.trouble?.includes("nested more than 2500 levels") === true)
     }),
   )
 })
@@ -292,9 +293,9 @@ live(
     yield* scan(source, 1, 4, watching(TRANSFERS))
     assert.sameMembers(fetched.splice(0), [1, 2, 3, 4])
     const { driven } = yield* drive(source, { interests: watching(TRANSFERS), answers: memoryAnswers() })
-    yield* until("the confirmed blocks are emitted", () => driven.upTo === 2)
+    yield* waitUntil("the confirmed blocks are emitted", () => driven.upTo === 2)
     chain.mine(2)
-    yield* until("the others are emitted", () => driven.upTo === 4)
+    yield* waitUntil("the others are emitted", () => driven.upTo === 4)
     assert.sameMembers(fetched, [0, 1, 2, 3, 4])
   }),
 )

@@ -4,9 +4,9 @@ import { Context, Effect, Layer } from "effect"
 import { Blockwatcher, Feed } from "../../../../core/index.ts"
 import plugin from "../../../../plugins/sources/http-json/index.ts"
 import { newPath, onNewPostgres, onSqlite, SOAK_DATABASES } from "../../../core/backup/databases.ts"
-import { waitFor } from "../../../support/process.ts"
 import { type Answer, respond, startReceiver } from "../../../support/receiver.ts"
 import { networkNow, resourcesOf, type Runtime, startRuntime } from "../../../support/runtime.ts"
+import { waitFor } from "../../../support/wait.ts"
 import { choices, isSoak } from "../../../system/seed.ts"
 
 const resourcesFor = (config: object, fields: object, rest: object = {}) => ({

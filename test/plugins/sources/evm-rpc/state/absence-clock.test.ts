@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { endOf } from "../../../../../core/model/cursor.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
-import { until } from "../driver.ts"
+import { waitUntil } from "../../../../support/wait.ts"
 import { countingChain, monitorOf, Receiver, stateOf, watch } from "./support.ts"
 
 const absence = { type: "absence", window: "240s" }
@@ -32,7 +32,7 @@ const fired = Effect.fnUntraced(function* (heads: ReadonlyArray<number>, isPause
     if (isPaused) yield* resources.resumeNetwork("net")
     yield* reached(head)
   }
-  yield* until("all have fired", () => receiver.held.size === monitors.length)
+  yield* waitUntil("all have fired", () => receiver.held.size === monitors.length)
   for (const { id } of monitors) {
     assert.strictEqual(receiver.of(id)[0].block.number, 40, id)
     assert.deepStrictEqual((yield* monitor(id)).effectiveFrom, endOf(19), id)

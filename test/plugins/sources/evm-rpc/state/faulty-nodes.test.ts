@@ -15,8 +15,8 @@ import { type Fault, type SimulatedNode, simulatedNode } from "../../../../../se
 import { codeOf } from "../../../../../server/devnet/simulated/state.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../../server/devnet/simulated/transfer.ts"
 import { memoryAnswers } from "../../../../support/memory-answers.ts"
-import { waitUntil } from "../../../../support/scripted-source.ts"
-import { drive, makeSource, quick, scan, until, watching } from "../driver.ts"
+import { waitUntil } from "../../../../support/wait.ts"
+import { drive, makeSource, quick, scan, watching } from "../driver.ts"
 import { live } from "../live.ts"
 import { assetsOf, countingChain, countStateRequests, monitorOf, Receiver, stateOf, watch } from "./support.ts"
 
@@ -126,7 +126,7 @@ describe("a read", () => {
           /1 to 2 were skipped.*another block/.test(error ?? ""),
         ),
       )
-      yield* until("the rest is read", () => receiver.of("state").length + receiver.of("token").length === 3)
+      yield* waitUntil("the rest is read", () => receiver.of("state").length + receiver.of("token").length === 3)
       assert.deepStrictEqual(receiver.of("state")[0].reads, { view: "3", call: "3", balance: "3", slot: "3" })
       assert.isEmpty(receiver.of("event"))
     }),
@@ -161,7 +161,7 @@ describe("a read", () => {
       ])
       yield* reached(2)
       catchUp()
-      yield* until("the sample arrives", () => receiver.held.size > 0)
+      yield* waitUntil("the sample arrives", () => receiver.held.size > 0)
       assert.deepStrictEqual(receiver.of("gas")[0].reads, { x: "1002" })
     }),
   )
@@ -301,7 +301,7 @@ describe("a read with blocks_ago", () => {
       const [answers, interests] = [memoryAnswers(), watching(stateOf({ reads: { ...ago(1), now: reads.view } }))]
       const valuesAt5 = Effect.gen(function* () {
         const { driven } = yield* drive(yield* makeSource({ ...quick, url: node.url }), { interests, answers })
-        yield* until("block 5 is emitted", () => driven.upTo === 5)
+        yield* waitUntil("block 5 is emitted", () => driven.upTo === 5)
         return Object.values(driven.events.at(-1)!.fields()["reads"]!)
       }).pipe(Effect.scoped)
       assert.deepStrictEqual(yield* valuesAt5, [...all(1004n), 1005n])

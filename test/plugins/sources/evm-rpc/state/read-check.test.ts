@@ -7,9 +7,9 @@ import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../../server/devnet/simulated/transfer.ts"
 import type { StateOf } from "../../../../../server/devnet/simulated/view.ts"
 import { anvil } from "../../../../support/anvil.ts"
-import contracts from "../../../../support/contracts/State.json" with { type: "json" }
 import { temporaryFolder } from "../../../../support/process.ts"
-import { waitUntil } from "../../../../support/scripted-source.ts"
+import { waitUntil } from "../../../../support/wait.ts"
+import contracts from "../../../../support/contracts/State.json" with { type: "json" }
 import { countStateRequests, monitorOf, Receiver, stateOf, watch } from "./support.ts"
 
 type Watched = Effect.Success<ReturnType<typeof watch>>

@@ -7,9 +7,9 @@ import { noArchive } from "../../../../../server/devnet/simulated/faults/state.t
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { stateAt } from "../../../../../server/devnet/simulated/state.ts"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
+import { waitForState } from "../../../../support/network.ts"
 import { temporaryFolder } from "../../../../support/process.ts"
-import { waitForState } from "../../../../core/engine/owners/support.ts"
-import { until } from "../driver.ts"
+import { waitUntil } from "../../../../support/wait.ts"
 import { assetsOf, countingChain, countStateRequests, monitorOf, Receiver, stateOf, watch } from "./support.ts"
 
 describe("state monitors in a runtime", () => {
@@ -74,7 +74,7 @@ describe("state monitors in a runtime", () => {
 
         const retracted = receiver.retracted.length
         yield* resources.rewindNetwork("net", endOf(5))
-        yield* until(
+        yield* waitUntil(
           "the replay is delivered",
           () => receiver.retracted.length === retracted + 2 && receiver.held.size === 5,
         )

@@ -13,8 +13,8 @@ import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
 import { created } from "../../../../support/factory.ts"
 import { memoryAnswers } from "../../../../support/memory-answers.ts"
-import { waitUntil } from "../../../../support/scripted-source.ts"
-import { drive, makeSource, outside, quick, scan, secretsFrom, until, watching } from "../driver.ts"
+import { waitUntil } from "../../../../support/wait.ts"
+import { drive, makeSource, outside, quick, scan, secretsFrom, watching } from "../driver.ts"
 import { factory, resumed, source } from "../factory-support.ts"
 import { assetsOf, countingChain, countStateRequests, stateOf } from "./support.ts"
 
@@ -91,7 +91,7 @@ layer(services, { excludeTestServices: true })("the state selector", (it) => {
       node.misbehave(faults.noArchive(20))
       const counter = countStateRequests(node)
       const { driven } = yield* drive(yield* source(node), { interests: watching(stateOf({ every: "60s" })) })
-      yield* until("the head is reached", () => driven.upTo === 1000)
+      yield* waitUntil("the head is reached", () => driven.upTo === 1000)
       assert.deepStrictEqual(valuesOf(driven.batches), [984, 989, 994, 999])
       assert.isNull(samplesOf(driven.batches)[0].previous)
       assert.strictEqual(
@@ -117,7 +117,7 @@ layer(services, { excludeTestServices: true })("the state selector", (it) => {
         chain.mine(30, (number) => (number === 25 ? [created(2)] : []))
       }
       chain.finalized = 40
-      yield* until("the final blocks are emitted", () => driven.upTo === 40)
+      yield* waitUntil("the final blocks are emitted", () => driven.upTo === 40)
       assert.deepStrictEqual(valuesOf(driven.batches), [1010, 1020, 1030, 2030, 1040, 2040])
       assert.deepStrictEqual(skippedOf(driven.batches), [])
     }),
@@ -130,12 +130,12 @@ layer(services, { excludeTestServices: true })("the state selector", (it) => {
       const { answers, stored } = observedAnswers()
       const { driven } = yield* drive(yield* source(node), { interests: watching(stateOf({ every: 5 })), answers })
       driven.accepting = false
-      yield* until("the source waits", () => driven.waiting > 0)
+      yield* waitUntil("the source waits", () => driven.waiting > 0)
       chain.mine(6)
       yield* stored(5)
       node.misbehave(faults.noArchive(1))
       driven.accepting = true
-      yield* until("the head is reached", () => driven.upTo === 6)
+      yield* waitUntil("the head is reached", () => driven.upTo === 6)
       assert.deepStrictEqual(valuesOf(driven.batches), [0, 5])
     }),
   )
@@ -208,12 +208,12 @@ layer(services, { excludeTestServices: true })("the state selector", (it) => {
         answers: memoryAnswers(),
       }
       const first = yield* drive(yield* source(node), options)
-      yield* until("block 3 is emitted", () => first.driven.upTo === 3)
+      yield* waitUntil("block 3 is emitted", () => first.driven.upTo === 3)
       yield* first.stop
       assert.deepStrictEqual(valuesOf(first.driven.batches), [1000, 2000, 1002])
       chain.mine(1)
       const { driven } = yield* drive(yield* source(node), { ...options, ...resumed(first.driven) })
-      yield* until("block 4 is emitted", () => driven.upTo === 4)
+      yield* waitUntil("block 4 is emitted", () => driven.upTo === 4)
       assert.deepStrictEqual(
         samplesOf(driven.batches).map(({ previous }) => previous.reads.x),
         [1002n, 2000n],
@@ -227,7 +227,7 @@ layer(services, { excludeTestServices: true })("the state selector", (it) => {
       const answers = memoryAnswers()
       const interests = watching(stateOf({ every: "60s" }))
       const { driven } = yield* drive(yield* source(yield* simulatedNode(chain)), { interests, answers })
-      yield* until("the head is reached", () => driven.upTo === 100)
+      yield* waitUntil("the head is reached", () => driven.upTo === 100)
       assert.isAtLeast((yield* answers.before("state:watch", 100))[0]!.keptUntil!, 100)
     }),
   )

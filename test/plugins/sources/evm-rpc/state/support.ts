@@ -6,7 +6,8 @@ import { type ChainOptions, SimulatedChain } from "../../../../../server/devnet/
 import type { SimulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { STATE_METHODS } from "../../../../../server/devnet/simulated/state.ts"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
-import { resourcesOf, startRuntime, waitForCheckpoint } from "../../../../support/runtime.ts"
+import { waitForCheckpoint } from "../../../../support/network.ts"
+import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
 import { quick } from "../driver.ts"
 
 export const assetsOf = (address: string) => ({ address, function: "function totalAssets() view returns (uint256)" })

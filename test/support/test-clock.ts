@@ -2,12 +2,14 @@ import { setImmediate } from "node:timers/promises"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 
-const turns = Effect.promise(async () => {
-  for (let turn = 0; turn < 10; turn++) await setImmediate()
-})
+/** Lets the event loop turn, so that the runtime takes up its work before a clock advances. */
+export const turns = (count: number): Effect.Effect<void> =>
+  Effect.promise(async () => {
+    for (let turn = 0; turn < count; turn++) await setImmediate()
+  })
 
 /** Advances the test clock by a second, and lets the runtime act on it. */
-export const tick = Effect.andThen(TestClock.adjust("1 second"), turns)
+export const tick = Effect.andThen(TestClock.adjust("1 second"), turns(10))
 
 /** Advances the test clock until a condition holds. */
 export const tickUntil = Effect.fnUntraced(function* (what: string, holds: Effect.Effect<boolean> | (() => boolean)) {
