@@ -16,7 +16,7 @@ import { HOLDERS, logOf } from "../../server/devnet/simulated/token-logs.ts"
 import { TOKEN_ADDRESS } from "../../server/devnet/token.ts"
 import { launchNode, temporaryFolder } from "../support/process.ts"
 import { waitFor } from "../support/wait.ts"
-import { isSoak } from "../system/seed.ts"
+import { isSoak } from "../support/seed.ts"
 
 const MAIN = join(import.meta.dirname, "../../examples/exchange/main.ts")
 

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { isSoak } from "../system/seed.ts"
+import { isSoak } from "../support/seed.ts"
 import { hasProviders, lineupOf } from "./lineup.ts"
 import { MUTANTS } from "./mutants.ts"
 import { hasRules } from "./rules/rules.ts"

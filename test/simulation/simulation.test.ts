@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { FAULT_KINDS } from "../../server/devnet/simulated/catalog.ts"
 import { Postgres } from "../support/postgres.ts"
-import { isSoak } from "../system/seed.ts"
+import { isSoak } from "../support/seed.ts"
 import { kindsOf, lineupOf, nameOf } from "./lineup.ts"
 import { runSeed } from "./run-seed.ts"
 

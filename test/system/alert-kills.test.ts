@@ -14,7 +14,7 @@ import { type Receiver, startReceiver } from "../support/receiver.ts"
 import { startRuntime } from "../support/runtime.ts"
 import { waitUntil } from "../support/wait.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
-import { isSoak } from "./seed.ts"
+import { isSoak } from "../support/seed.ts"
 
 const TIMEOUT_MS = 1_200_000
 

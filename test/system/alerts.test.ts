@@ -6,7 +6,7 @@ import { graphqlData } from "../support/graphql.ts"
 import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { startReceiver } from "../support/receiver.ts"
 import { waitFor } from "../support/wait.ts"
-import { choices, isSoak } from "./seed.ts"
+import { choices, isSoak } from "../support/seed.ts"
 
 const WALLET = "0xAb5801a7D398351b8bE11C439e05C5B3259aeC9B"
 const LOW_SAMPLES = isSoak ? 10_000 : 0

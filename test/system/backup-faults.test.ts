@@ -12,9 +12,9 @@ import {
   released,
   sql,
   writeReleased,
-} from "../core/backup/databases.ts"
+} from "../core/storage/backup/databases.ts"
 import { nameIn } from "../core/storage/postgres/databases.ts"
-import { postgresServer } from "../core/storage/postgres/server.ts"
+import { postgresServer } from "../support/postgres-server.ts"
 import { launchNode, type Process } from "../support/process.ts"
 import { canMount, smallDisk } from "../support/small-disk.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"

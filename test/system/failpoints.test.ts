@@ -8,7 +8,7 @@ import { postgres } from "../support/postgres.ts"
 import type { Server } from "../support/process.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
-import { isSoak } from "./seed.ts"
+import { isSoak } from "../support/seed.ts"
 import {
   mutate,
   PATHS,

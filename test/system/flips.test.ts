@@ -6,7 +6,7 @@ import { launchServe, type Process, type Server, startServe } from "../support/p
 import { type Answer, type Receiver, respond } from "../support/receiver.ts"
 import { waitUntil } from "../support/wait.ts"
 import type { ChainView, LogSpec } from "../../server/devnet/simulated/view.ts"
-import { type Choices, choices, isSoak, seed } from "./seed.ts"
+import { type Choices, choices, isSoak, seed } from "../support/seed.ts"
 import { PATHS, REWIND, rewindTo, setUpWorld, transfers, type World } from "./simulated-world.ts"
 
 const TIMEOUT_MS = 300_000

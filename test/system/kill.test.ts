@@ -5,7 +5,7 @@ import { waitForCheckpoint } from "../support/network.ts"
 import { launchServe, startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { type Answer, type Receiver, respond, startReceiver } from "../support/receiver.ts"
 import { type Expected, faultsOf } from "./deliveries.ts"
-import { type Choices, choices, isSoak, seed } from "./seed.ts"
+import { type Choices, choices, isSoak, seed } from "../support/seed.ts"
 import { CHAIN_ID, startTokenChain, type TokenChain, transferSelector } from "./token-chain.ts"
 
 const KILLS = isSoak ? 50 : 4

@@ -6,7 +6,7 @@ import { postgres } from "../support/postgres.ts"
 import { type StartedServer, startServe, writeFiles } from "../support/process.ts"
 import { respond } from "../support/receiver.ts"
 import { waitFor } from "../support/wait.ts"
-import { isSoak } from "./seed.ts"
+import { isSoak } from "../support/seed.ts"
 import { PATHS, setUpWorld, sinkOf, transfers, type World } from "./simulated-world.ts"
 
 const TIMEOUT_MS = 300_000

@@ -1,12 +1,12 @@
 import { rmSync, writeFileSync } from "node:fs"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { logs, makeWorld } from "../core/backup/world.ts"
+import { logs, makeWorld } from "../core/storage/backup/world.ts"
 import { Postgres } from "../support/postgres.ts"
 import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { canMount, smallDisk } from "../support/small-disk.ts"
 import { waitFor } from "../support/wait.ts"
-import { isSoak } from "./seed.ts"
+import { isSoak } from "../support/seed.ts"
 
 const MEGABYTES = 100
 

@@ -8,7 +8,7 @@ import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 import { waitFor } from "../support/wait.ts"
 import { faultsOf } from "./deliveries.ts"
-import { isSoak } from "./seed.ts"
+import { isSoak } from "../support/seed.ts"
 
 const TIMEOUT_MS = 300_000
 

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { postgres } from "../support/postgres.ts"
 import { startServe } from "../support/process.ts"
-import { isSoak } from "./seed.ts"
+import { isSoak } from "../support/seed.ts"
 import { setUpWorld, transfers } from "./simulated-world.ts"
 
 // These wait for real timeouts and leases. stop-deadline.test.ts plays the same with TestClock.

@@ -7,8 +7,8 @@ import { waitForCheckpoint } from "../support/network.ts"
 import { type Received, respond, startReceiver } from "../support/receiver.ts"
 import { allTransfers, transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
-import { postgresServer } from "../core/storage/postgres/server.ts"
-import { isSoak } from "./seed.ts"
+import { postgresServer } from "../support/postgres-server.ts"
+import { isSoak } from "../support/seed.ts"
 
 const tenFrom = (first: number) => Array.from({ length: 10 }, (_, i) => first + i)
 const blocksOf = (values: ReadonlyArray<number>) => values.map((value) => [transfer(value)])

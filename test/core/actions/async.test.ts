@@ -3,7 +3,7 @@ import { Effect, Schema } from "effect"
 import { backoffMs } from "../../../core/delivery/backoff.ts"
 import { Action, Blockwatcher, EventStore, EventType, layerSqlite, Provider } from "../../../core/index.ts"
 import { waitUntil } from "../../support/wait.ts"
-import { AT_ONCE, Deposited, Noted, Transfers } from "./contract/support.ts"
+import { AT_ONCE, Deposited, Noted, Transfers } from "./contract/fixtures.ts"
 import { Credit, entities, prepare, start } from "./program.ts"
 
 const world = {

@@ -10,7 +10,7 @@ import { runners } from "./contract/runners.ts"
 import { running } from "./contract/running.ts"
 import { sharing } from "./contract/sharing.ts"
 import { standing } from "./contract/standing.ts"
-import { testOn } from "./contract/support.ts"
+import { testOn } from "./contract/fixtures.ts"
 import { tenants } from "./contract/tenants.ts"
 import type { World } from "./program.ts"
 

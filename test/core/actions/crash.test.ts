@@ -6,14 +6,14 @@ import { EventStore } from "../../../core/actions/event-store.ts"
 import { Provider } from "../../../core/actions/provider.ts"
 import { layerPostgres } from "../../../core/storage/postgres/layer.ts"
 import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
-import { isSoak } from "../../system/seed.ts"
+import { isSoak } from "../../support/seed.ts"
 import { runtimeDatabases } from "../storage/postgres/databases.ts"
-import { postgresServer } from "../storage/postgres/server.ts"
+import { postgresServer } from "../../support/postgres-server.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { watch } from "../../support/watched-orm.ts"
 import { databaseFiles } from "../storage/sqlite/files.ts"
 import { Account, Credit, entities, prepare, start, type World } from "./program.ts"
-import { AT_ONCE, Deposited, Noted } from "./contract/support.ts"
+import { AT_ONCE, Deposited, Noted } from "./contract/fixtures.ts"
 
 const file = databaseFiles()
 const postgres = postgresServer()

@@ -10,7 +10,7 @@ import {
   Provider,
   type Repeat,
 } from "../../../core/index.ts"
-import { Deposited, Noted } from "./contract/support.ts"
+import { Deposited, Noted } from "./contract/fixtures.ts"
 
 /** The problems that a definition is refused for, as `path: message`. */
 const refused = (define: () => unknown): ReadonlyArray<string> => {

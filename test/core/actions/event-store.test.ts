@@ -3,7 +3,7 @@ import { MikroORM as Postgres } from "@mikro-orm/postgresql"
 import { MikroORM as Sqlite } from "@mikro-orm/sqlite"
 import { Effect, Layer } from "effect"
 import { EventStore } from "../../../core/actions/event-store.ts"
-import { postgresServer } from "../storage/postgres/server.ts"
+import { postgresServer } from "../../support/postgres-server.ts"
 import { databaseFiles } from "../storage/sqlite/files.ts"
 import { entities } from "./program.ts"
 

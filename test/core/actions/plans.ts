@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { awaitKeys, beginClaim, claim, readHeldKeys } from "../../../core/actions/store/claim.ts"
 import { readDue } from "../../../core/actions/store/due.ts"
 import { sessionsOf } from "../../../core/actions/store/session.ts"
-import type { Test } from "./contract/support.ts"
+import type { Test } from "./contract/fixtures.ts"
 import { start } from "./program.ts"
 
 const BACKLOG = 4_000

@@ -5,7 +5,7 @@ import { Action } from "../../../core/actions/action.ts"
 import { EventStore } from "../../../core/actions/event-store.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { watch, type Watcher } from "../../support/watched-orm.ts"
-import { Noted, type Test } from "./contract/support.ts"
+import { Noted, type Test } from "./contract/fixtures.ts"
 import { Account, Credit, entities, prepare, start, type World } from "./program.ts"
 
 const CLAIM = "set state = 'running'"

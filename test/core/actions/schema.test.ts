@@ -5,7 +5,7 @@ import { Context, Effect, Layer, Logger } from "effect"
 import { EventStore, layerPostgres, layerSqlite } from "../../../core/index.ts"
 import { entities as runtimeEntities } from "../../../core/storage/entities/index.ts"
 import { runtimeDatabases } from "../storage/postgres/databases.ts"
-import { postgresServer } from "../storage/postgres/server.ts"
+import { postgresServer } from "../../support/postgres-server.ts"
 import { entities } from "./program.ts"
 
 const postgres = postgresServer()

@@ -6,7 +6,7 @@ import { EventStore } from "../../../core/actions/event-store.ts"
 import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
 import { databaseFiles } from "../storage/sqlite/files.ts"
 import { actionsContract } from "./contract.ts"
-import { AT_ONCE, Noted, testOn, Transfers, writeMatch } from "./contract/support.ts"
+import { AT_ONCE, Noted, testOn, Transfers, writeMatch } from "./contract/fixtures.ts"
 import { Credit, entities, prepare, start, type World } from "./program.ts"
 
 const file = databaseFiles()

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { IDLE_LOAD, nextLoad } from "../../../core/cluster/load.ts"
 import { type Placeable, plan, TOLERANCE } from "../../../core/cluster/assign-networks.ts"
-import { choices, isSoak } from "../../system/seed.ts"
+import { choices, isSoak } from "../../support/seed.ts"
 
 const random = choices(20)
 const CASES = isSoak ? 5_000 : 100

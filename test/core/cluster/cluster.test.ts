@@ -11,7 +11,7 @@ import { startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { drawRounds, playRounds } from "../../simulation/cluster/rounds.ts"
-import { choices, isSoak, seed } from "../../system/seed.ts"
+import { choices, isSoak, seed } from "../../support/seed.ts"
 import { makeHarness, SECRET, type TestServer } from "./harness.ts"
 
 let postgres: Postgres

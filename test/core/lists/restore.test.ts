@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { Resources } from "../../../core/index.ts"
 import { restore } from "../../../core/storage/backup/restore.ts"
 import { resourcesOf, startRuntime } from "../../support/runtime.ts"
-import { backUp, newPath, onSqlite } from "../backup/databases.ts"
+import { backUp, newPath, onSqlite } from "../storage/backup/databases.ts"
 
 it.live("a restore that takes over keeps later members of a list, and brings back a deleted list", () =>
   Effect.gen(function* () {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "vitest"
-import { eventWith, failureOf, holds, problemsOf } from "./support.ts"
+import { eventWith, failureOf, holds, problemsOf } from "./evaluate.ts"
 
 describe("amounts in predicates", () => {
   it.for([

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Effect, Schema } from "effect"
-import { eventWith, failureOf, holds, problemsOf } from "./support.ts"
+import { eventWith, failureOf, holds, problemsOf } from "./evaluate.ts"
 
 const UINT256_MAX = 2n ** 256n - 1n
 

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { eventWith, holds, problemsOf } from "./support.ts"
+import { eventWith, holds, problemsOf } from "./evaluate.ts"
 
 describe("a predicate in the syntax of another language", () => {
   it.each([

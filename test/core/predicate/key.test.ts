@@ -3,7 +3,7 @@ import { Effect, Schema } from "effect"
 import type { Fields } from "../../../core/model/fields.ts"
 import { compileKey } from "../../../core/predicate/key.ts"
 import { PredicateFailure } from "../../../core/predicate/predicate.ts"
-import { ALICE, eventWith, shape } from "./support.ts"
+import { ALICE, eventWith, shape } from "./evaluate.ts"
 
 const keyOf = (source: string, event: Fields = eventWith()): string => {
   const key = compileKey(source, shape)

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { compiled, eventWith, failureOf, holds, problemsOf } from "./support.ts"
+import { compiled, eventWith, failureOf, holds, problemsOf } from "./evaluate.ts"
 
 /** CPU time, which other processes do not lengthen. */
 const MOST_MICROS = 2_000_000

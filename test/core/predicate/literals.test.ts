@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { ALICE, BOB, eventWith, holds, problemsOf } from "./support.ts"
+import { ALICE, BOB, eventWith, holds, problemsOf } from "./evaluate.ts"
 
 const upper = (address: string): string => `0x${address.slice(2).toUpperCase()}`
 

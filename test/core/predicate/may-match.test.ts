@@ -1,6 +1,6 @@
 import { assert, describe, it } from "vitest"
 import { compileMayMatch } from "../../../core/predicate/predicate.ts"
-import { argsWith, shape } from "./support.ts"
+import { argsWith, shape } from "./evaluate.ts"
 
 describe("mayMatch, while name, call.gas and call.inner are unknown", () => {
   const fields = { note: null, args: argsWith({ value: 5n }), call: {} }

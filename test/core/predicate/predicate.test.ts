@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { PredicateFailure } from "../../../core/predicate/predicate.ts"
-import { ALICE, argsWith, compiled, eventWith, failureOf, holds } from "./support.ts"
+import { ALICE, argsWith, compiled, eventWith, failureOf, holds } from "./evaluate.ts"
 
 const alice = ALICE.toLowerCase()
 

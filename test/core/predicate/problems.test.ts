@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { problemsOf } from "./support.ts"
+import { problemsOf } from "./evaluate.ts"
 
 const only = (source: string): string => {
   const problems = problemsOf(source)

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { type Node, parse } from "../../../core/predicate/syntax.ts"
-import { problemsOf } from "./support.ts"
+import { problemsOf } from "./evaluate.ts"
 
 const tree = (source: string): Node => {
   const parsed = parse(source, { name: "the predicate", instead: "write true" })

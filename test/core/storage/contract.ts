@@ -19,7 +19,7 @@ import { retracting } from "./contract/retracting.ts"
 import { rewinding } from "./contract/rewinding.ts"
 import { settling } from "./contract/settling.ts"
 import { takenBack } from "./contract/taken-back.ts"
-import { testWith } from "./contract/support.ts"
+import { testWith } from "./contract/steps.ts"
 
 const parts = {
   ownership,

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { Harness, TestServer } from "../../core/cluster/harness.ts"
 import { waitUntil } from "../../support/wait.ts"
-import type { Choices } from "../../system/seed.ts"
+import type { Choices } from "../../support/seed.ts"
 
 const KINDS = ["Join", "Leave", "Kill", "Move", "Drain", "Freeze", "CutLinks", "CutDatabase"] as const
 

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 import { assert, it } from "@effect/vitest"
-import { isSoak } from "../../system/seed.ts"
+import { isSoak } from "../seed.ts"
 
 it.runIf(isSoak)("the stored bytecode of each contract is what its source compiles to", async () => {
   const { compile, SOURCES } = await import("../../../tools/compile-contracts.ts")

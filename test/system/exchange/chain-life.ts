@@ -2,7 +2,7 @@ import { CUSTOMERS } from "../../../examples/exchange/customers.ts"
 import type { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { HOLDERS, logOf } from "../../../server/devnet/simulated/token-logs.ts"
 import type { ChainView, LogSpec } from "../../../server/devnet/simulated/view.ts"
-import type { Choices } from "../seed.ts"
+import type { Choices } from "../../support/seed.ts"
 
 /** Forks are returned to while they are no further back than so many blocks, which the journal holds. */
 const DEEPEST = 12

@@ -5,7 +5,7 @@ import { callSteps, transactionSteps } from "../../support/exchange-failpoints.t
 import { postgres } from "../../support/postgres.ts"
 import { temporaryFolder } from "../../support/process.ts"
 import { waitUntil } from "../../support/wait.ts"
-import { type Choices, choices, isSoak, seed } from "../seed.ts"
+import { type Choices, choices, isSoak, seed } from "../../support/seed.ts"
 import { type Database, postgresDatabase, sqliteDatabase } from "./rows.ts"
 import { type Exchange, setUpExchange } from "./world.ts"
 

@@ -1,11 +1,11 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, type Scope } from "effect"
-import { logs, makeWorld } from "../../core/backup/world.ts"
+import { logs, makeWorld } from "../../core/storage/backup/world.ts"
 import { postgres } from "../../support/postgres.ts"
 import { startServe, temporaryFolder, writeFiles } from "../../support/process.ts"
 import { startReceiver } from "../../support/receiver.ts"
 import { waitUntil } from "../../support/wait.ts"
-import { isSoak } from "../seed.ts"
+import { isSoak } from "../../support/seed.ts"
 import { canMount, serveOnSmallDisks } from "./small-disks.ts"
 
 const makeSetting = Effect.gen(function* () {

@@ -13,7 +13,7 @@ import { temporaryFolder } from "../../support/process.ts"
 import { startReceiver } from "../../support/receiver.ts"
 import { networkNow, type Runtime, startRuntime } from "../../support/runtime.ts"
 import { waitFor } from "../../support/wait.ts"
-import { isSoak } from "../seed.ts"
+import { isSoak } from "../../support/seed.ts"
 import { TOKEN, type Traffic, TRANSFERS } from "./traffic.ts"
 
 export const NETWORK = "net"

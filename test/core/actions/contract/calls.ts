@@ -3,7 +3,7 @@ import { Deferred, Effect, Ref, Schema } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import { NothingDone, Provider, type Repeat } from "../../../../core/actions/provider.ts"
 import { Account, Credit, start } from "../program.ts"
-import { AT_ONCE, Deposited, type Test } from "./support.ts"
+import { AT_ONCE, Deposited, type Test } from "./fixtures.ts"
 
 const Payment = Schema.Struct({ to: Schema.String, amount: Schema.BigInt })
 const Receipt = Schema.Struct({ number: Schema.BigInt })

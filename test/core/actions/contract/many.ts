@@ -4,7 +4,7 @@ import { Action } from "../../../../core/actions/action.ts"
 import { Provider } from "../../../../core/actions/provider.ts"
 import type { DeliveryView } from "../../../../core/actions/views.ts"
 import { start } from "../program.ts"
-import { AT_ONCE, Deposited, Noted, type Test } from "./support.ts"
+import { AT_ONCE, Deposited, Noted, type Test } from "./fixtures.ts"
 
 const ids = (deliveries: ReadonlyArray<DeliveryView>) => deliveries.map(({ id }) => id)
 

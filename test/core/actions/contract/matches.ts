@@ -3,7 +3,7 @@ import { Deferred, Effect } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import type { MatchState } from "../../../../core/storage/events.ts"
 import { Credit, type Started, start } from "../program.ts"
-import { Deposited, type Test, Transfers, writeMatch } from "./support.ts"
+import { Deposited, type Test, Transfers, writeMatch } from "./fixtures.ts"
 
 /** Credits what stands, and takes back what does not: whatever it hears, and in whatever order. */
 const converging = (heard: Array<string> = []) =>

@@ -4,7 +4,7 @@ import { Action } from "../../../../core/actions/action.ts"
 import { makeHolder } from "../../../../core/storage/holder.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { start } from "../program.ts"
-import { AT_ONCE, Deposited, Noted, type Test } from "./support.ts"
+import { AT_ONCE, Deposited, Noted, type Test } from "./fixtures.ts"
 
 /** The part of the contract about what operators see and do. */
 export const operators = (test: Test): void => {

@@ -3,7 +3,7 @@ import { Effect, Schema } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import { EventType } from "../../../../core/actions/event-type.ts"
 import { start } from "../program.ts"
-import type { Test } from "./support.ts"
+import type { Test } from "./fixtures.ts"
 
 const version = <A, I>(number: number, schema: Schema.Codec<A, I>) =>
   EventType.make({ name: "order", version: number, schema })

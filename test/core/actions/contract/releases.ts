@@ -4,7 +4,7 @@ import { Action } from "../../../../core/actions/action.ts"
 import { EventType } from "../../../../core/actions/event-type.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { start } from "../program.ts"
-import { Deposited, Noted, type Test } from "./support.ts"
+import { Deposited, Noted, type Test } from "./fixtures.ts"
 
 const run = () => Effect.void
 

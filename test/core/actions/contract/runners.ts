@@ -4,7 +4,7 @@ import { Action } from "../../../../core/actions/action.ts"
 import { Provider } from "../../../../core/actions/provider.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { Credit, start } from "../program.ts"
-import { Deposited, Noted, type Test, Transfers, writeMatch } from "./support.ts"
+import { Deposited, Noted, type Test, Transfers, writeMatch } from "./fixtures.ts"
 
 /** The part of the contract about who runs a delivery, and where its parts are kept. */
 export const runners = (test: Test): void => {

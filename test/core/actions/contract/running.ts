@@ -3,7 +3,7 @@ import { Deferred, Effect, Exit, Ref } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { Account, Credit, start } from "../program.ts"
-import { AMOUNT, AT_ONCE, Deposited, Noted, type Test } from "./support.ts"
+import { AMOUNT, AT_ONCE, Deposited, Noted, type Test } from "./fixtures.ts"
 
 /** The part of the contract about one run: what it writes, and what becomes of it. */
 export const running = (test: Test): void => {

@@ -3,7 +3,7 @@ import { Effect, Latch } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { Account, start } from "../program.ts"
-import { AT_ONCE, Deposited, Noted, type Test, Transfers, writeMatch } from "./support.ts"
+import { AT_ONCE, Deposited, Noted, type Test, Transfers, writeMatch } from "./fixtures.ts"
 
 const HOUR = 3_600_000
 const together = { concurrency: "unbounded", discard: true } as const

@@ -3,9 +3,9 @@ import { Effect } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import type { MatchState } from "../../../../core/storage/events.ts"
 import { waitUntil } from "../../../support/wait.ts"
-import { isSoak } from "../../../system/seed.ts"
+import { isSoak } from "../../../support/seed.ts"
 import { start } from "../program.ts"
-import { Noted, type Test, Transfers, writeMatch } from "./support.ts"
+import { Noted, type Test, Transfers, writeMatch } from "./fixtures.ts"
 
 /** Event 0 is the match, 1 its retraction, 2 the match of the second life, and so on. */
 type Step = readonly ["happens" | "runs", number]

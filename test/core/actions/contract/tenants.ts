@@ -2,7 +2,7 @@ import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { Action, type ActionContext } from "../../../../core/actions/action.ts"
 import { Account, Credit, start, type World } from "../program.ts"
-import { AT_ONCE, Deposited, type Test } from "./support.ts"
+import { AT_ONCE, Deposited, type Test } from "./fixtures.ts"
 
 type Context = ActionContext<typeof Deposited>
 

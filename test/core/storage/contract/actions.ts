@@ -5,7 +5,7 @@ import { ActionDeliveryEntity, EventEntity } from "../../../../core/storage/enti
 import type { EventTerms } from "../../../../core/storage/events.ts"
 import { type Owner, Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, hit, late, match, monitor, network } from "../builders.ts"
-import { all, claim, everything, retractAll, settleAll, started, rollBack, type Test } from "./support.ts"
+import { all, claim, everything, retractAll, settleAll, started, rollBack, type Test } from "./steps.ts"
 
 const sinks = ["log", "actions"]
 const TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"

@@ -2,7 +2,7 @@ import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import type { StoredAnswer } from "../../../../core/plugin/answers.ts"
 import { at, monitor } from "../builders.ts"
-import { claim, deliveredRange, rollBack, started, type Test } from "./support.ts"
+import { claim, deliveredRange, rollBack, started, type Test } from "./steps.ts"
 
 const answer = (primary: number, hash: string, more: Partial<StoredAnswer> = {}): StoredAnswer => ({
   primary,

@@ -2,7 +2,7 @@ import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Gate } from "../../../../core/model/policy.ts"
 import { at, batch, hit, match, monitor, network } from "../builders.ts"
-import { all, settleAll, started, rollBack, type Test } from "./support.ts"
+import { all, settleAll, started, rollBack, type Test } from "./steps.ts"
 
 /** The part of the contract about retractions that died. */
 export const deadRetractions = (test: Test): void => {

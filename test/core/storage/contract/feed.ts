@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { at, batch, match } from "../builders.ts"
-import { started, type Test } from "./support.ts"
+import { started, type Test } from "./steps.ts"
 
 /** The part of the contract about feed. */
 export const feed = (test: Test): void => {

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { Gate } from "../../../../core/model/policy.ts"
 import type { DeliveryRow, NewMatch } from "../../../../core/storage/storage.ts"
 import { at, batch, hit, late, match, monitor, network } from "../builders.ts"
-import { all, claim, everything, retractAll, settleAll, started, rollBack, type Test } from "./support.ts"
+import { all, claim, everything, retractAll, settleAll, started, rollBack, type Test } from "./steps.ts"
 
 const threshold = (count: number, windowMs = 10): Gate => ({ type: "threshold", count, windowMs, by: null })
 const once = (windowMs = 10): Gate => ({ type: "max_once", windowMs, by: null })

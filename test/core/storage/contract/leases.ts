@@ -4,7 +4,7 @@ import { TestClock } from "effect/testing"
 import { Held, NotOwner } from "../../../../core/storage/error.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, lease, match } from "../builders.ts"
-import { claim, started, type Test } from "./support.ts"
+import { claim, started, type Test } from "./steps.ts"
 
 /** The part of the contract about leases. */
 export const leases = (test: Test): void => {

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { LetterFilter } from "../../../../core/storage/dead-letter.ts"
 import type { Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, match, monitor, network, sink } from "../builders.ts"
-import { all, retractAll, settleAll, started, rollBack, type Test } from "./support.ts"
+import { all, retractAll, settleAll, started, rollBack, type Test } from "./steps.ts"
 
 const page = { after: 0, limit: 1000 }
 

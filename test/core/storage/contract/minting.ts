@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { at, batch, late, match } from "../builders.ts"
-import { everything, all, started, rollBack, type Test } from "./support.ts"
+import { everything, all, started, rollBack, type Test } from "./steps.ts"
 
 /** The part of the contract about minting. */
 export const minting = (test: Test): void => {

@@ -2,7 +2,7 @@ import { defineEntity, p } from "@mikro-orm/core"
 import { assert } from "@effect/vitest"
 import { Deferred, Effect, Fiber } from "effect"
 import { at, batch, match } from "../builders.ts"
-import { all, started, type Test } from "./support.ts"
+import { all, started, type Test } from "./steps.ts"
 
 const Account = defineEntity({
   name: "Account",

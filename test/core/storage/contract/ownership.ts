@@ -3,7 +3,7 @@ import { Effect, Exit } from "effect"
 import { NotOwner } from "../../../../core/storage/error.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, late, match } from "../builders.ts"
-import { all, claim, everything, started, type Test } from "./support.ts"
+import { all, claim, everything, started, type Test } from "./steps.ts"
 
 /** The part of the contract about ownership. */
 export const ownership = (test: Test): void => {

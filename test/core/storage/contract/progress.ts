@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, monitor } from "../builders.ts"
-import { claim, started, type Test } from "./support.ts"
+import { claim, started, type Test } from "./steps.ts"
 
 /** The part of the contract about progress. */
 export const progress = (test: Test): void => {

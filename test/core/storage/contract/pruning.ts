@@ -2,7 +2,7 @@ import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Owner, Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, match } from "../builders.ts"
-import { all, claim, deliveredRange, everything, started, type Test } from "./support.ts"
+import { all, claim, deliveredRange, everything, started, type Test } from "./steps.ts"
 
 /** The part of the contract about pruning. */
 export const pruning = (test: Test): void => {

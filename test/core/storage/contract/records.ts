@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { SourceRecord } from "../../../../core/plugin/source.ts"
 import { type Owner, Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, late, match, network } from "../builders.ts"
-import { claim, started, rollBack, type Test } from "./support.ts"
+import { claim, started, rollBack, type Test } from "./steps.ts"
 
 const record = (value: string, primary: number, secondary = 0, key = "a"): SourceRecord => ({
   key,

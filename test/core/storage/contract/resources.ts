@@ -3,7 +3,7 @@ import { Effect, Exit } from "effect"
 import { Held, NotOwner, StaleResources, StorageError } from "../../../../core/storage/error.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, lease, match, monitor, network, sink } from "../builders.ts"
-import { all, everything, started, type Test } from "./support.ts"
+import { all, everything, started, type Test } from "./steps.ts"
 
 /** The part of the contract about resources. */
 export const resources = (test: Test): void => {

@@ -4,7 +4,7 @@ import { TestClock } from "effect/testing"
 import { encodePayload } from "../../../../core/model/sink-event.ts"
 import type { DeliveryRow } from "../../../../core/storage/storage.ts"
 import { at, batch, late, match, sink } from "../builders.ts"
-import { all, claim, deliveredRange, everything, retractAll, settleAll, started, type Test } from "./support.ts"
+import { all, claim, deliveredRange, everything, retractAll, settleAll, started, type Test } from "./steps.ts"
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 const ids = (rows: ReadonlyArray<{ readonly matchId: string }>) => rows.map(({ matchId }) => matchId)

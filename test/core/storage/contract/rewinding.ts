@@ -5,7 +5,7 @@ import { MAX_SECONDARY } from "../../../../core/model/cursor.ts"
 import { StorageError } from "../../../../core/storage/error.ts"
 import { type NewMatch, Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, match, monitor, network } from "../builders.ts"
-import { all, claim, deliveredRange, retractAll, started, rollBack, type Test } from "./support.ts"
+import { all, claim, deliveredRange, retractAll, started, rollBack, type Test } from "./steps.ts"
 
 /** The part of the contract about the last step of taking back. */
 export const rewinding = (test: Test): void => {

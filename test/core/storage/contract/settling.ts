@@ -2,7 +2,7 @@ import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { at, batch, match } from "../builders.ts"
-import { all, started, type Test } from "./support.ts"
+import { all, started, type Test } from "./steps.ts"
 
 /** The part of the contract about settling. */
 export const settling = (test: Test): void => {

@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { at, batch, match } from "../builders.ts"
-import { all, everything, settleAll, started, rollBack, type Test } from "./support.ts"
+import { all, everything, settleAll, started, rollBack, type Test } from "./steps.ts"
 
 const seen = (items: ReadonlyArray<{ readonly kind: string; readonly position: number }>) =>
   items.map(({ kind, position }) => `${kind} ${position}`)

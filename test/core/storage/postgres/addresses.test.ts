@@ -11,7 +11,7 @@ import { parseDatabase } from "../../../../server/environment/values.ts"
 import { isMissing } from "../../../support/programs.ts"
 import { at, batch, lease, match } from "../builders.ts"
 import { pgbouncer } from "./pgbouncer.ts"
-import { postgresServer } from "./server.ts"
+import { postgresServer } from "../../../support/postgres-server.ts"
 import { enableTls } from "./tls-server.ts"
 
 const postgres = postgresServer()

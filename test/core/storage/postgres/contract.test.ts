@@ -3,7 +3,7 @@ import { layerPostgres } from "../../../../core/storage/postgres/layer.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { storageContract } from "../contract.ts"
 import { nameIn, runtimeDatabases } from "./databases.ts"
-import { postgresServer } from "./server.ts"
+import { postgresServer } from "../../../support/postgres-server.ts"
 
 const postgres = postgresServer()
 

@@ -9,7 +9,7 @@ import { POSTGRES_PASSWORD } from "../../../support/postgres.ts"
 import { at, batch, lease, match } from "../builders.ts"
 import { downgrade } from "../downgrade.ts"
 import { nameIn } from "./databases.ts"
-import { postgresServer } from "./server.ts"
+import { postgresServer } from "../../../support/postgres-server.ts"
 
 const postgres = postgresServer()
 

@@ -6,7 +6,7 @@ import { Storage } from "../../../../core/storage/storage.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { at, batch, lease, match, sink } from "../builders.ts"
 import { proxy } from "./proxy.ts"
-import { postgresServer } from "./server.ts"
+import { postgresServer } from "../../../support/postgres-server.ts"
 
 const postgres = postgresServer()
 

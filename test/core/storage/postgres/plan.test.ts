@@ -6,7 +6,7 @@ import { open } from "../../../../core/storage/postgres/open.ts"
 import { openActionsSql, owedCountSql, sql } from "../../../../core/storage/postgres/queries/sql.ts"
 import { sharedStatements } from "../statements.ts"
 import { isMissing } from "../../../support/programs.ts"
-import { postgresServer } from "./server.ts"
+import { postgresServer } from "../../../support/postgres-server.ts"
 
 const postgres = postgresServer()
 

@@ -5,7 +5,7 @@ import { NotOwner } from "../../../../core/storage/error.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { at, batch, hit, lease, match, monitor, sink } from "../builders.ts"
-import { postgresServer } from "./server.ts"
+import { postgresServer } from "../../../support/postgres-server.ts"
 
 const postgres = postgresServer()
 

@@ -5,7 +5,7 @@ import type { Refused } from "../../../../core/index.ts"
 import { ACCOUNT, anvil, type Anvil } from "../../../support/anvil.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
 import { waitUntil } from "../../../support/wait.ts"
-import { Told, watchMempool } from "./support.ts"
+import { Told, watchMempool } from "./watch.ts"
 
 const SPENDER = "0x00000000000000000000000000000000000000aa"
 const TRANSFER = "function transfer(address to, uint256 value)"

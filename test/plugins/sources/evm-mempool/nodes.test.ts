@@ -7,7 +7,7 @@ import { networkNow } from "../../../support/runtime.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { type Fault, type SimulatedNode, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
-import { Told, watchMempool } from "./support.ts"
+import { Told, watchMempool } from "./watch.ts"
 
 const hashOf = (n: number): string => `0x${n.toString(16).padStart(64, "0")}`
 

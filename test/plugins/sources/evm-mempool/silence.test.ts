@@ -6,7 +6,7 @@ import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { networkNow } from "../../../support/runtime.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
-import { Told, watchMempool } from "./support.ts"
+import { Told, watchMempool } from "./watch.ts"
 
 describe("a node that never reports a pending transaction", () => {
   it.live("is an error once blocks with transactions pass, until one is seen", () =>

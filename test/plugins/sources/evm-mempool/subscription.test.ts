@@ -6,7 +6,7 @@ import { type FaultHook, type SimulatedNode, simulatedNode } from "../../../../s
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { networkNow, type Runtime } from "../../../support/runtime.ts"
 import { waitUntil } from "../../../support/wait.ts"
-import { Told, watchMempool } from "./support.ts"
+import { Told, watchMempool } from "./watch.ts"
 
 /** A poll interval that no test waits for. */
 const HOUR = 3_600_000

@@ -5,7 +5,7 @@ import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { anvil, type Anvil } from "../../../support/anvil.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { drive, makeSource, plain, quick, scan } from "./driver.ts"
-import { encodeLog, everyType, parseEvent, viemArguments } from "./abi-samples.ts"
+import { encodeLog, everyType, parseEvent, viemArguments } from "./selectors/abi-samples.ts"
 import { inRealTime } from "./live.ts"
 
 const COUNTED = "event Counted(uint256 indexed number, string text)"

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { isSoak } from "../../../system/seed.ts"
+import { isSoak } from "../../../support/seed.ts"
 import { playMisbehaving } from "./misbehaving.ts"
 
 /** Seeds that found faults once. */

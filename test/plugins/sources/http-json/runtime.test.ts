@@ -3,11 +3,11 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { Blockwatcher, Feed } from "../../../../core/index.ts"
 import plugin from "../../../../plugins/sources/http-json/index.ts"
-import { newPath, onNewPostgres, onSqlite, SOAK_DATABASES } from "../../../core/backup/databases.ts"
+import { newPath, onNewPostgres, onSqlite, SOAK_DATABASES } from "../../../core/storage/backup/databases.ts"
 import { type Answer, respond, startReceiver } from "../../../support/receiver.ts"
 import { networkNow, resourcesOf, type Runtime, startRuntime } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { choices, isSoak } from "../../../system/seed.ts"
+import { choices, isSoak } from "../../../support/seed.ts"
 
 const resourcesFor = (config: object, fields: object, rest: object = {}) => ({
   networks: [{ id: "api", module: "http-json", config: { every: "20ms", ...config } }],

@@ -4,7 +4,7 @@ import { endOf } from "../../../../../core/model/cursor.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
 import { waitUntil } from "../../../../support/wait.ts"
-import { countingChain, monitorOf, Receiver, stateOf, watch } from "./support.ts"
+import { countingChain, monitorOf, Receiver, stateOf, watch } from "./watch.ts"
 
 const absence = { type: "absence", window: "240s" }
 const never = { predicate: "reads.x < 0", gate: absence }

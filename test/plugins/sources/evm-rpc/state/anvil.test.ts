@@ -5,7 +5,7 @@ import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
 import { Anvil } from "../../../../support/anvil.ts"
 import { codeBlocks } from "../../../../support/code-blocks.ts"
 import contracts from "../../../../support/contracts/State.json" with { type: "json" }
-import { assetsOf, monitorOf, Receiver, stateOf, watch } from "./support.ts"
+import { assetsOf, monitorOf, Receiver, stateOf, watch } from "./watch.ts"
 
 /** The first three are the addresses in docs/reference/selectors.md. */
 const [VAULT, PROXY, WALLET, UNUSUAL] = [..."1236"].map((digit) => `0x${digit.repeat(40)}`) as [

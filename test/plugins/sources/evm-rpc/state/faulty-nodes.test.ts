@@ -18,7 +18,7 @@ import { memoryAnswers } from "../../../../support/memory-answers.ts"
 import { waitUntil } from "../../../../support/wait.ts"
 import { drive, makeSource, quick, scan, watching } from "../driver.ts"
 import { live } from "../live.ts"
-import { assetsOf, countingChain, countStateRequests, monitorOf, Receiver, stateOf, watch } from "./support.ts"
+import { assetsOf, countingChain, countStateRequests, monitorOf, Receiver, stateOf, watch } from "./watch.ts"
 
 const KINDS = ["view", "call", "balance", "storage"] as const
 const DATA = { view: "0x12345678", call: "0x12345678", balance: "", storage: `0x${"0".repeat(64)}` }

@@ -15,10 +15,10 @@ import { steadyClock } from "../../../../simulation/clock.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
 import { waitUntil } from "../../../../support/wait.ts"
-import { isSoak } from "../../../../system/seed.ts"
+import { isSoak } from "../../../../support/seed.ts"
 import { quick } from "../driver.ts"
-import { DEPOSIT, TRANSFERS, WALLET } from "../trace-support.ts"
-import { assetsOf, monitorOf, stateOf } from "./support.ts"
+import { DEPOSIT, TRANSFERS, WALLET } from "../traces/payments.ts"
+import { assetsOf, monitorOf, stateOf } from "./watch.ts"
 
 const JOURNAL_DEPTH = 16
 const MINED_AT_ONCE = 8

@@ -11,7 +11,7 @@ import { Anvil } from "../../../../support/anvil.ts"
 import contracts from "../../../../support/contracts/State.json" with { type: "json" }
 import { jsonOf, makeSource, quick, scan, watching } from "../driver.ts"
 import { inRealTime } from "../live.ts"
-import { stateOf } from "./support.ts"
+import { stateOf } from "./watch.ts"
 
 const [GUARDED, WALLET] = [..."13"].map((digit) => `0x${digit.repeat(40)}`) as [Address, Address]
 

@@ -10,7 +10,7 @@ import { anvil } from "../../../../support/anvil.ts"
 import { temporaryFolder } from "../../../../support/process.ts"
 import { waitUntil } from "../../../../support/wait.ts"
 import contracts from "../../../../support/contracts/State.json" with { type: "json" }
-import { countStateRequests, monitorOf, Receiver, stateOf, watch } from "./support.ts"
+import { countStateRequests, monitorOf, Receiver, stateOf, watch } from "./watch.ts"
 
 type Watched = Effect.Success<ReturnType<typeof watch>>
 

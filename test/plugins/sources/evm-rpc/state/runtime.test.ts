@@ -10,7 +10,7 @@ import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
 import { waitForState } from "../../../../support/network.ts"
 import { temporaryFolder } from "../../../../support/process.ts"
 import { waitUntil } from "../../../../support/wait.ts"
-import { assetsOf, countingChain, countStateRequests, monitorOf, Receiver, stateOf, watch } from "./support.ts"
+import { assetsOf, countingChain, countStateRequests, monitorOf, Receiver, stateOf, watch } from "./watch.ts"
 
 describe("state monitors in a runtime", () => {
   it.live("100 reads of 20 monitors cost one request per sampled block, and none if no predicate can be true", () =>

@@ -15,8 +15,8 @@ import { created } from "../../../../support/factory.ts"
 import { memoryAnswers } from "../../../../support/memory-answers.ts"
 import { waitUntil } from "../../../../support/wait.ts"
 import { drive, makeSource, outside, quick, scan, secretsFrom, watching } from "../driver.ts"
-import { factory, resumed, source } from "../factory-support.ts"
-import { assetsOf, countingChain, countStateRequests, stateOf } from "./support.ts"
+import { factory, resumed, source } from "../routing/factories/children.ts"
+import { assetsOf, countingChain, countStateRequests, stateOf } from "./watch.ts"
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 

@@ -1,0 +1,80 @@
+import { assert, it } from "@effect/vitest"
+import { Effect, Layer, Schema } from "effect"
+import { Blockwatcher, SinkPlugin } from "../../../../core/index.ts"
+import { restore } from "../../../../core/storage/backup/restore.ts"
+import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
+import { waitForCheckpoint } from "../../../support/network.ts"
+import { resourcesOf, type Runtime } from "../../../support/runtime.ts"
+import { waitFor } from "../../../support/wait.ts"
+import { backUp, newPath, onNewPostgres, onSqlite, SOAK_DATABASES } from "./databases.ts"
+import { logs, makeWorld } from "./world.ts"
+
+it.live.each(SOAK_DATABASES)(
+  "a retraction in a restored backlog does not undo the later life that the receiver already has (%s)",
+  (name) =>
+    Effect.gen(function* () {
+      const { chain, run, catchUp, faults, sinks } = yield* makeWorld
+      const database = name === "SQLite" ? onSqlite(yield* newPath) : yield* onNewPostgres
+      const sendBacklog = Effect.fnUntraced(function* (runtime: Runtime) {
+        yield* resourcesOf(runtime).resumeSink("plain")
+        // Its match arrives after the backlog.
+        chain.mine(1, logs)
+        yield* waitFor(
+          "the receiver holds the canonical chain",
+          Effect.sync(() => faults("plain")),
+          ({ length }) => length === 0,
+        )
+      })
+      // Every start puts the world's definitions again.
+      Object.assign(sinks[1], { buffer: "DURABLE" })
+      const file = yield* run(database, (runtime) =>
+        Effect.gen(function* () {
+          yield* sendBacklog(runtime)
+          yield* resourcesOf(runtime).pauseSink("plain")
+          const first = chain.reorg(1, { length: 2, logs })
+          yield* catchUp(runtime)
+          chain.restore(first)
+          chain.mine(3, logs)
+          yield* catchUp(runtime)
+          return yield* Effect.tap(backUp(database), sendBacklog(runtime))
+        }),
+      )
+      yield* restore(database, file, "new-generation")
+      yield* run(database, sendBacklog)
+    }),
+)
+
+it.live("a sink that is a class instance gets resets", () =>
+  Effect.gen(function* () {
+    class CountingSink {
+      readonly timeoutMs = 1
+      resets = 0
+      deliver() {
+        return Effect.void
+      }
+      reset() {
+        return Effect.sync(() => void this.resets++)
+      }
+    }
+    const sink = new CountingSink()
+    const { chain, network, monitor } = yield* makeWorld
+    const database = onSqlite(yield* newPath)
+    const plugin = SinkPlugin.make({ name: "class", config: Schema.Struct({}), make: () => Effect.succeed(sink) })
+    const resources = {
+      networks: [network],
+      monitors: [{ ...monitor, sinks: ["class"] }],
+      sinks: [{ id: "class", module: "class", config: {}, resets: true }],
+    }
+    const catchUp = Layer.build(
+      Blockwatcher.layer({ storage: database.storage, plugins: [evmRpc, plugin], resources }),
+    ).pipe(
+      Effect.flatMap((runtime) => waitForCheckpoint(runtime, "net", chain.head.number)),
+      Effect.scoped,
+    )
+    yield* catchUp
+    yield* restore(database, yield* backUp(database), "new-generation")
+    chain.mine(1, logs)
+    yield* catchUp
+    assert.strictEqual(sink.resets, 1)
+  }),
+)

@@ -1,0 +1,110 @@
+import { copyFileSync, rmSync } from "node:fs"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { restore, type RestoreMode } from "../../../../core/storage/backup/restore.ts"
+import { assignDatabaseId, RESET_RECORD } from "../../../../core/storage/generation.ts"
+import { describeRestore } from "../../../../server/cli/restore-report.ts"
+import { backUp, migrated, newPath, onNewPostgres, onSqlite, released, SOAK_DATABASES, sql } from "./databases.ts"
+
+const copyOf = (path: string) => Effect.tap(newPath, (copy) => Effect.sync(() => copyFileSync(path, copy)))
+
+/** A database of this version, and a copy of it. */
+const withBackup = Effect.gen(function* () {
+  const path = yield* migrated
+  sql(path, assignDatabaseId())
+  return { path, database: onSqlite(path), file: yield* copyOf(path) }
+})
+
+/** Like `restore` on the file, but its rows are in PostgreSQL meanwhile. */
+const restoreOnPostgres = Effect.fnUntraced(function* (path: string, file: string, mode: RestoreMode) {
+  const database = yield* onNewPostgres
+  yield* restore(database, path, "move")
+  const restored = yield* restore(database, file, mode)
+  rmSync(path)
+  yield* restore(onSqlite(path), yield* backUp(database), "move")
+  return restored
+})
+
+describe.each(SOAK_DATABASES)("taking over on %s", (name) => {
+  const restoreInto: typeof restoreOnPostgres = (path, ...rest) =>
+    name === "SQLite" ? restore(onSqlite(path), ...rest) : restoreOnPostgres(path, ...rest)
+
+  it.live("recognises the database of a copy that the release wrote, and no other", () =>
+    Effect.gen(function* () {
+      const [file, same, other] = [yield* released, yield* withBackup, yield* withBackup]
+      assert.isFalse((yield* restoreInto(same.path, file, "auto")).isNewGeneration)
+      sql(other.path, "UPDATE deliveries SET created_at = created_at + 1")
+      assert.isNull((yield* restoreInto(other.path, file, "move")).takenOver)
+    }),
+  )
+
+  it.live("does not hide a newer backup after an older one was restored", () =>
+    Effect.gen(function* () {
+      const { path, file } = yield* withBackup
+      sql(path, "UPDATE pipelines SET feed_position = feed_position + 1")
+      const { keptAs } = yield* restoreInto(path, file, "new-generation")
+      assert.isNotNull((yield* restoreInto(path, file, "auto")).takenOver)
+      sql(
+        path,
+        "UPDATE sinks SET definition = json_set(definition, '$.resets', json('true'))",
+        `INSERT INTO source_records VALUES ('main', '${RESET_RECORD}', '', 1, 2147483647)`,
+      )
+      const restored = yield* restoreInto(path, keptAs!, "move")
+      assert.include(restored, { takenOver: null, isNewGeneration: true })
+      assert.include([...describeRestore(restored)].join(), "rewind --network main --to 1")
+    }),
+  )
+
+  it.live("keeps a start that a rewind lowered and the pauses of sinks, and lets a recheck find missed events", () =>
+    Effect.gen(function* () {
+      const { path, file } = yield* withBackup
+      const effective = "SELECT id, effective_primary FROM monitors ORDER BY id"
+      sql(
+        path,
+        "UPDATE pipelines SET start_primary = start_primary - 1",
+        "UPDATE networks SET definition = 'broken by hand'",
+        "UPDATE sinks SET paused = 'by an operator'",
+        "UPDATE monitors SET effective_primary = effective_primary + 3",
+        "UPDATE gate_hits SET revision = 'later', consumed = 0",
+      )
+      assert.isNotEmpty(sql(path, "SELECT 1 FROM gate_hits"))
+      const restored = yield* restoreInto(path, file, "auto")
+      assert.isFalse(restored.isNewGeneration)
+      assert.isEmpty(sql(path, "SELECT id FROM sinks WHERE paused IS NULL UNION SELECT id FROM gate_hits"))
+      assert.deepStrictEqual(sql(path, effective), sql(file, effective))
+      assert.match(
+        [...describeRestore(restored)].join(),
+        /blockwatcher recheck.*Paused until you resume them: .*sinks\//,
+      )
+    }),
+  )
+
+  it.live("ignores a network that was created again for another chain", () =>
+    Effect.gen(function* () {
+      const { path, file } = yield* withBackup
+      sql(path, "UPDATE networks SET definition = json_set(definition, '$.module', 'other')")
+      assert.isEmpty((yield* restoreInto(path, file, "auto")).takenOver!.networks)
+    }),
+  )
+})
+
+it.live("a move warns about a backup of a running server", () =>
+  Effect.gen(function* () {
+    const file = yield* released
+    for (const owner of ["NULL", "'server'"]) {
+      sql(file, `UPDATE pipelines SET lease_owner = ${owner}`)
+      const report = [...describeRestore(yield* restore(onSqlite(yield* newPath), file, "move"))].join()
+      assert.strictEqual(report.includes("--new-generation"), owner !== "NULL")
+    }
+  }),
+)
+
+it.live("an SQLite database that lost a table counts as damaged", () =>
+  Effect.gen(function* () {
+    const { path, database, file } = yield* withBackup
+    sql(path, "DROP TABLE matches")
+    assert.include((yield* Effect.flip(backUp(database))).message, "is damaged")
+    yield* restore(database, file, "move")
+    assert.isNotEmpty(sql(path, "SELECT 1 FROM matches"))
+  }),
+)

@@ -1,0 +1,55 @@
+import { Context, Effect } from "effect"
+import { DeadLetters, type HostSink } from "../../../../../../core/index.ts"
+import evmRpc from "../../../../../../plugins/sources/evm-rpc/index.ts"
+import { waitForCheckpoint } from "../../../../../support/network.ts"
+import { resourcesOf, startRuntime } from "../../../../../support/runtime.ts"
+import { waitUntil } from "../../../../../support/wait.ts"
+import { quick } from "../../driver.ts"
+
+export const monitor = (id: string, selector: object, predicate?: string) => ({
+  id,
+  network: "mainnet",
+  sinks: ["alerts"],
+  selector,
+  ...(predicate === undefined ? {} : { predicate }),
+})
+
+/** A runtime with the network `mainnet` and the sink `alerts`. */
+export const watch = Effect.fnUntraced(function* (
+  config: object,
+  monitors: ReadonlyArray<any>,
+  { path = ":memory:", journalDepth = 1024, plugin = evmRpc } = {},
+) {
+  const standing = new Map<string, any>()
+  const retracted: Array<any> = []
+  const deliver: HostSink["deliver"] = (event) =>
+    Effect.sync(() => {
+      if (event.type === "match") standing.set(event.id, event)
+      if (event.type !== "retracted") return
+      retracted.push(standing.get(event.match_id))
+      standing.delete(event.match_id)
+    })
+  const networks = [{ id: "mainnet", module: "evm-rpc", journalDepth, config: { ...quick, start: 1, ...config } }]
+  const runtime = yield* startRuntime({
+    path,
+    plugins: [plugin],
+    resources: { networks, monitors, sinks: [{ id: "alerts", deliver }] },
+  })
+  const matches = (id: string) => [...standing.values()].filter((match) => match.monitor === id)
+  const deadReasons = Context.get(runtime, DeadLetters)
+    .list({ network: "mainnet", first: 100, after: null })
+    .pipe(Effect.map(({ items }) => items.map(({ node }) => node.reason)))
+  return {
+    resources: resourcesOf(runtime),
+    retracted,
+    matches,
+    events: (id: string) => matches(id).map(({ event }) => event),
+    reach: (block: number) => waitForCheckpoint(runtime, "mainnet", block),
+    deadReasons,
+    untilDead: (count: number) =>
+      waitUntil(
+        `there are ${count} dead letters`,
+        Effect.map(Effect.orDie(deadReasons), ({ length }) => length === count),
+      ),
+  }
+})
