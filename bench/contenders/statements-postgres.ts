@@ -3,7 +3,13 @@ import { connection, type Session } from "../../core/storage/postgres/connection
 import type { Value } from "../../core/storage/postgres/native.ts"
 import { open } from "../../core/storage/postgres/open.ts"
 import { deadLetterCountSql, deadLettersSql, letterSql } from "../../core/storage/operations/dead-letters.ts"
-import { owedCountSql, sql } from "../../core/storage/postgres/queries/sql.ts"
+import { deliverySql } from "../../core/storage/operations/deliveries.ts"
+import { feedSql } from "../../core/storage/operations/feed.ts"
+import { networkSql } from "../../core/storage/operations/networks.ts"
+import { owedCountSql } from "../../core/storage/operations/resources.ts"
+import { pruneSql } from "../../core/storage/operations/pruning.ts"
+import { rollbackSql } from "../../core/storage/operations/rollback.ts"
+import { sql } from "../../core/storage/postgres/queries/sql.ts"
 import { type Postgres, postgres } from "../../test/support/postgres.ts"
 import { contend } from "../contender.ts"
 import { letterKinds } from "../../core/storage/dead-letter.ts"
@@ -104,7 +110,7 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
     all(state === "offered" ? "digest" : null),
   ]
   return {
-    network: [sql.network, () => ["net"]],
+    network: [networkSql.pipeline.postgres, () => ["net"]],
     mint: [
       sql.mint,
       (i) => [
@@ -133,7 +139,7 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
     newestLives: [sql.newestLives, (i) => ["net", from(recent(i)), all(0), all("id")]],
     putAnchors: [sql.putAnchors, (i) => ["net", from(recent(i)), all("0x1")]],
     anchorsAt: [sql.anchorsAt, (i) => ["net", from(recent(i))]],
-    anchors: [sql.anchors, () => ["net", newest, 100]],
+    anchors: [networkSql.anchors.postgres, () => ["net", newest, 100]],
     revisions: [sql.revisions, (i) => ["net", [monitor(i)]]],
     recordedHits: [sql.recordedHits, (i) => ["net", from(recent(i)), all(0), all("monitor-0"), all("id")]],
     sessionHits: [
@@ -168,19 +174,22 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
     offered: [sql.settle, (i) => settle(i, "offered")],
     delivered: [sql.settle, (i) => settle(i, "delivered")],
     dead: [sql.settle, (i) => settle(i, "dead")],
-    owed: [sql.owed, () => ["net", "sink", 0, 256]],
-    oldestOwed: [sql.oldestOwed, () => ["net", "sink"]],
-    openSlots: [sql.openSlots, () => ["net"]],
-    nextOwedSink: [sql.nextOwedSink, () => ["net", ""]],
-    owedCount: [owedCountSql({ network: true, sink: true, monitor: true }), (i) => ["net", "sink", monitor(i)]],
-    feedMatches: [sql.feedMatches, (i) => ["net", recent(i), recent(i) + 99, 1, 100]],
-    feedMatchesOf: [sql.feedMatchesOf, (i) => ["net", recent(i), recent(i) + 999, 1, 100, monitor(i)]],
-    feedRetracted: [sql.feedRetracted, () => ["net", newest, newest + 100, 100]],
-    standing: [sql.standing, (i) => ["net", recent(i), 0, 100]],
-    standingMembers: [sql.standingMembers, (i) => ["net", recent(i), 0, 100]],
-    endMatches: [sql.endMatches, (i) => [from(recent(i)), next(i)]],
-    deliveriesOf: [sql.deliveriesOf, (i) => ["net", from(recent(i)), from(recent(i))]],
-    cancelOrDiscard: [sql.cancelOrDiscard, (i) => [1, owed(i)]],
+    owed: [deliverySql.owed.postgres, () => ["net", "sink", 0, 256]],
+    oldestOwed: [deliverySql.oldestOwed.postgres, () => ["net", "sink"]],
+    openSlots: [deliverySql.openSlots.postgres, () => ["net"]],
+    nextOwedSink: [deliverySql.nextOwedSink.postgres, () => ["net", ""]],
+    owedCount: [
+      owedCountSql({ network: true, sink: true, monitor: true }).postgres,
+      (i) => ["net", "sink", monitor(i)],
+    ],
+    feedMatches: [feedSql.feedMatches.postgres, (i) => ["net", recent(i), recent(i) + 99, 1, 100]],
+    feedMatchesOf: [feedSql.feedMatchesOf.postgres, (i) => ["net", recent(i), recent(i) + 999, 1, 100, monitor(i)]],
+    feedRetracted: [feedSql.feedRetracted.postgres, () => ["net", newest, newest + 100, 100]],
+    standing: [rollbackSql.standing.postgres, (i) => ["net", recent(i), 0, 100]],
+    standingMembers: [rollbackSql.standingMembers.postgres, (i) => ["net", recent(i), 0, 100]],
+    endMatches: [rollbackSql.endMatches.postgres, (i) => [from(recent(i)), next(i)]],
+    deliveriesOf: [rollbackSql.deliveriesOf.postgres, (i) => ["net", from(recent(i)), from(recent(i))]],
+    cancelOrDiscard: [rollbackSql.cancelOrDiscard.postgres, (i) => [1, owed(i)]],
     reviveDead: [letterSql.reviveDead.postgres, (i) => ["net", recent(i), 0, 100]],
     deadLetters: [deadLettersSql({ sink: false, monitor: false, kinds: letterKinds }).postgres, () => [50, 0, "net"]],
     deadLettersOf: [
@@ -193,18 +202,18 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
     discard: [letterSql.discard.postgres, (i) => [1, [dead(i)], "net"]],
     requeueableRetractions: [letterSql.requeueableRetractions.postgres, () => ["net", "sink", 10]],
     requeueDeadRetractions: [letterSql.requeueDeadRetractions.postgres, (i) => [[dead(i)]]],
-    deleteHitsAfter: [sql.deleteHitsAfter, (i) => ["net", newest - 4 * (i + 1), 0, 100]],
-    survivors: [sql.survivors, (i) => ["net", newest - 4 * (i + 1), 0, 100]],
-    holdHits: [sql.holdHits, (i) => [old(i)]],
-    sweep: [sql.sweep, () => ["net", 500, 0, 0, 0, 100]],
-    sweepHits: [sql.sweepHits, () => ["net", 500, 0, 0, 0, 100, newest]],
-    deleteDeliveries: [sql.deleteDeliveries, (i) => [old(i)]],
-    deleteMatches: [sql.deleteMatches, (i) => [old(i)]],
-    deleteHits: [sql.deleteHits, (i) => [old(i)]],
-    oldestMatches: [sql.oldestMatches, () => ["net", 500, 100]],
-    trimMatches: [sql.trimMatches, (i) => [old(i)]],
-    newestAnchor: [sql.newestAnchor, () => ["net", newest]],
-    newestHit: [sql.newestHit, () => ["net", 1000]],
+    deleteHitsAfter: [rollbackSql.deleteHitsAfter.postgres, (i) => ["net", newest - 4 * (i + 1), 0, 100]],
+    survivors: [rollbackSql.survivors.postgres, (i) => ["net", newest - 4 * (i + 1), 0, 100]],
+    holdHits: [rollbackSql.holdHits.postgres, (i) => [old(i)]],
+    sweep: [pruneSql.sweep.postgres, () => ["net", 500, 0, 0, 0, 100]],
+    sweepHits: [pruneSql.sweepHits.postgres, () => ["net", 500, 0, 0, 0, 100, newest]],
+    deleteDeliveries: [pruneSql.deleteDeliveries.postgres, (i) => [old(i)]],
+    deleteMatches: [pruneSql.deleteMatches.postgres, (i) => [old(i)]],
+    deleteHits: [pruneSql.deleteHits.postgres, (i) => [old(i)]],
+    oldestMatches: [pruneSql.oldestMatches.postgres, () => ["net", 500, 100]],
+    trimMatches: [pruneSql.trimMatches.postgres, (i) => [old(i)]],
+    newestAnchor: [pruneSql.newestAnchor.postgres, () => ["net", newest]],
+    newestHit: [pruneSql.newestHit.postgres, () => ["net", 1000]],
   }
 }
 

@@ -3,6 +3,11 @@ import type { Native, Value } from "../../core/storage/sqlite/native.ts"
 import { open } from "../../core/storage/sqlite/open.ts"
 import { byPosition } from "../../core/storage/sqlite/queries/runner.ts"
 import { deadLettersSql, letterSql } from "../../core/storage/operations/dead-letters.ts"
+import { deliverySql } from "../../core/storage/operations/deliveries.ts"
+import { feedSql } from "../../core/storage/operations/feed.ts"
+import { networkSql } from "../../core/storage/operations/networks.ts"
+import { pruneSql } from "../../core/storage/operations/pruning.ts"
+import { rollbackSql } from "../../core/storage/operations/rollback.ts"
 import { deliveryColumns, matchColumns, sql } from "../../core/storage/sqlite/queries/sql.ts"
 import { contend } from "../contender.ts"
 import { fill, type Filled } from "../filled-database.ts"
@@ -87,36 +92,36 @@ const statementsOf = ({
     newestLife: [sql.newestLife, (i) => [network, recent(i), 0, id(recent(i))]],
     addAnchor: [sql.addAnchor, (i) => [network, recent(i), "0x1"]],
     anchor: [sql.anchor, (i) => [network, recent(i)]],
-    anchors: [sql.anchors, () => [network, newest, 100]],
+    anchors: [networkSql.anchors.sqlite, () => [network, newest, 100]],
     hitsInRange: [sql.hitsInRange, (i) => [network, recent(i), recent(i) + 9]],
     hit: [sql.hit, (i) => [network, recent(i), 0, monitor(recent(i)), id(recent(i))]],
     sessionHits: [sql.sessionHits, (i) => [monitor(i), "r", "", 0, recent(i), recent(i) + 999]],
     offered: [sql.offered, (i) => [newest - (i % 100), network]],
     delivered: [sql.delivered, (i) => [1, null, 1, newest - (i % 100), newest - (i % 100), network]],
     dead: [sql.dead, (i) => [1, "transient", 1, 1_000_000_000 + i, newest - (i % 100), network]],
-    owed: [sql.owed, () => [network, sink, 0, 256]],
-    openSlots: [sql.openSlots, () => [network]],
-    nextOwedSink: [sql.nextOwedSink, () => [network, ""]],
-    feedMatches: [sql.feedMatches, (i) => [network, recent(i), recent(i) + 99, 1, 100]],
-    feedMatchesOf: [sql.feedMatchesOf, (i) => [network, monitor(i), recent(i), recent(i) + 999, 1, 100]],
-    feedRetracted: [sql.feedRetracted, () => [network, newest, newest + 100, 100]],
-    feedStates: [sql.feedStates, () => []],
-    standingMembers: [sql.standingMembers, () => [network, recent(0), 0, recent(0), 0, 100]],
-    standing: [sql.standing, (i) => [network, recent(i), 0, 100]],
-    endMatch: [sql.endMatch, (i) => [newest + i, recent(i)]],
-    cancelOrDiscard: [sql.cancelOrDiscard, (i) => [1, network, recent(i), recent(i)]],
-    attemptedSinks: [sql.attemptedSinks, (i) => [network, recent(i), recent(i)]],
+    owed: [deliverySql.owed.sqlite, () => [network, sink, 0, 256]],
+    openSlots: [deliverySql.openSlots.sqlite, () => [network]],
+    nextOwedSink: [deliverySql.nextOwedSink.sqlite, () => [network, ""]],
+    feedMatches: [feedSql.feedMatches.sqlite, (i) => [network, recent(i), recent(i) + 99, 1, 100]],
+    feedMatchesOf: [feedSql.feedMatchesOf.sqlite, (i) => [network, recent(i), recent(i) + 999, 1, 100, monitor(i)]],
+    feedRetracted: [feedSql.feedRetracted.sqlite, () => [network, newest, newest + 100, 100]],
+    feedStates: [feedSql.feedStates.sqlite, () => []],
+    standingMembers: [rollbackSql.standingMembers.sqlite, () => [network, recent(0), 0, 100]],
+    standing: [rollbackSql.standing.sqlite, (i) => [network, recent(i), 0, 100]],
+    endMatch: [rollbackSql.endMatches.sqlite, (i) => [recent(i), newest + i]],
+    cancelOrDiscard: [rollbackSql.cancelOrDiscard.sqlite, (i) => [1, newest - (i % 100)]],
+    deliveriesOf: [rollbackSql.deliveriesOf.sqlite, (i) => [network, recent(i), recent(i)]],
     reviveDead: [letterSql.reviveDead.sqlite, () => [network, recent(0), 0, 100]],
     deadLetters: [deadLettersSql({ sink: false, monitor: false, kinds: ["match"] }).sqlite, () => [50, 0, network]],
     replayDelivered: [letterSql.replayDelivered.sqlite, (i) => [1, 1, newest - (i % 100), network]],
     requeueableRetractions: [letterSql.requeueableRetractions.sqlite, () => [network, sink, 100]],
-    oldestOwed: [sql.oldestOwed, () => [network, sink]],
-    sweep: [sql.sweep, () => [network, 500, 0, 0, 0, 100]],
-    deleteDelivery: [sql.deleteDelivery, (i) => [1 + i]],
-    deleteMatch: [sql.deleteMatch, (i) => [1 + i]],
-    oldestMatches: [sql.oldestMatches, () => [network, 500, 100]],
-    trimMatch: [sql.trimMatch, (i) => [1 + i]],
-    newestAnchor: [sql.newestAnchor, () => [network, newest]],
+    oldestOwed: [deliverySql.oldestOwed.sqlite, () => [network, sink]],
+    sweep: [pruneSql.sweep.sqlite, () => [network, 500, 0, 0, 0, 100]],
+    deleteDelivery: [pruneSql.deleteDeliveries.sqlite, (i) => [1 + i]],
+    deleteMatch: [pruneSql.deleteMatches.sqlite, (i) => [1 + i]],
+    oldestMatches: [pruneSql.oldestMatches.sqlite, () => [network, 500, 100]],
+    trimMatch: [pruneSql.trimMatches.sqlite, (i) => [1 + i]],
+    newestAnchor: [pruneSql.newestAnchor.sqlite, () => [network, newest]],
   }
 }
 

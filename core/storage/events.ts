@@ -52,22 +52,3 @@ export const openEvents = (
   if ("monitor" in by) return { where: `e.type = ? AND e.kind = 'match'`, values: [matchType(by.monitor)] }
   return by.sink === OUTBOX_SINK ? { where: `e.match_id IS NOT NULL`, values: [] } : null
 }
-
-/** The filter that counts the deliveries to actions that a deletion would cancel. Null if it cancels none. */
-export const countedEvents = ({
-  network,
-  monitor,
-  sink,
-}: {
-  readonly network?: string
-  readonly monitor?: string
-  readonly sink?: string
-}) =>
-  sink !== undefined && sink !== OUTBOX_SINK
-    ? null
-    : {
-        by: { network: network !== undefined, type: monitor !== undefined },
-        values: [network, monitor === undefined ? undefined : matchType(monitor)].filter(
-          (value) => value !== undefined,
-        ),
-      }

@@ -5,7 +5,6 @@
  * A database that was never restored is in generation 0.
  */
 import { randomInt } from "node:crypto"
-import type { FeedState } from "./feed-item.ts"
 
 const ORIGIN_MS = Date.UTC(2025, 0, 1)
 
@@ -43,9 +42,6 @@ const FIRST_POSSIBLE = 2 ** 20
  */
 export const generationOfRow = (seq: number): number =>
   seq < firstNumber(FIRST_POSSIBLE) ? 0 : Math.floor(seq / NUMBERS_PER_SECOND)
-
-export const inGeneration = (generation: number, states: ReadonlyArray<FeedState>): ReadonlyArray<FeedState> =>
-  generation === 0 ? states : states.map((state) => ({ ...state, firstPosition: firstNumber(generation) }))
 
 /** A statement that gives the database an id, unless it has one. */
 export const assignDatabaseId = (): string =>

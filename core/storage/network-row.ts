@@ -298,6 +298,11 @@ export class NetworkRow {
   }
 }
 
+/** In the order of `NetworkTuple`. */
+export const NETWORK_COLUMNS = `epoch, deleted, lease_owner, lease_until, minted_primary, minted_secondary,
+  checkpoint_primary, checkpoint_secondary, checkpoint_at, feed_position,
+  start_primary, start_secondary, high_primary, swept_primary, pruned_primary, paused, invalidations`
+
 export type NetworkTuple = readonly [
   epoch: number,
   deleted: number,

@@ -1,7 +1,14 @@
+import type { Effect } from "effect"
+import type { Cursor } from "../model/cursor.ts"
+import type { NotOwner, StorageError } from "./error.ts"
 import type { EventTerms, NewEvent } from "./events.ts"
 import type { NetworkRow, Owner } from "./network-row.ts"
-import type { Read, Write } from "./operations/effects.ts"
 import type { Sql } from "./sql.ts"
+
+export type Read<A> = Effect.Effect<A, StorageError>
+
+/** A write that only the current owner of the network may make. */
+export type Write<A> = Effect.Effect<A, StorageError | NotOwner>
 
 type Scalar = string | number | null
 
@@ -35,10 +42,21 @@ export function* run(statement: Sql, ...values: ReadonlyArray<Value>): Queries<n
   return values.some(isEmptyList) ? 0 : ((yield { method: "run", statement, values }) as number)
 }
 
+/** The delivery of a retraction, before it gets its `seq`. */
+export interface NewRetraction {
+  readonly sink: string
+  readonly pk: number
+  readonly cursor: Cursor
+  readonly state: "pending" | "delivered"
+}
+
 /** The inserts that each database makes in its own way, for speed. */
 export interface Inserts<Done> {
+  readonly addRetractions: (rows: ReadonlyArray<NewRetraction>, now: number) => Done
   /** Writes the events of matches, with a delivery for each action that subscribes to the monitor. */
-  readonly addEvents: (events: ReadonlyArray<NewEvent>, terms: EventTerms, now: number) => Done
+  readonly addEvents: (events: ReadonlyArray<NewEvent>, terms: Partial<EventTerms>, now: number) => Done
+  /** Writes retraction events for the actions that received each match. Skips matches without an event. */
+  readonly retractEvents: (pks: ReadonlyArray<number>, terms: EventTerms, now: number) => Done
 }
 
 /** Like `Queries`, in a transaction. It may also yield a function that makes one of the `Inserts`. */
@@ -52,6 +70,7 @@ export const ONCE = { repeatable: false }
 
 /** Runs shared logic. The logic may be started again, so it must only change rows. `operation` names it in errors. */
 export interface Database {
+  readonly generation: number
   readonly read: <A>(operation: string, queries: () => Queries<A>) => Read<A>
   /** Runs in the network's next transaction, if `owner` still owns it. Changes to `network` are stored with it. */
   readonly write: <A>(

@@ -1,5 +1,5 @@
 import type { EntityManager, LockMode } from "@mikro-orm/core"
-import { Effect, Result, type Schema } from "effect"
+import { Clock, Effect, Result, type Schema } from "effect"
 import { errorText } from "../base/error-text.ts"
 import { type Problem, under } from "../model/problem.ts"
 import { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
@@ -10,7 +10,8 @@ import { CounterEntity } from "./entities/rows.ts"
 import { StaleResources, StorageError } from "./error.ts"
 import { dropHits, removeHits } from "./gate-rows.ts"
 import { changeLists, changesOnlyValues, hasStaleList, removeListMarks } from "./lists.ts"
-import type { MonitorProgress, ResourceChanges, ResourceKind, SeedRecord, Stored, StoredResources } from "./stored.ts"
+import { progressOf, type ResourceOperations, RESOURCES } from "./operations/resources.ts"
+import type { ResourceChanges, ResourceKind, SeedRecord, Stored, StoredResources } from "./stored.ts"
 
 export interface Transactions<Manager extends EntityManager> {
   /** Reads from a consistent snapshot. */
@@ -62,9 +63,6 @@ const invalid = (problems: ReadonlyArray<Problem>): StorageError => {
     retryable: false,
   })
 }
-
-/** The counter that holds the version of all resources. */
-export const RESOURCES = "resources"
 
 export const versionIn = async (em: EntityManager, options: { readonly lockMode?: LockMode } = {}): Promise<number> =>
   (await em.findOneOrFail(CounterEntity, { name: RESOURCES }, options)).value
@@ -123,36 +121,11 @@ const apply = async <Manager extends EntityManager>(
   for (const seed of changes.seeds ?? []) await em.upsert(SeedEntity, { ...seed })
 }
 
-interface ProgressRow {
-  readonly matchRevision: string
-  readonly effectivePrimary?: number | null | undefined
-  readonly effectiveSecondary?: number | null | undefined
-  readonly skipped?: string | null | undefined
-}
-
-const progressOf = (row: ProgressRow): Omit<MonitorProgress, "id"> => ({
-  matchRevision: row.matchRevision,
-  effectiveFrom:
-    row.effectivePrimary == null || row.effectiveSecondary == null
-      ? null
-      : { primary: row.effectivePrimary, secondary: row.effectiveSecondary },
-  ...(row.skipped == null ? {} : { skipped: JSON.parse(row.skipped) }),
-})
-
-export const PROGRESS_COLUMNS = "id, match_revision, effective_primary, effective_secondary, skipped"
-
-export type ProgressTuple = readonly [string, string, number | null, number | null, string | null]
-
-export const toMonitorProgress = (tuple: ProgressTuple): MonitorProgress => {
-  const [id, matchRevision, effectivePrimary, effectiveSecondary, skipped] = tuple
-  return { id, ...progressOf({ matchRevision, effectivePrimary, effectiveSecondary, skipped }) }
-}
-
 /** The resources, read and changed through MikroORM. */
 export const makeResources = <Manager extends EntityManager>(
   { snapshot, unit }: Transactions<Manager>,
   rows: RowChanges<Manager>,
-) => {
+): Pick<ResourceOperations, "resources" | "seeds" | "change"> => {
   const read: Effect.Effect<StoredResources, StorageError> = Effect.gen(function* () {
     const stored = yield* snapshot("resources", async (em) => ({
       networks: await em.find(NetworkEntity, {}, { orderBy: { id: "asc" } }),
@@ -180,18 +153,20 @@ export const makeResources = <Manager extends EntityManager>(
     Effect.map((found) => found.map(({ kind, id, path, hash }) => ({ kind: kind as ResourceKind, id, path, hash }))),
   )
 
+  const change = (changes: ResourceChanges, now: number): Effect.Effect<number, StorageError | StaleResources> =>
+    unit("change", async (em) => {
+      const current = await rows.lockVersion(em)
+      if (changes.basedOn !== undefined && changes.basedOn !== current) return Result.fail(new StaleResources())
+      if (await hasStaleList(em, changes)) return Result.fail(new StaleResources())
+      const next = changesOnlyValues(changes) ? current : current + 1
+      await em.nativeUpdate(CounterEntity, { name: RESOURCES }, { value: next })
+      await apply(em, rows, changes, now)
+      return Result.succeed(next)
+    }).pipe(Effect.flatMap((changed) => Effect.fromResult<number, StaleResources>(changed)))
+
   return {
-    read,
+    resources: read,
     seeds,
-    change: (changes: ResourceChanges, now: number): Effect.Effect<number, StorageError | StaleResources> =>
-      unit("change", async (em) => {
-        const current = await rows.lockVersion(em)
-        if (changes.basedOn !== undefined && changes.basedOn !== current) return Result.fail(new StaleResources())
-        if (await hasStaleList(em, changes)) return Result.fail(new StaleResources())
-        const next = changesOnlyValues(changes) ? current : current + 1
-        await em.nativeUpdate(CounterEntity, { name: RESOURCES }, { value: next })
-        await apply(em, rows, changes, now)
-        return Result.succeed(next)
-      }).pipe(Effect.flatMap((changed) => Effect.fromResult<number, StaleResources>(changed))),
+    change: (changes) => Effect.flatMap(Clock.currentTimeMillis, (now) => change(changes, now)),
   }
 }

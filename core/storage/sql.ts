@@ -27,6 +27,8 @@ export const FENCE: Sql = { sqlite: "", postgres: "OFFSET 0" }
 /** A join that reads its left side first. */
 export const JOIN: Sql = { sqlite: "CROSS JOIN", postgres: "JOIN" }
 
+export const GREATEST: Sql = { sqlite: "max", postgres: "greatest" }
+
 export const ROW_ID: Sql = { sqlite: "rowid", postgres: "ctid" }
 
 /** Compares with the items of a list parameter. */
@@ -39,6 +41,19 @@ export const anyOf = (parameter: string, type: "bigint" | "text" = "bigint"): Sq
 export const among = (subquery: Sql): Sql => ({
   sqlite: `IN (${subquery.sqlite})`,
   postgres: `= ANY(ARRAY(${subquery.postgres}))`,
+})
+
+/** Compares with the texts of a JSON array. Unlike a list parameter, it is bound as a whole, and may be null. */
+export const amongJson = (parameter: string): Sql =>
+  among({
+    sqlite: `SELECT value FROM json_each(${parameter})`,
+    postgres: `SELECT jsonb_array_elements_text(${parameter}::jsonb)`,
+  })
+
+/** The rows of an INSERT: the network `$1`, then a list parameter of each type. */
+export const insertedRows = (...types: ReadonlyArray<"bigint" | "text">): Sql => ({
+  sqlite: `VALUES ($1, ${types.map((_, i) => `$${i + 2}`).join(", ")})`,
+  postgres: `SELECT $1, u.* FROM unnest(${types.map((type, i) => `$${i + 2}::${type}[]`).join(", ")}) u`,
 })
 
 /** An `AND column = $n` for each of the columns that are true. Their parameters are numbered from `first`. */

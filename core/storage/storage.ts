@@ -1,19 +1,22 @@
 import type { MikroORM } from "@mikro-orm/core"
 import { Context, type Effect, type Scope } from "effect"
+import { alertOperations } from "./alerts/operations.ts"
 import type { StorageError } from "./error.ts"
-import type { AnswerOperations } from "./operations/answers.ts"
+import { type AnswerOperations, answerOperations } from "./operations/answers.ts"
 import type { AlertOperations } from "./operations/alerts.ts"
 import type { ClusterStorage } from "./operations/cluster.ts"
-import type { DeadLetterOperations } from "./operations/dead-letters.ts"
-import type { DeliveryOperations } from "./operations/deliveries.ts"
-import type { FeedOperations } from "./operations/feed.ts"
+import { type DeadLetterOperations, deadLetterOperations } from "./operations/dead-letters.ts"
+import { type DeliveryOperations, deliveryOperations } from "./operations/deliveries.ts"
+import { type FeedOperations, feedOperations } from "./operations/feed.ts"
 import type { ListOperations } from "./operations/lists.ts"
-import type { MintOperations } from "./operations/minting.ts"
-import type { NetworkOperations } from "./operations/networks.ts"
-import type { OutboxOperations } from "./operations/outbox.ts"
-import type { ResourceOperations } from "./operations/resources.ts"
-import type { RollbackOperations } from "./operations/rollback.ts"
+import { type MintOperations, mintOperations } from "./operations/minting.ts"
+import { type NetworkOperations, networkOperations } from "./operations/networks.ts"
+import { type OutboxOperations, outboxOperations } from "./operations/outbox.ts"
+import { type PruneOperations, pruneOperations } from "./operations/pruning.ts"
+import { type ResourceOperations, resourceOperations } from "./operations/resources.ts"
+import { type RollbackOperations, rollbackOperations } from "./operations/rollback.ts"
 import type { OrmOptions } from "./orm-options.ts"
+import type { Database } from "./queries.ts"
 
 export type { NewMatch } from "../gates/emission.ts"
 export type { History, Lease, NetworkProgress, Owner, RolledBack } from "./network-row.ts"
@@ -22,6 +25,7 @@ export type * from "./operations/deliveries.ts"
 export type * from "./operations/minting.ts"
 export type * from "./operations/networks.ts"
 export type * from "./operations/outbox.ts"
+export type * from "./operations/pruning.ts"
 export type * from "./operations/rollback.ts"
 
 export interface StorageOperations
@@ -32,6 +36,7 @@ export interface StorageOperations
     AnswerOperations,
     DeliveryOperations,
     RollbackOperations,
+    PruneOperations,
     DeadLetterOperations,
     OutboxOperations,
     FeedOperations,
@@ -54,3 +59,18 @@ export interface StorageOperations
  * write does not fail the others in its group.
  */
 export class Storage extends Context.Service<Storage, StorageOperations>()("blockwatcher/Storage") {}
+
+/** The operations that are written once, for both databases. */
+export const sharedOperations = (database: Database) => ({
+  ...networkOperations(database),
+  ...mintOperations(database),
+  ...alertOperations(database),
+  ...answerOperations(database),
+  ...deliveryOperations(database),
+  ...rollbackOperations(database),
+  ...pruneOperations(database),
+  ...deadLetterOperations(database),
+  ...outboxOperations(database),
+  ...feedOperations(database),
+  ...resourceOperations(database),
+})

@@ -1,7 +1,7 @@
 import type { Cursor } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
 import type { Alert } from "../../model/sink-event.ts"
-import type { Read, Write } from "./effects.ts"
+import type { Read, Write } from "../queries.ts"
 import type { Owner } from "../network-row.ts"
 
 export interface NewSeries {

@@ -1,7 +1,8 @@
 import type { StoredAnswer } from "../../plugin/answers.ts"
-import type { MonitorProgress } from "../stored.ts"
-import type { Read, Write } from "./effects.ts"
 import type { Owner } from "../network-row.ts"
+import { all, type Database, type Read, run, type Write } from "../queries.ts"
+import { anyOf, GREATEST, insertedRows, sql } from "../sql.ts"
+import type { MonitorProgress } from "../stored.ts"
 
 type Found = Read<ReadonlyArray<StoredAnswer>>
 
@@ -15,3 +16,78 @@ export interface AnswerOperations {
   /** Replaces the `skipped` of those monitors that still have this revision. */
   readonly putSkipped: (owner: Owner, monitors: ReadonlyArray<SkippedOfMonitor>) => Write<void>
 }
+
+const ANSWER_COLUMNS = "answer_key, primary_pos, hash, value, kept_until"
+
+type AnswerTuple = readonly [key: string, primary: number, hash: string, value: string, keptUntil: number]
+
+const toAnswer = ([key, primary, hash, value, keptUntil]: AnswerTuple): StoredAnswer => ({
+  key,
+  primary,
+  hash,
+  value,
+  keptUntil,
+})
+
+const OF_KEY = "FROM source_answers WHERE network = $1 AND answer_key = $2"
+
+export const answerSql = {
+  answers: sql`SELECT ${ANSWER_COLUMNS} FROM source_answers
+    WHERE network = $1 AND answer_key ${anyOf("$2", "text")} AND primary_pos BETWEEN $3 AND $4`,
+  answersBefore: sql`SELECT ${ANSWER_COLUMNS} ${OF_KEY}
+    AND primary_pos = (SELECT primary_pos ${OF_KEY} AND primary_pos < $3 ORDER BY primary_pos DESC LIMIT 1)`,
+  putAnswers: sql`INSERT INTO source_answers AS a (network, ${ANSWER_COLUMNS})
+    ${insertedRows("text", "bigint", "text", "text", "bigint")}
+    ON CONFLICT (network, answer_key, primary_pos, hash)
+    DO UPDATE SET value = excluded.value, kept_until = ${GREATEST}(a.kept_until, excluded.kept_until)`,
+  putSkipped: {
+    sqlite: `UPDATE monitors SET skipped = $4 WHERE network = $1 AND id = $2 AND match_revision = $3`,
+    postgres: `UPDATE monitors m SET skipped = u.skipped
+      FROM unnest($2::text[], $3::text[], $4::text[]) u (id, revision, skipped)
+      WHERE m.network = $1 AND m.id = u.id AND m.match_revision = u.revision`,
+  },
+}
+
+/** A statement may change a row only once. Of duplicates, the last value and the highest `keptUntil` count. */
+const distinct = (answers: ReadonlyArray<StoredAnswer>): ReadonlyArray<Required<StoredAnswer>> =>
+  Array.from(Map.groupBy(answers, ({ key, primary, hash }) => `${primary} ${hash} ${key}`).values(), (same) => ({
+    ...same.at(-1)!,
+    keptUntil: Math.max(...same.map(({ primary, keptUntil }) => keptUntil ?? primary)),
+  }))
+
+export const answerOperations = ({ read, write }: Database): AnswerOperations => ({
+  answers: (network, keys, from, to) =>
+    read("answers", function* () {
+      return (yield* all<AnswerTuple>(answerSql.answers, network, [...new Set(keys)], from, to)).map(toAnswer)
+    }),
+
+  answersBefore: (network, key, primary) =>
+    read("answersBefore", function* () {
+      return (yield* all<AnswerTuple>(answerSql.answersBefore, network, key, primary)).map(toAnswer)
+    }),
+
+  putAnswers: (owner, answers) =>
+    write("putAnswers", owner, function* (network) {
+      const rows = distinct(answers)
+      yield* run(
+        answerSql.putAnswers,
+        network.id,
+        rows.map(({ key }) => key),
+        rows.map(({ primary }) => primary),
+        rows.map(({ hash }) => hash),
+        rows.map(({ value }) => value),
+        rows.map(({ keptUntil }) => keptUntil),
+      )
+    }),
+
+  putSkipped: (owner, monitors) =>
+    write("putSkipped", owner, function* (network) {
+      yield* run(
+        answerSql.putSkipped,
+        network.id,
+        monitors.map(({ id }) => id),
+        monitors.map(({ matchRevision }) => matchRevision),
+        monitors.map(({ skipped }) => JSON.stringify(skipped)),
+      )
+    }),
+})

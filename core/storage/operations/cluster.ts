@@ -1,7 +1,7 @@
 import type { Effect, Scope } from "effect"
 import type { SqlClient } from "effect/sql"
 import type { StorageError } from "../error.ts"
-import type { Write } from "./effects.ts"
+import type { Write } from "../queries.ts"
 import type { Lease, Owner } from "../network-row.ts"
 
 export interface SqlSession {

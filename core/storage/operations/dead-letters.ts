@@ -10,12 +10,10 @@ import {
 } from "../dead-letter.ts"
 import { type EventTerms, OUTBOX_SINK } from "../events.ts"
 import type { Owner } from "../network-row.ts"
-import { all, type Database, ONCE, type Queries, run } from "../queries.ts"
+import { all, type Database, ONCE, type Queries, type Read, run, type Write } from "../queries.ts"
 import { among, anyOf, equalities, FENCE, indexedBy, MATCH_OF, type Sql, sql, unindexed } from "../sql.ts"
-import { type ActionRowTuple, toNewEvent } from "../tuples/action-row.ts"
-import { type DeliveryTuple, toDeliveryRow } from "../tuples/delivery.ts"
-import type { DeliveryRow, Outcome } from "./deliveries.ts"
-import type { Read, Write } from "./effects.ts"
+import { type DeliveryRow, type DeliveryTuple, type Outcome, toDeliveryRow } from "./deliveries.ts"
+import { ACTION_COLUMNS, type ActionRowTuple, toNewEvent } from "./outbox.ts"
 
 export interface DeadLetterOperations {
   /** A page of dead letters, ordered by `died`. */
@@ -158,7 +156,7 @@ export const letterSql = {
         WHERE d.network = $1 AND d.primary_pos = u.p AND d.match_pk = u.pk AND d.kind = 'retracted' OFFSET 0) n
       WHERE n.sink = $5 AND n.settled_at IS NULL LIMIT 1`,
   },
-  letterToActions: sql`SELECT d.seq, d.kind, m.monitor, m.pk, m.id, m.life, d.primary_pos, m.emission FROM deliveries d ${MATCH_OF}
+  letterToActions: sql`SELECT ${ACTION_COLUMNS} FROM deliveries d ${MATCH_OF}
     WHERE d.seq = $1 AND ${isLetterOf("$2")} AND ${unindexed("d.sink")} = '${OUTBOX_SINK}' AND m.ended = 0`,
   replayDelivered: sql`UPDATE deliveries AS d SET state = 'delivered', attempts = $1, reason = NULL, settled_at = $2, ${NOT_DEAD}
     WHERE seq = $3 AND ${isLetterOf("$4")}`,

@@ -1,7 +1,8 @@
 import type { Cursor } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
-import type { Read, Write } from "./effects.ts"
 import type { Owner } from "../network-row.ts"
+import { all, type Database, type Read, type Write } from "../queries.ts"
+import { indexedBy, MATCH_OF, sql } from "../sql.ts"
 
 /** A delivery row as its worker sees it. */
 export interface DeliveryRow {
@@ -81,10 +82,105 @@ export interface DeliveryOperations {
     sink: string,
     page: { readonly afterSeq: number; readonly limit: number },
   ) => Read<{ readonly rows: number; readonly lastSeq: number }>
-  /** Counts what a deletion would drop: undelivered rows, dead letters and unfinished deliveries to actions. */
-  readonly debts: (by: { readonly network?: string; readonly monitor?: string; readonly sink?: string }) => Read<{
-    readonly owed: number
-    readonly dead: number
-    readonly actions: number
-  }>
 }
+
+/** A delivery row with its match, in the order of `DELIVERY_COLUMNS`. */
+export type DeliveryTuple = readonly [
+  seq: number,
+  monitor: string,
+  matchId: string,
+  life: number,
+  kind: DeliveryRow["kind"],
+  primary: number,
+  secondary: number,
+  state: DeliveryRow["state"],
+  attempts: number,
+  slot: number,
+  digest: string | null,
+  time: number | null,
+  payload: string,
+]
+
+export const toDeliveryRow =
+  (network: string, sink: string) =>
+  (tuple: DeliveryTuple): DeliveryRow => {
+    const [seq, monitor, matchId, life, kind, primary, secondary, state, attempts, slot, digest, time, payload] = tuple
+    return {
+      seq,
+      network,
+      sink,
+      monitor,
+      matchId,
+      life,
+      kind,
+      cursor: { primary, secondary },
+      state,
+      attempts,
+      slot: slot === 1,
+      digest,
+      payload,
+      ...(time === null ? {} : { time }),
+    }
+  }
+
+/** A retraction needs the payload of its match only if that resolved an alert. */
+const DELIVERY_COLUMNS = `d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, d.state, d.attempts, d.slot,
+  d.digest, m.event_time, CASE WHEN d.kind = 'match' OR m.payload LIKE '%"status":"resolved"%' THEN m.payload ELSE '' END`
+
+/** The undelivered rows `d`, with their matches `m`. More conditions may follow. */
+export const UNDELIVERED = sql`deliveries d ${indexedBy("deliveries_owed")} ${MATCH_OF}
+  WHERE d.settled_at IS NULL AND (d.kind = 'retracted' OR m.ended = 0)`
+
+export const deliverySql = {
+  owed: sql`SELECT ${DELIVERY_COLUMNS} FROM ${UNDELIVERED}
+    AND d.network = $1 AND d.sink = $2 AND d.seq > $3 ORDER BY d.seq LIMIT $4`,
+  owedOfKind: sql`SELECT ${DELIVERY_COLUMNS} FROM ${UNDELIVERED}
+    AND d.network = $1 AND d.sink = $2 AND d.seq > $3 AND d.kind = $5 ORDER BY d.seq LIMIT $4`,
+  openSlots: sql`SELECT d.primary_pos, d.secondary_pos, count(*) FROM ${UNDELIVERED} AND d.network = $1 AND d.slot = 1
+    GROUP BY d.primary_pos, d.secondary_pos ORDER BY d.primary_pos, d.secondary_pos`,
+  nextOwedSink: sql`SELECT d.sink FROM ${UNDELIVERED} AND d.network = $1 AND d.sink > $2 ORDER BY d.sink LIMIT 1`,
+  oldestOwed: sql`SELECT d.created_at FROM ${UNDELIVERED} AND d.network = $1 AND d.sink = $2 ORDER BY d.seq LIMIT 1`,
+  countOwed: sql`SELECT count(*), coalesce(max(n.seq), 0) FROM (SELECT seq FROM deliveries ${indexedBy("deliveries_owed")}
+    WHERE network = $1 AND sink = $2 AND settled_at IS NULL AND seq > $3 ORDER BY seq LIMIT $4) n`,
+}
+
+export const deliveryOperations = ({ read }: Database): Omit<DeliveryOperations, "settle"> => ({
+  owed: (network, sink, { kind, afterSeq, limit }) =>
+    read("owed", function* () {
+      const found =
+        kind === undefined
+          ? yield* all<DeliveryTuple>(deliverySql.owed, network, sink, afterSeq, limit)
+          : yield* all<DeliveryTuple>(deliverySql.owedOfKind, network, sink, afterSeq, limit, kind)
+      return found.map(toDeliveryRow(network, sink))
+    }),
+
+  openSlots: (network) =>
+    read("openSlots", function* () {
+      const found = yield* all<[number, number, number]>(deliverySql.openSlots, network)
+      return found.map(([primary, secondary, rows]) => ({ cursor: { primary, secondary }, rows }))
+    }),
+
+  owedSinks: (network) =>
+    read("owedSinks", function* () {
+      const sinks: Array<string> = []
+      // One lookup per sink: the index is ordered by sink.
+      while (true) {
+        const [next] = yield* all<[string]>(deliverySql.nextOwedSink, network, sinks.at(-1) ?? "")
+        if (next === undefined) return sinks
+        sinks.push(next[0])
+      }
+    }),
+
+  oldestOwed: (network, sink) =>
+    read("oldestOwed", function* () {
+      const [row] = yield* all<[number]>(deliverySql.oldestOwed, network, sink)
+      return row?.[0] ?? null
+    }),
+
+  countOwed: (network, sink, { afterSeq, limit }) =>
+    read("countOwed", function* () {
+      const [row] = yield* all<[number, number]>(deliverySql.countOwed, network, sink, afterSeq, limit)
+      const [rows, lastSeq] = row!
+      return { rows, lastSeq }
+    }),
+})

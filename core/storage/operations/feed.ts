@@ -1,6 +1,8 @@
 import type { Stream } from "effect"
-import type { FeedPage, FeedState, StoredFeedItem } from "../feed-item.ts"
-import type { Read } from "./effects.ts"
+import type { FeedPage, FeedState, MatchItem, RetractedItem, StoredFeedItem } from "../feed-item.ts"
+import { firstNumber } from "../generation.ts"
+import { all, type Database, type Queries, type Read } from "../queries.ts"
+import { anyOf, indexedBy, sql } from "../sql.ts"
 
 export interface FeedOperations {
   /** A page of one network's feed, in position order. */
@@ -10,3 +12,110 @@ export interface FeedOperations {
   /** The feed state of one network or of all, without deleted ones. */
   readonly feedStates: (network?: string) => Read<ReadonlyArray<FeedState>>
 }
+
+const MATCH_COLUMNS = "position, life, emission, late, id, monitor, primary_pos, secondary_pos, event_time, payload"
+
+type MatchTuple = readonly [
+  position: number,
+  life: number,
+  emission: string | null,
+  late: number,
+  matchId: string,
+  monitor: string,
+  primary: number,
+  secondary: number,
+  time: number | null,
+  payload: string,
+]
+
+const RETRACTED_COLUMNS = "ended_position, life, id, monitor, primary_pos, secondary_pos"
+
+type RetractedTuple = readonly [
+  position: number,
+  life: number,
+  matchId: string,
+  monitor: string,
+  primary: number,
+  secondary: number,
+]
+
+type TrimTuple = readonly [network: string, monitor: string, kind: "match" | "retracted", position: number]
+
+export const feedSql = {
+  feedMatches: sql`SELECT ${MATCH_COLUMNS} FROM matches
+    WHERE network = $1 AND position > $2 AND position <= $3 AND ended <= $4 ORDER BY position LIMIT $5`,
+  feedMatchesOf: sql`SELECT ${MATCH_COLUMNS} FROM matches ${indexedBy("matches_monitor_position")}
+    WHERE network = $1 AND monitor = $6 AND position > $2 AND position <= $3 AND ended <= $4 ORDER BY position LIMIT $5`,
+  feedRetracted: sql`SELECT ${RETRACTED_COLUMNS} FROM matches
+    WHERE network = $1 AND ended_position > $2 AND ended_position <= $3 ORDER BY ended_position LIMIT $4`,
+  feedRetractedOf: sql`SELECT ${RETRACTED_COLUMNS} FROM matches ${indexedBy("matches_monitor_ended")}
+    WHERE network = $1 AND monitor = $5 AND ended_position > $2 AND ended_position <= $3 ORDER BY ended_position LIMIT $4`,
+  feedState: sql`SELECT network, feed_position FROM pipelines WHERE network = $1 AND deleted = 0`,
+  feedStates: sql`SELECT network, feed_position FROM pipelines WHERE deleted = 0 ORDER BY network`,
+  trims: sql`SELECT network, monitor, kind, position FROM feed_trims WHERE network ${anyOf("$1", "text")}`,
+}
+
+function* matchItems(page: FeedPage): Queries<ReadonlyArray<MatchItem>> {
+  const { network, monitor, after, upTo = Number.MAX_SAFE_INTEGER, limit } = page
+  const values = [network, after, upTo, page.standing === true ? 0 : 1, limit]
+  const found =
+    monitor === undefined
+      ? yield* all<MatchTuple>(feedSql.feedMatches, ...values)
+      : yield* all<MatchTuple>(feedSql.feedMatchesOf, ...values, monitor)
+  return found.map(([position, life, emission, late, matchId, monitor, primary, secondary, time, payload]) => ({
+    kind: "match",
+    network,
+    position,
+    life,
+    emission,
+    late: late === 1,
+    matchId,
+    monitor,
+    cursor: { primary, secondary },
+    time,
+    payload,
+  }))
+}
+
+function* retractedItems(page: FeedPage): Queries<ReadonlyArray<RetractedItem>> {
+  const { network, monitor, after, upTo = Number.MAX_SAFE_INTEGER, limit } = page
+  const found =
+    monitor === undefined
+      ? yield* all<RetractedTuple>(feedSql.feedRetracted, network, after, upTo, limit)
+      : yield* all<RetractedTuple>(feedSql.feedRetractedOf, network, after, upTo, limit, monitor)
+  return found.map(([position, life, matchId, monitor, primary, secondary]) => ({
+    kind: "retracted",
+    network,
+    position,
+    life,
+    matchId,
+    monitor,
+    cursor: { primary, secondary },
+  }))
+}
+
+export const feedOperations = ({ read, generation }: Database): Omit<FeedOperations, "feedGrowth"> => ({
+  feedPage: (page) =>
+    read("feedPage", function* () {
+      const matches = page.kinds.includes("match") ? yield* matchItems(page) : []
+      const retracted = page.kinds.includes("retracted") ? yield* retractedItems(page) : []
+      if (retracted.length === 0) return matches
+      return [...matches, ...retracted].toSorted((a, b) => a.position - b.position).slice(0, page.limit)
+    }),
+
+  feedStates: (network) =>
+    read("feedStates", function* () {
+      const states =
+        network === undefined
+          ? yield* all<[string, number]>(feedSql.feedStates)
+          : yield* all<[string, number]>(feedSql.feedState, network)
+      const networks = states.map(([id]) => id)
+      const trims = Map.groupBy(yield* all<TrimTuple>(feedSql.trims, networks), ([id]) => id)
+      return states.map(([id, position]) => ({
+        network: id,
+        position,
+        trims: (trims.get(id) ?? []).map(([, monitor, kind, trimmed]) => ({ monitor, kind, position: trimmed })),
+        ...(generation === 0 ? {} : { firstPosition: firstNumber(generation) }),
+      }))
+    }),
+})

@@ -1,4 +1,4 @@
-import type { Read, Write } from "./effects.ts"
+import type { Read, Write } from "../queries.ts"
 import type { Owner } from "../network-row.ts"
 
 /** A change of a list, which is created if it is missing. Values are in their normal form. */

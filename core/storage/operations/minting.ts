@@ -2,10 +2,11 @@ import type { NewMatch } from "../../gates/emission.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import type { Anchor, RecordId, SourceRecord } from "../../plugin/source.ts"
 import type { EventTerms } from "../events.ts"
+import type { Owner } from "../network-row.ts"
+import { all, type Database, type Read, type Write } from "../queries.ts"
+import { amongJson, sql } from "../sql.ts"
 import type { StateChanges } from "./alerts.ts"
 import type { DeliveryRow } from "./deliveries.ts"
-import type { Read, Write } from "./effects.ts"
-import type { Owner } from "../network-row.ts"
 
 export interface MintInput extends Partial<EventTerms> {
   /** The end of the batch. */
@@ -71,3 +72,18 @@ export interface MintOperations {
     onlyMonitors?: ReadonlyArray<string>,
   ) => Read<ReadonlyArray<string>>
 }
+
+const IN_RANGE = sql`network = $1 AND primary_pos BETWEEN $2 AND $3 AND (monitor ${amongJson("$4")} OR $4 IS NULL)`
+
+export const mintSql = {
+  payloads: sql`SELECT payload FROM matches WHERE ${IN_RANGE} AND ended = 0
+    UNION ALL SELECT payload FROM gate_hits WHERE ${IN_RANGE}`,
+}
+
+export const mintOperations = ({ read }: Database): Omit<MintOperations, "mint" | "mintLate"> => ({
+  payloads: (network, from, to, monitors) =>
+    read("payloads", function* () {
+      const only = monitors === undefined ? null : JSON.stringify(monitors)
+      return (yield* all<[string]>(mintSql.payloads, network, from, to, only)).flat()
+    }),
+})

@@ -2,27 +2,23 @@ import type { Effect } from "effect"
 import type { Cursor } from "../../model/cursor.ts"
 import type { Anchor, RecordId, SourceRecord } from "../../plugin/source.ts"
 import type { Held, StorageError } from "../error.ts"
-import type { History, Lease, NetworkProgress, Owner } from "../network-row.ts"
-import type { Read, Write } from "./effects.ts"
+import {
+  type History,
+  type Lease,
+  NETWORK_COLUMNS,
+  type NetworkProgress,
+  NetworkRow,
+  type NetworkTuple,
+  type Owner,
+} from "../network-row.ts"
+import { all, type Database, type Queries, type Read, run, type Write } from "../queries.ts"
+import { insertedRows, sql } from "../sql.ts"
 
 /** A new start, if any, and the records that say where it comes from. */
 export interface StartChange {
   readonly moveTo: Cursor | null
   readonly records: ReadonlyArray<SourceRecord>
   readonly forget: ReadonlyArray<RecordId>
-}
-
-export interface PruneInput {
-  /** In primaries. */
-  readonly journalDepth: number
-  /** Extends the journal back to this primary. */
-  readonly keepFrom?: number
-  /** How long the events of matches are kept after their deliveries to actions finish, in ms. */
-  readonly actionRetention: number
-  /** In feed items. */
-  readonly feedRetention: number
-  /** The most rows that one call may touch. */
-  readonly limit: number
 }
 
 export interface NetworkOperations {
@@ -53,6 +49,89 @@ export interface NetworkOperations {
     network: string,
     page: { readonly after: RecordId | null; readonly limit: number },
   ) => Read<ReadonlyArray<SourceRecord>>
-  /** Removes expired rows in a bounded transaction. Returns false when nothing was left to remove. */
-  readonly prune: (owner: Owner, input: PruneInput) => Write<boolean>
+}
+
+export const networkSql = {
+  pipeline: sql`SELECT ${NETWORK_COLUMNS} FROM pipelines WHERE network = $1`,
+  anchors: sql`SELECT primary_pos, hash FROM anchors WHERE network = $1 AND primary_pos <= $2
+    ORDER BY primary_pos DESC LIMIT $3`,
+  records: sql`SELECT record_key, value, primary_pos, secondary_pos FROM source_records
+    WHERE network = $1 AND (record_key, value) > ($2, $3) ORDER BY record_key, value LIMIT $4`,
+  putRecords: sql`INSERT INTO source_records (network, record_key, value, primary_pos, secondary_pos)
+    ${insertedRows("text", "text", "bigint", "bigint")}
+    ON CONFLICT (network, record_key, value)
+    DO UPDATE SET primary_pos = excluded.primary_pos, secondary_pos = excluded.secondary_pos`,
+  forgetRecords: {
+    sqlite: `DELETE FROM source_records WHERE network = $1 AND record_key = $2 AND value = $3`,
+    postgres: `DELETE FROM source_records WHERE ctid = ANY(ARRAY(
+      SELECT n.ctid FROM unnest($2::text[], $3::text[]) u(key, value)
+      CROSS JOIN LATERAL (SELECT r.ctid FROM source_records r
+        WHERE r.network = $1 AND r.record_key = u.key AND r.value = u.value OFFSET 0) n))`,
+  },
+}
+
+/** Removes and stores source records. */
+export function* keepRecords(
+  network: string,
+  { records = [], forget = [] }: Partial<Pick<StartChange, "records" | "forget">>,
+): Queries<void> {
+  yield* run(
+    networkSql.forgetRecords,
+    network,
+    forget.map(({ key }) => key),
+    forget.map(({ value }) => value),
+  )
+  // A statement may change a row only once, so the last duplicate wins.
+  const distinct = [...new Map(records.map((record) => [JSON.stringify([record.key, record.value]), record])).values()]
+  yield* run(
+    networkSql.putRecords,
+    network,
+    distinct.map(({ key }) => key),
+    distinct.map(({ value }) => value),
+    distinct.map(({ cursor }) => cursor.primary),
+    distinct.map(({ cursor }) => cursor.secondary),
+  )
+}
+
+/** Each database has its own `claim` and `renew`, because leases go by its clock. */
+export const networkOperations = ({ read, write }: Database): Omit<NetworkOperations, "claim" | "renew"> => {
+  /** A write that needs only the network's row. */
+  const update = <A>(operation: string, owner: Owner, change: (network: NetworkRow, now: number) => A): Write<A> =>
+    // oxlint-disable-next-line require-yield
+    write(operation, owner, function* (network, now) {
+      return change(network, now)
+    })
+
+  return {
+    release: (owner) => update("release", owner, (network) => network.release()),
+    begin: (owner, start) => update("begin", owner, (network, now) => network.begin(start, now)),
+    history: (owner, journalDepth) => update("history", owner, (network) => network.history(journalDepth)),
+    checkpoint: (owner, cursor) =>
+      update("checkpoint", owner, (network, now) => network.advanceCheckpoint(cursor, now)),
+    pause: (owner, paused) => update("pause", owner, (network) => network.pause(paused)),
+
+    changeStart: (owner, change) =>
+      write("changeStart", owner, function* (network, now) {
+        if (change.moveTo === null || network.replaceStart(change.moveTo, now)) yield* keepRecords(network.id, change)
+      }),
+
+    pipeline: (network) =>
+      read("pipeline", function* () {
+        const [tuple] = yield* all<NetworkTuple>(networkSql.pipeline, network)
+        return tuple === undefined ? null : new NetworkRow(network, tuple).progress
+      }),
+
+    anchors: (network, atOrBefore, limit) =>
+      read("anchors", function* () {
+        const found = yield* all<[number, string]>(networkSql.anchors, network, atOrBefore, limit)
+        return found.map(([primary, hash]) => ({ primary, hash }))
+      }),
+
+    records: (network, { after, limit }) =>
+      read("records", function* () {
+        const { key, value } = after ?? { key: "", value: "" }
+        const found = yield* all<[string, string, number, number]>(networkSql.records, network, key, value, limit)
+        return found.map(([key, value, primary, secondary]) => ({ key, value, cursor: { primary, secondary } }))
+      }),
+  }
 }

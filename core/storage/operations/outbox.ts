@@ -1,8 +1,9 @@
 import type { Stream } from "effect"
-import type { EventTerms, MatchState } from "../events.ts"
-import type { Outcome } from "./deliveries.ts"
-import type { Read, Write } from "./effects.ts"
+import { type EventTerms, type MatchState, type NewEvent, OUTBOX_SINK } from "../events.ts"
 import type { Owner } from "../network-row.ts"
+import { all, type Database, type Read, run, type Write } from "../queries.ts"
+import { anyOf, indexedBy, JOIN, sql } from "../sql.ts"
+import { type Outcome, UNDELIVERED } from "./deliveries.ts"
 
 /** A sink whose deliveries commit with the match, as events. No worker sends them. */
 export interface Outbox {
@@ -26,3 +27,54 @@ export interface OutboxOperations {
   /** Null if the match has no event, or its events were pruned. */
   readonly matchState: (matchId: string) => Read<MatchState | null>
 }
+
+/** A delivery to the outbox sink, with the fields of its event. */
+export const ACTION_COLUMNS = "d.seq, d.kind, m.monitor, m.pk, m.id, m.life, d.primary_pos, m.emission"
+
+export type ActionRowTuple = readonly [
+  seq: number,
+  kind: "match" | "retracted",
+  monitor: string,
+  pk: number,
+  matchId: string,
+  life: number,
+  primary: number,
+  emission: string | null,
+]
+
+export const toNewEvent = ([, , monitor, pk, matchId, life, primary, emission]: ActionRowTuple): NewEvent => ({
+  monitor,
+  pk,
+  matchId,
+  life,
+  primary,
+  emission,
+})
+
+export const outboxSql = {
+  owedToActions: sql`SELECT ${ACTION_COLUMNS} FROM ${UNDELIVERED}
+    AND d.network = $1 AND d.sink = '${OUTBOX_SINK}' ORDER BY d.seq LIMIT $2`,
+  emitted: sql`UPDATE deliveries SET state = 'delivered', settled_at = $1 WHERE seq ${anyOf("$2")}`,
+  matchState: sql`SELECT m.ended, e.life FROM blockwatcher_events e ${indexedBy("blockwatcher_events_match")}
+    ${JOIN} matches m ON m.pk = e.match_pk WHERE e.match_id = $1 ORDER BY e.life DESC LIMIT 1`,
+}
+
+export const outboxOperations = ({ read, write }: Database): Omit<OutboxOperations, "newEvents"> => ({
+  emitOwed: (owner, terms, limit) =>
+    write("emitOwed", owner, function* (network, now) {
+      const found = yield* all<ActionRowTuple>(outboxSql.owedToActions, network.id, limit)
+      const events = found.filter(([, kind]) => kind === "match").map(toNewEvent)
+      const ended = found.filter(([, kind]) => kind === "retracted").map(([, , , pk]) => pk)
+      const seqs = found.map(([seq]) => seq)
+      yield (inserts) => inserts.addEvents(events, terms, now)
+      yield (inserts) => inserts.retractEvents(ended, terms, now)
+      yield* run(outboxSql.emitted, now, seqs)
+      return found.length
+    }),
+
+  matchState: (matchId) =>
+    read("matchState", function* () {
+      const [row] = yield* all<[ended: number, life: number]>(outboxSql.matchState, matchId)
+      return row === undefined ? null : { canonical: row[0] === 0, life: row[1] }
+    }),
+})

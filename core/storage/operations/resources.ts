@@ -1,7 +1,11 @@
 import type { Effect } from "effect"
 import type { StaleResources, StorageError } from "../error.ts"
+import { matchType, OUTBOX_SINK } from "../events.ts"
+import { all, type Database, type Queries, type Read } from "../queries.ts"
+import { amongJson, equalities, type Sql, sql } from "../sql.ts"
 import type { MonitorProgress, ResourceChanges, SeedRecord, StoredResources } from "../stored.ts"
-import type { Read } from "./effects.ts"
+import { deadLetterCountSql } from "./dead-letters.ts"
+import { UNDELIVERED } from "./deliveries.ts"
 
 export interface ResourceOperations {
   readonly resources: Read<StoredResources>
@@ -12,4 +16,91 @@ export interface ResourceOperations {
   /** Returns the new version. */
   readonly change: (changes: ResourceChanges) => Effect.Effect<number, StorageError | StaleResources>
   readonly seeds: Read<ReadonlyArray<SeedRecord>>
+  /** Counts what a deletion would drop: undelivered rows, dead letters and unfinished deliveries to actions. */
+  readonly debts: (by: { readonly network?: string; readonly monitor?: string; readonly sink?: string }) => Read<{
+    readonly owed: number
+    readonly dead: number
+    readonly actions: number
+  }>
 }
+
+/** The counter that holds the version of all resources. */
+export const RESOURCES = "resources"
+
+interface ProgressRow {
+  readonly matchRevision: string
+  readonly effectivePrimary?: number | null | undefined
+  readonly effectiveSecondary?: number | null | undefined
+  readonly skipped?: string | null | undefined
+}
+
+export const progressOf = (row: ProgressRow): Omit<MonitorProgress, "id"> => ({
+  matchRevision: row.matchRevision,
+  effectiveFrom:
+    row.effectivePrimary == null || row.effectiveSecondary == null
+      ? null
+      : { primary: row.effectivePrimary, secondary: row.effectiveSecondary },
+  ...(row.skipped == null ? {} : { skipped: JSON.parse(row.skipped) }),
+})
+
+type ProgressTuple = readonly [string, string, number | null, number | null, string | null]
+
+export const resourceSql = {
+  resourcesVersion: sql`SELECT value FROM counters WHERE name = '${RESOURCES}'`,
+  monitorProgress: sql`SELECT id, match_revision, effective_primary, effective_secondary, skipped FROM monitors
+    WHERE network ${amongJson("$1")}`,
+}
+
+/** Counts undelivered rows. Optional parameters, in order: network, sink, monitor. */
+export const owedCountSql = (by: {
+  readonly network: boolean
+  readonly sink: boolean
+  readonly monitor: boolean
+}): Sql => {
+  const filter = equalities(1, { "p.network": by.network, "d.sink": by.sink, "m.monitor": by.monitor })
+  return sql`SELECT coalesce(sum((SELECT count(*) FROM ${UNDELIVERED} AND d.network = p.network ${filter})), 0)
+    FROM pipelines p ${by.network ? "WHERE p.network = $1" : ""}`
+}
+
+/** Counts unfinished deliveries of matches to actions. Optional parameters, in order: network, event type. */
+export const openActionsSql = (by: { readonly network: boolean; readonly type: boolean }): Sql => {
+  const isOpen = "state IN ('waiting', 'running', 'parked')"
+  const filter = `e.network IS NOT NULL ${equalities(1, { "e.network": by.network, "e.type": by.type })}`
+  return {
+    sqlite: `SELECT count(*) FROM blockwatcher_action_deliveries d INDEXED BY blockwatcher_action_deliveries_due
+      CROSS JOIN blockwatcher_events e ON e.seq = d.event_seq WHERE d.${isOpen} AND ${filter}`,
+    postgres: `SELECT count(*) FROM (SELECT event_seq FROM blockwatcher_action_deliveries WHERE ${isOpen} OFFSET 0) d
+      CROSS JOIN LATERAL (SELECT network, type FROM blockwatcher_events WHERE seq = d.event_seq OFFSET 0) e
+      WHERE ${filter}`,
+  }
+}
+
+/** Reads one number, with those parameters that are defined. */
+function* readNumber(statement: Sql, ...values: ReadonlyArray<string | undefined>): Queries<number> {
+  const [row] = yield* all<[number]>(statement, ...values.filter((value) => value !== undefined))
+  return row![0]
+}
+
+export const resourceOperations = ({ read }: Database): Omit<ResourceOperations, "resources" | "seeds" | "change"> => ({
+  resourcesVersion: read("resourcesVersion", () => readNumber(resourceSql.resourcesVersion)),
+
+  monitorProgress: (networks) =>
+    read("monitorProgress", function* () {
+      const found = yield* all<ProgressTuple>(resourceSql.monitorProgress, JSON.stringify(networks))
+      return found.map(([id, matchRevision, effectivePrimary, effectiveSecondary, skipped]) => ({
+        id,
+        ...progressOf({ matchRevision, effectivePrimary, effectiveSecondary, skipped }),
+      }))
+    }),
+
+  debts: ({ network, sink, monitor }) =>
+    read("debts", function* () {
+      const by = { network: network !== undefined, sink: sink !== undefined, monitor: monitor !== undefined }
+      const owed = yield* readNumber(owedCountSql(by), network, sink, monitor)
+      const dead = yield* readNumber(deadLetterCountSql(by), network, sink, monitor)
+      if (by.sink && sink !== OUTBOX_SINK) return { owed, dead, actions: 0 }
+      const type = monitor === undefined ? undefined : matchType(monitor)
+      const actions = yield* readNumber(openActionsSql({ network: by.network, type: by.monitor }), network, type)
+      return { owed, dead, actions }
+    }),
+})

@@ -1,7 +1,22 @@
-import type { Cursor } from "../../model/cursor.ts"
-import type { EventTerms } from "../events.ts"
-import type { Read, Write } from "./effects.ts"
-import type { Owner, RolledBack } from "../network-row.ts"
+import { Effect, Result } from "effect"
+import { compareCursors, type Cursor } from "../../model/cursor.ts"
+import { rollBackStates } from "../alerts/states.ts"
+import { StorageError } from "../error.ts"
+import { type EventTerms, goesToOutbox } from "../events.ts"
+import type { NetworkRow, Owner, RolledBack } from "../network-row.ts"
+import {
+  all,
+  type Database,
+  type NewRetraction,
+  type Queries,
+  type Read,
+  run,
+  type Write,
+  type Writes,
+} from "../queries.ts"
+import { among, anyOf, indexedBy, sql } from "../sql.ts"
+import { letterSql } from "./dead-letters.ts"
+import { pruneSql } from "./pruning.ts"
 
 /** A pending invalidation. It is stored from the first step of the rollback to the last. */
 export interface Invalidation {
@@ -57,4 +72,237 @@ export interface RollbackOperations {
    * @param journalDepth how many primaries before the checkpoint rows are kept
    */
   readonly rewind: (owner: Owner, journalDepth: number) => Write<RolledBack>
+}
+
+const CANONICAL_COLUMNS = "pk, primary_pos, secondary_pos, position, kept_primary, kept_secondary"
+
+/** A canonical match. `position` is its feed position, and `kept…` is the cursor of its emission's newest member. */
+type CanonicalTuple = readonly [
+  pk: number,
+  primary: number,
+  secondary: number,
+  position: number | null,
+  keptPrimary: number | null,
+  keptSecondary: number | null,
+]
+
+type DeliveryTuple = readonly [pk: number, seq: number, sink: string, state: string]
+
+export const rollbackSql = {
+  invalidation: sql`SELECT from_primary, from_secondary, cause, retracted FROM invalidations WHERE network = $1`,
+  putInvalidation: sql`INSERT INTO invalidations AS i (network, from_primary, from_secondary, cause, retracted)
+    VALUES ($1, $2, $3, $4, 0) ON CONFLICT (network) DO UPDATE SET from_primary = excluded.from_primary,
+    from_secondary = excluded.from_secondary, cause = excluded.cause, retracted = 0
+    WHERE (excluded.from_primary, excluded.from_secondary) < (i.from_primary, i.from_secondary)`,
+  retracted: sql`UPDATE invalidations SET retracted = 1 WHERE network = $1`,
+  deleteInvalidation: sql`DELETE FROM invalidations WHERE network = $1`,
+
+  standing: sql`SELECT ${CANONICAL_COLUMNS} FROM matches ${indexedBy("matches_identity")}
+    WHERE network = $1 AND (primary_pos, secondary_pos) >= ($2, $3) AND ended = 0
+    ORDER BY primary_pos, secondary_pos, pk LIMIT $4`,
+  standingMembers: {
+    sqlite: `SELECT ${CANONICAL_COLUMNS} FROM matches INDEXED BY matches_kept
+      WHERE network = $1 AND kept_primary IS NOT NULL AND (kept_primary, kept_secondary) >= ($2, $3)
+      AND (primary_pos, secondary_pos) < ($2, $3) AND ended = 0 LIMIT $4`,
+    postgres: `SELECT ${CANONICAL_COLUMNS} FROM (SELECT * FROM matches
+        WHERE network = $1 AND kept_primary IS NOT NULL AND (kept_primary, kept_secondary) >= ($2, $3)
+        ORDER BY kept_primary, kept_secondary OFFSET 0) m
+      WHERE (primary_pos, secondary_pos) < ($2, $3) AND ended = 0 LIMIT $4`,
+  },
+  endMatches: {
+    sqlite: `UPDATE matches SET ended = 1, ended_position = $2 WHERE pk = $1`,
+    postgres: `UPDATE matches m SET ended = 1, ended_position = u.position
+      FROM unnest($1::bigint[], $2::bigint[]) u(pk, position) WHERE m.pk = u.pk`,
+  },
+  deliveriesOf: {
+    sqlite: `SELECT match_pk, seq, sink, state FROM deliveries
+      WHERE network = $1 AND primary_pos = $2 AND match_pk = $3 AND kind = 'match' ORDER BY seq`,
+    postgres: `SELECT u.pk, n.seq, n.sink, n.state FROM unnest($2::bigint[], $3::bigint[]) WITH ORDINALITY u(p, pk, place)
+      CROSS JOIN LATERAL (SELECT d.seq, d.sink, d.state FROM deliveries d
+        WHERE d.network = $1 AND d.primary_pos = u.p AND d.match_pk = u.pk AND d.kind = 'match' OFFSET 0) n
+      ORDER BY u.place, n.seq`,
+  },
+  cancelOrDiscard: sql`UPDATE deliveries SET state = CASE state WHEN 'pending' THEN 'cancelled' ELSE 'discarded' END,
+    settled_at = $1 WHERE seq ${anyOf("$2")}`,
+  endLetters: sql`UPDATE deliveries SET dead_kind = 'ended' WHERE seq ${anyOf("$1")}`,
+
+  deleteHitsAfter: sql`DELETE FROM gate_hits WHERE pk ${among(sql`SELECT pk FROM gate_hits
+    WHERE network = $1 AND (primary_pos, secondary_pos) > ($2, $3) ORDER BY primary_pos, secondary_pos LIMIT $4`)}`,
+  survivors: sql`SELECT h.pk,
+      CAST(EXISTS (SELECT 1 FROM monitors r WHERE r.id = h.monitor AND r.match_revision = h.revision) AS integer)
+    FROM gate_hits h WHERE h.network = $1 AND (h.kept_primary, h.kept_secondary) > ($2, $3)
+    ORDER BY h.kept_primary, h.kept_secondary LIMIT $4`,
+  holdHits: sql`UPDATE gate_hits SET consumed = 0, kept_primary = primary_pos, kept_secondary = secondary_pos
+    WHERE pk ${anyOf("$1")}`,
+
+  deleteAnchorsAfter: sql`DELETE FROM anchors WHERE network = $1 AND primary_pos > $2`,
+  deleteRecordsAfter: sql`DELETE FROM source_records WHERE network = $1 AND (primary_pos, secondary_pos) > ($2, $3)`,
+  lowerEffective: sql`UPDATE monitors SET effective_primary = $2, effective_secondary = $3
+    WHERE network = $1 AND (effective_primary, effective_secondary) > ($2, $3)`,
+}
+
+function* readInvalidation(network: string): Queries<Invalidation | null> {
+  const [row] = yield* all<[number, number, string, number]>(rollbackSql.invalidation, network)
+  if (row === undefined) return null
+  const [primary, secondary, cause, retracted] = row
+  return { from: { primary, secondary }, cause, retracted: retracted === 1 }
+}
+
+/** The canonical matches at or after a cursor. */
+const findCanonical = (network: string, { primary, secondary }: Cursor, limit: number) =>
+  all<CanonicalTuple>(rollbackSql.standing, network, primary, secondary, limit)
+
+/**
+ * Retracts matches: drops their undelivered rows and adds a retraction for each sink that may have received them.
+ * Returns the number of new feed items.
+ */
+function* endMatches(
+  network: NetworkRow,
+  matches: ReadonlyArray<CanonicalTuple>,
+  terms: EventTerms | undefined,
+  now: number,
+): Writes<number> {
+  const shown = matches.filter(([, , , position]) => position !== null).length
+  let position = shown === 0 ? 0 : network.takePositions(shown)
+  const pks = matches.map(([pk]) => pk)
+  const positions = matches.map(([, , , shownAt]) => (shownAt === null ? null : position++))
+  yield* run(rollbackSql.endMatches, pks, positions)
+
+  // The deliveries of an emission are stored under the cursor of its newest member.
+  const cursors = new Map(
+    matches.map(([pk, primary, secondary, , keptPrimary, keptSecondary]) => [
+      pk,
+      { primary: keptPrimary ?? primary, secondary: keptSecondary ?? secondary },
+    ]),
+  )
+  const primaries = pks.map((pk) => cursors.get(pk)!.primary)
+  const deliveries = yield* all<DeliveryTuple>(rollbackSql.deliveriesOf, network.id, primaries, pks)
+  const seqsOf = (...states: ReadonlyArray<string>) =>
+    deliveries.flatMap(([, seq, , state]) => (states.includes(state) ? [seq] : []))
+  yield* run(rollbackSql.cancelOrDiscard, now, seqsOf("pending", "offered"))
+  yield* run(rollbackSql.endLetters, seqsOf("dead"))
+
+  const attempted = deliveries.filter(([, , , state]) => state !== "pending" && state !== "cancelled")
+  const retractions = attempted.map(([pk, , sink]): NewRetraction => ({
+    sink,
+    pk,
+    cursor: cursors.get(pk)!,
+    state: goesToOutbox(sink, terms) ? "delivered" : "pending",
+  }))
+  if (retractions.length > 0) yield (inserts) => inserts.addRetractions(retractions, now)
+  const toOutbox = retractions.flatMap(({ sink, pk }) => (goesToOutbox(sink, terms) ? [pk] : []))
+  if (terms !== undefined) yield (inserts) => inserts.retractEvents(toOutbox, terms, now)
+  return shown
+}
+
+/**
+ * Removes the hits and alert rows after a cursor. The remaining hits of retracted emissions are held again if they belong
+ * to their monitor's current revision. Changes up to `limit` rows and returns their number.
+ */
+function* rollBackGates(network: string, from: Cursor, limit: number): Queries<number> {
+  const after = [network, from.primary, from.secondary]
+  const removed = yield* run(rollbackSql.deleteHitsAfter, ...after, limit)
+  if (removed === limit) return removed
+  const survivors = yield* all<[pk: number, isCurrent: number]>(rollbackSql.survivors, ...after, limit - removed)
+  const pksOf = (wanted: 0 | 1) => survivors.flatMap(([pk, isCurrent]) => (isCurrent === wanted ? [pk] : []))
+  yield* run(pruneSql.deleteHits, pksOf(0))
+  yield* run(rollbackSql.holdHits, pksOf(1))
+  const changed = removed + survivors.length
+  return changed + (yield* rollBackStates(network, from, limit - changed))
+}
+
+/** Where the next step resumes. The matches between `from` and `next` are already retracted. */
+interface Reached {
+  readonly epoch: number
+  readonly from: Cursor
+  readonly next: Cursor
+}
+
+/** One step of `retract`. `known` is what the last one reached. */
+function* retractStep(
+  network: NetworkRow,
+  known: Reached | undefined,
+  limit: number,
+  terms: EventTerms | undefined,
+  now: number,
+): Writes<Retracted & { readonly reached?: Reached }> {
+  const { id, epoch } = network
+  const recorded = yield* readInvalidation(id)
+  if (recorded === null || recorded.retracted) {
+    return { matches: 0, done: true, feedPosition: network.feedPosition, shown: 0 }
+  }
+  const { from } = recorded
+  const first = { primary: from.primary, secondary: from.secondary + 1 }
+  const start = known?.epoch === epoch && compareCursors(known.from, from) === 0 ? known.next : first
+  // An emission may span the invalidated cursor. Retract its earlier members first, while the later ones are still
+  // canonical.
+  const members = yield* all<CanonicalTuple>(rollbackSql.standingMembers, id, first.primary, first.secondary, limit)
+  const matches = members.length === limit ? [] : yield* findCanonical(id, start, limit - members.length)
+  const shown = yield* endMatches(network, [...members, ...matches], terms, now)
+  const ended = members.length + matches.length
+  const left = limit - ended
+  const revived = left === 0 ? 0 : yield* run(letterSql.reviveDead, id, first.primary, first.secondary, left)
+  const cut = revived === left ? 0 : yield* rollBackGates(id, from, left - revived)
+  const step = { matches: ended, feedPosition: network.feedPosition, shown }
+  if (revived + cut === left) {
+    const last = matches.at(-1)
+    const next = last === undefined ? start : { primary: last[1], secondary: last[2] }
+    return { ...step, done: false, reached: { epoch, from, next } }
+  }
+  // A late match may have been minted before the cursor that the steps have reached.
+  const done = (yield* findCanonical(id, first, 1)).length === 0
+  if (done) yield* run(rollbackSql.retracted, id)
+  return { ...step, done }
+}
+
+function* finishRollback(
+  network: NetworkRow,
+  journalDepth: number,
+  now: number,
+): Queries<Result.Result<RolledBack, StorageError>> {
+  const recorded = yield* readInvalidation(network.id)
+  if (recorded === null) return Result.succeed({ to: network.minted, moved: false, gap: null })
+  if (!recorded.retracted) {
+    const reason = `network ${network.id} still has matches to retract; call retract until it is done`
+    return Result.fail(new StorageError({ operation: "rewind", reason, retryable: false }))
+  }
+  const { from } = recorded
+  const { target, ...result } = network.finishRollback(from, journalDepth, now)
+  yield* run(rollbackSql.deleteAnchorsAfter, network.id, from.primary)
+  yield* run(rollbackSql.deleteRecordsAfter, network.id, from.primary, from.secondary)
+  yield* run(rollbackSql.lowerEffective, network.id, target.primary, target.secondary)
+  // Only hits that were found late, after the retraction steps, remain.
+  yield* rollBackGates(network.id, from, Number.MAX_SAFE_INTEGER)
+  yield* run(rollbackSql.deleteInvalidation, network.id)
+  return Result.succeed(result)
+}
+
+export const rollbackOperations = ({ read, write, storable }: Database): RollbackOperations => {
+  /** By network, so that steps do not rescan. After a restart, the scan starts at the invalidated cursor. */
+  const progress = new Map<string, Reached>()
+
+  return {
+    invalidate: (owner, { from, cause, moveStart }) =>
+      write("invalidate", owner, function* (network) {
+        yield* run(rollbackSql.putInvalidation, network.id, from.primary, from.secondary, storable(cause))
+        if (moveStart === true) network.lowerStart(from)
+      }),
+
+    invalidation: (network) => read("invalidation", () => readInvalidation(network)),
+
+    retract: (owner, limit, terms) =>
+      write("retract", owner, (network, now) => retractStep(network, progress.get(network.id), limit, terms, now)).pipe(
+        // The step counts only once it has committed.
+        Effect.map(({ reached, ...retracted }) => {
+          if (reached === undefined) progress.delete(owner.network)
+          else progress.set(owner.network, reached)
+          return retracted
+        }),
+      ),
+
+    rewind: (owner, journalDepth) =>
+      write("rewind", owner, (network, now) => finishRollback(network, journalDepth, now)).pipe(
+        Effect.flatMap(Effect.fromResult),
+      ),
+  }
 }

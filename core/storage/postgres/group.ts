@@ -1,9 +1,9 @@
 import { Effect } from "effect"
-import { NetworkRow, type NetworkTuple } from "../network-row.ts"
+import { NETWORK_COLUMNS, NetworkRow, type NetworkTuple } from "../network-row.ts"
 import type { Session } from "./connection.ts"
 import type { QueryFailed } from "./error.ts"
 import type { NumberName, Numbers } from "./queries/numbers.ts"
-import { networkColumns, sql } from "./queries/sql.ts"
+import { sql } from "./queries/sql.ts"
 
 /** The state that the writes of one transaction share. The network's row is locked and written back once. */
 export interface Group {
@@ -26,11 +26,11 @@ const literal = (value: string | number | null): string => {
 // These statements use literals instead of parameters, so that they can share a message with BEGIN and COMMIT.
 
 const lockSql = (id: string): string =>
-  `SELECT ${networkColumns}
+  `SELECT ${NETWORK_COLUMNS}
     FROM pipelines WHERE network = ${literal(id)} FOR UPDATE`
 
 const updateSql = (network: NetworkRow): string =>
-  `UPDATE pipelines SET (${networkColumns}) = (${network.values.map(literal).join(", ")})
+  `UPDATE pipelines SET (${NETWORK_COLUMNS}) = (${network.values.map(literal).join(", ")})
     WHERE network = ${literal(network.id)}`
 
 /**

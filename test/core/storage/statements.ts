@@ -1,3 +1,4 @@
+import { readdirSync } from "node:fs"
 import { alertSql } from "../../../core/storage/alerts/sql.ts"
 import { letterKinds } from "../../../core/storage/dead-letter.ts"
 import {
@@ -5,13 +6,26 @@ import {
   deadLettersSql,
   letterKeysSql,
   lettersBetweenSql,
-  letterSql,
 } from "../../../core/storage/operations/dead-letters.ts"
+import { openActionsSql, owedCountSql } from "../../../core/storage/operations/resources.ts"
 import type { Sql } from "../../../core/storage/sql.ts"
 
 const either = [false, true]
 
-const statements: Record<string, Sql> = { ...letterSql }
+const statements: Record<string, Sql> = {}
+
+// Every exported table of statements is found, so that a new statement cannot miss the plan tests.
+const operations = new URL("../../../core/storage/operations/", import.meta.url)
+for (const file of readdirSync(operations)) {
+  const exported: Record<string, Record<string, Sql>> = await import(new URL(file, operations).href)
+  for (const [table, ofTable] of Object.entries(exported)) {
+    for (const [name, statement] of table.endsWith("Sql") ? Object.entries(ofTable) : []) {
+      if (name in statements) throw new Error(`two statements are named ${name}`)
+      statements[name] = statement
+    }
+  }
+}
+
 for (const [name, statement] of Object.entries(alertSql)) statements[`alerts ${name}`] = statement
 for (const sink of either) {
   for (const monitor of either) {
@@ -24,8 +38,13 @@ for (const sink of either) {
     }
     for (const network of either) {
       statements[`deadLetterCount network=${network} ${filter}`] = deadLetterCountSql({ network, sink, monitor })
+      statements[`owedCount network=${network} ${filter}`] = owedCountSql({ network, sink, monitor })
     }
   }
+}
+for (const network of either) {
+  for (const type of either)
+    statements[`openActions network=${network} type=${type}`] = openActionsSql({ network, type })
 }
 
 /** The statements of the operations that both databases share, by name. */

@@ -2,10 +2,10 @@ import { Effect } from "effect"
 import type { Cursor } from "../../../model/cursor.ts"
 import { distinct, type Emission, emissionOf } from "../../../gates/emission.ts"
 import { countRows, rowsOf, type RowTerms } from "../../minted-rows.ts"
-import type { LateMintInput, Minted, MintInput, NewMatch, StartChange } from "../../storage.ts"
-import { deliveryValues } from "./delivery-columns.ts"
+import { keepRecords } from "../../operations/networks.ts"
+import type { LateMintInput, Minted, MintInput, NewMatch } from "../../storage.ts"
 import type { QueryFailed } from "../error.ts"
-import { addEvents } from "./events.ts"
+import { deliveryValues, insertsOf } from "./inserts.ts"
 import { passGates } from "./gates.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
@@ -124,28 +124,8 @@ const insert = Effect.fnUntraced(function* (
     minted.map(({ match }) => match.payload),
     ...deliveryValues(deliveries),
   ])
-  yield* addEvents(group, events, terms, now)
+  yield* insertsOf(group).addEvents(events, terms, now)
   return { rows: undelivered, feedPosition: network.feedPosition, shown: counts.shown }
-})
-
-/** Stores and removes source records. */
-const keepRecords = Effect.fnUntraced(function* (
-  { session, network }: Group,
-  { records = [], forget = [] }: Pick<MintInput, "records" | "forget">,
-): Effect.fn.Return<void, QueryFailed> {
-  if (forget.length > 0) {
-    yield* session.run(sql.forgetRecords, [network.id, forget.map(({ key }) => key), forget.map(({ value }) => value)])
-  }
-  if (records.length === 0) return
-  // A statement may change a row only once, so the last duplicate wins.
-  const distinct = [...new Map(records.map((record) => [JSON.stringify([record.key, record.value]), record])).values()]
-  yield* session.run(sql.putRecords, [
-    network.id,
-    distinct.map(({ key }) => key),
-    distinct.map(({ value }) => value),
-    distinct.map(({ cursor }) => cursor.primary),
-    distinct.map(({ cursor }) => cursor.secondary),
-  ])
 })
 
 /** Mints a batch, with its anchors, its records and the monitors that take effect in it. */
@@ -173,7 +153,7 @@ export const mint = Effect.fnUntraced(function* (
       input.effective.map(({ from }) => from.secondary),
     ])
   }
-  yield* keepRecords(group, input)
+  yield* runQueries(session, keepRecords(network.id, input))
   const mayExist = yield* anyStored(group, input.matches)
   const matches = yield* runQueries(session, storeStates(network.id, input))
   const minted = yield* insert(group, matches, { ...input, late: false, mayExist }, now)
@@ -181,12 +161,6 @@ export const mint = Effect.fnUntraced(function* (
   if (input.checkpoint !== null) network.advanceCheckpoint(input.checkpoint, now)
   return minted
 })
-
-/** Changes the start and its records. Does nothing if a network that has advanced would have to move. */
-export const changeStart = (group: Group, change: StartChange, now: number): Effect.Effect<void, QueryFailed> =>
-  Effect.suspend(() =>
-    change.moveTo === null || group.network.replaceStart(change.moveTo, now) ? keepRecords(group, change) : Effect.void,
-  )
 
 /** Mints the late matches whose hash equals the stored anchor. */
 export const mintLate = Effect.fnUntraced(function* (
@@ -209,7 +183,7 @@ export const mintLate = Effect.fnUntraced(function* (
   )
   const isProven = ({ cursor, hash }: { readonly cursor: Cursor; readonly hash: string }) =>
     recorded.get(cursor.primary) === hash
-  yield* keepRecords(group, { records: records.filter(isProven) })
+  yield* runQueries(session, keepRecords(network.id, { records: records.filter(isProven) }))
   const terms = { ...input, late: true, offer: new Map(), durable: new Set<string>(), mayExist: true }
   const alerts = input.alerts === undefined ? [] : yield* runQueries(session, storeStates(network.id, input.alerts))
   return yield* insert(group, [...matches.filter(isProven), ...alerts], terms, now)

@@ -1,7 +1,9 @@
 import { Effect } from "effect"
-import type { Inserts, Queries, Query, Writes } from "../../queries.ts"
+import type { Queries, Query, Writes } from "../../queries.ts"
 import type { Session } from "../connection.ts"
 import type { QueryFailed } from "../error.ts"
+import type { Group } from "../group.ts"
+import { insertsOf } from "./inserts.ts"
 
 type Running<A = unknown> = Effect.Effect<A, QueryFailed>
 
@@ -21,5 +23,5 @@ const resume = Effect.fnUntraced(function* <Step, A>(
 export const runQueries = <A>(session: Session, queries: Queries<A>): Running<A> =>
   resume(queries, (query) => execute(session, query))
 
-export const runWrites = <A>(session: Session, inserts: Inserts<Running>, writes: Writes<A>): Running<A> =>
-  resume(writes, (step) => (typeof step === "function" ? step(inserts) : execute(session, step)))
+export const runWrites = <A>(group: Group, writes: Writes<A>): Running<A> =>
+  resume(writes, (step) => (typeof step === "function" ? step(insertsOf(group)) : execute(group.session, step)))

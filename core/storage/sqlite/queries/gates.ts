@@ -20,10 +20,6 @@ import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
 import { hitColumns, sql } from "./sql.ts"
 
-const HELD_TOTAL = `SELECT total(amount) FROM gate_hits INDEXED BY gate_hits_amount
-    WHERE monitor = ? AND revision = ? AND gate_key = ? AND event_time >= ? AND event_time <= ?
-    AND consumed = 0 AND amount IS NOT NULL`
-
 /** SQLite adds in floating point. This is far more than its rounding error. */
 const MARGIN = 1.000_001
 
@@ -33,7 +29,7 @@ export const makeGates = (native: Native) => {
   const inRange = rows<readonly [number]>(native, sql.hitsInRange)
   const recorded = rows<readonly [number]>(native, sql.hit)
   const sessionHits = rows<HitTuple>(native, sql.sessionHits)
-  const heldTotal = rows<readonly [number]>(native, HELD_TOTAL)
+  const heldTotal = rows<readonly [number]>(native, sql.heldTotal)
   const payloadOf = rows<readonly [string]>(native, sql.hitPayload)
   const consume = native.prepare(sql.consumeHit)
   const hitRows = bulkInsert(native, "gate_hits", hitColumns)

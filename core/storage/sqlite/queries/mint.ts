@@ -1,15 +1,15 @@
 import type { Cursor } from "../../../model/cursor.ts"
-import type { SourceRecord } from "../../../plugin/source.ts"
 import { distinct, type Emission, emissionOf, type OpenedMatch } from "../../../gates/emission.ts"
 import { countRows, rowsOf, type RowTerms } from "../../minted-rows.ts"
 import type { NetworkRow } from "../../network-row.ts"
-import type { LateMintInput, Minted, MintInput, NewMatch, StartChange } from "../../storage.ts"
+import { keepRecords } from "../../operations/networks.ts"
+import type { LateMintInput, Minted, MintInput, NewMatch } from "../../storage.ts"
 import { bulkInsert } from "./bulk-insert.ts"
-import { makeEvents } from "./events.ts"
+import { makeInserts } from "./inserts.ts"
 import { makeGates } from "./gates.ts"
 import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
-import { deliveryColumns, matchColumns, sql } from "./sql.ts"
+import { matchColumns, sql } from "./sql.ts"
 import { storeStates } from "../../alerts/states.ts"
 import { makeRunner } from "./runner.ts"
 
@@ -25,7 +25,6 @@ export const makeMint = (native: Native) => {
   const anyInRange = rows<readonly [number]>(native, sql.anyInRange)
   const newestLife = rows<readonly [life: number, ended: number]>(native, sql.newestLife)
   const matchRows = bulkInsert(native, "matches", matchColumns)
-  const deliveryRows = bulkInsert(native, "deliveries", deliveryColumns)
   const anchorRows = bulkInsert(
     native,
     "anchors",
@@ -35,10 +34,8 @@ export const makeMint = (native: Native) => {
   const addAnchor = native.prepare(sql.addAnchor)
   const anchorAt = rows<readonly [string]>(native, sql.anchor)
   const effective = native.prepare(sql.effective)
-  const putRecord = native.prepare(sql.putRecord)
-  const forgetRecord = native.prepare(sql.forgetRecord)
   const passGates = makeGates(native)
-  const events = makeEvents(native)
+  const insertsOf = makeInserts(native)
 
   /** The life that a match would start, or null if it is already canonical. */
   const nextLife = (network: NetworkRow, match: NewMatch): number | null => {
@@ -111,31 +108,10 @@ export const makeMint = (native: Native) => {
         match.payload,
       )
     }
-    const insertDelivery = deliveryRows()
-    for (const { seq, sink, pk, cursor, state, slot, digest, dead } of minted.deliveries) {
-      insertDelivery.add(
-        seq,
-        network.id,
-        sink,
-        pk,
-        "match",
-        cursor.primary,
-        cursor.secondary,
-        state,
-        0,
-        slot ? 1 : 0,
-        digest,
-        now,
-        state === "dead" || state === "delivered" ? now : null,
-        dead === null ? null : dead.died,
-        dead === null ? null : dead.monitor,
-        dead === null ? null : "match",
-        dead === null ? null : dead.reason,
-      )
-    }
     insertMatch.flush()
-    insertDelivery.flush()
-    events.add(group, network.id, minted.events, terms, now)
+    const inserts = insertsOf(group, network.id)
+    inserts.addDeliveries("match", minted.deliveries, now)
+    inserts.addEvents(minted.events, terms, now)
     return { rows: minted.undelivered, feedPosition: network.feedPosition, shown: counts.shown }
   }
 
@@ -149,11 +125,6 @@ export const makeMint = (native: Native) => {
     )
   }
 
-  const keepRecords = (network: NetworkRow, records: ReadonlyArray<SourceRecord>) => {
-    for (const { key, value, cursor } of records)
-      putRecord.run(network.id, key, value, cursor.primary, cursor.secondary)
-  }
-
   return {
     mint: (group: Group, network: NetworkRow, input: MintInput, now: number): Minted => {
       const anchors = anchorRows()
@@ -162,19 +133,12 @@ export const makeMint = (native: Native) => {
       for (const { monitor, matchRevision, from } of input.effective) {
         effective.run(from.primary, from.secondary, monitor, network.id, matchRevision)
       }
-      for (const { key, value } of input.forget ?? []) forgetRecord.run(network.id, key, value)
-      keepRecords(network, input.records ?? [])
+      runQueries(keepRecords(network.id, input))
       const terms = { ...input, late: false, fresh: isFresh(network.id, input.matches) }
       const minted = insert(group, network, runQueries(storeStates(network.id, input)), terms, now)
       network.advanceMinted(input.upTo)
       if (input.checkpoint !== null) network.advanceCheckpoint(input.checkpoint, now)
       return minted
-    },
-
-    changeStart: (network: NetworkRow, { moveTo, records, forget }: StartChange, now: number): void => {
-      if (moveTo !== null && !network.replaceStart(moveTo, now)) return
-      for (const { key, value } of forget) forgetRecord.run(network.id, key, value)
-      keepRecords(network, records)
     },
 
     mintLate: (group: Group, network: NetworkRow, input: LateMintInput, now: number): Minted => {
@@ -186,7 +150,7 @@ export const makeMint = (native: Native) => {
         }
         return recorded.get(cursor.primary) === hash
       }
-      keepRecords(network, (input.records ?? []).filter(isProven))
+      runQueries(keepRecords(network.id, { records: (input.records ?? []).filter(isProven) }))
       const proven = input.matches.filter(isProven)
       const terms = { ...input, late: true, offer: new Map(), durable: new Set<string>(), fresh: false }
       const alerts = input.alerts === undefined ? [] : runQueries(storeStates(network.id, input.alerts))

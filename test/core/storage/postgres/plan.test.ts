@@ -3,28 +3,14 @@ import { Effect, Redacted } from "effect"
 import { beforeAll } from "vitest"
 import { connection } from "../../../../core/storage/postgres/connection.ts"
 import { open } from "../../../../core/storage/postgres/open.ts"
-import { openActionsSql, owedCountSql, sql } from "../../../../core/storage/postgres/queries/sql.ts"
+import { sql } from "../../../../core/storage/postgres/queries/sql.ts"
 import { sharedStatements } from "../statements.ts"
 import { isMissing } from "../../../support/programs.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 
 const postgres = postgresServer()
 
-const either = [false, true]
 const statements: Record<string, string> = { ...sql, ...sharedStatements("postgres") }
-for (const sink of either) {
-  for (const monitor of either) {
-    const filter = `sink=${sink} monitor=${monitor}`
-    for (const network of either) {
-      statements[`owedCount network=${network} ${filter}`] = owedCountSql({ network, sink, monitor })
-    }
-  }
-}
-
-for (const network of either) {
-  for (const type of either)
-    statements[`openActions network=${network} type=${type}`] = openActionsSql({ network, type })
-}
 
 /** Many rows of one network, of which many are owed and many dead, as after the outage of a receiver. */
 const filled = `
@@ -95,13 +81,11 @@ describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables th
   for (const name of Object.keys(statements)) {
     it(`${name} reads no whole table of rows`, () => {
       const plan = plans[tables].get(name)!
-      assert.notMatch(plan, /Seq Scan on (matches|deliveries|anchors|gate_hits|source_records|blockwatcher_\w+)/)
+      assert.notMatch(plan, /Seq Scan on (matches|deliveries|anchors|gate_hits|source_\w+|blockwatcher_\w+)/)
       // An index without a condition is read from end to end.
       const lines = plan.split("\n")
       lines.forEach((line, i) => {
-        if (
-          /Index (Only )?Scan .*on (matches|deliveries|anchors|gate_hits|source_records|blockwatcher_\w+)/.test(line)
-        ) {
+        if (/Index (Only )?Scan .*on (matches|deliveries|anchors|gate_hits|source_\w+|blockwatcher_\w+)/.test(line)) {
           assert.match(lines[i + 1] ?? "", /Index Cond/, plan)
         }
       })

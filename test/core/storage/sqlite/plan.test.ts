@@ -2,24 +2,10 @@ import { Effect } from "effect"
 import { assert, beforeAll, describe, it } from "vitest"
 import { byPosition } from "../../../../core/storage/sqlite/queries/runner.ts"
 import { open } from "../../../../core/storage/sqlite/open.ts"
-import { openActionsSql, owedCountSql, sql } from "../../../../core/storage/sqlite/queries/sql.ts"
+import { sql } from "../../../../core/storage/sqlite/queries/sql.ts"
 import { sharedStatements } from "../statements.ts"
 
-const either = [false, true]
 const statements: Record<string, string> = { ...sql, ...sharedStatements("sqlite") }
-for (const sink of either) {
-  for (const monitor of either) {
-    for (const network of either) {
-      const filter = `network=${network} sink=${sink} monitor=${monitor}`
-      statements[`owedCount ${filter}`] = owedCountSql({ network, sink, monitor })
-    }
-  }
-}
-
-for (const network of either) {
-  for (const type of either)
-    statements[`openActions network=${network} type=${type}`] = openActionsSql({ network, type })
-}
 
 /** The planner's steps for each statement, on tables that are empty. */
 const plans = new Map<string, ReadonlyArray<string>>()
@@ -45,9 +31,7 @@ describe("hot statements", () => {
   for (const name of Object.keys(statements)) {
     it(`${name} reads no whole table of rows`, () => {
       const scans = planOf(name).filter((step) =>
-        /^SCAN (matches|deliveries|m|d|e|s|alert_states|anchors|gate_hits|source_records|blockwatcher_\w+)\b/.test(
-          step,
-        ),
+        /^SCAN (matches|deliveries|m|d|e|s|alert_states|anchors|gate_hits|source_\w+|blockwatcher_\w+)\b/.test(step),
       )
       assert.deepStrictEqual(scans, [])
     })
@@ -61,8 +45,13 @@ describe("hot statements", () => {
     "feedRetracted",
     "feedRetractedOf",
     "sweep",
-    "attemptedSinks",
+    "deliveriesOf",
     "records",
+    "reviveDead",
+    "survivors",
+    "deleteHitsAfter",
+    "deleteAnswers",
+    "answersBefore",
     "sweepEvents",
     "matchState",
     "owedToActions",
@@ -91,10 +80,10 @@ describe("hot statements", () => {
     ["owedCount network=true sink=true monitor=true", "deliveries_owed (network=? AND sink=?)"],
     ["delivered", "INTEGER PRIMARY KEY (rowid=?)"],
     ["sweep", "deliveries_journal (network=? AND (primary_pos,match_pk)>(?,?) AND primary_pos<?)"],
-    ["deleteMatch", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
+    ["deleteMatches", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
     ["standing", "matches_identity (network=? AND (primary_pos,secondary_pos)>(?,?))"],
-    ["cancelOrDiscard", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
-    ["attemptedSinks", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
+    ["cancelOrDiscard", "INTEGER PRIMARY KEY (rowid=?)"],
+    ["deliveriesOf", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
     ["reviveDead", "deliveries_dead_retracted (network=? AND (primary_pos,secondary_pos)>(?,?))"],
     ...[1, 2, 3].flatMap((kinds): ReadonlyArray<readonly [string, string]> => [
       [
@@ -118,7 +107,7 @@ describe("hot statements", () => {
         "COVERING INDEX deliveries_letters_sink (network=? AND sink=? AND dead_kind=? AND died>? AND died<?)",
       ],
     ]),
-    ["endLetters", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
+    ["endLetters", "INTEGER PRIMARY KEY (rowid=?)"],
     ["retractionOwed", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
     [
       "deadLetterCount network=true sink=true monitor=true",
@@ -137,7 +126,7 @@ describe("hot statements", () => {
     ["deleteHitsAfter", "gate_hits_identity (network=? AND (primary_pos,secondary_pos)>(?,?))"],
     ["matchState", "blockwatcher_events_match (match_id=?)"],
     ["eventOf", "blockwatcher_events_match (match_id=? AND life=?)"],
-    ["deleteMatch", "blockwatcher_events_match (match_id=? AND life=?)"],
+    ["deleteMatches", "blockwatcher_events_match (match_id=? AND life=?)"],
     ["retractTo", "blockwatcher_action_deliveries_event (event_seq=?)"],
     ["owedToActions", "deliveries_owed (network=? AND sink=?)"],
     ["letterToActions", "INTEGER PRIMARY KEY (rowid=?)"],

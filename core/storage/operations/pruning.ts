@@ -1,0 +1,212 @@
+import { pruneStates } from "../alerts/states.ts"
+import type { NetworkRow, Owner } from "../network-row.ts"
+import { all, type Database, type Queries, run, type Write } from "../queries.ts"
+import { among, anyOf, GREATEST, indexedBy, insertedRows, ROW_ID, type Sql, sql } from "../sql.ts"
+
+export interface PruneInput {
+  /** In primaries. */
+  readonly journalDepth: number
+  /** Extends the journal back to this primary. */
+  readonly keepFrom?: number
+  /** How long the events of matches are kept after their deliveries to actions finish, in ms. */
+  readonly actionRetention: number
+  /** In feed items. */
+  readonly feedRetention: number
+  /** The most rows that one call may touch. */
+  readonly limit: number
+}
+
+export interface PruneOperations {
+  /** Removes expired rows in a bounded transaction. Returns false when nothing was left to remove. */
+  readonly prune: (owner: Owner, input: PruneInput) => Write<boolean>
+}
+
+export const pruneSql = {
+  sweep: sql`SELECT primary_pos, match_pk, seq, CAST(state IN ('delivered', 'cancelled', 'discarded') AS integer)
+    FROM deliveries WHERE network = $1 AND primary_pos < $2 AND (primary_pos, match_pk, seq) > ($3, $4, $5)
+    ORDER BY primary_pos, match_pk, seq LIMIT $6`,
+  deleteDeliveries: sql`DELETE FROM deliveries WHERE seq ${anyOf("$1")}`,
+  deleteMatches: sql`DELETE FROM matches AS m WHERE m.pk ${anyOf("$1")} AND coalesce(m.position, m.ended_position) IS NULL
+    AND NOT EXISTS (SELECT 1 FROM deliveries d
+      WHERE d.network = m.network AND d.primary_pos = coalesce(m.kept_primary, m.primary_pos) AND d.match_pk = m.pk)
+    AND NOT EXISTS (SELECT 1 FROM blockwatcher_events e WHERE e.match_id = m.id AND e.life = m.life)`,
+
+  oldestMatches: sql`SELECT pk, position, monitor, coalesce(kept_primary, primary_pos) FROM matches
+    WHERE network = $1 AND position > 0 AND position <= $2 ORDER BY position LIMIT $3`,
+  oldestRetracted: sql`SELECT pk, ended_position, monitor, coalesce(kept_primary, primary_pos) FROM matches
+    WHERE network = $1 AND ended_position > 0 AND ended_position <= $2 ORDER BY ended_position LIMIT $3`,
+  trimMatches: sql`UPDATE matches SET position = NULL WHERE pk ${anyOf("$1")}`,
+  trimRetracted: sql`UPDATE matches SET ended_position = NULL WHERE pk ${anyOf("$1")}`,
+  putTrims: sql`INSERT INTO feed_trims AS t (network, monitor, kind, position) ${insertedRows("text", "text", "bigint")}
+    ON CONFLICT (network, monitor, kind) DO UPDATE SET position = ${GREATEST}(t.position, excluded.position)`,
+
+  newestAnchor: sql`SELECT primary_pos FROM anchors WHERE network = $1 AND primary_pos <= $2
+    ORDER BY primary_pos DESC LIMIT 1`,
+  deleteAnchors: sql`DELETE FROM anchors WHERE network = $1 AND primary_pos ${among(sql`SELECT primary_pos FROM anchors
+    WHERE network = $1 AND primary_pos < $2 ORDER BY primary_pos LIMIT $3`)}`,
+  deleteAnswers: sql`DELETE FROM source_answers WHERE ${ROW_ID} ${among(sql`SELECT ${ROW_ID} FROM source_answers
+    WHERE network = $1 AND kept_until < $2 ORDER BY kept_until LIMIT $3`)}`,
+
+  newestHit: sql`SELECT event_time FROM gate_hits WHERE network = $1 AND primary_pos <= $2
+    ORDER BY primary_pos DESC LIMIT 1`,
+  sweepHits: sql`SELECT kept_primary, kept_secondary, pk, CAST(event_time + window_ms < $7 AS integer)
+    FROM gate_hits ${indexedBy("gate_hits_kept")}
+    WHERE network = $1 AND kept_primary < $2 AND (kept_primary, kept_secondary, pk) > ($3, $4, $5)
+    ORDER BY kept_primary, kept_secondary, pk LIMIT $6`,
+  deleteHits: sql`DELETE FROM gate_hits WHERE pk ${anyOf("$1")}`,
+
+  sweepEvents: sql`SELECT e.created_at, e.seq, e.match_pk, CAST(e.primary_pos < $7 AND (
+      SELECT 1 FROM blockwatcher_action_deliveries d WHERE d.event_seq = e.seq AND coalesce(d.settled_at, $2) >= $2 LIMIT 1
+    ) IS NULL AS integer)
+    FROM blockwatcher_events e ${indexedBy("blockwatcher_events_age")}
+    WHERE e.network = $1 AND e.created_at < $2 AND (e.created_at, e.seq, e.match_pk) > ($3, $4, $5)
+    ORDER BY e.created_at, e.seq LIMIT $6`,
+  deleteActionDeliveries: sql`DELETE FROM blockwatcher_action_deliveries WHERE event_seq ${anyOf("$1")}`,
+  deleteEvents: sql`DELETE FROM blockwatcher_events WHERE seq ${anyOf("$1")}`,
+}
+
+const FULL_SWEEP_MS = 60_000
+
+/** A row's position in the order of a sweep. */
+type Place = readonly [first: number, second: number, third: number]
+
+/** A scanned row: its position, and whether it can be removed. */
+type SweptTuple = readonly [...Place, over: number]
+
+/** The result of scanning one page. `over` holds the rows to remove. */
+interface Swept {
+  readonly over: ReadonlyArray<SweptTuple>
+  readonly scanned: number
+  /** Whether this was the last page. */
+  readonly atEnd: boolean
+}
+
+const START: Place = [Number.MIN_SAFE_INTEGER, 0, 0]
+
+/**
+ * Scans for removable rows, and remembers per network where to resume. Many old rows may have to stay, so a bounded scan
+ * cannot start at the oldest row every time.
+ * @param statement returns `SweptTuple`s. Parameters: network, bound, place, limit, then any others.
+ */
+const makeSweep = (statement: Sql) => {
+  const sweeps = new Map<string, { place: Place; kept: number; readonly startedAt: number }>()
+
+  return function* (
+    network: string,
+    bound: number,
+    limit: number,
+    now: number,
+    ...others: ReadonlyArray<number>
+  ): Queries<Swept> {
+    const sweep = sweeps.get(network) ?? { place: START, kept: 0, startedAt: now }
+    const found = yield* all<SweptTuple>(statement, network, bound, ...sweep.place, limit, ...others)
+    const over = found.filter((row) => row[3] === 1)
+    sweep.kept += found.length - over.length
+    const last = found.at(-1)
+    if (last !== undefined) sweep.place = [last[0], last[1], last[2]]
+    const atEnd = found.length < limit
+    if (atEnd && (sweep.kept <= limit || now - sweep.startedAt >= FULL_SWEEP_MS)) sweeps.delete(network)
+    else sweeps.set(network, sweep)
+    return { over, scanned: found.length, atEnd }
+  }
+}
+
+const FEED = [
+  { kind: "match", oldest: pruneSql.oldestMatches, trim: pruneSql.trimMatches },
+  { kind: "retracted", oldest: pruneSql.oldestRetracted, trim: pruneSql.trimRetracted },
+] as const
+
+/**
+ * Trims the oldest feed items of one kind, up to the first that must stay. Returns their number.
+ * @param upTo the newest position that may be trimmed
+ */
+function* trimFeed(
+  network: string,
+  { kind, oldest, trim }: (typeof FEED)[number],
+  bound: number,
+  upTo: number,
+  limit: number,
+): Queries<number> {
+  const found = yield* all<[pk: number, position: number, monitor: string, primary: number]>(
+    oldest,
+    network,
+    upTo,
+    limit,
+  )
+  const stays = found.findIndex(([, , , primary]) => primary >= bound)
+  const items = stays === -1 ? found : found.slice(0, stays)
+  const pks = items.map(([pk]) => pk)
+  yield* run(trim, pks)
+  yield* run(pruneSql.deleteMatches, pks)
+  const newest = new Map(items.map(([, position, monitor]) => [monitor, position]))
+  const kinds = Array.from(newest, () => kind)
+  yield* run(pruneSql.putTrims, network, [...newest.keys()], kinds, [...newest.values()])
+  return items.length
+}
+
+function* removeAnchors(network: string, bound: number, limit: number): Queries<number> {
+  const [keep] = yield* all<[number]>(pruneSql.newestAnchor, network, bound)
+  return keep === undefined ? 0 : yield* run(pruneSql.deleteAnchors, network, keep[0], limit)
+}
+
+export const pruneOperations = ({ write }: Database): PruneOperations => {
+  const deliveries = makeSweep(pruneSql.sweep)
+  const hits = makeSweep(pruneSql.sweepHits)
+  const events = makeSweep(pruneSql.sweepEvents)
+
+  /** Removes finished deliveries, and the matches that nothing else refers to. */
+  function* sweepDeliveries(network: string, bound: number, limit: number, now: number): Queries<Swept> {
+    const swept = yield* deliveries(network, bound, limit, now)
+    const seqs = swept.over.map(([, , seq]) => seq)
+    yield* run(pruneSql.deleteDeliveries, seqs)
+    yield* run(pruneSql.deleteMatches, [...new Set(swept.over.map(([, matchPk]) => matchPk))])
+    return swept
+  }
+
+  /** Removes hits whose window has passed, measured by the newest hit that no reorganisation can remove. */
+  function* sweepHits(network: string, bound: number, limit: number, now: number): Queries<Swept> {
+    const [newest] = yield* all<[number]>(pruneSql.newestHit, network, bound)
+    if (newest === undefined) return { over: [], scanned: 0, atEnd: true }
+    const swept = yield* hits(network, bound, limit, now, newest[0])
+    const pks = swept.over.map(([, , pk]) => pk)
+    yield* run(pruneSql.deleteHits, pks)
+    return swept
+  }
+
+  /** Removes events whose deliveries finished before `before`, and the matches that nothing else refers to. */
+  function* sweepEvents(network: string, bound: number, before: number, limit: number, now: number): Queries<Swept> {
+    const swept = yield* events(network, before, limit, now, bound)
+    const seqs = swept.over.map(([, seq]) => seq)
+    yield* run(pruneSql.deleteActionDeliveries, seqs)
+    yield* run(pruneSql.deleteEvents, seqs)
+    yield* run(pruneSql.deleteMatches, [...new Set(swept.over.map(([, , matchPk]) => matchPk))])
+    return swept
+  }
+
+  function* prune(network: NetworkRow, input: PruneInput, now: number): Queries<boolean> {
+    const { id, checkpoint, feedPosition } = network
+    if (checkpoint === null) return false
+    const bound = Math.min(checkpoint.primary - input.journalDepth, input.keepFrom ?? Infinity)
+    const swept = yield* sweepDeliveries(id, bound, input.limit, now)
+    if (swept.over.length > 0) network.sweep(bound)
+    let left = input.limit - swept.scanned
+    let removed = swept.over.length
+    const remove = (count: number) => {
+      left -= count
+      removed += count
+    }
+    for (const kind of FEED) {
+      if (left > 0) remove(yield* trimFeed(id, kind, bound, feedPosition - input.feedRetention, left))
+    }
+    if (left > 0) remove(yield* removeAnchors(id, bound, left))
+    if (left > 0) remove(yield* run(pruneSql.deleteAnswers, id, bound, left))
+    if (left > 0) remove(yield* pruneStates(network, bound, left))
+    if (left <= 0) return true
+    const sweptHits = yield* sweepHits(id, bound, left, now)
+    const sweptEvents = yield* sweepEvents(id, bound, now - input.actionRetention, left, now)
+    const over = sweptHits.over.length + sweptEvents.over.length
+    return removed + over > 0 || !swept.atEnd || !sweptHits.atEnd || !sweptEvents.atEnd
+  }
+
+  return { prune: (owner, input) => write("prune", owner, (network, now) => prune(network, input, now)) }
+}

@@ -1,0 +1,109 @@
+import { deliveryId } from "../../../model/sink-event.ts"
+import { ENCODING, matchType } from "../../events.ts"
+import type { NewDelivery } from "../../minted-rows.ts"
+import type { Inserts } from "../../queries.ts"
+import type { Group } from "../group.ts"
+import { type Native, rows } from "../native.ts"
+import { bulkInsert } from "./bulk-insert.ts"
+import { actionDeliveryColumns, deliveryColumns, eventColumns, sql } from "./sql.ts"
+
+/** Prepares the inserts of deliveries and events. */
+export const makeInserts = (native: Native) => {
+  const deliveryRows = bulkInsert(native, "deliveries", deliveryColumns)
+  const last = rows<readonly [seq: number]>(native, sql.lastEvent)
+  const eventOf = rows<readonly [seq: number]>(native, sql.eventOf)
+  const eventRows = bulkInsert(native, "blockwatcher_events", eventColumns)
+  const actionRows = bulkInsert(native, "blockwatcher_action_deliveries", actionDeliveryColumns)
+  const retractEvent = native.prepare(sql.retractEvent)
+  const retractTo = native.prepare(sql.retractTo)
+
+  const next = (): number => (last.get()?.[0] ?? 0) + 1
+
+  return (group: Group, network: string) => {
+    const addDeliveries = (kind: "match" | "retracted", deliveries: ReadonlyArray<NewDelivery>, now: number): void => {
+      const insert = deliveryRows()
+      for (const { seq, sink, pk, cursor, state, slot, digest, dead } of deliveries) {
+        insert.add(
+          seq,
+          network,
+          sink,
+          pk,
+          kind,
+          cursor.primary,
+          cursor.secondary,
+          state,
+          0,
+          slot ? 1 : 0,
+          digest,
+          now,
+          state === "dead" || state === "delivered" ? now : null,
+          dead === null ? null : dead.died,
+          dead === null ? null : dead.monitor,
+          dead === null ? null : kind,
+          dead === null ? null : dead.reason,
+        )
+      }
+      insert.flush()
+    }
+
+    const inserts: Inserts<void> = {
+      addRetractions: (retractions, now) => {
+        const first = group.take("delivery", retractions.length)
+        const deliveries = retractions.map((row, i) => ({
+          ...row,
+          seq: first + i,
+          slot: false,
+          digest: null,
+          dead: null,
+        }))
+        addDeliveries("retracted", deliveries, now)
+      },
+
+      addEvents: (events, { actions, traceparent = null }, now) => {
+        if (events.length === 0) return
+        group.wroteEvents = true
+        const insertEvent = eventRows()
+        const insertDelivery = actionRows()
+        let seq = next()
+        for (const { monitor, pk, matchId, life, primary, emission } of events) {
+          insertEvent.add(
+            seq,
+            deliveryId(matchId, life, "match"),
+            matchType(monitor),
+            1,
+            ENCODING,
+            traceparent,
+            0,
+            now,
+            pk,
+            matchId,
+            life,
+            "match",
+            network,
+            primary,
+            emission,
+          )
+          for (const action of actions?.get(monitor) ?? []) {
+            insertDelivery.add(seq, action, matchId, "waiting", 0, now, now)
+          }
+          seq++
+        }
+        insertEvent.flush()
+        insertDelivery.flush()
+      },
+
+      retractEvents: (pks, { traceparent = null }, now) => {
+        let seq: number | null = null
+        for (const pk of pks) {
+          const taken = eventOf.get(pk)?.[0]
+          if (taken === undefined) continue
+          group.wroteEvents = true
+          seq = seq === null ? next() : seq + 1
+          retractEvent.run(seq, traceparent, now, taken)
+          retractTo.run(seq, now, now, taken)
+        }
+      },
+    }
+    return { ...inserts, addDeliveries }
+  }
+}
