@@ -14,7 +14,7 @@ import {
   SourceUnavailable,
   Transient,
 } from "../../../core/plugin/index.ts"
-import { waitFor } from "../../support/process.ts"
+import { waitFor } from "../../support/wait.ts"
 import { resourcesOf, startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 
