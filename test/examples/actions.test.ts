@@ -11,7 +11,7 @@ const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta
 
 describe("the example of docs/reference/actions.md", () => {
   it("is examples/actions.ts", () => {
-    assert.include(read("docs/reference/actions.md"), `\`\`\`ts\n${read("examples/actions.ts")}\`\`\``)
+    assert.include(read("docs/reference/actions.md"), "](../../examples/actions.ts)")
   })
 
   it.live("credits what stands, takes back what does not, and tells of each credit once", () =>

@@ -9,7 +9,6 @@ import { postgresServer } from "../support/postgres-server.ts"
 import { databaseFiles } from "../core/storage/sqlite/files.ts"
 import { recorded } from "../released/releases.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
-import { codeBlocks } from "../support/code-blocks.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 import { waitUntil } from "../support/wait.ts"
 
@@ -47,11 +46,8 @@ const programs = {
 describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.ts", (name) => {
   it("is in docs/reference/actions.md, with at most 60 lines besides its table", () => {
     const source = readFileSync(new URL(`../../examples/${name}.ts`, import.meta.url), "utf8")
-    const documented = codeBlocks("ts").filter(({ place }) => place.startsWith("docs/reference/actions.md"))
-    assert.include(
-      documented.map(({ code }) => code),
-      source,
-    )
+    const page = readFileSync(new URL("../../docs/reference/actions.md", import.meta.url), "utf8")
+    assert.include(page, name === "small-exchange" ? `\`\`\`ts\n${source}\`\`\`` : `](../../examples/${name}.ts)`)
     assert.isAtMost(
       source
         .replace(/^.*defineEntity\([^]*?^\}\)\n/m, "")

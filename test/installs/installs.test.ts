@@ -1,4 +1,4 @@
-import { globSync } from "node:fs"
+import { globSync, readFileSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { delimiter, join } from "node:path"
 import { it } from "@effect/vitest"
@@ -20,8 +20,15 @@ const tarball = new Project("tarball")
 const git = new Project("git")
 const pnpm = new Project("pnpm")
 
+/** Programs that the manual links to instead of printing them. */
+const LINKED = ["examples/actions.ts", "examples/small-exchange-async.ts"].map((place) => ({
+  place,
+  language: "ts",
+  code: readFileSync(join(root, place), "utf8"),
+}))
+
 /** The documented programs. A comment in the first line names a file that others import. */
-const PROGRAMS = codeBlocks("ts", "js").map(({ place, language, code }) => ({
+const PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, language, code }) => ({
   place,
   code,
   file: /^\/\/ ([\w.-]+\.[jt]s)\n/.exec(code)?.[1] ?? `${place.replaceAll(/\W/g, "-")}.${language}`,
@@ -155,8 +162,9 @@ describe("the documented program", () => {
       RPC_URL: anvil.url,
       BLOCKWATCHER_API_TOKEN: "a-token-for-the-examples",
     })
-    if (!code.includes("runMain")) return assert.strictEqual(await program.exit, 0, program.output())
-    await program.until(new RegExp(`${AMOUNT}`))
+    const readyText = code.includes("runMain") ? `${AMOUNT}` : code.includes(".listen(") ? "listening" : null
+    if (readyText === null) return assert.strictEqual(await program.exit, 0, program.output())
+    await program.until(new RegExp(readyText))
     assert.oneOf(await program.stop(), [0, 130, 143])
   })
 })
