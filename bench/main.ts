@@ -23,17 +23,41 @@ import { type Round, report, reportActionProcesses, reportActions, reportLetters
  * `npm run bench` compares the pipeline with its baselines. Each contender runs once per round in its own process,
  * against nodes in other processes. The report shows the medians. See docs/internals/performance.md.
  *
- * `npm run bench -- 3 4 5` runs three rounds of lines 4 and 5 only.
+ * `npm run bench -- 3 delivery inserts` runs three rounds of those two workloads.
  */
 
 const ROUNDS = Number(process.argv[2] ?? 5)
-const LINES = "1 2 3 3c 3e 4 4p 5 6 7a 7b 8a 8b 9 9p 10 11 11a 11b 12 13 14 15".split(" ")
-const chosen = process.argv.length > 3 ? process.argv.slice(3) : LINES
-if (!Number.isInteger(ROUNDS) || ROUNDS < 1 || chosen.some((line) => !LINES.includes(line))) {
-  console.error(`usage: npm run bench -- [ROUNDS [LINE...]]\nlines: ${LINES.join(" ")}`)
+const WORKLOADS = [
+  "fetch",
+  "parse",
+  "backfill",
+  "backfill-cold",
+  "backfill-default-heap",
+  "delivery",
+  "delivery-postgres",
+  "inserts",
+  "backfill-requests",
+  "slow-node-parse",
+  "slow-node",
+  "alone",
+  "beside-stalled",
+  "statements",
+  "statements-postgres",
+  "dead-letters",
+  "latency",
+  "few-monitors",
+  "many-monitors",
+  "block-requests",
+  "actions",
+  "reorganisation",
+  "following",
+]
+const chosen = process.argv.length > 3 ? process.argv.slice(3) : WORKLOADS
+if (!Number.isInteger(ROUNDS) || ROUNDS < 1 || chosen.some((name) => !WORKLOADS.includes(name))) {
+  console.error(`usage: npm run bench -- [ROUNDS [WORKLOAD...]]\nworkloads: ${WORKLOADS.join(" ")}`)
   process.exit(1)
 }
-const isChosen = (...lines: ReadonlyArray<string>) => lines.some((line) => chosen.includes(line))
+const isChosen = (...names: ReadonlyArray<string>) => names.some((name) => chosen.includes(name))
 
 const RANGE = 500
 /** The range size at which the request target is checked. */
@@ -166,7 +190,7 @@ const live = async (announced: boolean): Promise<LiveRun> => {
   }
 }
 
-/** Runs line 4 on a temporary server that syncs its commits. */
+/** Runs `delivery` on a temporary server that syncs its commits. */
 const allOnPostgres = async () => {
   const server = await Postgres.start()
   try {
@@ -191,26 +215,28 @@ const allOnSqlite = async (database: string) => ({
 const runRound = async (number: number): Promise<Round> => {
   const database = (name: string) => join(folder, `${number}-${name}.db`)
   const round: Round = {}
-  if (isChosen("1")) round["1"] = await socket(long, RANGE, false)
-  if (isChosen("2")) round["2"] = await socket(long, RANGE, true)
-  if (isChosen("3")) round["3"] = await pipeline(long, database("rare"), "rarely", warmUp)
-  if (isChosen("3c")) round["3c"] = await pipeline(long, database("cold"), "rarely")
-  if (isChosen("3e"))
-    round["3e"] = await pipeline(long, database("embedded"), "rarely", warmUp, RANGE, { execArgv: [] })
-  // Line 5 copies the rows of line 4.
-  if (isChosen("4", "5")) round["4"] = await allOnSqlite(database("all"))
-  if (isChosen("5")) round["5"] = await inserts(database("all"), database("inserts"))
-  if (isChosen("4p")) round["4p"] = await allOnPostgres()
-  if (isChosen("6")) {
+  if (isChosen("fetch")) round.fetch = await socket(long, RANGE, false)
+  if (isChosen("parse")) round.parse = await socket(long, RANGE, true)
+  if (isChosen("backfill")) round.backfill = await pipeline(long, database("rare"), "rarely", warmUp)
+  if (isChosen("backfill-cold")) round["backfill-cold"] = await pipeline(long, database("cold"), "rarely")
+  if (isChosen("backfill-default-heap"))
+    round["backfill-default-heap"] = await pipeline(long, database("embedded"), "rarely", warmUp, RANGE, {
+      execArgv: [],
+    })
+  // `inserts` copies the rows of `delivery`.
+  if (isChosen("delivery", "inserts")) round.delivery = await allOnSqlite(database("all"))
+  if (isChosen("inserts")) round.inserts = await inserts(database("all"), database("inserts"))
+  if (isChosen("delivery-postgres")) round["delivery-postgres"] = await allOnPostgres()
+  if (isChosen("backfill-requests")) {
     round.quiet = await pipeline(long, database("quiet"), "quiet")
     round.wide = await pipeline(long, database("wide"), "quiet", undefined, WIDE_RANGE)
   }
-  if (isChosen("7a")) round["7a"] = await socket(late, LATE_RANGE, true)
-  if (isChosen("7b")) round["7b"] = await pipeline(late, database("ahead"), "rarely", warmUp, LATE_RANGE)
-  if (isChosen("8a")) round["8a"] = await free(database("alone"), null)
-  if (isChosen("8b")) round["8b"] = await free(database("beside"), short)
-  if (isChosen("11a")) round["11a"] = await idleMonitors(database("few"), 10, 60)
-  if (isChosen("11b")) round["11b"] = await idleMonitors(database("many"), 10_000, 1)
+  if (isChosen("slow-node-parse")) round["slow-node-parse"] = await socket(late, LATE_RANGE, true)
+  if (isChosen("slow-node")) round["slow-node"] = await pipeline(late, database("ahead"), "rarely", warmUp, LATE_RANGE)
+  if (isChosen("alone")) round.alone = await free(database("alone"), null)
+  if (isChosen("beside-stalled")) round["beside-stalled"] = await free(database("beside"), short)
+  if (isChosen("few-monitors")) round["few-monitors"] = await idleMonitors(database("few"), 10, 60)
+  if (isChosen("many-monitors")) round["many-monitors"] = await idleMonitors(database("many"), 10_000, 1)
   return round
 }
 
@@ -221,28 +247,32 @@ try {
     rounds.push(await runRound(round))
   }
   console.log(report(rounds, LONG.blocks))
-  if (isChosen("9")) {
+  if (isChosen("statements")) {
     console.error(`statements at ${SIZES.join(" and ")} delivery rows`)
-    console.log(reportStatements("9   µs per statement, by delivery rows", (await statements()).statements, SIZES))
+    console.log(
+      reportStatements("statements: µs per statement, by delivery rows", (await statements()).statements, SIZES),
+    )
   }
-  if (isChosen("9p")) {
+  if (isChosen("statements-postgres")) {
     const onPostgres = (await statementsOnPostgres()).statements
-    console.log(reportStatements("9p  the same on PostgreSQL, many rows per statement", onPostgres, SIZES))
+    console.log(
+      reportStatements("statements-postgres: the same on PostgreSQL, many rows per statement", onPostgres, SIZES),
+    )
   }
-  if (isChosen("10")) {
+  if (isChosen("dead-letters")) {
     console.error(`dead letters: ${LETTERS.join(" and ")}`)
     console.log(reportLetters((await letters()).times, LETTERS))
   }
-  if (isChosen("13")) {
+  if (isChosen("actions")) {
     console.error("deliveries to actions")
     console.log(reportActions(await actions()))
     console.log(reportActionProcesses(await actionProcesses()))
   }
-  if (isChosen("11", "12")) {
+  if (isChosen("latency", "block-requests")) {
     console.error("a chain that grows")
     console.log(reportLive(await live(true), await live(false), POLL_MS))
   }
-  if (isChosen("14", "15")) {
+  if (isChosen("reorganisation", "following")) {
     console.error("reorganisations, and chains at a steady pace")
     console.log(reportFollowing(await runContender<Following>("following", { folder } satisfies FollowingTask)))
   }

@@ -26,13 +26,13 @@ export const reportLive = (announced: LiveRun, polled: LiveRun, pollMs: number):
   const above = announced.delivered.map((ms, i) => ms - announced.notified[i]!)
   return [
     "",
-    row("11  ms from a block to its delivery", "median", "99 %"),
+    row("latency: ms from a block to its delivery", "median", "99 %"),
     timesRow("    the node's own notification", announced.notified),
     timesRow("    with ws_url", announced.delivered),
     `${timesRow("    above the notification", above)}   ${atMost(quantile(above, 0.5), MEDIAN_MS)}, ${atMost(quantile(above, 0.99), WORST_MS)}`,
     `${timesRow("    without", polled.delivered)}   99 % ${atMost(quantile(polled.delivered, 0.99), pollMs + WORST_MS)}`,
     "",
-    `${row("12  HTTP requests for a new block", "all", "excl. polls")}   calls by method`,
+    `${row("block-requests: HTTP requests for a new block", "all", "excl. polls")}   calls by method`,
     requestRow("    with ws_url", announced, pollMs),
     requestRow("    without", polled, pollMs),
   ].join("\n")
@@ -57,10 +57,10 @@ const costRow = ({ blockMs, socket, confirmations, requests, calls, logCalls, de
 export const reportFollowing = ({ costs, retracted, replaced, load }: Following): string =>
   [
     "",
-    row(`14  ms after a reorganisation (load ${load.toFixed(1)})`, "median", "99 %"),
+    row(`reorganisation: ms after a reorganisation (load ${load.toFixed(1)})`, "median", "99 %"),
     `${timesRow("    last retraction", retracted)}   ${atMost(quantile(retracted, 0.5), 100)}`,
     `${timesRow("    last replacement", replaced)}   ${atMost(quantile(replaced, 0.5), 150)}`,
     "",
-    row("15  following the head, per URL", "requests", "calls", "eth_getLogs", "median ms"),
+    row("following: following the head, per URL", "requests", "calls", "eth_getLogs", "median ms"),
     ...costs.map(costRow),
   ].join("\n")

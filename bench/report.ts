@@ -12,51 +12,51 @@ type Watched = Run & { readonly stats: ChainStats; readonly delivered: number }
 /** `bytes` is the size of the stored rows and indexes. */
 type Stored = Watched & { readonly bytes: number }
 
-/** What one round measured, by line. Lines that were not chosen are missing. */
-export interface Round extends Partial<Record<Line, Run>> {
-  "3"?: Watched
-  "4"?: Stored
-  "4p"?: Stored
-  "8b"?: Run & { readonly stalled: Stall | null }
+/** What one round measured, by workload. Workloads that were not chosen are missing. */
+export interface Round extends Partial<Record<Workload, Run>> {
+  backfill?: Watched
+  delivery?: Stored
+  "delivery-postgres"?: Stored
+  "beside-stalled"?: Run & { readonly stalled: Stall | null }
   quiet?: Watched
   /** As `quiet`, in ranges of 1,000 blocks. */
   wide?: Watched
 }
 
 type Rounds = ReadonlyArray<Round>
-type Line = (typeof LINES)[number][0]
+type Workload = (typeof WORKLOADS)[number][0]
 
-const LINES = [
-  ["1", "bytes off the socket"],
-  ["2", "the same, and JSON.parse"],
-  ["3", "pipeline, predicate rarely holds"],
-  ["3c", "the same in a process that just started"],
-  ["3e", "as 3, without the server's memory settings"],
-  ["4", "pipeline, every log is matched and delivered"],
-  ["5", "raw grouped inserts of the rows of 4"],
-  ["4p", "the same as 4, on PostgreSQL"],
-  ["7a", "one range at a time, from a slow node"],
-  ["7b", "pipeline over the same node"],
-  ["8a", "a network alone"],
-  ["8b", "the same next to a stalled network"],
-  ["11a", "10 monitors that match no log"],
-  ["11b", "10,000 monitors that match no log"],
+const WORKLOADS = [
+  ["fetch", "bytes off the socket"],
+  ["parse", "the same, and JSON.parse"],
+  ["backfill", "pipeline, predicate rarely holds"],
+  ["backfill-cold", "the same in a process that just started"],
+  ["backfill-default-heap", "the same without the server's memory settings"],
+  ["delivery", "pipeline, every log is matched and delivered"],
+  ["inserts", "raw grouped inserts of the same rows"],
+  ["delivery-postgres", "the same as delivery, on PostgreSQL"],
+  ["slow-node-parse", "one range at a time, from a slow node"],
+  ["slow-node", "pipeline over the same node"],
+  ["alone", "a network alone"],
+  ["beside-stalled", "the same next to a stalled network"],
+  ["few-monitors", "10 monitors that match no log"],
+  ["many-monitors", "10,000 monitors that match no log"],
 ] as const
 
-/** Pairs of lines, with the lowest acceptable ratio of their speeds. */
+/** Pairs of workloads, with the lowest acceptable ratio of their speeds. */
 const RATIOS = [
-  ["3", "2", 0.6],
-  ["3c", "2", null],
-  ["4", "5", 0.6],
-  ["8b", "8a", 0.8],
-  ["7b", "7a", 4],
-  ["11b", "11a", 0.5],
+  ["backfill", "parse", 0.6],
+  ["backfill-cold", "parse", null],
+  ["delivery", "inserts", 0.6],
+  ["beside-stalled", "alone", 0.8],
+  ["slow-node", "slow-node-parse", 4],
+  ["many-monitors", "few-monitors", 0.5],
 ] as const
 
 /** The limit for a backfill's peak RSS, in millions of bytes. */
 const PEAK_MB = 250
 
-const NAME = 54
+const NAME = 68
 const COLUMN = 12
 
 /** Says whether a target is met. */
@@ -72,23 +72,23 @@ export const row = (name: string, ...columns: ReadonlyArray<string>): string =>
   name.padEnd(NAME) + columns.map((column) => column.padStart(COLUMN)).join("")
 
 /** Logs per second. */
-const speed = (rounds: Rounds, line: Line): number =>
-  median(rounds.map((round) => (round[line]!.logs * 1000) / round[line]!.ms))
+const speed = (rounds: Rounds, workload: Workload): number =>
+  median(rounds.map((round) => (round[workload]!.logs * 1000) / round[workload]!.ms))
 
 /** CPU time per log, in µs. */
-const work = (rounds: Rounds, line: Line): number =>
-  median(rounds.map((round) => (round[line]!.cpuMs * 1000) / round[line]!.logs))
+const work = (rounds: Rounds, workload: Workload): number =>
+  median(rounds.map((round) => (round[workload]!.cpuMs * 1000) / round[workload]!.logs))
 
-const speedRow = (rounds: Rounds, name: string, line: Line): string =>
+const speedRow = (rounds: Rounds, name: string, workload: Workload): string =>
   row(
     name,
-    count(speed(rounds, line)),
-    work(rounds, line).toFixed(1),
-    mib(median(rounds.map((round) => round[line]!.peakRss))),
+    count(speed(rounds, workload)),
+    work(rounds, workload).toFixed(1),
+    mib(median(rounds.map((round) => round[workload]!.peakRss))),
   )
 
 /** Takes the median of per-round ratios, because the runs of one round see similar machine load. */
-const ratioRow = (rounds: Rounds, a: Line, b: Line, target: number | null): string => {
+const ratioRow = (rounds: Rounds, a: Workload, b: Workload, target: number | null): string => {
   const ratio = median(rounds.map((round) => speed([round], a) / speed([round], b)))
   const effort = median(rounds.map((round) => work([round], b) / work([round], a)))
   const verdict = target === null ? "" : `   at least ${target}: ${ratio >= target ? "met" : "missed"}`
@@ -114,16 +114,16 @@ const table = (head: string, rows: ReadonlyArray<string | undefined>): ReadonlyA
 /** Renders the medians of the rounds; `blocks` is the length of the long chain. */
 export const report = (rounds: Rounds, blocks: number): string => {
   const last = rounds.at(-1)!
-  const stalls = rounds.flatMap((round) => round["8b"]?.stalled ?? [])
+  const stalls = rounds.flatMap((round) => round["beside-stalled"]?.stalled ?? [])
   const stall = (pick: (stall: Stall) => number) => median(stalls.map(pick))
-  const peakRow = (line: Line) => {
-    const mb = Math.ceil(median(rounds.map((round) => round[line]!.peakRss)) / 1e6)
-    return `${row(line, count(mb))}   ${atMost(mb, PEAK_MB)}`
+  const peakRow = (workload: Workload) => {
+    const mb = Math.ceil(median(rounds.map((round) => round[workload]!.peakRss)) / 1e6)
+    return `${row(workload, count(mb))}   ${atMost(mb, PEAK_MB)}`
   }
   return [
     table(
       row(`medians of ${rounds.length} rounds`, "logs/s", "CPU µs/log", "peak RSS"),
-      LINES.map(([line, name]) => last[line] && speedRow(rounds, line.padEnd(4) + name, line)),
+      WORKLOADS.map(([workload, name]) => last[workload] && speedRow(rounds, `${workload}: ${name}`, workload)),
     ),
     table(
       row("ratios", "speed", "CPU"),
@@ -131,19 +131,21 @@ export const report = (rounds: Rounds, blocks: number): string => {
     ),
     table(
       row("peak RSS of the runtime, with the server's memory settings", "MB"),
-      (["3", "3c"] as const).map((line) => last[line] && peakRow(line)),
+      (["backfill", "backfill-cold"] as const).map((workload) => last[workload] && peakRow(workload)),
     ),
     table(
       row("stored per match and its delivery", "bytes"),
-      (["4", "4p"] as const).map((line) => last[line] && row(line, count(last[line].bytes / last[line].delivered))),
+      (["delivery", "delivery-postgres"] as const).map(
+        (workload) => last[workload] && row(workload, count(last[workload].bytes / last[workload].delivered)),
+      ),
     ),
-    table(`${row("6   requests per 1,000 blocks", "HTTP")}   calls by method`, [
-      last["3"] && requestRow("    of 3", last["3"], blocks),
+    table(`${row("backfill-requests: requests per 1,000 blocks", "HTTP")}   calls by method`, [
+      last.backfill && requestRow("    of backfill", last.backfill, blocks),
       last.quiet && requestRow("    of quiet blocks", last.quiet, blocks),
       last.wide && requestRow("    of quiet blocks, in ranges of 1,000", last.wide, blocks, REQUESTS),
     ]),
-    table(row("8   while the other network is stalled", "RSS before", "RSS after", "in flight"), [
-      last["8b"] &&
+    table(row("beside-stalled: while the other network is stalled", "RSS before", "RSS after", "in flight"), [
+      last["beside-stalled"] &&
         row(
           "",
           mib(stall(({ rssAtStart }) => rssAtStart)),
@@ -188,7 +190,7 @@ export const reportStatements = (
 export const reportLetters = (times: ReadonlyArray<LetterTimes>, sizes: ReadonlyArray<number>): string =>
   [
     "",
-    row("10  µs per page of 50, by dead letters", ...sizes.map(count), "ratio"),
+    row("dead-letters: µs per page of 50, by dead letters", ...sizes.map(count), "ratio"),
     ...times.map(timesRow),
     worstRow(times, sizes),
   ].join("\n")
@@ -219,7 +221,7 @@ export const reportActions = ({ sqlite, postgres }: ActionSpeeds): string => {
   }
   return [
     "",
-    row("13  deliveries/s to an action that writes one row", "action", "by hand", "ratio"),
+    row("actions: deliveries/s to an action that writes one row", "action", "by hand", "ratio"),
     runRow("on SQLite", sqlite, ACTIONS.sqlite),
     runRow("on PostgreSQL", postgres, ACTIONS.postgres),
   ].join("\n")
