@@ -5,7 +5,9 @@ import { fileURLToPath } from "node:url"
 /* Imports point one way. `node tools/import-rule.ts` names every import that does not. */
 
 const PLUGIN_CONTRACT = ["core/base", "core/model", "core/plugin"]
-const PLUGIN_BASE = [...PLUGIN_CONTRACT, "plugins/shared"]
+/** `blockwatcher/plugin`. Built-in plugins use only what a user's plugin can import. */
+const PLUGIN_API = "core/plugin/index.ts"
+const PLUGIN_BASE = [PLUGIN_API, "plugins/shared"]
 const EVM_RPC = "plugins/sources/evm-rpc"
 
 /** Each of `names` may import those before it, and `base`. */
@@ -61,7 +63,9 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
     PLUGIN_BASE,
   ),
   "plugins/sources/evm-mempool": [...PLUGIN_BASE, EVM_RPC],
-  "plugins/shared": PLUGIN_CONTRACT,
+  // Its child process takes `errorText` from the file itself, so that it starts without loading Effect.
+  "plugins/shared/template": [...PLUGIN_BASE, "core/base/error-text.ts"],
+  "plugins/shared": [PLUGIN_API],
   plugins: PLUGIN_BASE,
   server: ["core", "plugins"],
 }

@@ -1,6 +1,6 @@
 /** The plugin API. Import it as `blockwatcher/plugin`. */
 
-export type { Answers, StoredAnswer } from "./answers.ts"
+export { type Answers, noAnswers, type StoredAnswer } from "./answers.ts"
 export {
   type ConformanceCheck,
   type ConformanceEnvironment,
@@ -20,6 +20,8 @@ export {
   type OpenSocket,
   type SocketRequest,
 } from "./egress.ts"
+export { headersSchema, isHeaderValue, retryAfterMs } from "./egress/headers.ts"
+export { parseHttpUrl } from "./egress/http.ts"
 export {
   type DeliveryError,
   Permanent,
@@ -58,7 +60,8 @@ export {
   type SourceRecord,
   type SourceRun,
 } from "./source.ts"
-export { presentTraceparent } from "./tracing.ts"
+export { inSpan, presentTraceparent, within } from "./tracing.ts"
+export { makeTrouble, type SetTrouble, type TroubleCause } from "./trouble.ts"
 
 export { backoff, backoffSchedule } from "../base/backoff.ts"
 export { errorText } from "../base/error-text.ts"
@@ -70,11 +73,14 @@ export {
   isAfter,
   MAX_SECONDARY,
   minCursor,
+  nextOf,
   startOf,
 } from "../model/cursor.ts"
+export { durationMs } from "../model/duration.ts"
 export type {
   AddressFormat,
   EventShape,
+  FieldHints,
   Fields,
   FieldType,
   FieldValue,
@@ -83,8 +89,12 @@ export type {
   RecordType,
   ScalarKind,
 } from "../model/fields.ts"
-export { FORM, UNREAD } from "../model/fields.ts"
-export { Problem } from "../model/problem.ts"
+export { FORM, UNREAD, unreadOf } from "../model/fields.ts"
+export { jsonSize } from "../model/json-size.ts"
+export { isTextTooDeep, isTooDeep, tooDeep } from "../model/nesting.ts"
+export { firstProblems, MAX_PROBLEMS, Problem, under } from "../model/problem.ts"
+export { tooLarge } from "../model/resource.ts"
+export { digestBody, encodePayload } from "../model/sink-event.ts"
 export type { Alert, Match, ResetEvent, SinkEvent } from "../model/sink-event.ts"
 export type { BlockTime } from "../model/block-time.ts"
 export { isListReference, ListReference, type ListUse, type ListView, type ListViews } from "./lists.ts"

@@ -1,5 +1,5 @@
 import { getAddress } from "viem/utils"
-import type { AddressFormat } from "../../core/model/fields.ts"
+import type { AddressFormat } from "../../core/plugin/index.ts"
 
 const HEX_ADDRESS = /^0x[0-9a-fA-F]{40}$/
 

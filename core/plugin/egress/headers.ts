@@ -41,12 +41,17 @@ export const headersSchema = (reserved: ReadonlyArray<string>) =>
   )
 
 const SECONDS = /^\d{1,15}$/
+const ANY_SECONDS = /^\d+(\.\d+)?$/
 const HTTP_DATE = /^[A-Z][a-z]{2,8}, ?\d/
 
-/** A `Retry-After` header in ms from `now`, or null if it is absent or unreadable. */
-export const retryAfterMs = (header: string | undefined, now: number): number | null => {
+/**
+ * A `Retry-After` header in ms from `now`, or null if it is absent or unreadable. `isLenient` also accepts what HTTP
+ * does not allow: fractions of seconds, and any form of date.
+ */
+export const retryAfterMs = (header: string | undefined, now: number, { isLenient = false } = {}): number | null => {
   const value = header?.trim() ?? ""
-  if (SECONDS.test(value)) return Number(value) * 1_000
-  const date = HTTP_DATE.test(value) ? Date.parse(value) : Number.NaN
-  return Number.isNaN(date) ? null : Math.max(0, date - now)
+  const isSeconds = (isLenient ? ANY_SECONDS : SECONDS).test(value)
+  if (!isSeconds && !isLenient && !HTTP_DATE.test(value)) return null
+  const ms = isSeconds ? Number(value) * 1_000 : Date.parse(value) - now
+  return Number.isFinite(ms) ? Math.max(0, ms) : null
 }

@@ -1,6 +1,13 @@
-import type { HttpFailure, HttpResponse } from "../../../core/plugin/egress.ts"
-import { retryAfterMs } from "../../../core/plugin/egress/headers.ts"
-import { type DeliveryError, Permanent, RateLimited, TooLarge, Transient } from "../../../core/plugin/error.ts"
+import {
+  type DeliveryError,
+  type HttpFailure,
+  type HttpResponse,
+  Permanent,
+  RateLimited,
+  retryAfterMs,
+  TooLarge,
+  Transient,
+} from "../../../core/plugin/index.ts"
 
 const TRANSIENT_BELOW_500 = new Set([408, 409, 425])
 

@@ -1,5 +1,5 @@
 import { Clock, Effect, Schema } from "effect"
-import { RateLimited } from "../../../core/plugin/error.ts"
+import { RateLimited } from "../../../core/plugin/index.ts"
 
 /** The `rate_limit` of a sink's config. */
 export const RateLimit = Schema.Struct({

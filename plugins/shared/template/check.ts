@@ -1,6 +1,6 @@
 import * as Result from "effect/Result"
 import { errorText } from "../../../core/base/error-text.ts"
-import type { Problem } from "../../../core/model/problem.ts"
+import type { Problem } from "../../../core/plugin/index.ts"
 import type { Engine } from "./engine.ts"
 import { codeOf, literalOf } from "./expression.ts"
 import { type Body, isValidJson } from "./json.ts"

@@ -1,6 +1,12 @@
 import { Array, Clock, Effect } from "effect"
-import { digestBody, encodePayload, type Match } from "../../../core/model/sink-event.ts"
-import { Permanent, TooLarge, type Transient } from "../../../core/plugin/error.ts"
+import {
+  digestBody,
+  encodePayload,
+  type Match,
+  Permanent,
+  TooLarge,
+  type Transient,
+} from "../../../core/plugin/index.ts"
 
 /** Matches that are tried together. Only those of a group that fails are tried alone. */
 const GROUP = 32

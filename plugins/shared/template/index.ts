@@ -1,8 +1,12 @@
 import { Effect, Result, type Scope } from "effect"
-import type { Problem } from "../../../core/model/problem.ts"
-import { Permanent, PluginRefused, type Transient } from "../../../core/plugin/error.ts"
-import { excerpt } from "../../../core/plugin/secrets-excerpt.ts"
-import type { Sink } from "../../../core/plugin/sink.ts"
+import {
+  excerpt,
+  Permanent,
+  PluginRefused,
+  type Problem,
+  type Sink,
+  type Transient,
+} from "../../../core/plugin/index.ts"
 import { EXCEEDS, limitIn, MAX_SOURCE_BYTES, NAME } from "./limits.ts"
 import { makeJobRunner } from "./process.ts"
 

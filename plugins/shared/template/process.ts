@@ -2,7 +2,7 @@ import { fork } from "node:child_process"
 import type { Socket } from "node:net"
 import { extname } from "node:path"
 import { Effect, Fiber, Result, Semaphore } from "effect"
-import { Transient } from "../../../core/plugin/error.ts"
+import { Transient } from "../../../core/plugin/index.ts"
 import { EXCEEDS, limitIn, NAME } from "./limits.ts"
 import type { Answer, Jobs } from "./process-main.ts"
 

@@ -1,5 +1,5 @@
 import { Effect, Schema } from "effect"
-import { type Delivery, SinkPlugin } from "../../../core/plugin/sink.ts"
+import { type Delivery, SinkPlugin } from "../../../core/plugin/index.ts"
 import { LogSinkWriter } from "./writer.ts"
 
 const severities = { debug: "Debug", info: "Info", warn: "Warn", error: "Error" } as const

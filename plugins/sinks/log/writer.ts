@@ -1,5 +1,5 @@
 import { Context, Effect, type LogLevel } from "effect"
-import type { Transient } from "../../../core/plugin/error.ts"
+import type { Transient } from "../../../core/plugin/index.ts"
 
 /**
  * Writes a delivery to the log. An Effect logger cannot report a failure, so the server provides a writer that succeeds

@@ -1,5 +1,5 @@
 import { Effect, Schema } from "effect"
-import { isBrokenReference } from "../../../core/plugin/secrets.ts"
+import { isBrokenReference } from "../../../core/plugin/index.ts"
 
 const MAX_TIMEOUT_MS = 600_000
 const VARIABLE = /^[A-Za-z_][A-Za-z0-9_]*$/

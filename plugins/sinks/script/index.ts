@@ -1,9 +1,16 @@
 import { Config, Effect } from "effect"
-import { type DeliveryError, Permanent, PluginRefused, Transient } from "../../../core/plugin/error.ts"
-import { excerpt } from "../../../core/plugin/secrets-excerpt.ts"
-import { fieldProblems, resolveField } from "../../../core/plugin/secrets-field.ts"
-import { secretsOf } from "../../../core/plugin/secrets-sent.ts"
-import { type Delivery, SinkPlugin } from "../../../core/plugin/sink.ts"
+import {
+  type Delivery,
+  type DeliveryError,
+  excerpt,
+  fieldProblems,
+  Permanent,
+  PluginRefused,
+  resolveField,
+  secretsOf,
+  SinkPlugin,
+  Transient,
+} from "../../../core/plugin/index.ts"
 import { ScriptConfig } from "./config.ts"
 import { ScriptsDirectory } from "./directory.ts"
 import { locate } from "./locate.ts"

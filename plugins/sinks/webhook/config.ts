@@ -1,7 +1,5 @@
 import { Effect, Schema } from "effect"
-import { headersSchema } from "../../../core/plugin/egress/headers.ts"
-import { parseHttpUrl } from "../../../core/plugin/egress/http.ts"
-import { isBrokenReference, SecretReference } from "../../../core/plugin/secrets.ts"
+import { headersSchema, isBrokenReference, parseHttpUrl, SecretReference } from "../../../core/plugin/index.ts"
 import { RateLimit } from "../../shared/http/rate-limit.ts"
 
 const HttpUrl = Schema.String.check(

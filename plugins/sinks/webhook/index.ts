@@ -1,18 +1,22 @@
 import { Clock, Effect, Result } from "effect"
-import type { Problem } from "../../../core/model/problem.ts"
-import type { ResetEvent, SinkEvent } from "../../../core/model/sink-event.ts"
-import { Egress } from "../../../core/plugin/egress.ts"
-import { PluginRefused } from "../../../core/plugin/error.ts"
-import { excerpt } from "../../../core/plugin/secrets-excerpt.ts"
-import { type Delivery, SinkPlugin } from "../../../core/plugin/sink.ts"
-import { presentTraceparent } from "../../../core/plugin/tracing.ts"
-import { WebhookConfig } from "./config.ts"
+import {
+  type Delivery,
+  Egress,
+  excerpt,
+  PluginRefused,
+  presentTraceparent,
+  type Problem,
+  type ResetEvent,
+  type SinkEvent,
+  SinkPlugin,
+} from "../../../core/plugin/index.ts"
 import { outcomeOf, outcomeOfFailure } from "../../shared/http/outcome.ts"
 import { makeRateLimit } from "../../shared/http/rate-limit.ts"
-import { resolveConfig } from "./resolve.ts"
-import { signatureHeader } from "./signature.ts"
 import { blameMatches } from "../../shared/template/digest.ts"
 import { BASE_CPU_MS } from "../../shared/template/limits.ts"
+import { WebhookConfig } from "./config.ts"
+import { resolveConfig } from "./resolve.ts"
+import { signatureHeader } from "./signature.ts"
 
 const MAX_RESPONSE_BYTES = 65_536
 const EXCERPT_LENGTH = 200

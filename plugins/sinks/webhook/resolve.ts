@@ -1,9 +1,13 @@
 import { Effect } from "effect"
-import { isHeaderValue } from "../../../core/plugin/egress/headers.ts"
-import { parseHttpUrl } from "../../../core/plugin/egress/http.ts"
-import { PluginRefused } from "../../../core/plugin/error.ts"
-import { fieldProblems, resolveField, type ResolvedField } from "../../../core/plugin/secrets-field.ts"
-import { secretsOf } from "../../../core/plugin/secrets-sent.ts"
+import {
+  fieldProblems,
+  isHeaderValue,
+  parseHttpUrl,
+  PluginRefused,
+  type ResolvedField,
+  resolveField,
+  secretsOf,
+} from "../../../core/plugin/index.ts"
 import type { WebhookConfig } from "./config.ts"
 import { signingKey } from "./signature.ts"
 

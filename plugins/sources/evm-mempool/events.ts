@@ -1,5 +1,4 @@
-import type { Fields } from "../../../core/model/fields.ts"
-import type { SourceEvent } from "../../../core/plugin/source.ts"
+import type { Fields, SourceEvent } from "../../../core/plugin/index.ts"
 import type { CallShape, TransactionRouting } from "../evm-rpc/routing/transaction-routing.ts"
 import { argumentsOf, inputOf, type Transaction } from "../evm-rpc/wire/transactions.ts"
 import type { PendingTransaction } from "./pending.ts"

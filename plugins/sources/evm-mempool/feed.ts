@@ -1,6 +1,5 @@
 import { Clock, Effect, Result } from "effect"
-import { backoff } from "../../../core/base/backoff.ts"
-import type { SourceRefused } from "../../../core/plugin/error.ts"
+import { backoff, type SourceRefused } from "../../../core/plugin/index.ts"
 import { Recent } from "../evm-rpc/head/recent.ts"
 import { waitAfter } from "../evm-rpc/rpc/backoff.ts"
 import type { RpcFailure } from "../evm-rpc/rpc/errors.ts"

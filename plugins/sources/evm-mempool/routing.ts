@@ -1,4 +1,4 @@
-import type { InterestSet } from "../../../core/plugin/source.ts"
+import type { InterestSet } from "../../../core/plugin/index.ts"
 import { type InterestInCalls, TransactionRouting } from "../evm-rpc/routing/transaction-routing.ts"
 import type { WatchedTransactions } from "../evm-rpc/selectors/transaction.ts"
 import { readSelector, type Selector } from "./selector.ts"

@@ -1,7 +1,5 @@
 import { Effect } from "effect"
-import { endOf } from "../../../core/model/cursor.ts"
-import type { SourceRefused } from "../../../core/plugin/error.ts"
-import type { SourceOutcome, SourceRun } from "../../../core/plugin/source.ts"
+import { endOf, type SourceOutcome, type SourceRefused, type SourceRun } from "../../../core/plugin/index.ts"
 import { eventsOf } from "./events.ts"
 import type { PendingFeed } from "./feed.ts"
 import type { PendingTransaction } from "./pending.ts"

@@ -1,8 +1,5 @@
 import { Schema } from "effect"
-import type { RecordType } from "../../../core/model/fields.ts"
-import type { Problem } from "../../../core/model/problem.ts"
-import type { SelectorDescription } from "../../../core/plugin/source.ts"
-import { HASH } from "../evm-rpc/wire/abi.ts"
+import type { Problem, RecordType, SelectorDescription } from "../../../core/plugin/index.ts"
 import { CallSelector, readCalls, signedCall, type WatchedCalls } from "../evm-rpc/selectors/call.ts"
 import { includeKey, readsKey } from "../evm-rpc/selectors/details.ts"
 import { isFactory } from "../evm-rpc/selectors/factory.ts"
@@ -13,6 +10,7 @@ import {
   TransactionSelector,
   type WatchedTransactions,
 } from "../evm-rpc/selectors/transaction.ts"
+import { HASH } from "../evm-rpc/wire/abi.ts"
 
 /** Selectors have the same form as those of `evm-rpc`. */
 export const Selector = Schema.Union([

@@ -1,9 +1,13 @@
 import { Effect, Redacted, Schema } from "effect"
-import { Cursor, nextOf } from "../../../core/model/cursor.ts"
-import type { Problem } from "../../../core/model/problem.ts"
-import { PluginRefused } from "../../../core/plugin/error.ts"
-import { secretsOf } from "../../../core/plugin/secrets-sent.ts"
-import { SecretReference, Secrets } from "../../../core/plugin/secrets.ts"
+import {
+  Cursor,
+  nextOf,
+  PluginRefused,
+  type Problem,
+  SecretReference,
+  Secrets,
+  secretsOf,
+} from "../../../core/plugin/index.ts"
 
 const orElse =
   <E>(value: E) =>

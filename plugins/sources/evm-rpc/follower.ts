@@ -1,8 +1,19 @@
 import { Effect } from "effect"
-import { compareCursors, type Cursor, endOf, minCursor, nextOf, startOf } from "../../../core/model/cursor.ts"
-import type { SourceRefused } from "../../../core/plugin/error.ts"
-import type { RecordId, SourceBatch, SourceOutcome, SourceRecord, SourceRun } from "../../../core/plugin/source.ts"
-import { within } from "../../../core/plugin/tracing.ts"
+import {
+  compareCursors,
+  type Cursor,
+  endOf,
+  minCursor,
+  nextOf,
+  type RecordId,
+  type SourceBatch,
+  type SourceOutcome,
+  type SourceRecord,
+  type SourceRefused,
+  type SourceRun,
+  startOf,
+  within,
+} from "../../../core/plugin/index.ts"
 import { Audit } from "./audit/audit.ts"
 import type { Config } from "./config.ts"
 import { Deferrals } from "./deferred/deferrals.ts"
@@ -20,12 +31,12 @@ import { proveHead } from "./head/proven-head.ts"
 import { Standstill } from "./head/standstill.ts"
 import { FactoryPast } from "./past/factory-past.ts"
 import type { BackgroundReads } from "./reading/background-reads.ts"
+import type { BatchDeferrals } from "./reading/batch-deferrals.ts"
 import { deepBatch, nearBatch, type ReadBatch } from "./reading/batches.ts"
 import { changed } from "./reading/block-reads.ts"
 import type { Chain, Reading } from "./reading/chain.ts"
 import type { CodeCheck } from "./reading/code-check.ts"
 import { prefetchedLogs } from "./reading/head-read.ts"
-import type { BatchDeferrals } from "./reading/batch-deferrals.ts"
 import { NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./reading/near-blocks.ts"
 import { RangesAhead, type ReadRange } from "./reading/ranges-ahead.ts"
 import { earlyTraces, untilLateTrace } from "./reading/traces/reads.ts"

@@ -1,7 +1,6 @@
 import { Effect, Fiber } from "effect"
-import type { Answers } from "../../../core/plugin/answers.ts"
-import { Egress } from "../../../core/plugin/egress.ts"
-import { SourcePlugin } from "../../../core/plugin/source.ts"
+import { type Answers, Egress, SourcePlugin } from "../../../core/plugin/index.ts"
+import { evmAddress } from "../../shared/evm-address.ts"
 import { recheckChain } from "./audit/recheck.ts"
 import { Config, resolveEndpoints } from "./config.ts"
 import { Rereads } from "./deferred/rereads.ts"
@@ -20,7 +19,6 @@ import { scanChain } from "./scan.ts"
 import { describeSelector, Selector } from "./selectors/selector.ts"
 import { configuredStart, resolveStart } from "./start.ts"
 import { missedPayments } from "./traces/dialects.ts"
-import { evmAddress } from "../../shared/evm-address.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 
 /** Watches events, calls, transactions and blocks of an EVM chain over the JSON-RPC of its nodes. */

@@ -1,6 +1,5 @@
 import { Effect, FiberSet, Result, type Scope } from "effect"
-import type { SourceRefused } from "../../../core/plugin/error.ts"
-import type { SourceOutcome, SourceRun } from "../../../core/plugin/source.ts"
+import type { SourceOutcome, SourceRefused, SourceRun } from "../../../core/plugin/index.ts"
 import type { Config } from "./config.ts"
 import type { Rereads } from "./deferred/rereads.ts"
 import { Follower } from "./follower.ts"

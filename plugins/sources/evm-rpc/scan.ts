@@ -1,8 +1,15 @@
 import { Effect, type Scope, Stream } from "effect"
-import { backoffSchedule } from "../../../core/base/backoff.ts"
-import { type Cursor, startOf } from "../../../core/model/cursor.ts"
-import { type SourceError, SourceUnavailable } from "../../../core/plugin/error.ts"
-import type { Anchor, InterestSet, SourceBatch, SourceRecord } from "../../../core/plugin/source.ts"
+import {
+  type Anchor,
+  backoffSchedule,
+  type Cursor,
+  type InterestSet,
+  type SourceBatch,
+  type SourceError,
+  type SourceRecord,
+  SourceUnavailable,
+  startOf,
+} from "../../../core/plugin/index.ts"
 import { type Config, readStart } from "./config.ts"
 import { FactoryPast } from "./past/factory-past.ts"
 import { deepBatch, nearBatch } from "./reading/batches.ts"

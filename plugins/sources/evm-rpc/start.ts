@@ -1,7 +1,12 @@
 import { Effect } from "effect"
-import { type Cursor, formatCursor, startOf } from "../../../core/model/cursor.ts"
-import { type SourceError, SourceRefused } from "../../../core/plugin/error.ts"
-import type { ConfiguredStart } from "../../../core/plugin/source.ts"
+import {
+  type ConfiguredStart,
+  type Cursor,
+  formatCursor,
+  type SourceError,
+  SourceRefused,
+  startOf,
+} from "../../../core/plugin/index.ts"
 import { type Checkpoint, type Config, readStart } from "./config.ts"
 import { proveHead } from "./head/proven-head.ts"
 import type { Chain } from "./reading/chain.ts"

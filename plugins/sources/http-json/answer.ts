@@ -1,5 +1,5 @@
 import { Effect, Result } from "effect"
-import { backoff } from "../../../core/base/backoff.ts"
+import { backoff } from "../../../core/plugin/index.ts"
 import type { Settings } from "./config.ts"
 import { Elements, tooMuch } from "./elements.ts"
 import { nextUrl } from "./links.ts"

@@ -1,10 +1,15 @@
 import { Effect, Schema } from "effect"
-import { durationMs } from "../../../core/model/duration.ts"
-import { headersSchema, isHeaderValue } from "../../../core/plugin/egress/headers.ts"
-import { parseHttpUrl } from "../../../core/plugin/egress/http.ts"
-import { PluginRefused } from "../../../core/plugin/error.ts"
-import { fieldProblems, type ResolvedField, resolveField } from "../../../core/plugin/secrets-field.ts"
-import { isSecretReference } from "../../../core/plugin/secrets.ts"
+import {
+  durationMs,
+  fieldProblems,
+  headersSchema,
+  isHeaderValue,
+  isSecretReference,
+  parseHttpUrl,
+  PluginRefused,
+  type ResolvedField,
+  resolveField,
+} from "../../../core/plugin/index.ts"
 import { DottedPath, Path } from "./path.ts"
 
 const Url = Schema.String.check(

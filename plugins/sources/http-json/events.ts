@@ -1,7 +1,5 @@
 import { hash } from "node:crypto"
-import type { Cursor } from "../../../core/model/cursor.ts"
-import type { Fields } from "../../../core/model/fields.ts"
-import type { Decoding, Interest, SourceEvent } from "../../../core/plugin/source.ts"
+import type { Cursor, Decoding, Fields, Interest, SourceEvent } from "../../../core/plugin/index.ts"
 import type { Element } from "./elements.ts"
 import { formatJson, parseJson, rounded } from "./json.ts"
 import type { Entry, Memory } from "./memory.ts"

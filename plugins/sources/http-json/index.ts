@@ -1,7 +1,5 @@
 import { Clock, Effect } from "effect"
-import { startOf } from "../../../core/model/cursor.ts"
-import { Egress } from "../../../core/plugin/egress.ts"
-import { SourcePlugin, type SourceRun } from "../../../core/plugin/source.ts"
+import { Egress, SourcePlugin, type SourceRun, startOf } from "../../../core/plugin/index.ts"
 import { evmAddress } from "../../shared/evm-address.ts"
 import { Config, resolveConfig } from "./config.ts"
 import { describeSelector, Selector } from "./selector.ts"

@@ -1,4 +1,4 @@
-import { isTooDeep } from "../../../core/model/nesting.ts"
+import { isTooDeep } from "../../../core/plugin/index.ts"
 
 /** A number whose text a double would not give back, such as `1.50` or `9007199254740993`. */
 export class Digits {

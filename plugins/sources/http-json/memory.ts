@@ -1,5 +1,4 @@
-import { compareCursors, type Cursor } from "../../../core/model/cursor.ts"
-import type { RecordId, SourceRecord } from "../../../core/plugin/source.ts"
+import { compareCursors, type Cursor, type RecordId, type SourceRecord } from "../../../core/plugin/index.ts"
 
 const DAY_MS = 86_400_000
 

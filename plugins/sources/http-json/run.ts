@@ -1,7 +1,5 @@
 import { Array as Arrays, Clock, Effect } from "effect"
-import type { BlockTime } from "../../../core/model/block-time.ts"
-import { type Cursor, endOf } from "../../../core/model/cursor.ts"
-import type { SourceBatch, SourceRun } from "../../../core/plugin/source.ts"
+import { type BlockTime, type Cursor, endOf, type SourceBatch, type SourceRun } from "../../../core/plugin/index.ts"
 import { type Answer, readAnswer } from "./answer.ts"
 import type { Settings } from "./config.ts"
 import { makeEventReader } from "./events.ts"

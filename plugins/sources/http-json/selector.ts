@@ -1,6 +1,5 @@
 import { Schema } from "effect"
-import type { FieldType } from "../../../core/model/fields.ts"
-import type { SourcePlugin } from "../../../core/plugin/source.ts"
+import type { FieldType, SourcePlugin } from "../../../core/plugin/index.ts"
 import { keysOf, normalPath, Path } from "./path.ts"
 
 const MAX_FIELDS = 50

@@ -1,4 +1,4 @@
-import type { BlockTime } from "../../../core/model/block-time.ts"
+import type { BlockTime } from "../../../core/plugin/index.ts"
 
 /** More than the pipeline can lag the source. */
 const KEPT = 16

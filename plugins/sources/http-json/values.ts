@@ -1,4 +1,4 @@
-import type { FieldType, FieldValue } from "../../../core/model/fields.ts"
+import type { FieldType, FieldValue } from "../../../core/plugin/index.ts"
 import { evmAddress } from "../../shared/evm-address.ts"
 import { formatJson, parseInteger } from "./json.ts"
 

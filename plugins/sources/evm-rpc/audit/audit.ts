@@ -1,8 +1,12 @@
 import { Effect, Latch, Metric, Result } from "effect"
-import { backoff } from "../../../../core/base/backoff.ts"
-import type { Cursor } from "../../../../core/model/cursor.ts"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
-import type { Anchor, SourceRecord, SourceRun } from "../../../../core/plugin/source.ts"
+import {
+  type Anchor,
+  backoff,
+  type Cursor,
+  type SourceRecord,
+  type SourceRefused,
+  type SourceRun,
+} from "../../../../core/plugin/index.ts"
 import type { Config } from "../config.ts"
 import type { Deferrals } from "../deferred/deferrals.ts"
 import type { ReadBatch } from "../reading/batches.ts"

@@ -1,5 +1,4 @@
-import { type Cursor, isAfter, startOf } from "../../../../core/model/cursor.ts"
-import type { Anchor } from "../../../../core/plugin/source.ts"
+import { type Anchor, type Cursor, isAfter, startOf } from "../../../../core/plugin/index.ts"
 import type { ReadBatch } from "../reading/batches.ts"
 import type { Range } from "../reading/range-reads.ts"
 import type { Routing } from "../routing/routing.ts"

@@ -1,8 +1,13 @@
 import { Effect, Option, Result, Stream } from "effect"
-import { startOf } from "../../../../core/model/cursor.ts"
-import { unreadOf } from "../../../../core/model/fields.ts"
-import type { SourceError } from "../../../../core/plugin/error.ts"
-import type { Anchor, RecheckedPiece, RecheckRequest, SourceEvent } from "../../../../core/plugin/source.ts"
+import {
+  type Anchor,
+  type RecheckedPiece,
+  type RecheckRequest,
+  type SourceError,
+  type SourceEvent,
+  startOf,
+  unreadOf,
+} from "../../../../core/plugin/index.ts"
 import { nearBatch } from "../reading/batches.ts"
 import { blockNumbers } from "../reading/block-reads.ts"
 import type { Chain, Reading } from "../reading/chain.ts"

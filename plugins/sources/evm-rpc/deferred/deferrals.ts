@@ -1,12 +1,17 @@
 import { Clock, Effect, Latch, Result } from "effect"
-import { compareCursors } from "../../../../core/model/cursor.ts"
-import type { RecordId, Skipped, SourceBatch, SourceRun } from "../../../../core/plugin/source.ts"
+import {
+  compareCursors,
+  type RecordId,
+  type Skipped,
+  type SourceBatch,
+  type SourceRun,
+} from "../../../../core/plugin/index.ts"
 import { type BackgroundReads, DEFER_AFTER_MS, SLOW_PERIOD_MS } from "../reading/background-reads.ts"
+import { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { withDetails } from "../reading/details/complete.ts"
 import { eventOf } from "../reading/details/draft.ts"
 import { servedHeader } from "../reading/details/retries.ts"
-import { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import type { Range } from "../reading/range-reads.ts"
 import type { BlockId } from "../reading/state/block-proof.ts"
 import type { Routing } from "../routing/routing.ts"

@@ -1,6 +1,10 @@
 import { Deferred, Effect, type Scope, Stream } from "effect"
-import { type SourceError, SourceUnavailable } from "../../../../core/plugin/error.ts"
-import type { InterestSet, SourceRecord } from "../../../../core/plugin/source.ts"
+import {
+  type InterestSet,
+  type SourceError,
+  type SourceRecord,
+  SourceUnavailable,
+} from "../../../../core/plugin/index.ts"
 import type { Deferrals } from "./deferrals.ts"
 import { deferralOf, DEFERRED } from "./stored.ts"
 

@@ -1,8 +1,13 @@
 import { Result } from "effect"
-import type { Cursor } from "../../../../core/model/cursor.ts"
-import { type Fields, type FieldValue, FORM } from "../../../../core/model/fields.ts"
-import type { StoredAnswer } from "../../../../core/plugin/answers.ts"
-import type { SourceEvent, SourceRecord } from "../../../../core/plugin/source.ts"
+import {
+  type Cursor,
+  type Fields,
+  type FieldValue,
+  FORM,
+  type SourceEvent,
+  type SourceRecord,
+  type StoredAnswer,
+} from "../../../../core/plugin/index.ts"
 
 /** The key of the records of deferrals. */
 export const DEFERRED = "deferred"

@@ -1,6 +1,5 @@
 import { Clock, Effect, Latch } from "effect"
-import { backoff } from "../../../../core/base/backoff.ts"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
+import { backoff, type SourceRefused } from "../../../../core/plugin/index.ts"
 import type { HeadPace } from "../head/pace.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"

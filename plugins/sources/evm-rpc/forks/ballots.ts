@@ -1,5 +1,5 @@
 import { Clock, Deferred, Effect } from "effect"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
+import type { SourceRefused } from "../../../../core/plugin/index.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../rpc/nodes.ts"

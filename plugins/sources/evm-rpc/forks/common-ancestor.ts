@@ -1,6 +1,5 @@
 import { Effect } from "effect"
-import { endOf } from "../../../../core/model/cursor.ts"
-import type { SourceOutcome } from "../../../../core/plugin/source.ts"
+import { endOf, type SourceOutcome } from "../../../../core/plugin/index.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"

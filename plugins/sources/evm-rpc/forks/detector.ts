@@ -1,6 +1,5 @@
 import { Effect } from "effect"
-import { compareCursors, type Cursor, nextOf } from "../../../../core/model/cursor.ts"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
+import { compareCursors, type Cursor, nextOf, type SourceRefused } from "../../../../core/plugin/index.ts"
 import { changed, lacks } from "../reading/block-reads.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"

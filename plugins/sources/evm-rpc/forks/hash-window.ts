@@ -1,4 +1,4 @@
-import type { Anchor } from "../../../../core/plugin/source.ts"
+import type { Anchor } from "../../../../core/plugin/index.ts"
 
 /** The hashes of emitted blocks, newest last. The oldest are dropped at the limit. */
 export class HashWindow {

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { RecordId } from "../../../../core/plugin/source.ts"
+import type { RecordId } from "../../../../core/plugin/index.ts"
 import type { Config } from "../config.ts"
 import type { Head } from "../reading/head-read.ts"
 import type { Nodes } from "../rpc/nodes.ts"

@@ -1,17 +1,16 @@
 import { Effect } from "effect"
-import { startOf } from "../../../../core/model/cursor.ts"
-import type { InterestSet, SourceEvent } from "../../../../core/plugin/source.ts"
-import { type EarlyReader, orLater, RETRY_AGES } from "./first-seen.ts"
+import { type InterestSet, type SourceEvent, startOf } from "../../../../core/plugin/index.ts"
 import type { BackgroundReads } from "../reading/background-reads.ts"
+import { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import { nearBatch } from "../reading/batches.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { withDetails } from "../reading/details/complete.ts"
 import { eventOf } from "../reading/details/draft.ts"
-import { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import { type Children, Factories } from "../routing/factories.ts"
 import { routingOf } from "../routing/routing.ts"
-import type { Selector } from "../selectors/selector.ts"
 import { wantsReads } from "../selectors/details.ts"
+import type { Selector } from "../selectors/selector.ts"
+import { type EarlyReader, orLater, RETRY_AGES } from "./first-seen.ts"
 
 /**
  * Stores the `reads` of events in blocks that are not emitted yet. It builds their batch for the interests that have

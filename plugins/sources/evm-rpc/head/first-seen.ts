@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
+import type { SourceRefused } from "../../../../core/plugin/index.ts"
 import { chainChanged } from "../reading/block-reads.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { NEAR_BATCH } from "../reading/near-blocks.ts"

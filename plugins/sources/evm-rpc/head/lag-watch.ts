@@ -1,5 +1,5 @@
 import { Clock, Effect, Metric, Result, type Scope } from "effect"
-import { makeTrouble } from "../../../../core/plugin/trouble.ts"
+import { makeTrouble } from "../../../../core/plugin/index.ts"
 import type { Chain } from "../reading/chain.ts"
 import { isUsable, type Nodes, type RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"

@@ -1,5 +1,5 @@
 import { Clock, Effect } from "effect"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
+import type { SourceRefused } from "../../../../core/plugin/index.ts"
 import type { Config } from "../config.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { Expected, Head } from "../reading/head-read.ts"

@@ -1,6 +1,5 @@
 import { Clock, Effect } from "effect"
-import { endOf, isAfter, nextOf } from "../../../../core/model/cursor.ts"
-import type { SourceOutcome, SourceRun } from "../../../../core/plugin/source.ts"
+import { endOf, isAfter, nextOf, type SourceOutcome, type SourceRun } from "../../../../core/plugin/index.ts"
 import type { Config } from "../config.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"

@@ -1,7 +1,13 @@
 import { Clock, Effect, Result } from "effect"
-import { compareCursors, type Cursor, minCursor, nextOf, startOf } from "../../../../core/model/cursor.ts"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
-import type { Anchor } from "../../../../core/plugin/source.ts"
+import {
+  type Anchor,
+  compareCursors,
+  type Cursor,
+  minCursor,
+  nextOf,
+  type SourceRefused,
+  startOf,
+} from "../../../../core/plugin/index.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { Factories } from "../routing/factories.ts"
 import { MAX_FILTER_ENTRIES } from "../routing/log-filter.ts"

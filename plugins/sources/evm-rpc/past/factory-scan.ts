@@ -1,7 +1,5 @@
 import { Effect, Metric, type Scope } from "effect"
-import { startOf } from "../../../../core/model/cursor.ts"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
-import type { Anchor, SourceBatch } from "../../../../core/plugin/source.ts"
+import { type Anchor, type SourceBatch, type SourceRefused, startOf } from "../../../../core/plugin/index.ts"
 import { deepBatch, nearBatch } from "../reading/batches.ts"
 import { chainChanged } from "../reading/block-reads.ts"
 import type { Chain } from "../reading/chain.ts"

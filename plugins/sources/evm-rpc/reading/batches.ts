@@ -1,6 +1,12 @@
 import { Effect, type Tracer } from "effect"
-import { compareCursors, type Cursor, endOf } from "../../../../core/model/cursor.ts"
-import type { Anchor, SourceBatch, SourceEvent } from "../../../../core/plugin/source.ts"
+import {
+  type Anchor,
+  compareCursors,
+  type Cursor,
+  endOf,
+  type SourceBatch,
+  type SourceEvent,
+} from "../../../../core/plugin/index.ts"
 import { withFactories } from "../routing/listed-factory.ts"
 import { toEvents } from "../routing/log-events.ts"
 import type { Routing } from "../routing/routing.ts"

@@ -1,6 +1,4 @@
-import { type Cursor, isAfter } from "../../../../core/model/cursor.ts"
-import type { Fields } from "../../../../core/model/fields.ts"
-import type { SourceEvent } from "../../../../core/plugin/source.ts"
+import { type Cursor, type Fields, isAfter, type SourceEvent } from "../../../../core/plugin/index.ts"
 import type { Route } from "../routing/log-bucket.ts"
 import { timeOf } from "../routing/log-events.ts"
 import type { CallShape } from "../routing/transaction-routing.ts"

@@ -1,7 +1,5 @@
 import { Effect } from "effect"
-import type { BlockTime } from "../../../../core/model/block-time.ts"
-import { type SourceError, SourceUnavailable } from "../../../../core/plugin/error.ts"
-import type { Anchor } from "../../../../core/plugin/source.ts"
+import { type Anchor, type BlockTime, type SourceError, SourceUnavailable } from "../../../../core/plugin/index.ts"
 import type { Header } from "../wire/header.ts"
 import { changed, lacks } from "./block-reads.ts"
 import type { Chain } from "./chain.ts"

@@ -1,9 +1,9 @@
 import { Clock, Effect, Latch, Result } from "effect"
-import type { Interest, SourceRun } from "../../../../core/plugin/source.ts"
+import type { Interest, SourceRun } from "../../../../core/plugin/index.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { WatchedEvent } from "../selectors/log-event.ts"
 import { readSelector, type Selector } from "../selectors/selector.ts"
-import { evmAddress } from "../../../shared/evm-address.ts"
 import { lackingHashes } from "../wire/code.ts"
 import type { Log } from "../wire/logs.ts"
 

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
+import type { SourceRefused } from "../../../../core/plugin/index.ts"
 import type { TransactionRouting } from "../routing/transaction-routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Block } from "./blocks.ts"

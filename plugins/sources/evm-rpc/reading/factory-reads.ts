@@ -1,6 +1,5 @@
 import { Effect, Metric } from "effect"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
-import type { SourceRecord } from "../../../../core/plugin/source.ts"
+import type { SourceRecord, SourceRefused } from "../../../../core/plugin/index.ts"
 import { undecodableCreations } from "../routing/creations.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"

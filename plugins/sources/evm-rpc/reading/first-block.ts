@@ -1,5 +1,5 @@
 import { Effect, Result } from "effect"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
+import type { SourceRefused } from "../../../../core/plugin/index.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"

@@ -1,5 +1,5 @@
 import { Effect, Result } from "effect"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
+import type { SourceRefused } from "../../../../core/plugin/index.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"

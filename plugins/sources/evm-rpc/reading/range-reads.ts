@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { Anchor } from "../../../../core/plugin/source.ts"
+import type { Anchor } from "../../../../core/plugin/index.ts"
 import type { Routing } from "../routing/routing.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"

@@ -1,5 +1,5 @@
 import { type Cause, Clock, Effect, Exit, Latch, type Scope, type Tracer } from "effect"
-import type { SourceRefused } from "../../../../core/plugin/error.ts"
+import type { SourceRefused } from "../../../../core/plugin/index.ts"
 import type { BlockNeed, Routing } from "../routing/routing.ts"
 import { type Allowance, unbounded } from "../rpc/allowance.ts"
 import type { RpcFailure } from "../rpc/errors.ts"

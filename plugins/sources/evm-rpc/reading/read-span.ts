@@ -1,5 +1,5 @@
 import { Effect, type Tracer } from "effect"
-import { inSpan } from "../../../../core/plugin/tracing.ts"
+import { inSpan } from "../../../../core/plugin/index.ts"
 import { Allowance } from "../rpc/allowance.ts"
 
 /** Runs a read of the blocks `from` to `to` within its allowance, in its own span if tracing is on. */

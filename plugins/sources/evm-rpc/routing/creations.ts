@@ -1,6 +1,5 @@
 import { Metric } from "effect"
-import type { Fields } from "../../../../core/model/fields.ts"
-import type { SourceRecord } from "../../../../core/plugin/source.ts"
+import type { Fields, SourceRecord } from "../../../../core/plugin/index.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"

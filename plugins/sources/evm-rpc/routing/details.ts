@@ -1,5 +1,4 @@
-import type { Fields } from "../../../../core/model/fields.ts"
-import type { Interest } from "../../../../core/plugin/source.ts"
+import type { Fields, Interest } from "../../../../core/plugin/index.ts"
 import { type DetailedSelector, readsOf, wantsDetails, wantsReads } from "../selectors/details.ts"
 import type { Read } from "../selectors/reads/read.ts"
 import { describeSelector, type Selector } from "../selectors/selector.ts"

@@ -1,5 +1,4 @@
-import { type Cursor, endOf, isAfter } from "../../../../core/model/cursor.ts"
-import type { RecordId, SourceRecord } from "../../../../core/plugin/source.ts"
+import { type Cursor, endOf, isAfter, type RecordId, type SourceRecord } from "../../../../core/plugin/index.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { cursorOfLog, isBefore, type LogPosition, positionOf } from "../wire/log-position.ts"
 import { addTo } from "./multimap.ts"

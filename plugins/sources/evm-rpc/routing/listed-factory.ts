@@ -1,11 +1,9 @@
-import type { Fields, FieldValue } from "../../../../core/model/fields.ts"
-import type { ListView, ListViews } from "../../../../core/plugin/lists.ts"
-import type { SourceEvent } from "../../../../core/plugin/source.ts"
+import type { Fields, FieldValue, ListView, ListViews, SourceEvent } from "../../../../core/plugin/index.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
 import { describeCalls, type WatchedCalls } from "../selectors/call.ts"
 import { describeEvents, type WatchedEvents } from "../selectors/event.ts"
 import { factoryAt, listedArguments, type WatchedFactory } from "../selectors/factory.ts"
 import type { WatchedState } from "../selectors/state.ts"
-import { evmAddress } from "../../../shared/evm-address.ts"
 import type { Child, Factories } from "./factories.ts"
 
 const valueOf = (kind: string, text: string): FieldValue =>

@@ -1,6 +1,4 @@
-import type { Cursor } from "../../../../core/model/cursor.ts"
-import type { Fields } from "../../../../core/model/fields.ts"
-import type { SourceEvent } from "../../../../core/plugin/source.ts"
+import type { Cursor, Fields, SourceEvent } from "../../../../core/plugin/index.ts"
 import { FIRST_LOG } from "../wire/log-position.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
 import type { LogShape } from "./log-bucket.ts"

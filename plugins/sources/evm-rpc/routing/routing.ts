@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { Interest, InterestSet } from "../../../../core/plugin/source.ts"
+import type { Interest, InterestSet } from "../../../../core/plugin/index.ts"
 import type { WatchedContracts, WatchedFactory } from "../selectors/factory.ts"
 import { readSelector, type Selector, type Watched } from "../selectors/selector.ts"
 import { compileDetails, type Details } from "./details.ts"

@@ -1,4 +1,4 @@
-import { backoff } from "../../../../core/base/backoff.ts"
+import { backoff } from "../../../../core/plugin/index.ts"
 
 const FIRST_WAIT_MS = 200
 const LONGEST_WAIT_MS = 15_000

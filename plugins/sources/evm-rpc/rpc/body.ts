@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto"
 import { Predicate } from "effect"
-import { isTextTooDeep } from "../../../../core/model/nesting.ts"
+import { isTextTooDeep } from "../../../../core/plugin/index.ts"
 
 /** A trace has two levels for each of 1,024 nested calls. Writing a value as text overflows the stack from about 3,000. */
 export const MAX_ANSWER_NESTING = 2500

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { Egress } from "../../../../core/plugin/egress.ts"
+import type { Egress } from "../../../../core/plugin/index.ts"
 import type { Endpoint } from "../config.ts"
 import { MalformedAnswer } from "../wire/values.ts"
 import { Batcher } from "./batcher.ts"

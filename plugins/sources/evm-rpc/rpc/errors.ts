@@ -1,5 +1,5 @@
 import { Effect, Schema } from "effect"
-import { SourceUnavailable } from "../../../../core/plugin/error.ts"
+import { SourceUnavailable } from "../../../../core/plugin/index.ts"
 
 /**
  * Why a call failed.

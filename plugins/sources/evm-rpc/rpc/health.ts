@@ -1,4 +1,4 @@
-import { backoff } from "../../../../core/base/backoff.ts"
+import { backoff } from "../../../../core/plugin/index.ts"
 import { LONGEST_RETRY_AFTER_MS } from "./backoff.ts"
 import type { FailureKind } from "./errors.ts"
 

@@ -1,4 +1,4 @@
-import { backoff } from "../../../../core/base/backoff.ts"
+import { backoff } from "../../../../core/plugin/index.ts"
 
 /** Successful requests before a larger one is tried. The wait doubles while the trials fail. */
 const SHORTEST_WAIT = 16

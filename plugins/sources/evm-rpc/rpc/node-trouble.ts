@@ -1,4 +1,4 @@
-import type { SetTrouble, TroubleCause } from "../../../../core/plugin/trouble.ts"
+import type { SetTrouble, TroubleCause } from "../../../../core/plugin/index.ts"
 import type { RpcFailure } from "./errors.ts"
 import { isNodeFault } from "./health.ts"
 

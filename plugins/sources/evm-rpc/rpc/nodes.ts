@@ -1,6 +1,5 @@
 import { Clock, Effect, Metric, Option, Result, type Scope } from "effect"
-import { type SourceError, SourceRefused } from "../../../../core/plugin/error.ts"
-import { makeTrouble } from "../../../../core/plugin/trouble.ts"
+import { makeTrouble, type SourceError, SourceRefused } from "../../../../core/plugin/index.ts"
 import { readQuantity } from "../wire/values.ts"
 import type { RpcClient } from "./client.ts"
 import { RpcFailure, unavailable } from "./errors.ts"

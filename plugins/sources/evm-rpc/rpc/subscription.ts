@@ -1,7 +1,5 @@
 import { Effect, Metric, Redacted, Schema, type Scope } from "effect"
-import { isTextTooDeep } from "../../../../core/model/nesting.ts"
-import type { Egress, OpenSocket } from "../../../../core/plugin/egress.ts"
-import { excerpt } from "../../../../core/plugin/secrets-excerpt.ts"
+import { type Egress, excerpt, isTextTooDeep, type OpenSocket } from "../../../../core/plugin/index.ts"
 import type { Endpoint } from "../config.ts"
 import { readObject } from "../wire/values.ts"
 import { waitAfter } from "./backoff.ts"

@@ -1,7 +1,5 @@
 import { Clock, Effect, Predicate, Redacted, Result } from "effect"
-import { tooDeep } from "../../../../core/model/nesting.ts"
-import type { Egress, HttpResponse } from "../../../../core/plugin/egress.ts"
-import { excerpt } from "../../../../core/plugin/secrets-excerpt.ts"
+import { type Egress, excerpt, type HttpResponse, retryAfterMs, tooDeep } from "../../../../core/plugin/index.ts"
 import type { Endpoint } from "../config.ts"
 import { Allowance } from "./allowance.ts"
 import { MAX_ANSWER_NESTING, parseBody, releaseBody, TOO_DEEP } from "./body.ts"
@@ -38,12 +36,9 @@ const QUOTED_BYTES = 200
 /** These tell the cause, whatever the body says. */
 const NAMED_STATUSES = new Set([401, 403, 429])
 
-const retryAfter = (response: HttpResponse, now: number): number | undefined => {
-  const text = response.headers["retry-after"]
-  if (text === undefined) return undefined
-  const ms = /^\d+(\.\d+)?$/.test(text.trim()) ? Number(text) * 1000 : Date.parse(text) - now
-  return Number.isFinite(ms) && ms > 0 ? ms : undefined
-}
+/** A wait that is already over counts as none. */
+const retryAfter = ({ headers }: HttpResponse, now: number): number | undefined =>
+  retryAfterMs(headers["retry-after"], now, { isLenient: true }) || undefined
 
 const parse = (body: Uint8Array): unknown => parseBody(Buffer.from(body.buffer, body.byteOffset, body.byteLength))
 

@@ -1,7 +1,5 @@
 import { Predicate } from "effect"
-import { jsonSize } from "../../../../core/model/json-size.ts"
-import { isTextTooDeep, tooDeep } from "../../../../core/model/nesting.ts"
-import { tooLarge } from "../../../../core/model/resource.ts"
+import { isTextTooDeep, jsonSize, tooDeep, tooLarge } from "../../../../core/plugin/index.ts"
 import { splitDeclarations } from "./solidity.ts"
 
 /** The keys under which tools keep an ABI: artifacts, the metadata of solc, the API of Etherscan. */

@@ -1,6 +1,5 @@
 import { Schema } from "effect"
-import type { Problem } from "../../../../core/model/problem.ts"
-import { isListReference, ListReference } from "../../../../core/plugin/lists.ts"
+import { isListReference, ListReference, type Problem } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 
 /** One address or several, or the members of a list. */

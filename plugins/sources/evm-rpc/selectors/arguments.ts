@@ -1,8 +1,8 @@
 import { Schema } from "effect"
 import { keccak256, stringToHex } from "viem/utils"
-import { ListReference } from "../../../../core/plugin/lists.ts"
-import { isWord, type NamedParameter } from "../wire/abi.ts"
+import { ListReference } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
+import { isWord, type NamedParameter } from "../wire/abi.ts"
 
 const Value = Schema.Union([Schema.String, Schema.Finite, Schema.Boolean])
 

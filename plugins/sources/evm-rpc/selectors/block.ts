@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import type { SelectorDescription } from "../../../../core/plugin/index.ts"
 import { HASH } from "../wire/abi.ts"
 import { blockFields } from "./fields.ts"
 

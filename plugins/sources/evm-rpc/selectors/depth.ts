@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import type { RecordType } from "../../../../core/model/fields.ts"
+import type { RecordType } from "../../../../core/plugin/index.ts"
 
 /** Whether a selector sees only transactions, or also what contracts do inside them. That needs traces. */
 export const Depth = Schema.Literals(["transaction", "any"])

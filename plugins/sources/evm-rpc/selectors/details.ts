@@ -1,7 +1,5 @@
 import { Schema } from "effect"
-import type { FieldHints, FieldType, RecordType } from "../../../../core/model/fields.ts"
-import type { Problem } from "../../../../core/model/problem.ts"
-import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import type { FieldHints, FieldType, Problem, RecordType, SelectorDescription } from "../../../../core/plugin/index.ts"
 import { UINT256 } from "../wire/abi.ts"
 import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
 

@@ -1,7 +1,5 @@
 import { Schema } from "effect"
-import type { Fields } from "../../../../core/model/fields.ts"
-import type { Problem } from "../../../../core/model/problem.ts"
-import { ListReference } from "../../../../core/plugin/lists.ts"
+import { type Fields, ListReference, type Problem } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { Factory, readFactory, type WatchedFactory } from "./factory.ts"
 

@@ -1,6 +1,5 @@
 import { Schema } from "effect"
-import { MAX_PROBLEMS, type Problem } from "../../../../core/model/problem.ts"
-import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import { MAX_PROBLEMS, type Problem, type SelectorDescription } from "../../../../core/plugin/index.ts"
 import { formName, recordOfAny } from "../wire/abi.ts"
 import { ArgumentFilter } from "./arguments.ts"
 import { Contracts, isFactory, readContracts, type WatchedContracts } from "./factory.ts"

@@ -1,8 +1,12 @@
 import { Schema } from "effect"
 import { keccak256, stringToHex } from "viem/utils"
-import { firstProblems, type Problem, under } from "../../../../core/model/problem.ts"
-import type { ListUse } from "../../../../core/plugin/lists.ts"
-import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import {
+  firstProblems,
+  type ListUse,
+  type Problem,
+  type SelectorDescription,
+  under,
+} from "../../../../core/plugin/index.ts"
 import { recordOf } from "../wire/abi.ts"
 import { Addresses, readAddresses } from "./addresses.ts"
 import { ArgumentFilter } from "./arguments.ts"

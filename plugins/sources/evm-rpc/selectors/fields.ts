@@ -1,4 +1,4 @@
-import type { RecordType } from "../../../../core/model/fields.ts"
+import type { RecordType } from "../../../../core/plugin/index.ts"
 import { HASH } from "../wire/abi.ts"
 
 /** The transaction of an event. */

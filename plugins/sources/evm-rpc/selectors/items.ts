@@ -1,5 +1,5 @@
 import { Predicate, Schema } from "effect"
-import type { Problem } from "../../../../core/model/problem.ts"
+import type { Problem } from "../../../../core/plugin/index.ts"
 import { type NamedParameter, nameParameters, parameterProblems } from "../wire/abi.ts"
 import { entriesOf, looksLikeJson } from "./abi-entries.ts"
 import { readJsonItem } from "./json-abi.ts"

@@ -1,8 +1,8 @@
-import { isListReference, type ListUse, type ListViews } from "../../../../core/plugin/lists.ts"
-import type { NamedParameter } from "../wire/abi.ts"
+import { isListReference, type ListUse, type ListViews } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
-import { topicOf } from "./arguments.ts"
+import type { NamedParameter } from "../wire/abi.ts"
 import { areDigits } from "../wire/values.ts"
+import { topicOf } from "./arguments.ts"
 
 /** The lists of a parsed selector. A field that names one is parsed as "any", and its list is tested afterwards. */
 export interface WithLists {

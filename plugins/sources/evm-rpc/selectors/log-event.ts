@@ -1,6 +1,5 @@
 import { toEventSelector, toEventSignature } from "viem/utils"
-import type { Problem } from "../../../../core/model/problem.ts"
-import { isListReference } from "../../../../core/plugin/lists.ts"
+import { isListReference, type Problem } from "../../../../core/plugin/index.ts"
 import type { NamedParameter } from "../wire/abi.ts"
 import { type ArgumentFilter, topicOf } from "./arguments.ts"
 import type { Item } from "./items.ts"

@@ -1,6 +1,5 @@
 import { Schema } from "effect"
-import type { Problem } from "../../../../core/model/problem.ts"
-import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import type { Problem, SelectorDescription } from "../../../../core/plugin/index.ts"
 import { UINT256 } from "../wire/abi.ts"
 import { Depth, originFields } from "./depth.ts"
 import { blockFields, transactionFields } from "./fields.ts"

@@ -1,6 +1,5 @@
 import { Schema } from "effect"
-import type { Problem } from "../../../../core/model/problem.ts"
-import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import type { Problem, SelectorDescription } from "../../../../core/plugin/index.ts"
 import { blockDescription, BlockSelector, type WatchedBlocks } from "./block.ts"
 import { CallSelector, describeCalls, readCalls, type WatchedCalls } from "./call.ts"
 import { describeDetails, includeKey, readsKey } from "./details.ts"

@@ -1,12 +1,10 @@
 import { Schema } from "effect"
-import { durationMs } from "../../../../core/model/duration.ts"
-import type { Problem } from "../../../../core/model/problem.ts"
-import type { SelectorDescription } from "../../../../core/plugin/source.ts"
-import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
-import type { StateRequest } from "./reads/request.ts"
+import { durationMs, type Problem, type SelectorDescription } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { columnsOf, Each, readEach, type Row, type WatchedMembers } from "./each.ts"
 import { blockFields } from "./fields.ts"
+import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
+import type { StateRequest } from "./reads/request.ts"
 
 /** What contracts answer at regular blocks. */
 export const StateSelector = Schema.Struct({

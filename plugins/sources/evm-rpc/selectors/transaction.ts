@@ -1,7 +1,5 @@
 import { Schema } from "effect"
-import type { RecordType } from "../../../../core/model/fields.ts"
-import type { Problem } from "../../../../core/model/problem.ts"
-import type { SelectorDescription } from "../../../../core/plugin/source.ts"
+import type { Problem, RecordType, SelectorDescription } from "../../../../core/plugin/index.ts"
 import { UINT256 } from "../wire/abi.ts"
 import { Addresses, readAddresses } from "./addresses.ts"
 import { blockFields, transactionFields } from "./fields.ts"

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { Answers } from "../../../../core/plugin/answers.ts"
+import type { Answers } from "../../../../core/plugin/index.ts"
 import type { DueSample } from "./due-sample.ts"
 import type { Fork } from "./fork.ts"
 import { decodeSample, type Sample, sampleKey } from "./sample.ts"

@@ -1,4 +1,4 @@
-import type { StoredAnswer } from "../../../../core/plugin/answers.ts"
+import type { StoredAnswer } from "../../../../core/plugin/index.ts"
 import type { Header } from "../wire/header.ts"
 
 export type SampleBlock = Pick<Header, "number" | "hash" | "timestamp">

@@ -1,19 +1,25 @@
 import { Effect } from "effect"
-import { compareCursors, type Cursor, isAfter, nextOf } from "../../../../core/model/cursor.ts"
-import type { Skipped, SourceBatch } from "../../../../core/plugin/source.ts"
+import {
+  compareCursors,
+  type Cursor,
+  isAfter,
+  nextOf,
+  type Skipped,
+  type SourceBatch,
+} from "../../../../core/plugin/index.ts"
+import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import type { ReadBatch } from "../reading/batches.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { isBlock } from "../reading/gaps.ts"
-import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import type { Header } from "../wire/header.ts"
 import { type DueSample, sampleCursor } from "./due-sample.ts"
 import { Fork } from "./fork.ts"
+import { linkPrevious, sampleBefore } from "./previous-samples.ts"
 import { SampleReader, type Wanted } from "./sample-reader.ts"
 import { encodeSample, type Sample } from "./sample.ts"
 import { countSampled, sampledBeforeEnd, sampledBlocks, usualDistance } from "./sampled-blocks.ts"
-import { linkPrevious, sampleBefore } from "./previous-samples.ts"
 
 /** Headers that are kept from when they are first seen, enough for half an hour of 200 ms blocks. */
 const KEPT_HEADERS = 10_000

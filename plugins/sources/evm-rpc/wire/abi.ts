@@ -1,5 +1,5 @@
 import type { AbiEvent, AbiParameter } from "viem"
-import type { FieldType, RecordType } from "../../../../core/model/fields.ts"
+import type { FieldType, RecordType } from "../../../../core/plugin/index.ts"
 
 /** An ABI parameter in which every name is given, at every depth. */
 export interface NamedParameter {

@@ -1,6 +1,6 @@
 import type { AbiParameter } from "viem"
 import { decodeAbiParameters } from "viem/utils"
-import { type Fields, type FieldValue, FORM } from "../../../../core/model/fields.ts"
+import { type Fields, type FieldValue, FORM } from "../../../../core/plugin/index.ts"
 import { formName, isWord, itemType, type NamedParameter } from "./abi.ts"
 import { areDigits } from "./values.ts"
 

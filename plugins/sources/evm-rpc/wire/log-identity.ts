@@ -1,6 +1,6 @@
 import { hash } from "node:crypto"
 import { Predicate } from "effect"
-import type { JsonObject } from "../../../../core/model/fields.ts"
+import type { JsonObject } from "../../../../core/plugin/index.ts"
 import { compareLogs, type Log, transactionOf } from "./logs.ts"
 
 /** Identifies a log across nodes. Its index cannot, because only some nodes count system transactions. */

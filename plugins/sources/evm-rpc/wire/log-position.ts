@@ -1,4 +1,4 @@
-import type { Cursor } from "../../../../core/model/cursor.ts"
+import type { Cursor } from "../../../../core/plugin/index.ts"
 
 /** The cursor's `secondary` for log 0. Lower values are for the block and its transactions. */
 export const FIRST_LOG = 2 ** 20

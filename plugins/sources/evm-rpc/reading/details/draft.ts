@@ -1,7 +1,6 @@
-import { type Fields, type FieldValue, UNREAD } from "../../../../../core/model/fields.ts"
-import type { SourceEvent } from "../../../../../core/plugin/source.ts"
-import type { BlockId } from "../state/block-proof.ts"
+import { type Fields, type FieldValue, type SourceEvent, UNREAD } from "../../../../../core/plugin/index.ts"
 import type { DetailedInterest } from "../../routing/details.ts"
+import type { BlockId } from "../state/block-proof.ts"
 
 /** An event for one interest, while its details are fetched. */
 export interface Draft {

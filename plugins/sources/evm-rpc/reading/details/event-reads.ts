@@ -1,9 +1,9 @@
 import { Effect } from "effect"
-import type { FieldValue } from "../../../../../core/model/fields.ts"
+import type { FieldValue } from "../../../../../core/plugin/index.ts"
+import type { Unread } from "../../selectors/reads/request.ts"
 import type { Chain } from "../chain.ts"
 import type { EventAnswer } from "../state/read-check.ts"
 import { readState } from "../state/reader.ts"
-import type { Unread } from "../../selectors/reads/request.ts"
 import { byBlock, contractOf, type Draft, fieldAt } from "./draft.ts"
 
 /** One stored answer per block holds the reads of all its events, as a list of request keys with their answers. */

@@ -1,6 +1,5 @@
 import { Clock, Effect } from "effect"
-import { UNREAD } from "../../../../../core/model/fields.ts"
-import type { SourceRefused } from "../../../../../core/plugin/error.ts"
+import { type SourceRefused, UNREAD } from "../../../../../core/plugin/index.ts"
 import { waitAfter } from "../../rpc/backoff.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes } from "../../rpc/nodes.ts"

@@ -1,15 +1,14 @@
 import { Effect } from "effect"
-import type { Fields } from "../../../../../core/model/fields.ts"
-import type { SourceRefused } from "../../../../../core/plugin/error.ts"
+import type { Fields, SourceRefused } from "../../../../../core/plugin/index.ts"
+import type { RpcFailure } from "../../rpc/errors.ts"
+import type { Nodes } from "../../rpc/nodes.ts"
+import { stateRequest, type Unread } from "../../selectors/reads/request.ts"
+import { outputDecoder } from "../../selectors/reads/values.ts"
+import { nameParameters } from "../../wire/abi.ts"
 import { fetchLatestHeader } from "../block-reads.ts"
 import type { BlockId } from "../state/block-proof.ts"
 import type { ReadBlock } from "../state/node-reader.ts"
 import { readState } from "../state/reader.ts"
-import { stateRequest, type Unread } from "../../selectors/reads/request.ts"
-import { outputDecoder } from "../../selectors/reads/values.ts"
-import type { RpcFailure } from "../../rpc/errors.ts"
-import type { Nodes } from "../../rpc/nodes.ts"
-import { nameParameters } from "../../wire/abi.ts"
 
 const MAX_CACHED = 10_000
 const MAX_TEXT = 100

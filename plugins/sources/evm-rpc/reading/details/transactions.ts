@@ -1,5 +1,5 @@
 import { Array as Arrays, Effect } from "effect"
-import type { Fields } from "../../../../../core/model/fields.ts"
+import type { Fields } from "../../../../../core/plugin/index.ts"
 import type { Answer } from "../../rpc/client.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import { optionalInteger, optionalQuantity } from "../../wire/optional.ts"

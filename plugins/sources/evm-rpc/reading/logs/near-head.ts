@@ -1,5 +1,5 @@
 import { Effect, Result } from "effect"
-import type { SourceRefused } from "../../../../../core/plugin/error.ts"
+import type { SourceRefused } from "../../../../../core/plugin/index.ts"
 import { type LogFilter, passes } from "../../routing/log-filter.ts"
 import type { LogRouting } from "../../routing/log-routing.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"

@@ -1,6 +1,5 @@
 import { Clock, Effect } from "effect"
-import { compareCursors, type Cursor } from "../../../../../core/model/cursor.ts"
-import type { Finding, Interest } from "../../../../../core/plugin/source.ts"
+import { compareCursors, type Cursor, type Finding, type Interest } from "../../../../../core/plugin/index.ts"
 import type { DetailedInterest } from "../../routing/details.ts"
 import type { Routing } from "../../routing/routing.ts"
 import type { StateRoute } from "../../routing/state-route.ts"

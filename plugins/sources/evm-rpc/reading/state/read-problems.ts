@@ -1,6 +1,6 @@
-import type { Finding } from "../../../../../core/plugin/source.ts"
-import type { Read } from "../../selectors/reads/read.ts"
+import type { Finding } from "../../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../../shared/evm-address.ts"
+import type { Read } from "../../selectors/reads/read.ts"
 
 /** Why a read has no value. With `doubtful` it has one, but the answer looks like that of another type. */
 export type Fault = "reverted" | "empty" | "misfit" | "doubtful"

@@ -1,11 +1,11 @@
 import { Effect, Result } from "effect"
-import type { SourceRefused } from "../../../../../core/plugin/error.ts"
+import type { SourceRefused } from "../../../../../core/plugin/index.ts"
 import { isTransient, RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
+import type { StateAnswers, StateRequest, Unread } from "../../selectors/reads/request.ts"
 import { earlierBlocks } from "./earlier-blocks.ts"
 import { type ReadBlock, readOnNode } from "./node-reader.ts"
 import { exceedsLimit, hasDropped, lacksState } from "./refusals.ts"
-import type { StateAnswers, StateRequest, Unread } from "../../selectors/reads/request.ts"
 
 const BLOCKS_AT_ONCE = 4
 

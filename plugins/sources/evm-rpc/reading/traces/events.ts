@@ -1,7 +1,13 @@
 import { Effect } from "effect"
-import { compareCursors, type Cursor, isAfter } from "../../../../../core/model/cursor.ts"
-import type { SourceRefused } from "../../../../../core/plugin/error.ts"
-import type { Skipped, SourceBatch, SourceEvent } from "../../../../../core/plugin/source.ts"
+import {
+  compareCursors,
+  type Cursor,
+  isAfter,
+  type Skipped,
+  type SourceBatch,
+  type SourceEvent,
+  type SourceRefused,
+} from "../../../../../core/plugin/index.ts"
 import { timeOf } from "../../routing/log-events.ts"
 import type { Routing } from "../../routing/routing.ts"
 import type { TraceRouting, Transfer, TransferRouting } from "../../routing/trace-routing.ts"

@@ -1,5 +1,5 @@
 import { Clock, Effect, Option, Result, Schema } from "effect"
-import type { Skipped } from "../../../../../core/plugin/source.ts"
+import type { Skipped } from "../../../../../core/plugin/index.ts"
 import type { Routing } from "../../routing/routing.ts"
 import type { TraceRouting } from "../../routing/trace-routing.ts"
 import { waitAfter } from "../../rpc/backoff.ts"

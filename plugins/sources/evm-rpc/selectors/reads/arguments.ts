@@ -1,8 +1,7 @@
 import { Predicate } from "effect"
-import type { FieldType, FieldValue } from "../../../../../core/model/fields.ts"
-import type { Problem } from "../../../../../core/model/problem.ts"
-import { topicOf } from "../arguments.ts"
+import type { FieldType, FieldValue, Problem } from "../../../../../core/plugin/index.ts"
 import { itemType, type NamedParameter, recordOf } from "../../wire/abi.ts"
+import { topicOf } from "../arguments.ts"
 
 /** The names that may follow `$`, with their types. Null stands for text, which is checked when it is used. */
 export interface Placeholders {

@@ -1,13 +1,13 @@
 import type { AbiParameter } from "viem"
 import { toFunctionSelector } from "viem/utils"
-import type { Problem } from "../../../../../core/model/problem.ts"
+import type { Problem } from "../../../../../core/plugin/index.ts"
+import { type NamedParameter, nameParameters, parameterProblems } from "../../wire/abi.ts"
 import { entriesOf, looksLikeJson } from "../abi-entries.ts"
 import { readItems, type Signature } from "../items.ts"
 import { type JsonItem, readParameters } from "../json-abi.ts"
 import { DeclaredTypes, ParameterReader } from "../parameters.ts"
 import { expectedSignature, orMessage } from "../signatures.ts"
 import { Tokens } from "../solidity.ts"
-import { type NamedParameter, nameParameters, parameterProblems } from "../../wire/abi.ts"
 
 /** The function that a read calls. */
 export interface ReadFunction {

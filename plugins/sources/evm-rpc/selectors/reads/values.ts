@@ -1,4 +1,4 @@
-import type { FieldValue } from "../../../../../core/model/fields.ts"
+import type { FieldValue } from "../../../../../core/plugin/index.ts"
 import { isWord, type NamedParameter } from "../../wire/abi.ts"
 import { compileArguments } from "../../wire/decode.ts"
 import { compileFit } from "../../wire/fit.ts"
