@@ -1,8 +1,10 @@
 import { Context, Effect, Latch, Redacted, Result } from "effect"
-import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
 import { repeatForever } from "../base/repeat-forever.ts"
+import { Signal } from "../base/signal.ts"
+import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
 import { isSecretReference, Secrets } from "../plugin/secrets.ts"
 import { Storage } from "../storage/storage.ts"
+import { Placement } from "./advice.ts"
 import { Cluster } from "./cluster.ts"
 import { makeDeadServerCheck } from "./dead-servers.ts"
 import { makeServerHolder, serverOf } from "./holder.ts"
@@ -17,9 +19,7 @@ import { listServers, makeOperations } from "./operations.ts"
 import { checkSecret, type ClusterOptions, parseAddress, parseListen, refusedOption } from "./options.ts"
 import { Parts } from "./parts.ts"
 import { makePeers } from "./peers.ts"
-import { Placement } from "./advice.ts"
 import { makeTransport } from "./transport.ts"
-import { Trigger } from "./trigger.ts"
 
 /** How long the start waits to learn about the other servers. */
 const JOIN_WAIT = "1 second"
@@ -52,10 +52,10 @@ export const join = Effect.fnUntraced(function* ({ address, listen = address, se
   const advertised = yield* valid("address", parseAddress(address))
   const listenAt = yield* valid("listen", parseListen(listen))
   const holder = makeServerHolder(address)
-  const leasesRead = new Trigger()
+  const leasesRead = new Signal()
 
   const transport = yield* makeTransport(address, listenAt, yield* followSecret(secret))
-  const leases = yield* watchLeases(storage, holder, leasesRead.fire)
+  const leases = yield* watchLeases(storage, holder, leasesRead.notify)
   const peers = yield* makePeers(address, transport, leases.refreshSoon)
   const self = yield* makeLocalServer(holder, leases, peers)
   const parts = { self, peers, leases, transport }

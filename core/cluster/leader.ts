@@ -1,11 +1,11 @@
 import { Clock, Effect } from "effect"
+import { Signal } from "../base/signal.ts"
 import { isGone } from "../storage/holder.ts"
+import { type Placeable, plan, TOLERANCE } from "./assign-networks.ts"
 import { candidatesFor } from "./local-server.ts"
 import { Claim, Move } from "./messages.ts"
 import { Parts } from "./parts.ts"
 import type { Member } from "./peers.ts"
-import { type Placeable, plan, TOLERANCE } from "./assign-networks.ts"
-import { Trigger } from "./trigger.ts"
 
 const REBALANCING_MS = 10_000
 
@@ -35,7 +35,7 @@ export const makeLeader = Effect.gen(function* () {
   const { self, leases, transport } = yield* Parts
   const scope = yield* Effect.scope
   /** The moves in progress. `startNow` starts one that still waits for its turn. */
-  const moving = new Map<string, { readonly to: string; readonly startNow: Trigger }>()
+  const moving = new Map<string, { readonly to: string; readonly startNow: Signal }>()
   /** Failed moves and claims, as `SERVER NETWORK`. A move may have failed because of its owner, so it rules out no claim. */
   const failed = { moves: new Set<string>(), claims: new Set<string>() }
   let lineup = ""
@@ -83,7 +83,7 @@ export const makeLeader = Effect.gen(function* () {
   return Effect.gen(function* () {
     const now = yield* Clock.currentTimeMillis
     // Its owner has stopped or crashed since the move was planned.
-    for (const [id, { startNow }] of moving) if (leases.holderOf(id) === null) startNow.fire()
+    for (const [id, { startNow }] of moving) if (leases.holderOf(id) === null) startNow.notify()
     // A crash on this host can be known before the connection breaks.
     const members = self.members().filter(({ holder }) => !isGone(holder))
     const current = members.map((one) => [one.holder, one.present, one.draining, one.networks.size, one.reaches]).join()
@@ -108,7 +108,7 @@ export const makeLeader = Effect.gen(function* () {
         continue
       }
       count(to)
-      const startNow = new Trigger()
+      const startNow = new Signal()
       moving.set(id, { to, startNow })
       const itsTurn = server === null ? Effect.void : startNow.wait(PACE_MS * planned++)
       yield* Effect.forkIn(Effect.andThen(itsTurn, move(id, server, to)), scope)

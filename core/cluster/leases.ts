@@ -1,10 +1,10 @@
 import { Effect, Latch } from "effect"
 import type { SqlClient } from "effect/sql/SqlClient"
-import { elapsedMs, type Instant, instant, type Presence } from "../ownership/held-lease.ts"
+import { Signal } from "../base/signal.ts"
+import { elapsedMs, instant, type Instant, type Presence } from "../ownership/held-lease.ts"
 import { type LeaseRow, lockPresence, readLeases, revoke, revokeIfAbsent } from "../storage/cluster/leases.ts"
 import type { ClusterStorage } from "../storage/operations/cluster.ts"
 import { reconnecting } from "./reconnecting.ts"
-import { Trigger } from "./trigger.ts"
 
 const READ_EVERY_MS = 400
 
@@ -18,7 +18,7 @@ const untilDone = (done: Latch.Latch) => Effect.asVoid(Effect.timeoutOption(done
 
 /** Keeps the database session that shows this server to be alive, and reads all leases over it. */
 export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage, self: string, onRead: () => void) {
-  const trigger = new Trigger()
+  const readNow = new Signal()
   let rows: ReadonlyMap<string, LeaseRow> = new Map()
   let current: { readonly sql: SqlClient; readonly confirmedAt: Instant } | null = null
   /** Opens when a read that has not begun yet is over. */
@@ -43,14 +43,14 @@ export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage,
     )
     while (true) {
       yield* Effect.andThen(read(sql), working)
-      yield* trigger.wait(READ_EVERY_MS)
+      yield* readNow.wait(READ_EVERY_MS)
     }
   })
   yield* Effect.forkScoped(reconnecting(storage, "this server delivers nothing", keep))
 
   const refresh = Effect.suspend(() => {
     const done = nextRead
-    trigger.fire()
+    readNow.notify()
     return untilDone(done)
   })
   const session = () => (current !== null && elapsedMs(current.confirmedAt) < PRESENCE_MS ? current.sql : null)
@@ -69,7 +69,7 @@ export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage,
     refresh,
     /** Like `refresh`, but waits for the next regular read. A read for each claim would slow a take-over down. */
     untilNextRead: Effect.suspend(() => untilDone(nextRead)),
-    refreshSoon: trigger.fire,
+    refreshSoon: readNow.notify,
     revoke: (holder: string) => Effect.flatMap(confirmed, (sql) => revoke(sql, holder)),
     /** Ends the leases of a holder that has no session, once it can no longer start an attempt. */
     revokeIfAbsent: (holder: string, isStillDead: () => boolean) =>

@@ -1,10 +1,10 @@
 import { Clock, Effect, FiberMap, Result } from "effect"
 import { repeatForever } from "../base/repeat-forever.ts"
+import { Signal } from "../base/signal.ts"
 import { serverOf } from "./holder.ts"
 import { Changed, GetReport, type NetworkReport, type Report } from "./messages.ts"
 import { isRefusal } from "./tls.ts"
 import type { Transport } from "./transport.ts"
-import { Trigger } from "./trigger.ts"
 
 /** A server that answers, as of its last report. */
 export interface Member extends Omit<Report, "networks"> {
@@ -29,7 +29,7 @@ export interface Peer {
   problem: string | null
   /** Whether nothing listens at its address. */
   refuses: boolean
-  readonly announce: Trigger
+  readonly announce: Signal
 }
 
 const POLL_MS = 1_000
@@ -63,7 +63,7 @@ export const makePeers = Effect.fnUntraced(function* (self: string, transport: T
     const isNew = peer.member?.holder !== holder
     Object.assign(peer, { member: memberOf(peer.address, answer.success), since, problem: null, refuses: false })
     if (!isNew) return
-    peer.announce.fire()
+    peer.announce.notify()
     onChange()
     yield* Effect.logInfo(`connected to server ${peer.address}`)
   })
@@ -84,7 +84,7 @@ export const makePeers = Effect.fnUntraced(function* (self: string, transport: T
   const add = Effect.fnUntraced(function* (address: string) {
     if (address === self || peers.has(address)) return
     const since = clock.currentTimeMillisUnsafe()
-    const peer: Peer = { address, since, member: null, problem: null, refuses: false, announce: new Trigger() }
+    const peer: Peer = { address, since, member: null, problem: null, refuses: false, announce: new Signal() }
     peers.set(address, peer)
     yield* FiberMap.run(fibers, address, follow(peer))
   })
@@ -105,7 +105,7 @@ export const makePeers = Effect.fnUntraced(function* (self: string, transport: T
     /** Asks a server for its report now. */
     refresh,
     /** Has the others read this server's report and the leases again. */
-    announce: () => peers.forEach((peer) => peer.announce.fire()),
+    announce: () => peers.forEach((peer) => peer.announce.notify()),
     /** Follows these servers. Others are forgotten once they stop answering. */
     track: Effect.fnUntraced(function* (addresses: ReadonlySet<string>) {
       for (const address of addresses) yield* add(address)

@@ -1,4 +1,5 @@
 import { Cause, Effect, Exit, Fiber, type Tracer } from "effect"
+import { errorText } from "../base/error-text.ts"
 import { type DeliveryError, Transient } from "../plugin/error.ts"
 import { inSpan, isTraced, type SpanOptions } from "../plugin/tracing.ts"
 import type { DeadCause } from "../storage/dead-letter.ts"
@@ -56,7 +57,7 @@ const failureOf = (cause: Cause.Cause<DeliveryError>): DeliveryError => {
   if (failure._tag === "Some") return failure.value
   if (Cause.hasInterruptsOnly(cause)) return new Transient({ reason: "the sink interrupted its own attempt" })
   const error = Cause.squash(cause)
-  return new Transient({ reason: `defect in the sink: ${error instanceof Error ? error.message : String(error)}` })
+  return new Transient({ reason: `defect in the sink: ${errorText(error)}` })
 }
 
 let lastAttemptAt = -Infinity

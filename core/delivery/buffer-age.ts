@@ -1,7 +1,5 @@
 import { Clock, Effect } from "effect"
-import { Storage } from "../storage/storage.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 
 /** How long a reading stays valid while the worker makes progress. */
 const STALE_MS = 1_000
@@ -11,8 +9,7 @@ const STALE_MS = 1_000
  * `refresh` as it proceeds. A refresh is one index lookup, however large the backlog.
  */
 export const makeBufferAge = Effect.fnUntraced(function* (sink: string) {
-  const storage = yield* Storage
-  const { network, status } = yield* OwnedNetwork
+  const { network, storage } = yield* OwnedNetwork
   const clock = yield* Clock.Clock
   let writtenAt: number | null = null
   let readAt = Number.NEGATIVE_INFINITY
@@ -22,7 +19,6 @@ export const makeBufferAge = Effect.fnUntraced(function* (sink: string) {
       if (writtenAt !== null && now - readAt < STALE_MS) return Effect.void
       readAt = now
       return storage.oldestOwed(network, sink).pipe(
-        untilStored(status),
         Effect.map((oldest) => {
           writtenAt = oldest
         }),

@@ -10,9 +10,10 @@ import {
   retractionId,
   type SinkEvent,
 } from "../model/sink-event.ts"
+import type { RetryingStorage } from "../ownership/until-stored.ts"
 import type { StorageError } from "../storage/error.ts"
 import { generationOfRow } from "../storage/generation.ts"
-import type { DeliveryRow, Storage } from "../storage/storage.ts"
+import type { DeliveryRow } from "../storage/storage.ts"
 
 /** What a message is made of: an undelivered row or a dead letter. */
 export type Row = Pick<DeliveryRow, "seq" | "network" | "monitor" | "matchId" | "life" | "kind" | "payload" | "event">
@@ -62,7 +63,7 @@ export const mayReopen = ({ kind, payload }: Row): boolean => kind === "retracte
  * retracted too, or if the alert has resolved again since.
  */
 export const reopenedBy = Effect.fnUntraced(function* (
-  storage: Storage["Service"],
+  storage: RetryingStorage,
   { network, monitor, payload }: Row,
 ): Effect.fn.Return<Match | undefined, StorageError> {
   const { alert } = JSON.parse(payload) as Match

@@ -1,12 +1,11 @@
 import { Clock, Context, Effect, Latch, Random, Semaphore, Stream } from "effect"
-import { type DeliveryError, RateLimited, Transient } from "../plugin/error.ts"
-import type { DeadRetraction } from "../storage/dead-letter.ts"
-import { type DeliveryRow, Storage } from "../storage/storage.ts"
-import { retryAfterOf } from "./attempts.ts"
-import { backoffMs } from "./backoff.ts"
+import { retryDelayMs } from "../model/policy.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
+import { type DeliveryError, RateLimited, Transient } from "../plugin/error.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
-import { untilStored } from "../ownership/until-stored.ts"
+import type { DeadRetraction } from "../storage/dead-letter.ts"
+import type { DeliveryRow } from "../storage/storage.ts"
+import { retryAfterOf } from "./attempts.ts"
 import { deadRetractionsOf, isResendable } from "./dead-retractions.ts"
 
 /**
@@ -57,13 +56,8 @@ const heldBackBy = (error: DeliveryError): DeliveryError => {
     : new Transient({ reason })
 }
 
-export const makeResender = (
-  sink: string,
-  resend: Resend,
-  context: Context.Context<Storage | OwnedNetwork>,
-): Resender => {
-  const storage = Context.get(context, Storage)
-  const { network, status, sinkHandle } = Context.get(context, OwnedNetwork)
+export const makeResender = (sink: string, resend: Resend, context: Context.Context<OwnedNetwork>): Resender => {
+  const { network, storage, sinkHandle } = Context.get(context, OwnedNetwork)
   const handle = sinkHandle(sink)
   const exclusively = Semaphore.makeUnsafe(1).withPermits(1)
   const refreshed = Latch.makeUnsafe(false)
@@ -81,12 +75,7 @@ export const makeResender = (
 
   const load = Effect.gen(function* () {
     const loading = version
-    const found = yield* deadRetractionsOf(network, sink).pipe(
-      Stream.filter(isResendable),
-      Stream.runCollect,
-      Effect.provideService(Storage, storage),
-      untilStored(status),
-    )
+    const found = yield* deadRetractionsOf(storage, network, sink).pipe(Stream.filter(isResendable), Stream.runCollect)
     // New failures may be a new outage.
     if (found.some(({ seq, died }) => backlog.get(seq)?.died !== died)) acceptsMatches = false
     backlog = new Map(found.map((retraction) => [retraction.seq, retraction]))
@@ -154,7 +143,7 @@ export const makeResender = (
       if (loadedVersion !== version) yield* exclusively(load)
       for (let rounds = 1; backlog.size > 0; rounds++) {
         const retryAfter = lastFailed === null ? null : retryAfterOf(lastFailed.error)
-        yield* Effect.sleep(backoffMs(TIMER, rounds, yield* Random.next, retryAfter))
+        yield* Effect.sleep(retryDelayMs(TIMER, rounds, yield* Random.next, retryAfter))
         yield* round(runtime)
       }
       yield* refreshed.await

@@ -1,10 +1,13 @@
 import { Clock, Context, Effect, Random, type Tracer } from "effect"
-import type { Retry } from "../model/policy.ts"
+import { type Retry, retryDelayMs } from "../model/policy.ts"
 import { type ResetEvent, resetId, type SinkEvent } from "../model/sink-event.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { type DeliveryError, Transient } from "../plugin/error.ts"
 import type { Delivery } from "../plugin/sink.ts"
 import type { SpanOptions } from "../plugin/tracing.ts"
-import { type Outcome, Storage } from "../storage/storage.ts"
+import type { SinkRuntime } from "../sinks/sink-handle.ts"
+import { isUnauthorized } from "../sinks/sink-secret.ts"
+import type { Outcome } from "../storage/storage.ts"
 import {
   attemptOnce,
   type Dead,
@@ -16,15 +19,10 @@ import {
   reasonOf,
   retryAfterOf,
 } from "./attempts.ts"
-import { backoffMs } from "./backoff.ts"
 import { isTransient } from "./dead-retractions.ts"
 import type { Draining } from "./draining.ts"
 import { mayReopen, type Message, messageOf, reopenedBy, type Row } from "./message.ts"
-import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { makeResender, type Resend, type Resender } from "./resender.ts"
-import type { SinkRuntime } from "../sinks/sink-handle.ts"
-import { isUnauthorized } from "../sinks/sink-secret.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 
 /** The attempts of a delivery. The sender updates it as it goes, so that it also holds after an interruption. */
 export interface Progress {
@@ -85,10 +83,9 @@ const deadOf = (failure: DeliveryError, { secret }: SinkRuntime): Dead => {
   return { ...dead, cause: secret !== undefined && isUnauthorized(failure) ? secret.cause : "permanent" }
 }
 
-export const makeSender = (sink: string, context: Context.Context<Storage | OwnedNetwork>): Sender => {
-  const storage = Context.get(context, Storage)
+export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>): Sender => {
   const clock = Context.get(context, Clock.Clock)
-  const { network, owner, lease, status, metrics, sinkHandle, onGone } = Context.get(context, OwnedNetwork)
+  const { network, owner, lease, storage, metrics, sinkHandle, onGone } = Context.get(context, OwnedNetwork)
   const handle = sinkHandle(sink)
 
   const spanOf = (
@@ -129,10 +126,7 @@ export const makeSender = (sink: string, context: Context.Context<Storage | Owne
   }
 
   const reopeningMessageOf = (row: Row) =>
-    reopenedBy(storage, row).pipe(
-      untilStored(status),
-      Effect.map((reopens): Message => ({ ...messageOf([row]), reopens })),
-    )
+    reopenedBy(storage, row).pipe(Effect.map((reopens): Message => ({ ...messageOf([row]), reopens })))
 
   /** Resends failed retractions before an attempt to deliver matches; null if there is nothing to do. */
   const resendBefore = (rows: ReadonlyArray<Row>, runtime: SinkRuntime, isLast: boolean, options: SendOptions) => {
@@ -185,7 +179,7 @@ export const makeSender = (sink: string, context: Context.Context<Storage | Owne
       }
       const dead = deadOf(failure, runtime)
       if (dead.cause !== "transient" || attempt >= retry.maxAttempts) return dead
-      const waitMs = backoffMs(retry, attempt, yield* Random.next, retryAfterOf(failure))
+      const waitMs = retryDelayMs(retry, attempt, yield* Random.next, retryAfterOf(failure))
       yield* beforeRetry(dead.reason, attempt, waitMs, options)
       if (draining.isBegun) return GIVEN_UP
     }
@@ -211,7 +205,7 @@ export const makeSender = (sink: string, context: Context.Context<Storage | Owne
   const settleLetter: Sender["settleLetter"] = Effect.fnUntraced(function* (kind, outcome) {
     // The outbox's event commits with the outcome.
     const { replayed } = sink === storage.outbox?.sink ? storage.outbox : storage
-    const isWritten = yield* replayed(owner, outcome).pipe(untilStored(status))
+    const isWritten = yield* replayed(owner, outcome)
     if (isWritten) metrics.count("deliveries", 1, { sink, kind, outcome: outcome.state })
     return isWritten
   })
@@ -223,7 +217,7 @@ export const makeSender = (sink: string, context: Context.Context<Storage | Owne
 
   const resend: Resend = Effect.fnUntraced(function* ({ seq }, runtime) {
     // An operator may have discarded or offered it since it was loaded.
-    const letter = yield* storage.deadLetter(network, seq).pipe(untilStored(status))
+    const letter = yield* storage.deadLetter(network, seq)
     if (letter === null || !isTransient(letter.reason)) return null
     const row = { ...letter, payload: "" }
     const message = mayReopen(row) ? yield* reopeningMessageOf(row) : messageOf([row])
@@ -235,7 +229,7 @@ export const makeSender = (sink: string, context: Context.Context<Storage | Owne
     const dead = failure === null ? null : deadOf(failure, runtime)
     const outcome = outcomeOf(seq, attempts, dead)
     if (dead?.cause === "transient") {
-      yield* storage.replayed(owner, outcome).pipe(untilStored(status))
+      yield* storage.replayed(owner, outcome)
       metrics.count("failedAttempts", 1, { sink })
       return failure
     }

@@ -1,7 +1,7 @@
-import { Context, Effect, FiberMap, Latch } from "effect"
-import type { Storage } from "../storage/storage.ts"
+import { Context, Effect, FiberMap } from "effect"
+import { Signal } from "../base/signal.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
-import { untilStored } from "../ownership/until-stored.ts"
+import type { Storage } from "../storage/storage.ts"
 import { sinksWithDeadRetractions } from "./dead-retractions.ts"
 import { makeSender, type Sender } from "./sender.ts"
 
@@ -11,7 +11,7 @@ export class Senders extends Context.Service<
   {
     readonly of: (sink: string) => Sender
     /** Loads the stored dead retractions, then runs an effect concurrently with the resend timers of all sinks. */
-    readonly during: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | NetworkFault, R | Storage>
+    readonly during: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | NetworkFault, R>
   }
 >()("blockwatcher/Senders") {}
 
@@ -19,27 +19,26 @@ export class Senders extends Context.Service<
 export type DeliveryServices = Storage | OwnedNetwork | Senders
 
 export const makeSenders = Effect.gen(function* () {
-  const context = yield* Effect.context<Storage | OwnedNetwork>()
-  const { network, status } = yield* OwnedNetwork
+  const context = yield* Effect.context<OwnedNetwork>()
+  const { network, storage } = yield* OwnedNetwork
   const senders = new Map<string, Sender>()
-  const added = Latch.makeUnsafe(false)
+  const added = new Signal()
 
   const of = (sink: string): Sender => {
     const existing = senders.get(sink)
     if (existing !== undefined) return existing
     const sender = makeSender(sink, context)
     senders.set(sink, sender)
-    added.openUnsafe()
+    added.notify()
     return sender
   }
 
   const runTimers = Effect.gen(function* () {
     const timers = yield* FiberMap.make<string, never, NetworkFault>()
     const startNew = Effect.gen(function* () {
-      added.closeUnsafe()
       for (const [sink, { resender }] of senders)
         yield* FiberMap.run(timers, sink, resender.run, { onlyIfMissing: true })
-      yield* added.await
+      yield* added.wait()
     })
     return yield* Effect.raceFirst(Effect.forever(startNew), Effect.andThen(FiberMap.join(timers), Effect.never))
   }).pipe(Effect.scoped)
@@ -47,7 +46,7 @@ export const makeSenders = Effect.gen(function* () {
   return Senders.of({
     of,
     during: Effect.fnUntraced(function* (effect) {
-      const sinks = yield* sinksWithDeadRetractions(network).pipe(untilStored(status))
+      const sinks = yield* sinksWithDeadRetractions(storage, network)
       for (const sink of sinks) of(sink).resender.refresh()
       return yield* Effect.raceFirst(runTimers, effect)
     }),

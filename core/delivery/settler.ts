@@ -1,9 +1,8 @@
 import { type Cause, Clock, Effect, Latch, Queue } from "effect"
-import { type Outcome, Storage, type Tried } from "../storage/storage.ts"
-import type { Slot } from "./checkpoint-tracker.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
+import type { Outcome, Tried } from "../storage/storage.ts"
+import type { Slot } from "./checkpoint-tracker.ts"
 import { type DeliveryServices, Senders } from "./senders.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 import type { WorkItem } from "./work-item.ts"
 
 /** How one row's delivery ended. */
@@ -38,16 +37,13 @@ const GROUP = 512
 export const makeSettler = Effect.fnUntraced(function* (
   onWritten: (slots: ReadonlyArray<Slot>) => void,
 ): Effect.fn.Return<Settler, never, DeliveryServices> {
-  const storage = yield* Storage
-  const { owner, status, metrics } = yield* OwnedNetwork
+  const { owner, storage, metrics } = yield* OwnedNetwork
   const senders = yield* Senders
   const queue = yield* Queue.bounded<ReadonlyArray<Settlement>, Cause.Done>(2 * GROUP)
   const taken = Latch.makeUnsafe(true)
   const tried: Array<Tried> = []
   const writeTried = Effect.suspend(() =>
-    tried.length === 0
-      ? Effect.void
-      : storage.settle(owner, { outcomes: [], offered: [], tried }).pipe(untilStored(status)),
+    tried.length === 0 ? Effect.void : storage.settle(owner, { outcomes: [], offered: [], tried }),
   )
   const progress = Latch.makeUnsafe(false)
   const rows = { enqueued: 0, written: 0 }
@@ -59,7 +55,7 @@ export const makeSettler = Effect.fnUntraced(function* (
     })
   const writeGroup = Effect.fnUntraced(function* (group: ReadonlyArray<Settlement>) {
     const outcomes = group.map((settlement) => settlement.outcome)
-    yield* storage.settle(owner, { outcomes, offered: [] }).pipe(untilStored(status))
+    yield* storage.settle(owner, { outcomes, offered: [] })
     for (const { item, outcome } of group) {
       if (outcome.state === "dead" && item.row.kind === "retracted") senders.of(item.row.sink).resender.refresh()
     }

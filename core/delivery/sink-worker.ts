@@ -1,14 +1,13 @@
 import { Cause, Clock, Deferred, Effect, Exit, FiberSet } from "effect"
-import { type DeliveryRow, Storage } from "../storage/storage.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
+import { secondsOf } from "../ownership/status.ts"
+import type { DeliveryRow } from "../storage/storage.ts"
 import { InFlight } from "./in-flight.ts"
 import { Intake } from "./intake.ts"
 import { OpenDigest } from "./open-digest.ts"
-import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { DeliveryServices } from "./senders.ts"
-import { secondsOf } from "../ownership/status.ts"
 import { makeUnitRunner, type UnitRunnerOptions } from "./unit-runner.ts"
 import { type Unit, withoutLeft } from "./unit.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 import type { WorkItem } from "./work-item.ts"
 
 /** Delivers a network's rows to one sink, in `seq` order. */
@@ -52,14 +51,13 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
   options: SinkWorkerOptions,
 ): Effect.fn.Return<SinkWorker, never, DeliveryServices> {
   const { sink, isDurable, draining } = options
-  const storage = yield* Storage
-  const { network, status, sinkHandle } = yield* OwnedNetwork
+  const { network, storage, status, sinkHandle } = yield* OwnedNetwork
   const handle = sinkHandle(sink)
   const clock = yield* Clock.Clock
   const runner = yield* makeUnitRunner(options)
   const kind = options.kind === undefined ? {} : { kind: options.kind }
   const intake = new Intake<NetworkFault>(
-    (page) => storage.owed(network, sink, { ...page, ...kind }).pipe(untilStored(status)),
+    (page) => storage.owed(network, sink, { ...page, ...kind }),
     isDurable ? "pulled" : options.readsBacklog ? "backlog" : "enqueued",
     options.toItem,
   )

@@ -1,4 +1,5 @@
-import { Deferred, Effect } from "effect"
+import { Effect } from "effect"
+import { Signal } from "../base/signal.ts"
 import type { Throttle } from "../model/policy.ts"
 import type { Match } from "../model/sink-event.ts"
 import { isRetraction, type Unit } from "./unit.ts"
@@ -26,7 +27,7 @@ export class ThrottleWindow {
   #spent = 0
   /** Deliveries in flight, from any window. */
   #reserved = 0
-  #changed = Deferred.makeUnsafe<void>()
+  readonly #changed = new Signal()
 
   readonly none: Reservation = { left: 0 }
 
@@ -55,13 +56,7 @@ export class ThrottleWindow {
 
   /** Completes when the next delivery in flight ends. Read it before calling `waitMs`. */
   get changed(): Effect.Effect<void> {
-    return Deferred.await(this.#changed)
-  }
-
-  #notify(): void {
-    const changed = this.#changed
-    this.#changed = Deferred.makeUnsafe<void>()
-    Deferred.doneUnsafe(changed, Effect.void)
+    return this.#changed.next
   }
 
   /** Admits deliveries. The caller must not exceed `left`. */
@@ -77,7 +72,7 @@ export class ThrottleWindow {
     reservation.left--
     this.#reserved--
     this.#spent++
-    this.#notify()
+    this.#changed.notify()
   }
 
   /** Releases the deliveries that failed or were not made. */
@@ -85,7 +80,7 @@ export class ThrottleWindow {
     if (reservation.left === 0) return
     this.#reserved -= reservation.left
     reservation.left = 0
-    this.#notify()
+    this.#changed.notify()
   }
 }
 

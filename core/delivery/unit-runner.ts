@@ -1,19 +1,18 @@
 import { Clock, Effect } from "effect"
 import type { Throttle } from "../model/policy.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
+import { secondsOf } from "../ownership/status.ts"
 import { Permanent } from "../plugin/error.ts"
-import { type DeliveryRow, Storage } from "../storage/storage.ts"
+import type { SinkHandle, SinkRuntime } from "../sinks/sink-handle.ts"
+import type { DeliveryRow } from "../storage/storage.ts"
 import type { AttemptPolicy } from "./attempt-policy.ts"
 import { type Dead, type Death, type DeliveryResult, outcomeOf, reasonOf } from "./attempts.ts"
 import type { Draining } from "./draining.ts"
-import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { isGone, type Progress } from "./sender.ts"
 import { type DeliveryServices, Senders } from "./senders.ts"
 import type { Settlement, Settler } from "./settler.ts"
-import type { SinkHandle, SinkRuntime } from "../sinks/sink-handle.ts"
-import { secondsOf } from "../ownership/status.ts"
-import { throttleApplies, type Reservation, throttledReason, ThrottleWindow } from "./throttle.ts"
+import { type Reservation, throttleApplies, throttledReason, ThrottleWindow } from "./throttle.ts"
 import { halvesOf, isRetraction, nameOf, offersOf, partOf, spansOf, type Unit, withoutLeft } from "./unit.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 
 export interface UnitRunnerOptions {
   readonly sink: string
@@ -78,8 +77,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
   options: UnitRunnerOptions,
 ): Effect.fn.Return<UnitRunner, never, DeliveryServices> {
   const { sink, isDurable, settler, draining, policy } = options
-  const storage = yield* Storage
-  const { owner, lease, metrics, status, sinkHandle } = yield* OwnedNetwork
+  const { owner, lease, metrics, storage, status, sinkHandle } = yield* OwnedNetwork
   const sender = (yield* Senders).of(sink)
   const handle = sinkHandle(sink)
   const clock = yield* Clock.Clock
@@ -105,7 +103,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
 
   const offer = Effect.fnUntraced(function* (units: ReadonlyArray<Unit>) {
     for (const piece of offersOf(units)) {
-      yield* storage.settle(owner, { outcomes: [], ...piece }).pipe(untilStored(status))
+      yield* storage.settle(owner, { outcomes: [], ...piece })
     }
     for (const unit of units) unit.write = "nothing"
   })

@@ -35,13 +35,13 @@ import { errorText } from "../base/error-text.ts"
 import { Shutdown } from "../base/shutdown.ts"
 import { Placement } from "../cluster/advice.ts"
 import { beforeAll } from "../delivery/draining.ts"
-import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { makeSenders, Senders } from "../delivery/senders.ts"
 import { FeedHub } from "../feed/hub.ts"
 import type { Cursor } from "../model/cursor.ts"
 import { claimNetwork, releaseNetwork } from "../ownership/claim-lease.ts"
 import type { HeldLease } from "../ownership/held-lease.ts"
-import { untilStored } from "../ownership/until-stored.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
+import { retryingStorage, untilStored } from "../ownership/until-stored.ts"
 import { resolveWithoutPipeline } from "../pipeline/alerts/ended.ts"
 import { makeReplays, type Replays } from "../replays/replays.ts"
 import type { StandbyProgress } from "../storage/cluster/leases.ts"
@@ -109,7 +109,7 @@ export const makeLifecycle = Effect.gen(function* () {
   const shutdown = yield* Shutdown
   const drainMs = () => shutdown.limit(drainTimeoutMs)
   const { status } = condition
-  const storage = yield* Storage
+  const storage = retryingStorage(yield* Storage, status)
   const hub = yield* FeedHub
   /** Held while a pipeline opens and while rows are requeued, so that the pipeline gets each row exactly once. */
   const opening = yield* Semaphore.make(1)
@@ -122,9 +122,8 @@ export const makeLifecycle = Effect.gen(function* () {
   const self = placement?.holder ?? supervised.holder
   const advice = placement && (yield* placement.register(network, yield* makeLocalNetwork(() => tenure !== null)))
 
-  const hasEndedAlerts = storage.alertSeries(network).pipe(
-    untilStored(status),
-    Effect.map((series) => series.some(({ endReason }) => endReason !== null)),
+  const hasEndedAlerts = Effect.map(storage.alertSeries(network), (series) =>
+    series.some(({ endReason }) => endReason !== null),
   )
 
   /** Receives commands until one ends the state, and returns that one. */
@@ -158,7 +157,7 @@ export const makeLifecycle = Effect.gen(function* () {
   /** Loads the stored pause flag, feed position and checkpoint, unless they are `known`, and shows them. */
   const loadProgress = Effect.fnUntraced(function* (known?: StandbyProgress | null) {
     const { pauseChanges } = condition
-    const stored = known ?? (yield* storage.pipeline(network).pipe(untilStored(status)))
+    const stored = known ?? (yield* storage.pipeline(network))
     if (stored === null) return
     if (condition.pauseChanges === pauseChanges) condition.paused = stored.paused
     // Subscribers must get an earlier owner's feed items before a checkpoint that covers them.
@@ -287,7 +286,7 @@ export const makeLifecycle = Effect.gen(function* () {
     yield* emptyMailbox
     if (condition.ending === "leave" || (condition.move !== null && condition.ending === null)) return false
     yield* loadProgress()
-    const invalidation = yield* storage.invalidation(network).pipe(untilStored(status))
+    const invalidation = yield* storage.invalidation(network)
     if (invalidation !== null) yield* rollingBack(replays, invalidation)
     else if (condition.ending !== null) yield* finishing(replays)
     else if (condition.paused) yield* paused(replays)
@@ -332,6 +331,7 @@ export const makeLifecycle = Effect.gen(function* () {
       Effect.provideService(OwnedNetwork, {
         ...ownership,
         network,
+        storage,
         status,
         metrics,
         sinkHandle: sinks.handle,

@@ -39,11 +39,12 @@ export const countOrphans = Effect.fnUntraced(function* (
   network: string,
   queues: ReadonlyArray<{ readonly sink: string; readonly since: number }>,
 ): Effect.fn.Return<ReadonlyArray<Orphans>, StorageError, Storage> {
+  const storage = yield* Storage
   const now = yield* Clock.currentTimeMillis
   const overdue = queues.filter(({ since }) => now - since >= OVERDUE_MS).map(({ sink }) => sink)
   const orphans: Array<Orphans> = []
-  for (const sink of new Set([...overdue, ...(yield* sinksWithDeadRetractions(network))])) {
-    const dead = yield* deadRetractionsOf(network, sink).pipe(
+  for (const sink of new Set([...overdue, ...(yield* sinksWithDeadRetractions(storage, network))])) {
+    const dead = yield* deadRetractionsOf(storage, network, sink).pipe(
       Stream.filter(({ laterLife }) => laterLife === "none" || laterLife === "unknown"),
       Stream.runCollect,
     )

@@ -1,15 +1,12 @@
 import { Effect, Random } from "effect"
 import { reasonOf, retryAfterOf } from "../delivery/attempts.ts"
-import { backoffMs } from "../delivery/backoff.ts"
-import { OwnedNetwork } from "../ownership/owned-network.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 import { Senders } from "../delivery/senders.ts"
 import { type Cursor, formatCursor } from "../model/cursor.ts"
-import { defaultRetry } from "../model/policy.ts"
+import { defaultRetry, retryDelayMs } from "../model/policy.ts"
 import type { ResetEvent } from "../model/sink-event.ts"
+import { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { SourceRecord } from "../plugin/source.ts"
 import { RESET_RECORD, RESTORED_RECORD } from "../storage/generation.ts"
-import { Storage } from "../storage/storage.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
 /** These records are hidden from the source. */
@@ -30,7 +27,7 @@ const resetSink = Effect.fnUntraced(function* (sink: string, event: ResetEvent) 
       return yield* Effect.logInfo(`sink ${sink} accepted the reset after ${formatCursor(event.after)}`)
     status.source = `waits until sink ${sink} accepts a reset, or "resets" is turned off: ${reasonOf(failure)}`
     if (attempt === 1) yield* Effect.logWarning(`the network ${status.source}`)
-    const delayMs = backoffMs(runtime?.retry ?? defaultRetry, attempt, yield* Random.next, retryAfterOf(failure))
+    const delayMs = retryDelayMs(runtime?.retry ?? defaultRetry, attempt, yield* Random.next, retryAfterOf(failure))
     yield* Effect.timeoutOption(changed, delayMs)
   }
 })
@@ -40,9 +37,8 @@ const resetSink = Effect.fnUntraced(function* (sink: string, event: ResetEvent) 
  * The source must wait for this, so that no later match can arrive first.
  */
 export const sendResets = Effect.fnUntraced(function* (after: Cursor) {
-  const storage = yield* Storage
   const { sinks } = yield* SupervisedNetwork
-  const { network, owner, status } = yield* OwnedNetwork
+  const { network, owner, storage, status } = yield* OwnedNetwork
   // Any sink may have had a monitor of this network after the backup.
   yield* Effect.forEach(sinks.all(), ({ definition }) => resetSink(definition.id, { type: "reset", network, after }), {
     concurrency: "unbounded",
@@ -51,5 +47,5 @@ export const sendResets = Effect.fnUntraced(function* (after: Cursor) {
   // A rollback to before this cursor removes the record, and so causes another reset. That is needed, because the lost
   // database may have delivered matches of other forks there too.
   const records = [{ key: RESET_RECORD, value: "", cursor: after }]
-  yield* storage.changeStart(owner, { moveTo: null, records, forget: [] }).pipe(untilStored(status))
+  yield* storage.changeStart(owner, { moveTo: null, records, forget: [] })
 })

@@ -1,10 +1,9 @@
 import { Effect } from "effect"
-import { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { DeliveryServices } from "../delivery/senders.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 import { type Cursor, formatCursor } from "../model/cursor.ts"
+import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { inSpan } from "../plugin/tracing.ts"
-import { type Invalidation, type NewInvalidation, type RolledBack, Storage } from "../storage/storage.ts"
+import type { Invalidation, NewInvalidation, RolledBack } from "../storage/storage.ts"
 import { makeRetractions, type RetractionTask } from "./send-retractions.ts"
 
 /** Matches retracted per transaction, which keeps it to about 5 ms. */
@@ -14,10 +13,9 @@ export const describeRollback = (from: Cursor): string => `rolling back to ${for
 
 /** Stores the invalidation for a reorganisation that the source found. Returns the last cursor that still holds. */
 export const storeInvalidation = Effect.fnUntraced(function* ({ from, cause }: NewInvalidation) {
-  const storage = yield* Storage
-  const { owner, status } = yield* OwnedNetwork
+  const { owner, storage } = yield* OwnedNetwork
   yield* Effect.logWarning(`the source invalidates everything after ${formatCursor(from)}: ${cause}`)
-  yield* storage.invalidate(owner, { from, cause }).pipe(untilStored(status))
+  yield* storage.invalidate(owner, { from, cause })
   return from
 })
 
@@ -29,14 +27,13 @@ export const makeRollback = Effect.fnUntraced(function* (
   invalidation: Invalidation,
   journalDepth: number,
 ): Effect.fn.Return<RetractionTask, never, DeliveryServices> {
-  const storage = yield* Storage
-  const { network, owner, status, metrics, onShown } = yield* OwnedNetwork
+  const { network, owner, storage, metrics, onShown } = yield* OwnedNetwork
   const retractions = yield* makeRetractions("rollback")
 
   const retractMatches = Effect.gen(function* () {
     let ended = 0
     while (true) {
-      const step = yield* storage.retract(owner, STEP).pipe(untilStored(status))
+      const step = yield* storage.retract(owner, STEP)
       ended += step.matches
       metrics.count("ended", step.matches)
       if (step.shown > 0) yield* onShown(step.feedPosition)
@@ -52,7 +49,7 @@ export const makeRollback = Effect.fnUntraced(function* (
   const run = Effect.gen(function* () {
     yield* retractMatches
     if (!(yield* retractions.run)) return false
-    const result = yield* storage.rewind(owner, journalDepth).pipe(untilStored(status))
+    const result = yield* storage.rewind(owner, journalDepth)
     metrics.count("invalidations", 1)
     if (result.gap !== null) metrics.count("journalGap", 1)
     if (!result.moved) metrics.count("checkpointKept", 1)

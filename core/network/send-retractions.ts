@@ -1,16 +1,15 @@
 import { Effect, Fiber, type Scope, type Tracer } from "effect"
 import { type AttemptPolicy, byDefinition, Probation } from "../delivery/attempt-policy.ts"
 import { beforeAll, Draining } from "../delivery/draining.ts"
-import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { DeliveryServices } from "../delivery/senders.ts"
 import { makeSettler, type Settler } from "../delivery/settler.ts"
-import type { SinkHandle } from "../sinks/sink-handle.ts"
 import { makeSinkWorker } from "../delivery/sink-worker.ts"
 import { isResolvedByChange } from "../delivery/throttle.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { activeSpan } from "../plugin/tracing.ts"
-import { type DeliveryRow, Storage } from "../storage/storage.ts"
+import type { SinkHandle } from "../sinks/sink-handle.ts"
+import type { DeliveryRow } from "../storage/storage.ts"
 
 /** Retractions per database read. */
 const PAGE = 256
@@ -52,8 +51,7 @@ export interface RetractionTask {
 export const makeRetractions = Effect.fnUntraced(function* (
   mode: RetractionMode,
 ): Effect.fn.Return<RetractionTask, never, DeliveryServices> {
-  const storage = yield* Storage
-  const { network, status, sinkHandle } = yield* OwnedNetwork
+  const { network, storage, sinkHandle } = yield* OwnedNetwork
   const draining = new Draining()
   /** The span of the rollback, if this is one. */
   let span: Tracer.AnySpan | null = null
@@ -77,7 +75,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
   const hasOnlyResolvingMatches = Effect.fnUntraced(function* (sink: string) {
     for (let afterSeq = 0; ;) {
       const page = { kind: "match", afterSeq, limit: PAGE } as const
-      const rows = yield* storage.owed(network, sink, page).pipe(untilStored(status))
+      const rows = yield* storage.owed(network, sink, page)
       if (rows.length === 0) return afterSeq > 0
       if (!rows.every(({ payload }) => isResolvedByChange(payload))) return false
       afterSeq = rows.at(-1)!.seq
@@ -112,9 +110,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
     const feed = Effect.gen(function* () {
       let afterSeq = 0
       while (!draining.isBegun) {
-        const rows = yield* storage
-          .owed(network, sink, { kind: "retracted", afterSeq, limit: PAGE })
-          .pipe(untilStored(status))
+        const rows = yield* storage.owed(network, sink, { kind: "retracted", afterSeq, limit: PAGE })
         yield* worker.enqueue(rows.map(toItem))
         if (rows.length < PAGE) break
         afterSeq = rows.at(-1)!.seq
@@ -132,7 +128,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
       if (mode === "rollback") span = yield* activeSpan
       const settler = yield* makeSettler(() => {})
       const settling = yield* Effect.forkScoped(settler.run)
-      const sinks = yield* storage.owedSinks(network).pipe(untilStored(status))
+      const sinks = yield* storage.owedSinks(network)
       const sending = Effect.forEach(sinks, (sink) => sendTo(sink, settler), {
         concurrency: "unbounded",
         discard: true,

@@ -1,11 +1,10 @@
 import { Clock, Effect, Latch, Metric, Result, Schedule } from "effect"
 import { backoffSchedule } from "../base/backoff.ts"
 import { trackSecretFiles } from "../definitions/secret-files.ts"
-import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { compareCursors, type Cursor, nextOf } from "../model/cursor.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
+import { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { NetworkStatus } from "../ownership/status.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 import { withAnswers } from "../pipeline/answers.ts"
 import { noteFinding } from "../pipeline/findings.ts"
 import type { Pipeline } from "../pipeline/pipeline.ts"
@@ -56,12 +55,11 @@ export const buildTrackedSource = Effect.fnUntraced(function* (definition: Netwo
 const RECORDS = 5000
 
 const readRecords = Effect.gen(function* () {
-  const storage = yield* Storage
-  const { network, status } = yield* OwnedNetwork
+  const { network, storage } = yield* OwnedNetwork
   const records: Array<SourceRecord> = []
   while (true) {
     const after = records.at(-1) ?? null
-    const page = yield* storage.records(network, { after, limit: RECORDS }).pipe(untilStored(status))
+    const page = yield* storage.records(network, { after, limit: RECORDS })
     for (const record of page) records.push(record)
     if (page.length < RECORDS) return records
   }
@@ -103,14 +101,13 @@ export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
 
 /** Reads what the source needs to resume, and the runtime's own records, which the source does not see. */
 const readResume = Effect.fnUntraced(function* (pipeline: Pipeline) {
-  const storage = yield* Storage
-  const { network, status } = yield* OwnedNetwork
+  const { network, storage } = yield* OwnedNetwork
   const depth = (yield* SupervisedNetwork).journalDepth()
   const cursor = pipeline.minted()!
   const limit = Math.max(ANCHORS, depth + 1)
-  const anchors = yield* storage.anchors(network, cursor.primary, limit).pipe(untilStored(status))
+  const anchors = yield* storage.anchors(network, cursor.primary, limit)
   const all = yield* readRecords
-  const row = yield* storage.pipeline(network).pipe(untilStored(status))
+  const row = yield* storage.pipeline(network)
   const records = all.filter((record) => !isStartRecord(record) && !isRestoreRecord(record))
   const resume: Resume = { cursor, anchors, depth, records, start: row?.start ?? null }
   return { resume, startRecord: all.find(isStartRecord), isResetDue: needsReset(all) }
@@ -122,23 +119,24 @@ const applyStart = Effect.fnUntraced(function* (
   { start, anchors, records }: Resume,
   recorded: SourceRecord | undefined,
 ) {
-  const storage = yield* Storage
-  const { owner, status } = yield* OwnedNetwork
+  const plain = yield* Storage
+  const { owner, status, storage } = yield* OwnedNetwork
   const { journalDepth, mailbox } = yield* SupervisedNetwork
   const configured = source.configuredStart
   if (configured === undefined || start === null || configured.setting === recorded?.value) return null
   const store = (moveTo: Cursor | null) =>
-    storage.changeStart(owner, startChange(configured, recorded, moveTo)).pipe(untilStored(status), Effect.as(null))
+    storage.changeStart(owner, startChange(configured, recorded, moveTo)).pipe(Effect.as(null))
   // Older databases have no record. Resolving an unchanged "latest" again would skip blocks.
   if (recorded === undefined && configured.cursor === null) return yield* store(null)
-  const { isUnread } = yield* storage.history(owner, journalDepth()).pipe(untilStored(status))
+  const { isUnread } = yield* storage.history(owner, journalDepth())
   if (!isUnread || anchors.length + records.length > 0)
     return ignoredStart(owner.network, configured, start) ?? (yield* store(null))
   const resolved = yield* resolveStart(source, status)
   if (compareCursors(resolved, start) === 0) return yield* store(null)
   yield* restart(
     mailbox,
-    storage.changeStart(owner, startChange(configured, recorded, resolved)).pipe(
+    // The lifecycle waits for this, so it must not wait for the database. The next run tries again.
+    plain.changeStart(owner, startChange(configured, recorded, resolved)).pipe(
       Effect.andThen(
         Effect.logInfo(`nothing was read yet: the start moves from ${nextOf(start)} to ${nextOf(resolved)}`),
       ),
@@ -174,8 +172,7 @@ const publish = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
 })
 
 const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<unknown>) {
-  const storage = yield* Storage
-  const { owner, status } = yield* OwnedNetwork
+  const { owner, storage, status } = yield* OwnedNetwork
   const { catalog, condition, interests } = yield* SupervisedNetwork
   pipeline.useSource(source)
   // The previous run's batches must be minted before the resume cursor is read.
@@ -184,10 +181,10 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
   status.source = null
   if (pipeline.minted() === null) {
     const start = yield* resolveStart(source, status)
-    yield* pipeline.begin(start).pipe(untilStored(status))
+    yield* pipeline.begin(start)
     if (source.configuredStart !== undefined) {
       const change = startChange(source.configuredStart, undefined, null)
-      yield* storage.changeStart(owner, change).pipe(untilStored(status))
+      yield* storage.changeStart(owner, change)
     }
     status.source = null
   }

@@ -1,4 +1,5 @@
 import { Effect, Latch } from "effect"
+import { Signal } from "../base/signal.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import { type Owner, Storage } from "../storage/storage.ts"
 import type { NetworkStatus } from "./status.ts"
@@ -36,7 +37,7 @@ export class HeldLease {
   #longestAttempt: number
   #session: object | null
   readonly #presence: Presence
-  readonly #wanted = Latch.makeUnsafe(false)
+  readonly #wanted = new Signal()
   readonly #renewed = Latch.makeUnsafe(false)
 
   /**
@@ -60,7 +61,7 @@ export class HeldLease {
   /** Requests a renewal, and waits until one is stored. */
   readonly renewNow: Effect.Effect<void> = Effect.suspend(() => {
     this.#renewed.closeUnsafe()
-    this.#wanted.openUnsafe()
+    this.#wanted.notify()
     return this.#renewed.await
   })
 
@@ -77,8 +78,7 @@ export class HeldLease {
   keep(owner: Owner, status: NetworkStatus): Effect.Effect<never, StorageError | NotOwner, Storage> {
     return Effect.gen({ self: this }, function* () {
       const storage = yield* Storage
-      yield* Effect.timeoutOption(this.#wanted.await, this.#ms / 3)
-      this.#wanted.closeUnsafe()
+      yield* this.#wanted.wait(this.#ms / 3)
       const ms = leaseMs(this.#longestAttempt)
       yield* Effect.flatMap(this.#presence.confirmed, (session) => {
         // Measure from the start of the try that succeeds.

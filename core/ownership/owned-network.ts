@@ -1,10 +1,11 @@
 import { Context, type Effect } from "effect"
+import type { SinkHandle } from "../sinks/sink-handle.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import type { Owner } from "../storage/storage.ts"
 import type { HeldLease } from "./held-lease.ts"
 import type { NetworkMetrics } from "./metrics.ts"
-import type { SinkHandle } from "../sinks/sink-handle.ts"
 import type { NetworkStatus } from "./status.ts"
+import type { RetryingStorage } from "./until-stored.ts"
 
 /** An error that ends this process's ownership of a network, until it claims the network again. */
 export type NetworkFault = StorageError | NotOwner
@@ -16,6 +17,8 @@ export class OwnedNetwork extends Context.Service<
     readonly network: string
     readonly owner: Owner
     readonly lease: HeldLease
+    /** Waits while the database is away. A call that must not wait uses the `Storage` service. */
+    readonly storage: RetryingStorage
     readonly status: NetworkStatus
     readonly metrics: NetworkMetrics
     readonly sinkHandle: (sink: string) => SinkHandle

@@ -1,6 +1,7 @@
-import { Effect, Exit, Schedule } from "effect"
+import { Effect, Exit, Predicate, Record, Schedule } from "effect"
 import { backoffSchedule } from "../base/backoff.ts"
 import type { Held, NotOwner, StorageError } from "../storage/error.ts"
+import type { StorageOperations } from "../storage/storage.ts"
 import type { NetworkStatus } from "./status.ts"
 
 const backoff = backoffSchedule(20, 1_000).pipe(Schedule.jittered)
@@ -30,3 +31,22 @@ export const untilStored =
         return Effect.logInfo("the database accepts writes again")
       }),
     )
+
+type Operation = (...args: Array<never>) => Effect.Effect<unknown, StorageError | NotOwner | Held, unknown>
+
+/** The operations of `Storage` that take arguments, each retried by `untilStored`. */
+export type RetryingStorage = {
+  readonly [
+    Name in keyof StorageOperations as StorageOperations[Name] extends Operation ? Name : never
+  ]: StorageOperations[Name]
+} & Pick<StorageOperations, "generation" | "outbox">
+
+/** Every attempt has the same arguments. Use `untilStored` itself where they must be computed again. */
+export const retryingStorage = (storage: StorageOperations, status: NetworkStatus): RetryingStorage => {
+  const retry = untilStored(status)
+  const retrying = <Members extends object>(members: Members): Members =>
+    Record.map(members as Record<string, unknown>, (member) =>
+      Predicate.isFunction(member) ? (...args: Array<never>) => retry((member as Operation)(...args)) : member,
+    ) as Members
+  return { ...retrying(storage), ...(storage.outbox && { outbox: retrying(storage.outbox) }) }
+}

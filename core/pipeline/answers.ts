@@ -1,6 +1,5 @@
 import { Deferred, Effect } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 import { type Answers, noAnswers } from "../plugin/answers.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
@@ -16,14 +15,12 @@ export const abortable = Effect.fnUntraced(function* <Fault, A, E, R>(
 
 /** Gives a running source its network's answers. They wait while the database is down. */
 export const withAnswers = Effect.fnUntraced(function* <A, E, R>(use: (answers: Answers) => Effect.Effect<A, E, R>) {
-  const storage = yield* Storage
-  const { network, owner, status } = yield* OwnedNetwork
+  const { network, owner, storage } = yield* OwnedNetwork
   return yield* abortable<NetworkFault, A, E, R>((orAbort) =>
     use({
-      get: (keys, from, to) => storage.answers(network, keys, from, to).pipe(untilStored(status), orAbort),
-      before: (key, primary) => storage.answersBefore(network, key, primary).pipe(untilStored(status), orAbort),
-      put: (answers) =>
-        answers.length === 0 ? Effect.void : storage.putAnswers(owner, answers).pipe(untilStored(status), orAbort),
+      get: (keys, from, to) => orAbort(storage.answers(network, keys, from, to)),
+      before: (key, primary) => orAbort(storage.answersBefore(network, key, primary)),
+      put: (answers) => (answers.length === 0 ? Effect.void : orAbort(storage.putAnswers(owner, answers))),
     }),
   )
 })

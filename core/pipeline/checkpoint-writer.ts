@@ -1,9 +1,8 @@
-import { Clock, Effect, Latch } from "effect"
+import { Clock, Effect } from "effect"
+import { Signal } from "../base/signal.ts"
 import type { CheckpointTracker } from "../delivery/checkpoint-tracker.ts"
-import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 import { compareCursors, type Cursor } from "../model/cursor.ts"
-import { Storage } from "../storage/storage.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 
 /** Stores the tracker's watermark as the checkpoint, coalescing advances. */
 export interface CheckpointWriter {
@@ -25,11 +24,10 @@ export const makeCheckpointWriter = Effect.fnUntraced(function* (options: {
   readonly initial: Cursor | null
   /** Called after each stored checkpoint. */
   readonly onStored: (cursor: Cursor, at: number) => Effect.Effect<void>
-}): Effect.fn.Return<CheckpointWriter, never, Storage | OwnedNetwork> {
+}): Effect.fn.Return<CheckpointWriter, never, OwnedNetwork> {
   const { tracker } = options
-  const storage = yield* Storage
-  const { owner, status } = yield* OwnedNetwork
-  const latch = yield* Latch.make(false)
+  const { owner, storage } = yield* OwnedNetwork
+  const moved = new Signal()
   let written = options.initial
   const isAhead = (cursor: Cursor | null): cursor is Cursor =>
     cursor !== null && (written === null || compareCursors(cursor, written) > 0)
@@ -41,19 +39,12 @@ export const makeCheckpointWriter = Effect.fnUntraced(function* (options: {
   const flush = Effect.suspend(() => {
     const cursor = tracker.watermark
     if (!isAhead(cursor)) return Effect.void
-    return storage.checkpoint(owner, cursor).pipe(untilStored(status), Effect.andThen(stored(cursor)))
+    return storage.checkpoint(owner, cursor).pipe(Effect.andThen(stored(cursor)))
   })
   return {
-    wake: () => {
-      latch.openUnsafe()
-    },
+    wake: moved.notify,
     stored,
     flush,
-    run: latch.await.pipe(
-      Effect.andThen(Effect.sync(() => latch.closeUnsafe())),
-      Effect.andThen(flush),
-      Effect.andThen(Effect.sleep(COALESCE)),
-      Effect.forever,
-    ),
+    run: moved.wait().pipe(Effect.andThen(flush), Effect.andThen(Effect.sleep(COALESCE)), Effect.forever),
   }
 })

@@ -1,19 +1,19 @@
 import { Effect } from "effect"
 import type { Match } from "../model/sink-event.ts"
+import { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { LateBatch } from "../plugin/source.ts"
-import { type NewMatch, Storage } from "../storage/storage.ts"
+import type { NewMatch } from "../storage/storage.ts"
 
 /**
  * Leaves out the late matches that are stored under another id. Matches with one fingerprint are paired one to one, those
  * with the same id first; these stay in the list, because storage recognises them.
  */
 export const withoutDuplicates = Effect.fnUntraced(function* (
-  network: string,
   matches: ReadonlyArray<NewMatch>,
   { fingerprint }: LateBatch,
 ) {
   if (fingerprint === undefined || matches.length === 0) return matches
-  const storage = yield* Storage
+  const { network, storage } = yield* OwnedNetwork
   const [from, to] = [matches[0]!.cursor.primary, matches.at(-1)!.cursor.primary]
   const payloads = yield* storage.payloads(network, from, to, [...new Set(matches.map(({ monitor }) => monitor))])
   const read = (payload: string) => {

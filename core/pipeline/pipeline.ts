@@ -3,13 +3,13 @@ import { byDefinition } from "../delivery/attempt-policy.ts"
 import { makeBufferAge } from "../delivery/buffer-age.ts"
 import { CheckpointTracker, type Slot } from "../delivery/checkpoint-tracker.ts"
 import { Draining } from "../delivery/draining.ts"
-import { exposeBuffer } from "../ownership/metrics.ts"
-import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { type DeliveryServices, Senders } from "../delivery/senders.ts"
 import { makeSettler } from "../delivery/settler.ts"
 import { makeSinkWorker, type SinkWorker } from "../delivery/sink-worker.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import type { Cursor } from "../model/cursor.ts"
+import { exposeBuffer } from "../ownership/metrics.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { SourceBatch } from "../plugin/source.ts"
 import { type DeliveryRow, Storage } from "../storage/storage.ts"
 import type { ForkGone } from "./alerts/block-times.ts"
@@ -50,11 +50,12 @@ export const makePipeline = Effect.fnUntraced(function* (
   onCheckpoint: (cursor: Cursor, at: number) => Effect.Effect<void>,
   onForkGone: (gone: ForkGone) => Effect.Effect<void>,
 ): Effect.fn.Return<Pipeline, NetworkFault, Scope.Scope | DeliveryServices | NetworkMonitors> {
-  const storage = yield* Storage
-  const { network, owner, sinkHandle } = yield* OwnedNetwork
+  // No command is handled while a pipeline opens, so an outage fails these reads instead of delaying them.
+  const plain = yield* Storage
+  const { network, owner, storage, sinkHandle } = yield* OwnedNetwork
   const fault = yield* Deferred.make<never, NetworkFault>()
   const tracker = new CheckpointTracker()
-  const row = yield* storage.pipeline(network)
+  const row = yield* plain.pipeline(network)
   let minted = row?.minted ?? null
   const draining = new Draining()
 
@@ -79,7 +80,7 @@ export const makePipeline = Effect.fnUntraced(function* (
 
   // Register the stored backlog first, so that the checkpoint keeps waiting for it after a restart.
   const openSlots = new Map<string, Slot>()
-  for (const { cursor, rows } of yield* storage.openSlots(network)) {
+  for (const { cursor, rows } of yield* plain.openSlots(network)) {
     openSlots.set(slotKey(cursor), tracker.begin(cursor, rows))
   }
   if (minted !== null) tracker.begin(minted, 0)
@@ -94,7 +95,7 @@ export const makePipeline = Effect.fnUntraced(function* (
   const scope = yield* Effect.scope
   // A worker can also be created from the fiber of an API call, which lacks these services.
   const services = Context.pick(Storage, OwnedNetwork, Senders)(yield* Effect.context<DeliveryServices>())
-  const sinksWithBacklog = new Set(yield* storage.owedSinks(network))
+  const sinksWithBacklog = new Set(yield* plain.owedSinks(network))
   const workers = new Map<string, SinkWorker>()
   const workerFibers: Array<Fiber.Fiber<void, NetworkFault>> = []
   const ensureWorker = Effect.fnUntraced(function* (sink: string) {

@@ -1,19 +1,18 @@
 import { type Cause, Clock, Deferred, Effect, Latch, Option, Queue, type Tracer } from "effect"
 import type { CheckpointTracker } from "../delivery/checkpoint-tracker.ts"
-import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
-import { untilStored } from "../ownership/until-stored.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { compareCursors, type Cursor, formatCursor, maxCursor, nextOf, startOf } from "../model/cursor.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { LateBatch, SourceBatch, SourceEvent } from "../plugin/source.ts"
 import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
-import { type LateMintInput, type NewMatch, type StateChanges, Storage } from "../storage/storage.ts"
+import type { LateMintInput, NewMatch, StateChanges, Storage } from "../storage/storage.ts"
 import { makeAlerts } from "./alerts/alerts.ts"
 import { BlockTimes, type ForkGone } from "./alerts/block-times.ts"
 import type { Changes } from "./alerts/fold.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks } from "./chunks.ts"
-import { noteDecoding } from "./findings.ts"
 import { makeFailureReporter, reportUndecodable } from "./failures.ts"
+import { noteDecoding } from "./findings.ts"
 import { withoutDuplicates } from "./late-duplicates.ts"
 import { limitToEffective } from "./late-events.ts"
 import { LARGE_BATCH, matchInSteps } from "./match-steps.ts"
@@ -33,7 +32,7 @@ export interface Processor {
   readonly useSource: (source: BlockTimes["source"]) => void
   /** Resolves the alerts of changed monitors and removed keys, without waiting for the next batch. */
   readonly resolveEndedAlerts: () => void
-  readonly run: Effect.Effect<void, NetworkFault | ForkGone, Storage>
+  readonly run: Effect.Effect<void, NetworkFault | ForkGone, OwnedNetwork>
   /** Signals that no more batches follow. `run` ends when all are minted and enqueued. */
   readonly end: Effect.Effect<void>
   /** Succeeds when everything emitted so far is minted. */
@@ -87,8 +86,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   readonly onMinted: (cursor: Cursor) => void
 }): Effect.fn.Return<Processor, never, Storage | OwnedNetwork | NetworkMonitors> {
   const { tracker, checkpoints } = options
-  const storage = yield* Storage
-  const { network, owner, metrics, status, sinkHandle, onShown } = yield* OwnedNetwork
+  const { network, owner, metrics, storage, status, sinkHandle, onShown } = yield* OwnedNetwork
   const { interests, currentOf, sinksOf, isEffective, effectiveFrom, onEffective, onWaiting } = yield* NetworkMonitors
   const report = yield* makeFailureReporter
   const skipped = yield* makeSkippedReporter
@@ -129,21 +127,19 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     // Skip monitors that were edited since matching. Their new revision has not seen a batch yet.
     const effective = seen.filter(({ monitor }) => !isEffective(monitor))
     const checkpoint = matches.length === 0 && tracker.inFlight === 0 ? upTo : null
-    const minted = yield* storage
-      .mint(owner, {
-        upTo,
-        anchors,
-        records,
-        forget,
-        matches,
-        states,
-        offer,
-        durable,
-        checkpoint,
-        traceparent: traceparentOf(span),
-        effective: effective.map(({ monitor: { id, matchRevision }, from }) => ({ monitor: id, matchRevision, from })),
-      })
-      .pipe(untilStored(status))
+    const minted = yield* storage.mint(owner, {
+      upTo,
+      anchors,
+      records,
+      forget,
+      matches,
+      states,
+      offer,
+      durable,
+      checkpoint,
+      traceparent: traceparentOf(span),
+      effective: effective.map(({ monitor: { id, matchRevision }, from }) => ({ monitor: id, matchRevision, from })),
+    })
     options.onMinted(upTo)
     if (matches.length > 0) metrics.minted(matches, minted.rows, yield* Clock.currentTimeMillis)
     for (const { monitor, from } of effective) onEffective(monitor, from)
@@ -175,9 +171,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       "mint",
       () => minting(input.alerts?.matches ?? input.matches),
       Effect.fnUntraced(function* (span) {
-        const late = yield* storage
-          .mintLate(owner, { ...input, traceparent: traceparentOf(span) })
-          .pipe(untilStored(status))
+        const late = yield* storage.mintLate(owner, { ...input, traceparent: traceparentOf(span) })
         onFound?.(late.shown)
         if (late.shown > 0) yield* onShown(late.feedPosition)
         return late.rows.map((row): WorkItem => ({ row, slot: null, span }))
@@ -312,7 +306,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       const hash = hashes.get(found.cursor.primary)
       return hash === undefined ? [] : [{ ...found, hash }]
     }
-    const fresh = yield* withoutDuplicates(network, matched.matches, batch).pipe(untilStored(status))
+    const fresh = yield* withoutDuplicates(matched.matches, batch)
     const found = fresh.flatMap(withHash)
     let records = (batch.records ?? []).filter(isMinted).flatMap(withHash)
     const pieces = found.length === 0 && records.length > 0 ? [{ matches: [] }] : chunks(found)
@@ -349,7 +343,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     },
   })
 
-  const handle = (message: Message): Effect.Effect<void, NetworkFault | ForkGone, Storage> => {
+  const handle = (message: Message): Effect.Effect<void, NetworkFault | ForkGone, OwnedNetwork> => {
     if (message._tag === "Resolve") return alerts.resolveEnded
     if (message._tag === "AwaitMinted")
       return Effect.andThen(flush, Effect.asVoid(Deferred.succeed(message.done, undefined)))

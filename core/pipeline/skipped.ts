@@ -73,6 +73,7 @@ export const makeSkippedReporter = Effect.gen(function* () {
   const storage = yield* Storage
   const { owner, status, metrics } = yield* OwnedNetwork
 
+  // Each attempt stores the ranges as they are then.
   const store = (changed: ReadonlyArray<Monitor>) =>
     changed.length === 0
       ? Effect.void

@@ -1,4 +1,5 @@
-import { Deferred, Effect } from "effect"
+import { Effect } from "effect"
+import { Signal } from "../base/signal.ts"
 import type { Aggregate, Retry, Throttle } from "../model/policy.ts"
 import type { Sink } from "../plugin/sink.ts"
 import type { SinkMetrics } from "./sink-metrics.ts"
@@ -27,7 +28,7 @@ export class SinkHandle {
   #isMissing: boolean
   #isDurable = false
   #paused: string | null = null
-  #changed = Deferred.makeUnsafe<void>()
+  readonly #changed = new Signal()
 
   /** A handle of a sink that does not exist (yet). */
   static missing(sink: string): SinkHandle {
@@ -68,7 +69,7 @@ export class SinkHandle {
 
   /** Completes at the next change. */
   get changed(): Effect.Effect<void> {
-    return Deferred.await(this.#changed)
+    return this.#changed.next
   }
 
   remove(sink: string): void {
@@ -81,19 +82,13 @@ export class SinkHandle {
     this.#isDurable = isDurable
     this.#runtime = runtime
     this.#error = error
-    this.#notify()
+    this.#changed.notify()
   }
 
   /** Pauses the sink, or resumes it if `reason` is null. */
   pause(reason: string | null): void {
     if (this.#paused === reason) return
     this.#paused = reason
-    this.#notify()
-  }
-
-  #notify(): void {
-    const changed = this.#changed
-    this.#changed = Deferred.makeUnsafe<void>()
-    Deferred.doneUnsafe(changed, Effect.void)
+    this.#changed.notify()
   }
 }

@@ -1,8 +1,8 @@
 import { Cause, Clock, Effect, Exit, Random, Result } from "effect"
-import { backoffMs } from "../../delivery/backoff.ts"
+import { retryDelayMs } from "../../model/policy.ts"
 import type { Action } from "../action.ts"
-import { describeError } from "../provider/reason.ts"
 import type { DeliveryName } from "../keys.ts"
+import { describeError } from "../provider/reason.ts"
 import type { Registry, Subscribed } from "../registry.ts"
 import { LEASE_MARGIN_MS } from "../store/claim.ts"
 import { type Code, extend, fail, Lost, park, retryLater, succeed } from "../store/deliveries.ts"
@@ -140,7 +140,7 @@ const runUntilOver = Effect.fnUntraced(function* (
     // After a pause shorter than a commit, the same runs conflict again. It keeps the slot, so fewer new runs start.
     const delays = { initialBackoffMs: Math.max(RERUN_MS.least, result.ms), maxBackoffMs: RERUN_MS.most }
     const random = yield* Random.next
-    const pause = yield* Effect.exit(restore(Effect.sleep(backoffMs(delays, reruns + 1, random, null))))
+    const pause = yield* Effect.exit(restore(Effect.sleep(retryDelayMs(delays, reruns + 1, random, null))))
     if (Exit.isFailure(pause)) return yield* giveBack(job, running)
     const now = yield* Clock.currentTimeMillis
     // A conflict wrote nothing, so only calls can have changed the records.
@@ -254,7 +254,7 @@ const endRetried = Effect.fnUntraced(function* (job: Job, action: Action, runnin
       `a delivery to action ${action.name} has failed ${attempts} times and is retried: ${reason}`,
     )
   }
-  const due = (yield* Clock.currentTimeMillis) + backoffMs(action.retry, attempts, yield* Random.next, null)
+  const due = (yield* Clock.currentTimeMillis) + retryDelayMs(action.retry, attempts, yield* Random.next, null)
   yield* settled(
     settleDelivery(job, "try a delivery later", (session) => retryLater(session, job.held, { attempts, due, reason })),
   )

@@ -1,6 +1,5 @@
 import { Result } from "effect"
-import { backoffMs } from "../../delivery/backoff.ts"
-import { Retry } from "../../model/policy.ts"
+import { Retry, retryDelayMs } from "../../model/policy.ts"
 import type { Problem } from "../../model/problem.ts"
 import { decodeConfig } from "../../plugin/decode-config.ts"
 
@@ -11,7 +10,7 @@ const GROWING = 32
 
 /** The number of attempts whose average delays add up to a day. */
 const attemptsInADay = (retry: Retry): number => {
-  const delay = (failed: number) => Math.max(1, backoffMs(retry, failed, 0.5, null))
+  const delay = (failed: number) => Math.max(1, retryDelayMs(retry, failed, 0.5, null))
   let attempts = 1
   let left = DAY_MS
   while (left > 0 && attempts < GROWING) left -= delay(attempts++)

@@ -1,8 +1,8 @@
 import { Effect, type Latch, Result } from "effect"
 import { backoff } from "../../base/backoff.ts"
-import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import type { NetworkMarks } from "../../lists/network-marks.ts"
 import { nextOf } from "../../model/cursor.ts"
+import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import { untilStored } from "../../ownership/until-stored.ts"
 import { abortable } from "../../pipeline/answers.ts"
 import type { SourceError } from "../../plugin/error.ts"
@@ -25,9 +25,9 @@ const PAST_PAUSE = "1 second"
 
 /** After a rollback, a payment to an added address may land in a block before the one from which the address counted. */
 const rollBackMarks = Effect.fnUntraced(function* (marks: NetworkMarks, next: number) {
-  const { owner, status } = yield* OwnedNetwork
+  const { owner, storage } = yield* OwnedNetwork
   const lowered = marks.after(next).map((seq) => ({ seq, addsFrom: next, isComplete: false }))
-  if (lowered.length > 0) yield* (yield* Storage).lowerListMarks(owner, lowered).pipe(untilStored(status))
+  if (lowered.length > 0) yield* storage.lowerListMarks(owner, lowered)
   for (const { seq } of lowered) marks.lower(seq, next)
   for (const mark of marks.past.values()) mark.readFrom = Math.min(mark.readFrom, next)
 })
@@ -50,7 +50,7 @@ const readOvertaken = Effect.fnUntraced(function* (
   revisions: Revisions,
   searches: Searches,
 ) {
-  const { network, owner, status } = yield* OwnedNetwork
+  const { network, owner, storage } = yield* OwnedNetwork
   const { module } = (yield* SupervisedNetwork).catalog.networks.get(network)!.definition
   running.pipeline.resolveEndedAlerts()
   const open = searches
@@ -66,7 +66,7 @@ const readOvertaken = Effect.fnUntraced(function* (
   for (const { mark, to } of due) mark.next = to + 1
   if (closed.size === 0) return
   for (const seqs of consecutiveGroups([...marks.open.keys()], closed)) {
-    yield* (yield* Storage).closeListMarks(owner, seqs[0]!, seqs.at(-1)!).pipe(untilStored(status))
+    yield* storage.closeListMarks(owner, seqs[0]!, seqs.at(-1)!)
     for (const seq of seqs) marks.open.delete(seq)
   }
   const [firstOpen = Infinity] = marks.open.keys()

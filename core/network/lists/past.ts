@@ -1,12 +1,10 @@
 import { Effect } from "effect"
-import { OwnedNetwork } from "../../ownership/owned-network.ts"
-import { untilStored } from "../../ownership/until-stored.ts"
 import type { NetworkMarks, PastMark } from "../../lists/network-marks.ts"
 import { type BlockTime, firstBlockAfter } from "../../model/block-time.ts"
 import { isAlertGate } from "../../model/gate.ts"
+import { OwnedNetwork } from "../../ownership/owned-network.ts"
 import type { SourceError } from "../../plugin/error.ts"
 import type { SourceEvent } from "../../plugin/source.ts"
-import { Storage } from "../../storage/storage.ts"
 import type { RunningSource } from "../running-source.ts"
 import { type Affected, affectedBy, readAgain } from "./read-again.ts"
 import type { Searches } from "./searches.ts"
@@ -72,7 +70,7 @@ const readStep = Effect.fnUntraced(function* (
   group: ReadonlyArray<PastMark>,
   floor: number,
 ) {
-  const { owner, status } = yield* OwnedNetwork
+  const { owner, storage } = yield* OwnedNetwork
   const lowered = group.map((mark) => {
     const target = marks.addsFrom(mark.seq)
     return { mark, seq: mark.seq, addsFrom: Math.max(floor, target), isComplete: target >= floor }
@@ -86,7 +84,7 @@ const readStep = Effect.fnUntraced(function* (
       return true
     })
   }
-  yield* (yield* Storage).lowerListMarks(owner, lowered).pipe(untilStored(status))
+  yield* storage.lowerListMarks(owner, lowered)
   for (const { mark, addsFrom, isComplete } of lowered) {
     mark.readFrom = addsFrom
     mark.mayHaveMatches = false

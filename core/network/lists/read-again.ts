@@ -1,6 +1,4 @@
 import { Effect, Result, Stream } from "effect"
-import { OwnedNetwork } from "../../ownership/owned-network.ts"
-import { untilStored } from "../../ownership/until-stored.ts"
 import type { Lists } from "../../lists/lists.ts"
 import type { MonitorLists } from "../../lists/monitor-lists.ts"
 import { viewOf } from "../../lists/view.ts"
@@ -76,7 +74,7 @@ export const readAgain = Effect.fnUntraced(function* (
   if (interests.interests.length === 0) return
   const monitors = new Map(affected.map((monitor) => [monitor.active.compiled.id, monitor]))
   const compiled = new Map(affected.map(({ active }) => [active.compiled.id, active.compiled]))
-  const { anchors, records } = yield* running.recorded.pipe(untilStored((yield* OwnedNetwork).status))
+  const { anchors, records } = yield* running.recorded
   const hashes = new Map(anchors.map(({ primary, hash }) => [primary, hash]))
 
   const newPartOf = (event: SourceEvent): ReadonlyArray<SourceEvent> => {

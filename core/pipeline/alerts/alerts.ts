@@ -1,10 +1,9 @@
 import { Context, Effect } from "effect"
-import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
-import { untilStored } from "../../ownership/until-stored.ts"
 import { compareCursors, type Cursor } from "../../model/cursor.ts"
 import { expectsKeys, isAlertGate } from "../../model/gate.ts"
+import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import type { Anchor } from "../../plugin/source.ts"
-import { type LateMintInput, Storage } from "../../storage/storage.ts"
+import type { LateMintInput } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
 import { noteFinding } from "../findings.ts"
 import type { CompiledMonitor, MatchReport, Observation } from "../matcher.ts"
@@ -31,10 +30,9 @@ export const makeAlerts = Effect.fnUntraced(function* (
   blocks: BlockTimes,
   mintLate: (input: LateMintInput, onFound?: (matches: number) => void) => Effect.Effect<void, NetworkFault>,
 ) {
-  const storage = yield* Storage
-  const { network, owner, status, metrics } = yield* OwnedNetwork
+  const { network, owner, storage, metrics } = yield* OwnedNetwork
   const monitors = yield* NetworkMonitors
-  const services = Context.pick(Storage, OwnedNetwork)(yield* Effect.context<Storage | OwnedNetwork>())
+  const services = Context.pick(OwnedNetwork)(yield* Effect.context<OwnedNetwork>())
   const fold = new Fold(network, monitors)
   const started = new WeakSet<OpenSeries>()
   const sent = new WeakSet<OpenSeries>()
@@ -74,8 +72,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       }
       if (series === null && hasBegun(compiled)) {
         isUsed = true
-        const start = storage.startSeries(owner, { monitor, revision, expectsKeys: expectsKeys(gate.gate) })
-        series = yield* start.pipe(untilStored(status))
+        series = yield* storage.startSeries(owner, { monitor, revision, expectsKeys: expectsKeys(gate.gate) })
       }
       if (series?.revision === revision)
         next.set(monitor, { ...series, gate, keyLists: keyListsOf(compiled), testedVersion: 0, oldestSince: -Infinity })
@@ -87,7 +84,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
   const sendRestored = Effect.gen(function* () {
     for (const series of open.values()) {
       while (!sent.has(series)) {
-        const unsent = yield* storage.unsentKeys(network, series.id, MINT).pipe(untilStored(status))
+        const unsent = yield* storage.unsentKeys(network, series.id, MINT)
         for (const state of unsent) fold.send(series, state, storage.outbox?.sink)
         if (unsent.length > 0) yield* mintLate({ anchors: [], matches: [], alerts: fold.take() })
         if (unsent.length < MINT) sent.add(series)
@@ -108,7 +105,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
     const observed = new Set(observations.map(({ cursor }) => cursor.primary))
     const proven = new Set<number>()
     for (const { primary, hash } of anchors.filter((anchor) => observed.has(anchor.primary))) {
-      const [stored] = yield* storage.anchors(network, primary, 1).pipe(untilStored(status))
+      const [stored] = yield* storage.anchors(network, primary, 1)
       if (stored?.primary !== primary || stored.hash === hash) proven.add(primary)
     }
     return observations.filter(({ monitor, cursor }) => open.has(monitor) && proven.has(cursor.primary))
@@ -134,7 +131,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       all: Monitors,
       beginOf: (monitor: CompiledMonitor) => Cursor | null,
       matched: MatchReport,
-    ): Effect.fn.Return<Changes, NetworkFault | ForkGone, Storage | OwnedNetwork> {
+    ): Effect.fn.Return<Changes, NetworkFault | ForkGone, OwnedNetwork> {
       const { batch, before } = input
       yield* openSeries(all, (monitor) => beginOf(monitor) !== null)
       blocks.next(batch, before.primary)
@@ -177,7 +174,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
         const [from, to] = [items[0]!.cursor.primary, items.at(-1)!.cursor.primary]
         const observed = [...new Set(items.map(({ monitor }) => monitor))]
-        const payloads = yield* storage.payloads(network, from, to, observed).pipe(untilStored(status))
+        const payloads = yield* storage.payloads(network, from, to, observed)
         fold.load(
           yield* readStates(open, items),
           payloads.map((payload) => JSON.parse(payload)),

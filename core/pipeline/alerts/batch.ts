@@ -1,10 +1,8 @@
 import { Effect } from "effect"
-import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
-import { untilStored } from "../../ownership/until-stored.ts"
 import { firstBlockAfter } from "../../model/block-time.ts"
 import { compareCursors, type Cursor, endOf, nextOf } from "../../model/cursor.ts"
+import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import type { Anchor, SourceBatch } from "../../plugin/source.ts"
-import { Storage } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
 import type { MatchReport } from "../matcher.ts"
 import type { BlockTimes } from "./block-times.ts"
@@ -27,17 +25,16 @@ export interface Pass {
   readonly open: ReadonlyMap<string, OpenSeries>
   readonly clockStartOf: (monitor: string) => ClockStart
   /** Removes the keys that have left their lists, and returns whether there were any. */
-  readonly removeUnlisted: (series: OpenSeries) => Effect.Effect<boolean, NetworkFault, Storage | OwnedNetwork>
+  readonly removeUnlisted: (series: OpenSeries) => Effect.Effect<boolean, NetworkFault, OwnedNetwork>
   /** Stores a part of the batch, with `anchors` in addition to the batch's own. */
   readonly mint: (upTo: Cursor, changes: Changes, anchors?: ReadonlyArray<Anchor>) => Effect.Effect<void, NetworkFault>
 }
 
 /** Reads the states of the keys that the items observe. */
 export const readStates = Effect.fnUntraced(function* (open: Pass["open"], items: ReadonlyArray<Item>) {
-  const storage = yield* Storage
-  const { network, status } = yield* OwnedNetwork
+  const { network, storage } = yield* OwnedNetwork
   const keys = items.filter(isObservation).map(({ monitor, key }) => ({ series: open.get(monitor)!.id, key }))
-  return keys.length === 0 ? [] : yield* storage.keyStates(network, keys).pipe(untilStored(status))
+  return keys.length === 0 ? [] : yield* storage.keyStates(network, keys)
 })
 
 const deadlineOf = ({ oldestSince, gate }: OpenSeries): number => oldestSince + gate.windowMs
@@ -54,8 +51,7 @@ const missingAnchor = ({ resume }: SourceBatch, { primary, hash }: Anchor): Read
  * changes stay in the fold.
  */
 export const foldBatch = Effect.fnUntraced(function* (pass: Pass, { matches, observations }: MatchReport) {
-  const storage = yield* Storage
-  const { network, status } = yield* OwnedNetwork
+  const { network, storage } = yield* OwnedNetwork
   const { batch, fold, blocks, open, mint } = pass
   const endTime = batch.times?.at(-1)?.time ?? -Infinity
   const absences = [...open.values()].filter(({ gate }) => gate.gate.type === "absence" && endTime > -Infinity)
@@ -68,7 +64,7 @@ export const foldBatch = Effect.fnUntraced(function* (pass: Pass, { matches, obs
       const series = absences.reduce((a, b) => (deadlineOf(b) < deadlineOf(a) ? b : a))
       if (deadlineOf(series) >= time) break
       if (fold.hasChanges) yield* mint(justBefore(endOf(from)), fold.take())
-      const waiting = yield* storage.waitingKeys(network, series.id, EXPIRIES).pipe(untilStored(status))
+      const waiting = yield* storage.waitingKeys(network, series.id, EXPIRIES)
       series.oldestSince = waiting[0]?.since ?? Infinity
       const deadline = deadlineOf(series)
       if (deadline >= time || absences.some((other) => deadlineOf(other) < deadline)) continue

@@ -1,7 +1,6 @@
 import { Effect } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
-import { untilStored } from "../../ownership/until-stored.ts"
-import { type LateMintInput, Storage } from "../../storage/storage.ts"
+import type { LateMintInput } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
 import type { NetworkMonitors } from "../monitors.ts"
 import { Fold } from "./fold.ts"
@@ -11,12 +10,11 @@ export const resolveEndedSeries = Effect.fnUntraced(function* (
   fold: Fold,
   mintLate: (input: LateMintInput) => Effect.Effect<void, NetworkFault>,
 ) {
-  const storage = yield* Storage
-  const { network, status } = yield* OwnedNetwork
-  const all = yield* storage.alertSeries(network).pipe(untilStored(status))
+  const { network, storage } = yield* OwnedNetwork
+  const all = yield* storage.alertSeries(network)
   for (const series of all.filter(({ endReason }) => endReason !== null)) {
     while (true) {
-      const firing = yield* storage.firingKeys(network, series.id, MINT).pipe(untilStored(status))
+      const firing = yield* storage.firingKeys(network, series.id, MINT)
       if (firing.length === 0) break
       for (const state of firing) fold.close(series, state)
       const { matches, states } = fold.take()
@@ -28,12 +26,10 @@ export const resolveEndedSeries = Effect.fnUntraced(function* (
 
 /** The same for a network without a pipeline. It only stores the matches. */
 export const resolveWithoutPipeline = Effect.fnUntraced(function* (monitors: NetworkMonitors["Service"]) {
-  const storage = yield* Storage
-  const { network, owner, status, onShown } = yield* OwnedNetwork
+  const { network, owner, storage, onShown } = yield* OwnedNetwork
   yield* resolveEndedSeries(new Fold(network, monitors), (input) =>
-    storage.mintLate(owner, input).pipe(
-      untilStored(status),
-      Effect.flatMap(({ shown, feedPosition }) => (shown > 0 ? onShown(feedPosition) : Effect.void)),
+    Effect.flatMap(storage.mintLate(owner, input), ({ shown, feedPosition }) =>
+      shown > 0 ? onShown(feedPosition) : Effect.void,
     ),
   )
 })

@@ -1,8 +1,7 @@
 import { Effect, Iterable } from "effect"
 import { OwnedNetwork } from "../../ownership/owned-network.ts"
-import { untilStored } from "../../ownership/until-stored.ts"
 import { UNSTARTED } from "../../storage/operations/alerts.ts"
-import { type KeyState, Storage } from "../../storage/storage.ts"
+import type { KeyState } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
 import type { Pass } from "./batch.ts"
 import type { OpenSeries } from "./fold.ts"
@@ -11,10 +10,9 @@ import { isUnlisted, type KeyLists } from "./key-lists.ts"
 /** The states of those keys that have a row. */
 const statesOf = Effect.fnUntraced(function* (series: OpenSeries, keys: ReadonlyArray<string>) {
   if (keys.length === 0) return []
-  const storage = yield* Storage
-  const { network, status } = yield* OwnedNetwork
+  const { network, storage } = yield* OwnedNetwork
   const wanted = keys.map((key) => ({ series: series.id, key }))
-  return yield* storage.keyStates(network, wanted).pipe(untilStored(status))
+  return yield* storage.keyStates(network, wanted)
 })
 
 /** Starts the clocks of keys. */
@@ -38,11 +36,10 @@ const join = Effect.fnUntraced(function* (pass: Pass, series: OpenSeries, keys: 
 
 /** Starts the clocks that a rollback has stopped, and the only clock of a gate without keys. */
 export const startClocks = Effect.fnUntraced(function* (pass: Pass, series: OpenSeries) {
-  const storage = yield* Storage
-  const { network, status } = yield* OwnedNetwork
+  const { network, storage } = yield* OwnedNetwork
   if (series.keyLists === null) yield* join(pass, series, [""])
   while (true) {
-    const waiting = yield* storage.waitingKeys(network, series.id, MINT).pipe(untilStored(status))
+    const waiting = yield* storage.waitingKeys(network, series.id, MINT)
     const stopped = waiting.filter(({ since }) => since === UNSTARTED)
     if (stopped.length === 0) return
     yield* start(pass, series, stopped)
@@ -62,12 +59,11 @@ const changeOf = ({ keyLists, listVersion, testedVersion }: OpenSeries): ListCha
 
 /** Removes the keys that a change has unlisted. Returns whether there were any. */
 const removeKeys = Effect.fnUntraced(function* (series: OpenSeries, { keyLists }: ListChange) {
-  const storage = yield* Storage
-  const { network, owner, status } = yield* OwnedNetwork
+  const { network, owner, storage } = yield* OwnedNetwork
   let ended: number | null = null
   const removeAmong = Effect.fnUntraced(function* (states: ReadonlyArray<KeyState>) {
     const keys = states.filter((state) => isUnlisted(series, state)).map(({ key }) => key)
-    if (keys.length > 0) ended = yield* storage.removeKeys(owner, series, keys, ended).pipe(untilStored(status))
+    if (keys.length > 0) ended = yield* storage.removeKeys(owner, series, keys, ended)
     yield* Effect.yieldNow
   })
 
@@ -76,9 +72,7 @@ const removeKeys = Effect.fnUntraced(function* (series: OpenSeries, { keyLists }
     yield* removeAmong(yield* statesOf(series, left))
   }
   for (let from = keyLists.dropsEvents(series.testedVersion) ? "" : undefined; from !== undefined;) {
-    const states: ReadonlyArray<KeyState> = yield* storage
-      .activeKeys(network, series.id, from, MINT + 1)
-      .pipe(untilStored(status))
+    const states: ReadonlyArray<KeyState> = yield* storage.activeKeys(network, series.id, from, MINT + 1)
     yield* removeAmong(states)
     from = states[MINT]?.key
   }
@@ -94,9 +88,8 @@ const joinKeys = Effect.fnUntraced(function* (pass: Pass, series: OpenSeries, { 
 
 const storeListVersion = Effect.fnUntraced(function* (series: OpenSeries, version: number) {
   if (version <= series.listVersion) return
-  const storage = yield* Storage
-  const { owner, status } = yield* OwnedNetwork
-  yield* storage.setListVersion(owner, series.id, version).pipe(untilStored(status))
+  const { owner, storage } = yield* OwnedNetwork
+  yield* storage.setListVersion(owner, series.id, version)
   series.listVersion = version
 })
 

@@ -1,8 +1,6 @@
 import { Effect, Iterable } from "effect"
-import { OwnedNetwork } from "../../ownership/owned-network.ts"
-import { untilStored } from "../../ownership/until-stored.ts"
 import { type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
-import { Storage } from "../../storage/storage.ts"
+import { OwnedNetwork } from "../../ownership/owned-network.ts"
 import { MINT } from "../chunks.ts"
 import type { Observation } from "../matcher.ts"
 import type { Pass } from "./batch.ts"
@@ -16,9 +14,8 @@ import type { Pass } from "./batch.ts"
  */
 export const withoutOutdated = Effect.fnUntraced(function* (open: Pass["open"], late: ReadonlyArray<Observation>) {
   if (late.length === 0) return late
-  const storage = yield* Storage
-  const { network, status } = yield* OwnedNetwork
-  const ended = yield* storage.endedSeries(network).pipe(untilStored(status))
+  const { network, storage } = yield* OwnedNetwork
+  const ended = yield* storage.endedSeries(network)
   const outdated = new Set<Observation>()
   for (const [monitor, observations] of Map.groupBy(late, (one) => one.monitor)) {
     const { revision, keyLists } = open.get(monitor)!
@@ -28,7 +25,7 @@ export const withoutOutdated = Effect.fnUntraced(function* (open: Pass["open"], 
     const wanted = Iterable.flatMap(earlier, ({ id }) => keys.map((key) => ({ series: id, key })))
     const changedAt = new Map<string, Cursor>()
     for (const chunk of Iterable.chunksOf(wanted, MINT)) {
-      for (const { key, cursor, seen } of yield* storage.keyStates(network, chunk).pipe(untilStored(status))) {
+      for (const { key, cursor, seen } of yield* storage.keyStates(network, chunk)) {
         // The row of a firing absence is after its last observation.
         const at = minCursor(cursor, seen)
         if (!changedAt.has(key) || isAfter(at, changedAt.get(key)!)) changedAt.set(key, at)

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import { backoffMs } from "../../../core/delivery/backoff.ts"
 import { Action, Blockwatcher, EventStore, EventType, layerSqlite, Provider } from "../../../core/index.ts"
+import { retryDelayMs } from "../../../core/model/policy.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { AT_ONCE, Deposited, Noted, Transfers } from "./contract/fixtures.ts"
 import { Credit, entities, prepare, start } from "./program.ts"
@@ -94,7 +94,7 @@ describe("the definition of an action", () => {
   it.each([{}, { maxBackoffMs: 600_000 }])("retries for a day with the delays %o", (delays) => {
     const { retry } = Action.make({ name: "a", on: Noted, retry: delays, run: () => Effect.void })
     let total = 0
-    for (let failed = 1; failed < retry.maxAttempts; failed++) total += backoffMs(retry, failed, 0.5, null)
+    for (let failed = 1; failed < retry.maxAttempts; failed++) total += retryDelayMs(retry, failed, 0.5, null)
     assert.closeTo(total / 3_600_000, 24.1, 0.1)
   })
 

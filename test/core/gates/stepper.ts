@@ -1,14 +1,15 @@
 import { Effect, Fiber, Result, Schema } from "effect"
 import { compileMonitor } from "../../../core/definitions/compile-monitor.ts"
 import { CheckpointTracker } from "../../../core/delivery/checkpoint-tracker.ts"
-import { NetworkMetrics } from "../../../core/ownership/metrics.ts"
-import { type NetworkFault, OwnedNetwork } from "../../../core/ownership/owned-network.ts"
-import { NetworkStatus } from "../../../core/ownership/status.ts"
 import { matchView } from "../../../core/feed/view.ts"
 import { Lists } from "../../../core/lists/lists.ts"
 import { MonitorLists } from "../../../core/lists/monitor-lists.ts"
 import { endOf } from "../../../core/model/cursor.ts"
 import { MonitorDefinition } from "../../../core/model/resource.ts"
+import { NetworkMetrics } from "../../../core/ownership/metrics.ts"
+import { type NetworkFault, OwnedNetwork } from "../../../core/ownership/owned-network.ts"
+import { NetworkStatus } from "../../../core/ownership/status.ts"
+import type { RetryingStorage } from "../../../core/ownership/until-stored.ts"
 import type { ForkGone } from "../../../core/pipeline/alerts/block-times.ts"
 import { InterestVersions } from "../../../core/pipeline/interest-versions.ts"
 import { NetworkMonitors } from "../../../core/pipeline/monitors.ts"
@@ -65,14 +66,14 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
     processor.useSource(chain)
     return { processor, fiber: yield* Effect.forkScoped(processor.run) }
   }).pipe(
-    Effect.provideService(Storage, {
-      ...storage,
-      mint: (...input) => (mintsLeft-- > 0 ? storage.mint(...input) : Effect.fail(new NotOwner({ network }))),
-    }),
     // Without sinks, the processor uses nothing else of it.
     Effect.provideService(OwnedNetwork, {
       network,
       owner,
+      storage: {
+        ...storage,
+        mint: (...input) => (mintsLeft-- > 0 ? storage.mint(...input) : Effect.fail(new NotOwner({ network }))),
+      } as RetryingStorage,
       status: new NetworkStatus(),
       metrics: new NetworkMetrics(network, yield* Effect.context<never>()),
       onShown: (_position: number) => Effect.void,

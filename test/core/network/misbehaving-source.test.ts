@@ -1,16 +1,17 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Scheduler } from "effect"
 import { describe } from "vitest"
+import { retryingStorage } from "../../../core/ownership/until-stored.ts"
 import { CheckpointTracker } from "../../../core/delivery/checkpoint-tracker.ts"
+import { endOf, SourceUnavailable, Storage } from "../../../core/index.ts"
 import { HeldLease, instant } from "../../../core/ownership/held-lease.ts"
 import { NetworkMetrics } from "../../../core/ownership/metrics.ts"
 import { OwnedNetwork } from "../../../core/ownership/owned-network.ts"
-import { SinkHandle } from "../../../core/sinks/sink-handle.ts"
 import { NetworkStatus } from "../../../core/ownership/status.ts"
-import { endOf, SourceUnavailable, Storage } from "../../../core/index.ts"
 import { InterestVersions } from "../../../core/pipeline/interest-versions.ts"
 import { NetworkMonitors } from "../../../core/pipeline/monitors.ts"
 import { makeProcessor } from "../../../core/pipeline/processor.ts"
+import { SinkHandle } from "../../../core/sinks/sink-handle.ts"
 import { recorder } from "../../support/host-sinks.ts"
 import { waitForCheckpoint, waitForNetwork } from "../../support/network.ts"
 import { networkNow, resourcesOf, startRuntime } from "../../support/runtime.ts"
@@ -101,13 +102,16 @@ describe("a source", () => {
         generation: 0,
         mint: () => Effect.succeed({ rows: [], feedPosition: 0, shown: 0 }),
       })
-      const services = (yield* Layer.build(minting)).pipe(
+      const status = new NetworkStatus()
+      const built = yield* Layer.build(minting)
+      const services = built.pipe(
         Context.add(OwnedNetwork, {
           network: "test",
           owner: { network: "test", epoch: 1 },
           lease: new HeldLease(0, instant()),
           metrics: new NetworkMetrics("test", Context.empty()),
-          status: new NetworkStatus(),
+          storage: retryingStorage(Context.get(built, Storage), status),
+          status,
           sinkHandle: SinkHandle.missing,
           onGone: () => Effect.void,
           onShown: () => Effect.void,

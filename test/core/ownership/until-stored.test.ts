@@ -1,9 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Logger } from "effect"
+import { Effect, Fiber, Layer, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import { untilStored } from "../../../core/ownership/until-stored.ts"
 import { NetworkStatus } from "../../../core/ownership/status.ts"
+import { retryingStorage, untilStored } from "../../../core/ownership/until-stored.ts"
 import { StorageError } from "../../../core/storage/error.ts"
+import { Storage } from "../../../core/storage/storage.ts"
 
 const away = (retryable: boolean) => new StorageError({ operation: "settle", reason: "away", retryable })
 
@@ -41,6 +42,32 @@ describe("a write that the database does not take", () => {
     Effect.gen(function* () {
       const error = yield* Effect.flip(untilStored(new NetworkStatus())(Effect.fail(away(false))))
       assert.strictEqual(error.message, "storage: settle: away")
+    }),
+  )
+})
+
+describe("the storage of an owned network", () => {
+  it.effect("retries every operation, also those of the outbox", () =>
+    Effect.gen(function* () {
+      let isAway = true
+      const answer = <A>(value: A) => Effect.suspend(() => (isAway ? Effect.fail(away(true)) : Effect.succeed(value)))
+      const plain = Layer.mock(Storage, {
+        database: "sqlite",
+        generation: 7,
+        owedSinks: (network) => answer([network]),
+        outbox: { sink: "actions", deliverBacklog: (_, limit) => answer(limit), replayed: () => answer(true) },
+      })
+      const storage = retryingStorage(yield* Effect.provide(Storage, plain), new NetworkStatus())
+      const calls = [
+        storage.owedSinks("main"),
+        storage.outbox!.deliverBacklog({ network: "main", epoch: 1 }, 3),
+      ] as const
+      const fiber = yield* Effect.forkChild(Effect.all(calls, { concurrency: 2 }))
+      yield* TestClock.adjust("1 minute")
+      isAway = false
+      yield* TestClock.adjust("1200 millis")
+      assert.deepStrictEqual(yield* Fiber.join(fiber), [["main"], 3])
+      assert.deepStrictEqual([storage.generation, storage.outbox!.sink], [7, "actions"])
     }),
   )
 })

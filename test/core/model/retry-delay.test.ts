@@ -1,10 +1,9 @@
 import { assert, describe, it } from "vitest"
-import { defaultRetry } from "../../../core/model/policy.ts"
-import { backoffMs } from "../../../core/delivery/backoff.ts"
+import { defaultRetry, retryDelayMs } from "../../../core/model/policy.ts"
 
 /** The longest wait before each next attempt, by how many failed so far. */
 const ceilings = (failed: ReadonlyArray<number>, retry = defaultRetry) =>
-  failed.map((attempts) => backoffMs(retry, attempts, 1 - Number.EPSILON, null) + 1)
+  failed.map((attempts) => retryDelayMs(retry, attempts, 1 - Number.EPSILON, null) + 1)
 
 describe("the wait before the next attempt", () => {
   it("doubles from the first to the cap, which it never exceeds", () => {
@@ -20,14 +19,14 @@ describe("the wait before the next attempt", () => {
 
   it("is between half and all of that, so that sinks which failed together do not come back together", () => {
     assert.deepStrictEqual(
-      [0, 0.25, 0.5, 0.999].map((random) => backoffMs(defaultRetry, 3, random, null)),
+      [0, 0.25, 0.5, 0.999].map((random) => retryDelayMs(defaultRetry, 3, random, null)),
       [400, 500, 600, 799],
     )
   })
 
   it("is no shorter than the receiver asked for, up to five minutes", () => {
     assert.deepStrictEqual(
-      [0, 700, 60_000, 300_000, 86_400_000, -5].map((retryAfter) => backoffMs(defaultRetry, 3, 0.5, retryAfter)),
+      [0, 700, 60_000, 300_000, 86_400_000, -5].map((retryAfter) => retryDelayMs(defaultRetry, 3, 0.5, retryAfter)),
       [600, 700, 60_000, 300_000, 300_000, 600],
     )
   })
