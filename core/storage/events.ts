@@ -41,14 +41,3 @@ export interface MatchState {
   /** Its newest life. */
   readonly life: number
 }
-
-/**
- * An SQL condition on `e` for the events whose deliveries are cancelled when a sink or monitor is deleted. Null if
- * there are none. Retractions are still delivered after their monitor is deleted.
- */
-export const openEvents = (
-  by: { readonly sink: string } | { readonly monitor: string },
-): { readonly where: string; readonly values: ReadonlyArray<string> } | null => {
-  if ("monitor" in by) return { where: `e.type = ? AND e.kind = 'match'`, values: [matchType(by.monitor)] }
-  return by.sink === OUTBOX_SINK ? { where: `e.match_id IS NOT NULL`, values: [] } : null
-}

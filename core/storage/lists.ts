@@ -5,6 +5,7 @@ import { MAX_SECONDARY } from "../model/cursor.ts"
 import { NotOwner, type StorageError } from "./error.ts"
 import type { ListEntry, ListOperations } from "./operations/lists.ts"
 import type { Owner } from "./network-row.ts"
+import { execute, select } from "./orm.ts"
 import type { ResourceChanges } from "./stored.ts"
 
 /** Values per entry. */
@@ -12,14 +13,6 @@ const VALUES = 1000
 
 /** Marks per transaction. */
 const MARKS = 200
-
-const all = (em: EntityManager, statement: string, ...values: ReadonlyArray<unknown>) =>
-  em.getConnection().execute(statement, [...values], "all", em.getTransactionContext()) as Promise<
-    ReadonlyArray<Readonly<Record<string, any>>>
-  >
-
-const run = (em: EntityManager, statement: string, ...values: ReadonlyArray<unknown>) =>
-  em.getConnection().execute(statement, [...values], "run", em.getTransactionContext())
 
 export const valuesOf = (lines: string): ReadonlyArray<string> => (lines === "" ? [] : lines.split("\n"))
 
@@ -34,7 +27,7 @@ export const changesOnlyValues = ({ lists = [], ...others }: ResourceChanges): b
 export const hasStaleList = async (em: EntityManager, { lists = [] }: ResourceChanges): Promise<boolean> => {
   const newer = "SELECT 1 FROM list_entries WHERE list = ? AND seq > ? LIMIT 1"
   for (const { id, revision } of lists) {
-    if (revision !== undefined && (await all(em, newer, id, revision)).length > 0) return true
+    if (revision !== undefined && (await select(em, newer, id, revision)).length > 0) return true
   }
   return false
 }
@@ -48,9 +41,9 @@ const MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, sin
 /** Appends to the log. The caller holds the lock of the resources, so entries commit in the order of their numbers. */
 export const changeLists = async (em: EntityManager, { lists = [], deleteLists = [] }: ResourceChanges) => {
   if (lists.length + deleteLists.length === 0) return
-  let seq = Number((await all(em, "SELECT max(seq) AS seq FROM list_entries"))[0]!["seq"] ?? 0)
+  let seq = Number((await select(em, "SELECT max(seq) AS seq FROM list_entries"))[0]!["seq"] ?? 0)
   const append = (list: string, kind: ListEntry["kind"], lines = "") =>
-    run(em, "INSERT INTO list_entries (seq, list, kind, lines) VALUES (?, ?, ?, ?)", ++seq, list, kind, lines)
+    execute(em, "INSERT INTO list_entries (seq, list, kind, lines) VALUES (?, ?, ?, ?)", ++seq, list, kind, lines)
   const appendValues = async (list: string, kind: ListEntry["kind"], values: ReadonlyArray<string>) => {
     for (let i = 0; i < values.length; i += VALUES) {
       if (i > 0) await setImmediate()
@@ -58,13 +51,13 @@ export const changeLists = async (em: EntityManager, { lists = [], deleteLists =
     }
   }
   for (const id of deleteLists) {
-    await run(
+    await execute(
       em,
       `DELETE FROM list_marks
         WHERE network IN (SELECT id FROM networks) AND seq IN (SELECT seq FROM list_entries WHERE list = ?)`,
       id,
     )
-    await run(em, "DELETE FROM list_entries WHERE list = ?", id)
+    await execute(em, "DELETE FROM list_entries WHERE list = ?", id)
     await append(id, "delete")
   }
   for (const { id, add, remove, networks, since = null, isNew, isSeed } of lists) {
@@ -72,12 +65,12 @@ export const changeLists = async (em: EntityManager, { lists = [], deleteLists =
     const before = seq
     await appendValues(id, isSeed ? "seed" : "add", add)
     await appendValues(id, isSeed ? "unseed" : "remove", remove)
-    for (const network of networks) await run(em, MARK, since, network, before)
+    for (const network of networks) await execute(em, MARK, since, network, before)
   }
 }
 
 export const removeListMarks = (em: EntityManager, network: string) =>
-  run(em, "DELETE FROM list_marks WHERE network = ?", network)
+  execute(em, "DELETE FROM list_marks WHERE network = ?", network)
 
 /** @param lock the clause that keeps a network's epoch until the commit */
 export const makeListOperations = (
@@ -86,7 +79,7 @@ export const makeListOperations = (
 ): ListOperations => {
   const writeAs = (operation: string, { network, epoch }: Owner, work: (em: EntityManager) => Promise<unknown>) =>
     unit(operation, async (em) => {
-      const owned = await all(em, `SELECT 1 FROM pipelines WHERE network = ? AND epoch = ? ${lock}`, network, epoch)
+      const owned = await select(em, `SELECT 1 FROM pipelines WHERE network = ? AND epoch = ? ${lock}`, network, epoch)
       if (owned.length > 0) await work(em)
       return owned.length > 0
     }).pipe(Effect.flatMap((isOwner) => (isOwner ? Effect.void : Effect.fail(new NotOwner({ network })))))
@@ -94,7 +87,7 @@ export const makeListOperations = (
   return {
     listEntries: (after, limit) =>
       unit("listEntries", async (em) => {
-        const rows = await all(em, "SELECT * FROM list_entries WHERE seq > ? ORDER BY seq LIMIT ?", after, limit)
+        const rows = await select(em, "SELECT * FROM list_entries WHERE seq > ? ORDER BY seq LIMIT ?", after, limit)
         return rows.map(({ seq, list, kind, lines }) => ({ seq: Number(seq), list, kind, lines }))
       }),
     listMarks: (networks, after, upTo) =>
@@ -102,7 +95,7 @@ export const makeListOperations = (
         if (networks.length === 0) return []
         const statement = `SELECT m.*, e.list FROM list_marks m JOIN list_entries e ON e.seq = m.seq
           WHERE m.network IN (?) AND m.seq > ? AND m.seq <= ? ORDER BY m.seq`
-        return (await all(em, statement, networks, after, upTo)).map((row) => ({
+        return (await select(em, statement, networks, after, upTo)).map((row) => ({
           network: row["network"],
           seq: Number(row["seq"]),
           list: row["list"],
@@ -114,14 +107,20 @@ export const makeListOperations = (
       }),
     closeListMarks: (owner, from, to) =>
       writeAs("closeListMarks", owner, (em) =>
-        run(em, "UPDATE list_marks SET is_open = 0 WHERE network = ? AND seq BETWEEN ? AND ?", owner.network, from, to),
+        execute(
+          em,
+          "UPDATE list_marks SET is_open = 0 WHERE network = ? AND seq BETWEEN ? AND ?",
+          owner.network,
+          from,
+          to,
+        ),
       ),
     lowerListMarks: Effect.fnUntraced(function* (owner, marks) {
       for (const some of Array.chunksOf(marks, MARKS)) {
         yield* writeAs("lowerListMarks", owner, async (em) => {
           for (const { seq, addsFrom, isComplete } of some) {
             const columns = isComplete ? "adds_from = ?, since = NULL" : "adds_from = ?"
-            await run(
+            await execute(
               em,
               `UPDATE list_marks SET ${columns} WHERE network = ? AND seq = ?`,
               addsFrom,

@@ -325,12 +325,3 @@ export type NetworkTuple = readonly [
 
 export const cursorOf = (primary: number | null, secondary: number | null): Cursor | null =>
   primary === null || secondary === null ? null : { primary, secondary }
-
-/**
- * Resets the row of a deleted network. The row stays so that feed positions never restart. The new epoch fences an
- * owner that is still writing.
- */
-export const RESET_NETWORK = `UPDATE pipelines SET epoch = epoch + 1, deleted = 1,
-  minted_primary = NULL, minted_secondary = NULL, checkpoint_primary = NULL, checkpoint_secondary = NULL,
-  checkpoint_at = 0, start_primary = NULL, start_secondary = NULL, high_primary = NULL, swept_primary = NULL,
-  pruned_primary = NULL, paused = 0, invalidations = 0, lease_until = 0, lease_owner = NULL WHERE network = ?`

@@ -7,9 +7,9 @@ import {
   type TableDifference,
 } from "@mikro-orm/postgresql"
 import { Effect, Redacted } from "effect"
-import type { OrmOptions } from "../../storage/orm-options.ts"
+import type { OrmOptions } from "../../storage/orm.ts"
 import { databaseName } from "../../storage/postgres/address.ts"
-import { closeOrm } from "../../storage/postgres/close-orm.ts"
+import { closeOrm } from "../../storage/postgres/orm.ts"
 import { openEndpoint } from "../../storage/postgres/endpoint.ts"
 import { clientOptions } from "../../storage/postgres/session.ts"
 import { describeError } from "../provider/reason.ts"

@@ -1,5 +1,4 @@
-import type { NativeClient } from "../postgres/native.ts"
-import { storable } from "../postgres/text.ts"
+import { type NativeClient, storable } from "../postgres/native.ts"
 import type { Native } from "../sqlite/native.ts"
 import { column, query } from "./postgres-client.ts"
 import { columnsOf, counterOf, lastKeyOf, raiseLastKey, tablesOf } from "./sqlite-file.ts"

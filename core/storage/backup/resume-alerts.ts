@@ -6,10 +6,19 @@ import { hash } from "node:crypto"
 import { compareCursors, type Cursor, formatCursor, minCursor } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
 import type { Match } from "../../model/sink-event.ts"
-import { readSeries, startSeries } from "../alerts/series.ts"
-import { alertSql } from "../alerts/sql.ts"
-import { newestStates, statesByStatus, storeStates } from "../alerts/states.ts"
-import { type Firing, type KeyState, type Series, type SeriesKey, UNSTARTED } from "../operations/alerts.ts"
+import {
+  alertSql,
+  type Firing,
+  type KeyState,
+  newestStates,
+  readSeries,
+  type Series,
+  type SeriesKey,
+  startSeries,
+  statesByStatus,
+  storeStates,
+  UNSTARTED,
+} from "../operations/alerts.ts"
 import { type Native, rows } from "../sqlite/native.ts"
 import { run } from "../queries.ts"
 import { makeRunner } from "../sqlite/queries/runner.ts"

@@ -1,8 +1,13 @@
-import type { Cursor } from "../../model/cursor.ts"
+import type { EntityManager } from "@mikro-orm/core"
+import type { NewMatch } from "../../gates/emission.ts"
+import { type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
+import type { MonitorDefinition } from "../../model/resource.ts"
 import type { Alert } from "../../model/sink-event.ts"
-import type { Read, Write } from "../queries.ts"
-import type { Owner } from "../network-row.ts"
+import type { NetworkRow, Owner } from "../network-row.ts"
+import { execute } from "../orm.ts"
+import { all, type Database, type Queries, type Read, run, type Write } from "../queries.ts"
+import { among, ROW_ID, type Sql, sql } from "../sql.ts"
 
 export interface NewSeries {
   readonly monitor: string
@@ -87,3 +92,263 @@ export interface AlertOperations {
   /** Those of them whose alert is `unsent`. */
   readonly unsentKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
 }
+
+const KEY = ["series", "gate_key"]
+const ROW = [...KEY, "primary_pos", "secondary_pos"]
+const STATE = [...ROW, "seen_primary", "seen_secondary", "since", "opened", "firing"]
+const ALL = [...STATE, "status", "last_primary", "last_secondary", "expires"]
+const TEXTS = new Set(["gate_key", "opened", "firing", "status"])
+
+const JSON_ROWS: Sql = { sqlite: "jsonb_each($2)", postgres: "jsonb_array_elements($2::jsonb)" }
+
+const input = (columns: ReadonlyArray<string>) =>
+  sql`(SELECT ${columns.map((name, i) => `CAST(value ->> ${i} AS ${TEXTS.has(name) ? "text" : "bigint"}) AS ${name}`).join()}
+    FROM ${JSON_ROWS}) u`
+
+/** For each row of the input, the first or last stored row of its key. */
+const oneEach = (order: "ASC" | "DESC", columns = KEY, where = "") =>
+  sql`${ROW_ID} ${among(sql`SELECT (SELECT s.${ROW_ID} FROM alert_states s
+    WHERE s.network = $1 AND s.series = u.series AND s.gate_key = u.gate_key ${where}
+    ORDER BY s.primary_pos ${order}, s.secondary_pos ${order} LIMIT 1) FROM ${input(columns)}`)}`
+
+// An equality would leave nothing to order by.
+const atCursor = "AND s.primary_pos = u.primary_pos AND s.secondary_pos BETWEEN u.secondary_pos AND u.secondary_pos"
+const states = `SELECT ${STATE.join()} FROM alert_states`
+
+/**
+ * The statements for alerts. `$1` is always the network, and lists of rows are passed as JSON. Each `ORDER BY` follows an
+ * index, so that PostgreSQL picks that index even when it plans for an empty table.
+ */
+export const alertSql = {
+  series: sql`SELECT series, monitor, revision, expects_keys, list_version, end_reason, end_primary,
+    (SELECT 1 FROM alert_states s WHERE s.network = $1 AND s.series = a.series AND s.status = 'firing'
+      ORDER BY s.primary_pos LIMIT 1)
+    FROM alert_series a WHERE network = $1 ORDER BY series`,
+  addSeries: sql`INSERT INTO alert_series (network, series, monitor, revision, expects_keys, end_reason)
+    VALUES ($1, $2, $3, $4, $5, $6)`,
+  setListVersion: sql`UPDATE alert_series SET list_version = $3 WHERE network = $1 AND series = $2`,
+  setEnd: sql`UPDATE alert_series SET end_primary = $3 WHERE network = $1 AND series = $2`,
+  deleteSeries: sql`DELETE FROM alert_series WHERE network = $1 AND series = $2`,
+  monitor: sql`SELECT definition FROM monitors WHERE network = $1 AND id = $2 AND match_revision = $3`,
+
+  newest: sql`${states} WHERE ${oneEach("DESC")}`,
+  waiting: sql`${states} WHERE network = $1 AND series = $2 AND status = 'waiting'
+    AND EXISTS (SELECT 1 FROM alert_series a WHERE a.network = $1 AND a.series = $2 AND a.end_reason IS NULL)
+    ORDER BY since, gate_key LIMIT $3`,
+  firing: sql`${states} WHERE network = $1 AND series = $2 AND status = 'firing'
+    ORDER BY primary_pos, secondary_pos LIMIT $3`,
+  unsent: sql`${states} WHERE network = $1 AND series = $2 AND status = 'firing' AND firing LIKE '{"unsent":%'
+    ORDER BY primary_pos, secondary_pos LIMIT $3`,
+  active: sql`${states} WHERE network = $1 AND series = $2 AND gate_key >= $3 AND expires IS NULL
+    ORDER BY gate_key, primary_pos, secondary_pos LIMIT $4`,
+  after: sql`${states} WHERE network = $1 AND (last_primary, last_secondary) > ($2, $3)
+    ORDER BY last_primary DESC, last_secondary DESC LIMIT $4`,
+  expired: sql`SELECT status, ${ROW.join()} FROM alert_states WHERE network = $1 AND expires < $2 ORDER BY expires LIMIT $3`,
+
+  put: sql`INSERT INTO alert_states (network, ${ALL.join()}) SELECT $1, u.* FROM ${input(ALL)} WHERE true
+    ON CONFLICT (network, ${ROW.join()})
+    DO UPDATE SET ${ALL.slice(ROW.length)
+      .map((name) => `${name} = excluded.${name}`)
+      .join()}`,
+  moveKey: sql`UPDATE alert_states SET series = $4 WHERE ${ROW_ID} ${among(sql`SELECT ${ROW_ID} FROM alert_states
+    WHERE network = $1 AND series = $2 AND gate_key = $3 ORDER BY primary_pos, secondary_pos`)}`,
+  deleteRows: sql`DELETE FROM alert_states WHERE ${oneEach("ASC", ROW, atCursor)}`,
+  deleteOldest: sql`DELETE FROM alert_states WHERE ${oneEach("ASC")}`,
+  deleteOfSeries: sql`DELETE FROM alert_states WHERE ${ROW_ID} ${among(sql`SELECT ${ROW_ID} FROM alert_states
+    WHERE network = $1 AND series = $2 ORDER BY gate_key, primary_pos, secondary_pos LIMIT $3`)}`,
+}
+
+interface StoredSeries extends Series {
+  /** No row of it is after this primary; null until pruning has seen that it ended. */
+  readonly endPrimary: number | null
+  readonly isFiring: boolean
+}
+
+type SeriesTuple = readonly [number, string, string, 0 | 1, number, Series["endReason"], number | null, 1 | null]
+
+export function* readSeries(network: string): Queries<ReadonlyArray<StoredSeries>> {
+  const found = yield* all<SeriesTuple>(alertSql.series, network)
+  return found.map(([id, monitor, revision, expectsKeys, listVersion, endReason, endPrimary, firing]) => ({
+    id,
+    monitor,
+    revision,
+    expectsKeys: expectsKeys === 1,
+    listVersion,
+    endReason,
+    endPrimary,
+    isFiring: firing !== null,
+  }))
+}
+
+function* unfinishedSeries(network: string): Queries<ReadonlyArray<Series>> {
+  return (yield* readSeries(network)).filter(({ endReason, isFiring }) => endReason === null || isFiring)
+}
+
+function* endedSeries(network: string): Queries<ReadonlyArray<Series>> {
+  return (yield* readSeries(network)).filter(({ endReason }) => endReason !== null)
+}
+
+function* addSeries(network: string, series: NewSeries, endReason: Series["endReason"]): Queries<Series> {
+  const { monitor, revision, expectsKeys } = series
+  const id = ((yield* readSeries(network)).at(-1)?.id ?? 0) + 1
+  yield* run(alertSql.addSeries, network, id, monitor, revision, expectsKeys ? 1 : 0, endReason)
+  return { id, monitor, revision, expectsKeys, listVersion: 0, endReason }
+}
+
+export function* startSeries(network: string, series: NewSeries): Queries<Series | null> {
+  const [stored] = yield* all<readonly [string]>(alertSql.monitor, network, series.monitor, series.revision)
+  if (stored === undefined || !(JSON.parse(stored[0]) as MonitorDefinition).enabled) return null
+  const open = (yield* readSeries(network)).find((each) => each.monitor === series.monitor && each.endReason === null)
+  return open ?? (yield* addSeries(network, series, null))
+}
+
+function* removeKeys(network: string, series: Series, keys: ReadonlyArray<string>, to: number | null): Queries<number> {
+  const ended = to ?? (yield* addSeries(network, series, "key_removed")).id
+  for (const key of keys) yield* run(alertSql.moveKey, network, series.id, key, ended)
+  return ended
+}
+
+/** Ends a monitor's series in the transaction that changes the monitor. The network's owner then resolves its alerts. */
+export const endSeries = (
+  em: EntityManager,
+  monitor: string,
+  reason: NonNullable<Series["endReason"]>,
+): Promise<unknown> =>
+  execute(
+    em,
+    `UPDATE alert_series SET end_reason = ?
+      WHERE network = (SELECT network FROM monitors WHERE id = ?) AND monitor = ? AND end_reason IS NULL`,
+    reason,
+    monitor,
+    monitor,
+  )
+
+type RowId = readonly [series: number, key: string, primary: number, secondary: number]
+type StateTuple = readonly [...RowId, number, number, number | null, string | null, string | null]
+
+export const nameOfKey = ({ series, key }: SeriesKey): string => `${series} ${key}`
+
+const idOf = ({ series, key, cursor }: KeyState): RowId => [series, key, cursor.primary, cursor.secondary]
+
+const decode = ([
+  series,
+  key,
+  primary,
+  secondary,
+  seenPrimary,
+  seenSecondary,
+  since,
+  opened,
+  firing,
+]: StateTuple): KeyState => ({
+  series,
+  key,
+  cursor: { primary, secondary },
+  seen: { primary: seenPrimary, secondary: seenSecondary },
+  since,
+  opened: opened === null ? null : JSON.parse(opened),
+  firing: firing === null ? null : JSON.parse(firing),
+  until: null,
+})
+
+const statusOf = ({ since, firing, until }: KeyState) => {
+  if (until !== null) return "replaced"
+  if (firing !== null) return "firing"
+  return since === null ? "empty" : "waiting"
+}
+
+const encode = (state: KeyState) => {
+  const { cursor, seen, since, opened, firing, until } = state
+  const status = statusOf(state)
+  const last = isAfter(seen, cursor) ? seen : cursor
+  const json = [opened, firing].map((value) => (value === null ? null : JSON.stringify(value)))
+  const expires = status === "empty" ? last.primary : until
+  return [...idOf(state), seen.primary, seen.secondary, since, ...json, status, last.primary, last.secondary, expires]
+}
+
+function* runForRows(statement: Sql, network: string, rows: ReadonlyArray<ReadonlyArray<unknown>>): Queries<void> {
+  if (rows.length > 0) yield* run(statement, network, JSON.stringify(rows))
+}
+
+export function* newestStates(network: string, keys: ReadonlyArray<SeriesKey>): Queries<ReadonlyArray<KeyState>> {
+  const input = keys.map(({ series, key }) => [series, key])
+  return keys.length === 0 ? [] : (yield* all<StateTuple>(alertSql.newest, network, JSON.stringify(input))).map(decode)
+}
+
+export function* statesByStatus(
+  status: "waiting" | "firing" | "unsent" | "active",
+  ...values: ReadonlyArray<string | number>
+): Queries<ReadonlyArray<KeyState>> {
+  return (yield* all<StateTuple>(alertSql[status], ...values)).map(decode)
+}
+
+/** Stores the rows of a mint. Returns its matches, without those of a series that has ended in the meantime. */
+export function* storeStates<M extends NewMatch>(
+  network: string,
+  { matches, states }: { readonly matches: ReadonlyArray<M>; readonly states?: StateChanges | undefined },
+): Queries<ReadonlyArray<M>> {
+  if (states === undefined) return matches
+  const allSeries = yield* readSeries(network)
+  const open = new Set(
+    allSeries.flatMap(({ id, endReason }) => (endReason === null || states.afterEnd === true ? [id] : [])),
+  )
+  const isKept = ({ series }: { readonly series?: number }) => series === undefined || open.has(series)
+  yield* runForRows(alertSql.deleteRows, network, states.remove.filter(isKept).map(idOf))
+  yield* runForRows(alertSql.put, network, states.put.filter(isKept).map(encode))
+  return matches.filter(isKept)
+}
+
+/** Deletes the rows after `from` and lowers `seen` to it. Handles up to `limit` rows and returns their number. */
+export function* rollBackStates(network: string, from: Cursor, limit: number): Queries<number> {
+  const found = (yield* all<StateTuple>(alertSql.after, network, from.primary, from.secondary, limit)).map(decode)
+  if (found.length === 0) return 0
+  yield* runForRows(alertSql.deleteRows, network, found.filter(({ cursor }) => isAfter(cursor, from)).map(idOf))
+  const keys = [...new Map(found.map((state) => [nameOfKey(state), state])).values()]
+  const remaining = new Map((yield* newestStates(network, keys)).map((state) => [nameOfKey(state), state]))
+  const expecting = new Set((yield* readSeries(network)).flatMap(({ id, expectsKeys }) => (expectsKeys ? [id] : [])))
+  const restored = keys.flatMap((key): ReadonlyArray<KeyState> => {
+    const state = remaining.get(nameOfKey(key))
+    if (state !== undefined) return isAfter(state.cursor, from) ? [] : [{ ...state, seen: minCursor(state.seen, from) }]
+    return expecting.has(key.series) ? [{ ...key, cursor: from, seen: from, since: UNSTARTED, firing: null }] : []
+  })
+  yield* runForRows(alertSql.put, network, restored.map(encode))
+  return found.length
+}
+
+/** Deletes up to `limit` rows that no rollback to `bound` or later needs, and returns their number. */
+export function* pruneStates({ id: network, minted }: NetworkRow, bound: number, limit: number): Queries<number> {
+  const allSeries = yield* readSeries(network)
+  if (allSeries.length === 0) return 0
+  const expired = yield* all<readonly [status: string, ...RowId]>(alertSql.expired, network, bound, limit)
+  const withStatus = (wanted: string) => expired.flatMap(([status, ...id]) => (status === wanted ? [id] : []))
+  yield* runForRows(alertSql.deleteRows, network, withStatus("replaced"))
+  // An empty row must be the last of its key to go, or an earlier row would hold the state again.
+  yield* runForRows(alertSql.deleteOldest, network, withStatus("empty"))
+  let left = limit - expired.length
+  for (const { id, endReason, endPrimary, isFiring } of allSeries) {
+    if (endReason === null || isFiring || left === 0) continue
+    if (endPrimary === null) yield* run(alertSql.setEnd, network, id, minted!.primary)
+    else if (endPrimary < bound) {
+      left -= yield* run(alertSql.deleteOfSeries, network, id, left)
+      if (left > 0) yield* run(alertSql.deleteSeries, network, id)
+    }
+  }
+  return limit - left
+}
+
+export const alertOperations = ({ read, write }: Database): AlertOperations => ({
+  alertSeries: (network) => read("alertSeries", () => unfinishedSeries(network)),
+  endedSeries: (network) => read("endedSeries", () => endedSeries(network)),
+  startSeries: (owner, series) => write("startSeries", owner, () => startSeries(owner.network, series)),
+  removeKeys: (owner, series, keys, to) =>
+    write("removeKeys", owner, () => removeKeys(owner.network, series, keys, to)),
+  setListVersion: (owner, series, version) =>
+    write("setListVersion", owner, function* () {
+      yield* run(alertSql.setListVersion, owner.network, series, version)
+    }),
+  keyStates: (network, keys) => read("keyStates", () => newestStates(network, keys)),
+  waitingKeys: (network, series, limit) => read("waitingKeys", () => statesByStatus("waiting", network, series, limit)),
+  activeKeys: (...input) => read("activeKeys", () => statesByStatus("active", ...input)),
+  firingKeys: (network, series, limit) => read("firingKeys", () => statesByStatus("firing", network, series, limit)),
+  unsentKeys: (network, series, limit) => read("unsentKeys", () => statesByStatus("unsent", network, series, limit)),
+})

@@ -1,4 +1,4 @@
-import { pruneStates } from "../alerts/states.ts"
+import { pruneStates } from "./alerts.ts"
 import type { NetworkRow, Owner } from "../network-row.ts"
 import { all, type Database, type Queries, run, type Write } from "../queries.ts"
 import { among, anyOf, GREATEST, indexedBy, insertedRows, ROW_ID, type Sql, sql } from "../sql.ts"

@@ -1,6 +1,6 @@
 import { Effect, Result } from "effect"
 import { compareCursors, type Cursor } from "../../model/cursor.ts"
-import { rollBackStates } from "../alerts/states.ts"
+import { rollBackStates } from "./alerts.ts"
 import { StorageError } from "../error.ts"
 import { type EventTerms, goesToOutbox } from "../events.ts"
 import type { NetworkRow, Owner, RolledBack } from "../network-row.ts"

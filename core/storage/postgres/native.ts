@@ -58,3 +58,6 @@ const asText = (text: string): string => text
 export const types: TypeParsers = {
   getTypeParser: (oid) => (oid === INT8 || oid === INT4 || oid === NUMERIC ? Number : asText),
 }
+
+/** Replaces NUL characters. PostgreSQL cannot store them, and a receiver's response may contain them. */
+export const storable = (text: string): string => text.replaceAll("\0", "\uFFFD")

@@ -2,16 +2,24 @@ import type { MikroORM } from "@mikro-orm/core"
 import { MikroORM as DatabaseOrm } from "@mikro-orm/postgresql"
 import { Effect, Redacted, type Scope } from "effect"
 import type { StorageError } from "../error.ts"
-import type { OrmOptions } from "../orm-options.ts"
+import type { OrmOptions } from "../orm.ts"
 import { databaseName } from "./address.ts"
-import { closeOrm } from "./close-orm.ts"
 import { classify, queryFailed } from "./error.ts"
-import type { Opened } from "./open.ts"
+import type { NativePool } from "./native.ts"
 import { clientOptions } from "./session.ts"
+
+const LONGEST_CLOSE = "2 seconds"
+
+/**
+ * Closes a MikroORM, with a timeout. A connection that broke during COMMIT or ROLLBACK never returns to its pool, and
+ * the pool would wait for it forever.
+ */
+export const closeOrm = (orm: Pick<MikroORM, "close">): Effect.Effect<void> =>
+  Effect.promise(() => orm.close(true)).pipe(Effect.interruptible, Effect.timeoutOption(LONGEST_CLOSE), Effect.asVoid)
 
 /** A MikroORM for a program's entities, with its own connections. */
 export const openOrm = (
-  { url, pool }: Opened,
+  { url, pool }: { readonly url: Redacted.Redacted; readonly pool: NativePool },
   options: OrmOptions,
 ): Effect.Effect<MikroORM, StorageError, Scope.Scope> =>
   Effect.acquireRelease(

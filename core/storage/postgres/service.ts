@@ -1,50 +1,53 @@
-import { type EntityManager, LockMode } from "@mikro-orm/postgresql"
-import { Clock, Effect, Layer, PubSub, Redacted, type Scope, Stream } from "effect"
+import { Clock, Effect, Exit, Layer, PubSub, Redacted, Result, type Scope, Stream } from "effect"
+import type { Held } from "../error.ts"
 import { GENERATION } from "../generation.ts"
 import { makeListOperations } from "../lists.ts"
 import { withMetrics } from "../metrics.ts"
 import type { OpenError } from "../open-error.ts"
 import { ONCE } from "../queries.ts"
-import { makeResources, versionIn } from "../resources.ts"
-import { sharedOperations, Storage } from "../storage.ts"
-import type { ResourceChanges } from "../stored.ts"
+import { makeResources } from "../resources.ts"
+import { type Lease, type Owner, sharedOperations, Storage } from "../storage.ts"
 import { connection as makeConnection } from "./connection.ts"
+import type { QueryFailed } from "./error.ts"
 import { makeFeedNotifications } from "./feed-notifications.ts"
+import type { Group } from "./group.ts"
+import { storable } from "./native.ts"
 import { open } from "./open.ts"
 import { openOrm } from "./orm.ts"
-import { claim, handOver, renew } from "./queries/leases.ts"
 import { mint, mintLate } from "./queries/mint.ts"
 import { makeNumbers } from "./queries/numbers.ts"
-import { lockNetworks, networksOf, releaseRows, removeNetwork } from "./queries/remove.ts"
+import { rowChanges } from "./queries/remove.ts"
 import { runQueries, runWrites } from "./queries/runner.ts"
 import { settle } from "./queries/settle.ts"
 import { sql } from "./queries/sql.ts"
-import { storable } from "./text.ts"
 import { unusable } from "./unusable.ts"
 import { makeWriter } from "./writer.ts"
 
 const at = <A, E>(f: (now: number) => Effect.Effect<A, E>) => Effect.flatMap(Clock.currentTimeMillis, f)
 
-/** Serialises changes: the second one sees the version that the first one wrote. */
-const lockVersion = (em: EntityManager): Promise<number> => versionIn(em, { lockMode: LockMode.PESSIMISTIC_WRITE })
+/** The database's time in ms, read after the row is locked. Processes on all machines share this clock. */
+const clockOf = ({ session }: Group): Effect.Effect<number, QueryFailed> =>
+  Effect.map(session.all<readonly [number]>(sql.clock, []), ([row]) => row![0])
 
-/**
- * Locks the networks that the changes affect, then discards rows. Their writers must wait, because they also write
- * `effectiveFrom`, gate hits and deliveries. The version lock keeps monitors from moving to another network meanwhile.
- */
-const release = async (em: EntityManager, changes: ResourceChanges, now: number): Promise<void> => {
-  const { discard = [], putMonitors = [], deleteMonitors = [], deleteNetworks = [] } = changes
-  const definitions = putMonitors.map(({ definition }) => definition)
-  const monitors = [...definitions.map(({ id }) => id), ...deleteMonitors]
-  const named = [
-    ...definitions.map(({ network }) => network),
-    ...deleteNetworks,
-    ...(changes.lists ?? []).flatMap(({ networks }) => networks),
-    ...(monitors.length > 0 ? await networksOf(em, monitors) : []),
-  ]
-  const locked = await lockNetworks(em, discard.length > 0 ? "all" : new Set(named))
-  for (const by of discard) await releaseRows(em, locked, by, now)
-}
+/** Takes a network over, if its lease allows it. */
+const claim = Effect.fnUntraced(function* (
+  group: Group,
+  lease: Lease,
+  generation: number,
+): Effect.fn.Return<Exit.Exit<Owner, Held>, QueryFailed> {
+  const { session, network } = group
+  const exists = !network.deleted || (yield* session.all(sql.exists, [network.id])).length > 0
+  const claimed = network.claim(lease, yield* clockOf(group), exists, generation)
+  if (Result.isFailure(claimed)) return Exit.fail(claimed.failure)
+  yield* group.forgetNumbers
+  return Exit.succeed(claimed.success)
+})
+
+const handOver = (group: Group, next: Pick<Lease, "holder" | "ms">): Effect.Effect<void, QueryFailed> =>
+  Effect.map(clockOf(group), (clock) => group.network.handOver(next, clock))
+
+const renew = (group: Group, ms: number): Effect.Effect<void, QueryFailed> =>
+  Effect.map(clockOf(group), (clock) => group.network.renew(ms, clock))
 
 const make = Effect.fnUntraced(function* (
   url: Redacted.Redacted,
@@ -74,7 +77,7 @@ const make = Effect.fnUntraced(function* (
 
   const storage = Storage.of({
     ...shared,
-    ...makeResources(connection, { lockVersion, release, removeNetwork }),
+    ...makeResources(connection, rowChanges),
     ...makeListOperations(connection.unit, "FOR SHARE"),
     database: "postgres",
     generation,

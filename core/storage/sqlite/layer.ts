@@ -4,41 +4,52 @@ import { GENERATION } from "../generation.ts"
 import { makeListOperations } from "../lists.ts"
 import { withMetrics } from "../metrics.ts"
 import type { OpenError } from "../open-error.ts"
-import { makeResources, versionIn } from "../resources.ts"
+import { makeResources } from "../resources.ts"
 import { sharedOperations, Storage } from "../storage.ts"
 import { connection as makeConnection } from "./connection.ts"
-import { rows } from "./native.ts"
+import { type Native, rows } from "./native.ts"
 import { open } from "./open.ts"
 import { openOrm } from "./orm.ts"
 import { makeInserts } from "./queries/inserts.ts"
 import { makeMint } from "./queries/mint.ts"
-import { releaseRows, removeNetwork } from "./queries/remove.ts"
+import { rowChanges } from "./queries/remove.ts"
 import { makeRunner } from "./queries/runner.ts"
 import { makeSettle } from "./queries/settle.ts"
 import { sql } from "./queries/sql.ts"
-import { makeReclaim } from "./reclaim.ts"
 import { makeWriter } from "./writer.ts"
 
 const at = <A, E>(f: (now: number) => Effect.Effect<A, E>) => Effect.flatMap(Clock.currentTimeMillis, f)
 
 const sizeOf = (file: string): number => statSync(file, { throwIfNoEntry: false })?.size ?? 0
 
+/** Pages per step, which keeps it to a few ms. */
+const RECLAIM_STEP = 128
+
+/** This share of the file may stay free, because new rows would soon need the pages again. */
+const SPARE_SHARE = 0.1
+
+const INCREMENTAL = 2
+
+/** Prepares one step that returns free pages to the file system. The step returns whether another one is needed. */
+const makeReclaim = (native: Native): (() => boolean) => {
+  const pragma = (name: string): number => rows<readonly [number]>(native, `PRAGMA ${name}`).get()![0]
+  const isNeeded = () => pragma("freelist_count") > Math.max(RECLAIM_STEP, SPARE_SHARE * pragma("page_count"))
+  if (pragma("auto_vacuum") !== INCREMENTAL) return () => false
+  return () => {
+    if (!isNeeded()) return false
+    native.exec(`PRAGMA incremental_vacuum(${RECLAIM_STEP})`)
+    if (isNeeded()) return true
+    // The file shrinks only at a checkpoint.
+    native.pragma("wal_checkpoint(PASSIVE)")
+    return false
+  }
+}
+
 const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storage["Service"], OpenError, Scope.Scope> {
   const connection = makeConnection(yield* open(path))
   const { native, run } = connection
   const newEvents = yield* PubSub.sliding<void>(1)
   const { write, writeAs } = yield* makeWriter(connection, () => void PubSub.publishUnsafe(newEvents, undefined))
-  const resources = makeResources(
-    // Every transaction holds the connection's lock, so it reads a consistent snapshot.
-    { snapshot: connection.unit, unit: connection.erasingUnit },
-    {
-      lockVersion: versionIn,
-      release: async (em, { discard = [] }, at) => {
-        for (const by of discard) await releaseRows(em, by, at)
-      },
-      removeNetwork,
-    },
-  )
   const generation = rows<readonly [number]>(native, sql.counter).get(GENERATION)?.[0] ?? 0
   const { mint, mintLate } = makeMint(native)
   const settle = makeSettle(native)
@@ -60,7 +71,8 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
 
   const storage = Storage.of({
     ...shared,
-    ...resources,
+    // Every transaction holds the connection's lock, so it reads a consistent snapshot.
+    ...makeResources({ snapshot: connection.unit, unit: connection.erasingUnit }, rowChanges),
     ...makeListOperations(connection.unit, ""),
     database: "sqlite",
     generation,

@@ -1,11 +1,119 @@
 import type { MikroORM } from "@mikro-orm/core"
-import { MikroORM as DatabaseOrm } from "@mikro-orm/sqlite"
-import { Effect, type Scope } from "effect"
+import { MikroORM as DatabaseOrm, NodeSqliteDialect } from "@mikro-orm/sqlite"
+import { Effect, type Scope, Semaphore } from "effect"
 import { StorageError } from "../error.ts"
-import type { OrmOptions } from "../orm-options.ts"
+import type { OrmOptions } from "../orm.ts"
 import type { Connection } from "./connection.ts"
-import { reasonOf } from "./error.ts"
-import { SharedDialect } from "./shared-dialect.ts"
+import { isLock, reasonOf, whileLockHeld } from "./error.ts"
+import type { Native, Statement, Value } from "./native.ts"
+
+type Driver = ReturnType<NodeSqliteDialect["createDriver"]>
+type DatabaseConnection = Awaited<ReturnType<Driver["acquireConnection"]>>
+type CompiledQuery = Parameters<DatabaseConnection["executeQuery"]>[0]
+
+interface Result<R> {
+  rows: Array<R>
+  numAffectedRows?: bigint
+  insertId?: bigint
+}
+
+const valuesOf = ({ parameters }: CompiledQuery) => parameters as ReadonlyArray<Value>
+
+/** The size of the LRU cache of prepared statements. The runtime uses about half of it. */
+const PREPARED = 400
+
+/**
+ * A Kysely dialect that lets another MikroORM share the single connection. Every statement and transaction holds the
+ * `turn` lock. Transactions use BEGIN IMMEDIATE, because one that reads first may be unable to get the write lock.
+ */
+class SharedDialect extends NodeSqliteDialect {
+  readonly #native: Native
+  readonly #turn: Semaphore.Semaphore
+
+  constructor(native: Native, turn: Semaphore.Semaphore) {
+    // Never opened: only the base class's driver would open it.
+    super(":memory:")
+    this.#native = native
+    this.#turn = turn
+  }
+
+  override createDriver(): Driver {
+    const native = this.#native
+    const turn = this.#turn
+    const shared = new SharedConnection(native)
+    const run = (statement: string) => async () => void native.exec(statement)
+
+    /** Release `turn` while waiting for another connection's lock. */
+    const begin = Effect.suspend(() => {
+      let waits = false
+      return Effect.suspend(() => (waits ? turn.take(1) : Effect.void)).pipe(
+        Effect.andThen(Effect.try({ try: () => native.exec("BEGIN IMMEDIATE"), catch: (cause) => cause })),
+        Effect.tapError((cause) => {
+          waits = isLock(cause)
+          return waits ? turn.release(1) : Effect.void
+        }),
+        whileLockHeld,
+        Effect.tapError(() => (waits ? turn.take(1) : Effect.void)),
+      )
+    })
+
+    return {
+      init: async () => {},
+      acquireConnection: () => Effect.runPromise(Effect.as(turn.take(1), shared)),
+      releaseConnection: async () => void (await Effect.runPromise(turn.release(1))),
+      beginTransaction: async () => void (await Effect.runPromise(begin)),
+      commitTransaction: run("COMMIT"),
+      // SQLite may already have rolled back after a failed commit.
+      rollbackTransaction: async () => {
+        if (native.inTransaction) native.exec("ROLLBACK")
+      },
+      savepoint: (_, name) => run(`SAVEPOINT "${name}"`)(),
+      rollbackToSavepoint: (_, name) => run(`ROLLBACK TO "${name}"`)(),
+      releaseSavepoint: (_, name) => run(`RELEASE "${name}"`)(),
+      // The runtime closes the connection.
+      destroy: async () => {},
+    }
+  }
+}
+
+class SharedConnection implements DatabaseConnection {
+  readonly #native: Native
+  readonly #prepared = new Map<string, Statement>()
+
+  constructor(native: Native) {
+    this.#native = native
+  }
+
+  async executeQuery<R>(query: CompiledQuery): Promise<Result<R>> {
+    try {
+      return this.#execute(query)
+    } catch (cause) {
+      if (!isLock(cause)) throw cause
+    }
+    return Effect.runPromise(whileLockHeld(Effect.try({ try: () => this.#execute<R>(query), catch: (cause) => cause })))
+  }
+
+  async *streamQuery<R>(query: CompiledQuery): AsyncGenerator<{ rows: Array<R> }> {
+    for (const row of this.#native.prepare<R>(query.sql).iterate(...valuesOf(query))) yield { rows: [row] }
+  }
+
+  #execute<R>(query: CompiledQuery): Result<R> {
+    const statement = this.#prepare(query) as Statement<R>
+    if (statement.reader) return { rows: statement.all(...valuesOf(query)) }
+    const { changes, lastInsertRowid } = statement.run(...valuesOf(query))
+    return { rows: [], numAffectedRows: BigInt(changes), insertId: BigInt(lastInsertRowid) }
+  }
+
+  #prepare({ sql, parameters }: CompiledQuery): Statement {
+    // MikroORM inlines values into its statements, so they are not worth caching.
+    if (parameters.length === 0) return this.#native.prepare(sql)
+    const statement = this.#prepared.get(sql) ?? this.#native.prepare(sql)
+    this.#prepared.delete(sql)
+    this.#prepared.set(sql, statement)
+    if (this.#prepared.size > PREPARED) this.#prepared.delete(this.#prepared.keys().next().value!)
+    return statement
+  }
+}
 
 /** A MikroORM for a program's entities, on the shared connection. */
 export const openOrm = (

@@ -1,5 +1,4 @@
 import { readdirSync } from "node:fs"
-import { alertSql } from "../../../core/storage/alerts/sql.ts"
 import { letterKinds } from "../../../core/storage/dead-letter.ts"
 import {
   deadLetterCountSql,
@@ -26,7 +25,6 @@ for (const file of readdirSync(operations)) {
   }
 }
 
-for (const [name, statement] of Object.entries(alertSql)) statements[`alerts ${name}`] = statement
 for (const sink of either) {
   for (const monitor of either) {
     const filter = `sink=${sink} monitor=${monitor}`

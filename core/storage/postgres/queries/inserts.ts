@@ -5,8 +5,7 @@ import type { NewDelivery } from "../../minted-rows.ts"
 import type { Inserts } from "../../queries.ts"
 import type { QueryFailed } from "../error.ts"
 import type { Group } from "../group.ts"
-import type { Value } from "../native.ts"
-import { storable } from "../text.ts"
+import { storable, type Value } from "../native.ts"
 import { sql } from "./sql.ts"
 
 /** Converts deliveries to one array per column, in the order of the statement's parameters. */

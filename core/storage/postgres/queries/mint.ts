@@ -9,7 +9,7 @@ import { deliveryValues, insertsOf } from "./inserts.ts"
 import { passGates } from "./gates.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
-import { storeStates } from "../../alerts/states.ts"
+import { storeStates } from "../../operations/alerts.ts"
 import { runQueries } from "./runner.ts"
 
 /** Whether any match is stored in the range of these. If so, each must be looked up. */

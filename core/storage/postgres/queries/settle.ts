@@ -3,7 +3,7 @@ import type { Outcome, SettleInput } from "../../storage.ts"
 import type { QueryFailed } from "../error.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
-import { storable } from "../text.ts"
+import { storable } from "../native.ts"
 
 const none = (some: ReadonlyArray<unknown>) => some.map(() => null)
 

@@ -10,7 +10,7 @@ import { makeGates } from "./gates.ts"
 import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
 import { matchColumns, sql } from "./sql.ts"
-import { storeStates } from "../../alerts/states.ts"
+import { storeStates } from "../../operations/alerts.ts"
 import { makeRunner } from "./runner.ts"
 
 /** The checkpoint does not wait for late matches, and they are never minted as offered. */

@@ -94,15 +94,15 @@ describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables th
 
   const indexes: ReadonlyArray<readonly [string, string, string]> = [
     ...["newest", "deleteRows", "deleteOldest", "moveKey"].map(
-      (name) => [`alerts ${name}`, "alert_states_pkey", "AND (gate_key = "] as const,
+      (name) => [name, "alert_states_pkey", "AND (gate_key = "] as const,
     ),
-    ["alerts active", "alert_states_pkey", "network = $1) AND (series = $2) AND (gate_key >= $3)"],
-    ["alerts deleteOfSeries", "alert_states_pkey", "network = $1) AND (series = $2)"],
-    ["alerts series", "alert_states_firing", "network = $1) AND (series = a.series)"],
-    ["alerts waiting", "alert_states_waiting", "network = $1) AND (series = $2)"],
-    ["alerts firing", "alert_states_firing", "network = $1) AND (series = $2)"],
-    ["alerts after", "alert_states_last", "network = $1) AND (ROW(last_primary, last_secondary) > ROW($2, $3))"],
-    ["alerts expired", "alert_states_expires", "network = $1) AND (expires < $2)"],
+    ["active", "alert_states_pkey", "network = $1) AND (series = $2) AND (gate_key >= $3)"],
+    ["deleteOfSeries", "alert_states_pkey", "network = $1) AND (series = $2)"],
+    ["series", "alert_states_firing", "network = $1) AND (series = a.series)"],
+    ["waiting", "alert_states_waiting", "network = $1) AND (series = $2)"],
+    ["firing", "alert_states_firing", "network = $1) AND (series = $2)"],
+    ["after", "alert_states_last", "network = $1) AND (ROW(last_primary, last_secondary) > ROW($2, $3))"],
+    ["expired", "alert_states_expires", "network = $1) AND (expires < $2)"],
     ["owed", "deliveries_owed", "network = $1) AND (sink = $2) AND (seq > $3)"],
     ["openSlots", "deliveries_owed", "network = $1)"],
     ["nextOwedSink", "deliveries_owed", "network = $1) AND (sink > $2)"],

@@ -1,0 +1,38 @@
+import type { EntityManager, Options, QueryResult } from "@mikro-orm/core"
+
+/** A program's MikroORM options, without those that select the database and the connection. */
+export type OrmOptions = Omit<
+  Partial<Options>,
+  | "driver"
+  | "driverOptions"
+  | "dbName"
+  | "clientUrl"
+  | "host"
+  | "port"
+  | "user"
+  | "password"
+  | "pool"
+  | "replicas"
+  | "onCreateConnection"
+  | "attachDatabases"
+  | "entityManager"
+  | "entityRepository"
+>
+
+/** Returns the rows of a statement in the transaction of `em`. Its parameters are written as `?`. */
+export const select = (
+  em: EntityManager,
+  statement: string,
+  ...values: ReadonlyArray<unknown>
+): Promise<ReadonlyArray<Readonly<Record<string, any>>>> =>
+  em.getConnection().execute(statement, [...values], "all", em.getTransactionContext())
+
+/** Like `select`, but returns the number of changed rows. */
+export const execute = async (
+  em: EntityManager,
+  statement: string,
+  ...values: ReadonlyArray<unknown>
+): Promise<number> => {
+  const done = await em.getConnection().execute<QueryResult>(statement, [...values], "run", em.getTransactionContext())
+  return done.affectedRows
+}

@@ -1,0 +1,85 @@
+import { setImmediate } from "node:timers/promises"
+import type { EntityManager } from "@mikro-orm/core"
+import { matchType, OUTBOX_SINK } from "./events.ts"
+import { execute } from "./orm.ts"
+import { among, JOIN, ROW_ID, type Sql, sql } from "./sql.ts"
+
+export type DeletedResource = { readonly sink: string } | { readonly monitor: string }
+
+/** Rows per statement. On SQLite, a statement blocks everything else. */
+export const CHUNK = { sqlite: 1000, postgres: 10_000 }
+
+const LIMIT: Sql = { sqlite: `LIMIT ${CHUNK.sqlite}`, postgres: `LIMIT ${CHUNK.postgres}` }
+
+/** Repeats a bounded statement until it finds nothing more; other fibers run in between. */
+export const inChunks = async (
+  em: EntityManager,
+  statement: string,
+  ...values: ReadonlyArray<unknown>
+): Promise<void> => {
+  while ((await execute(em, statement, ...values)) > 0) await setImmediate()
+}
+
+/** Deletes a chunk of a network's rows. */
+export const deleteChunk = (table: string): Sql =>
+  sql`DELETE FROM ${table} WHERE ${ROW_ID} ${among(sql`SELECT ${ROW_ID} FROM ${table} WHERE network = ? ${LIMIT}`)}`
+
+const OLDEST_EVENTS = among(
+  sql`SELECT seq FROM blockwatcher_events WHERE network = ? ORDER BY created_at, seq ${LIMIT}`,
+)
+
+const SMALL_TABLES = ["source_answers", "alert_series", "anchors", "dead_letter_counts", "invalidations", "feed_trims"]
+
+/**
+ * Resets the row of a deleted network. The row stays so that feed positions never restart. The new epoch fences an
+ * owner that is still writing.
+ */
+const RESET_NETWORK = `UPDATE pipelines SET epoch = epoch + 1, deleted = 1,
+  minted_primary = NULL, minted_secondary = NULL, checkpoint_primary = NULL, checkpoint_secondary = NULL,
+  checkpoint_at = 0, start_primary = NULL, start_secondary = NULL, high_primary = NULL, swept_primary = NULL,
+  pruned_primary = NULL, paused = 0, invalidations = 0, lease_until = 0, lease_owner = NULL WHERE network = ?`
+
+/**
+ * Removes all rows of a network in the current transaction. Its row in `pipelines` is only reset.
+ * @param deleteRows deletes the network's rows from a large table that has an index on `primary_pos`
+ */
+export const removeNetwork = async (
+  em: EntityManager,
+  database: keyof Sql,
+  network: string,
+  deleteRows: (table: string) => Promise<void>,
+): Promise<void> => {
+  await deleteRows("deliveries")
+  const events = OLDEST_EVENTS[database]
+  while (true) {
+    await execute(em, `DELETE FROM blockwatcher_action_deliveries WHERE event_seq ${events}`, network)
+    if ((await execute(em, `DELETE FROM blockwatcher_events WHERE seq ${events}`, network)) === 0) break
+    await setImmediate()
+  }
+  for (const table of ["matches", "gate_hits", "source_records"]) await deleteRows(table)
+  await inChunks(em, deleteChunk("alert_states")[database], network)
+  for (const table of SMALL_TABLES) await execute(em, `DELETE FROM ${table} WHERE network = ?`, network)
+  await execute(em, RESET_NETWORK, network)
+}
+
+/** On PostgreSQL, a delivery may start to run after it was chosen. */
+const STILL_OPEN: Sql = { sqlite: "", postgres: "AND state IN ('waiting', 'parked')" }
+
+/**
+ * Cancels the waiting and parked deliveries to actions of a deleted sink or monitor. Retractions are still delivered
+ * after their monitor is deleted.
+ */
+export const cancelActions = async (
+  em: EntityManager,
+  database: keyof Sql,
+  by: DeletedResource,
+  now: number,
+): Promise<void> => {
+  if ("sink" in by && by.sink !== OUTBOX_SINK) return
+  const [where, ...values] =
+    "sink" in by ? ["e.match_id IS NOT NULL"] : ["e.type = ? AND e.kind = 'match'", matchType(by.monitor)]
+  const statement = sql`UPDATE blockwatcher_action_deliveries SET state = 'cancelled', settled_at = ?
+    WHERE pk ${among(sql`SELECT d.pk FROM blockwatcher_action_deliveries d ${JOIN} blockwatcher_events e ON e.seq = d.event_seq
+      WHERE d.state IN ('waiting', 'parked') AND ${where} ${LIMIT}`)} ${STILL_OPEN}`
+  await inChunks(em, statement[database], now, ...values)
+}
