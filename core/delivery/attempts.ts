@@ -28,9 +28,9 @@ export const GIVEN_UP: DeliveryResult = { _tag: "GivenUp" }
 export const outcomeOf = (seq: number, attempts: number, dead: Death | null): Outcome =>
   dead === null
     ? { seq, state: "delivered", attempts, reason: null }
-    : { seq, state: "dead", attempts, reason: dead.reason }
+    : { seq, state: "dead", attempts, reason: dead.reason, cause: dead.cause }
 
-/** The dead-letter reason for an error, prefixed with its class. */
+/** The dead-letter reason for an error, prefixed with its class. After a downgrade, the older release decides by that prefix. */
 export const reasonOf = (error: DeliveryError): string => {
   switch (error._tag) {
     case "Transient":

@@ -30,9 +30,6 @@ export const deadRetractionsOf = (
     ),
   )
 
-/** Whether the reason of a dead letter names a failure that can end without an operator. */
-export const isTransient = (reason: string): boolean => /^(transient|rate_limited):/.test(reason)
-
 /** Whether a dead retraction is sent again automatically: never if it could undo a later life of its match. */
-export const isResendable = ({ reason, laterLife }: DeadRetraction): boolean =>
-  isTransient(reason) && (laterLife === "none" || laterLife === "unsent")
+export const isResendable = ({ cause, laterLife }: DeadRetraction): boolean =>
+  cause === "transient" && (laterLife === "none" || laterLife === "unsent")

@@ -19,7 +19,6 @@ import {
   reasonOf,
   retryAfterOf,
 } from "./attempts.ts"
-import { isTransient } from "./dead-retractions.ts"
 import type { Draining } from "./draining.ts"
 import { mayReopen, type Message, messageOf, reopenedBy, type Row } from "./message.ts"
 import { makeResender, type Resend, type Resender } from "./resender.ts"
@@ -215,11 +214,11 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
       isGone(dead) && handle.runtime === runtime ? onGone(sink, dead.failure!.reason) : Effect.void,
     )
 
-  const resend: Resend = Effect.fnUntraced(function* ({ seq }, runtime) {
+  const resend: Resend = Effect.fnUntraced(function* ({ seq, payload }, runtime) {
     // An operator may have discarded or offered it since it was loaded.
     const letter = yield* storage.deadLetter(network, seq)
-    if (letter === null || !isTransient(letter.reason)) return null
-    const row = { ...letter, payload: "" }
+    if (letter?.cause !== "transient") return null
+    const row = { ...letter, payload }
     const message = mayReopen(row) ? yield* reopeningMessageOf(row) : messageOf([row])
     yield* lease.untilCovers(runtime.sink.timeoutMs)
     // The caller is about to interrupt this.

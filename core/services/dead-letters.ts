@@ -20,7 +20,7 @@ import { sinkRefusal } from "../replays/replays.ts"
 
 export type { LetterFilter, NoReplay }
 
-export interface DeadLetter extends DeadLetterRow {
+export interface DeadLetter extends Omit<DeadLetterRow, "cause"> {
   /** Opaque and stable. */
   readonly id: string
   readonly replayable: boolean
@@ -175,7 +175,8 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
     )
 
   const viewsOf = (network: string) =>
-    Effect.map(isUnderWay(network), (underway) => (row: DeadLetterRow): DeadLetter => {
+    Effect.map(isUnderWay(network), (underway) => (letter: DeadLetterRow): DeadLetter => {
+      const { cause: _, ...row } = letter
       const whyNot = noReplay(row) ?? (refusalOf(row.sink) !== null || underway(row.seq) ? "CONFLICT" : null)
       return { ...row, id: deadLetterId(row), replayable: whyNot === null, whyNot }
     })

@@ -1,7 +1,6 @@
 import { Effect, FiberMap } from "effect"
 import { backoff } from "../base/backoff.ts"
 import { repeatForever } from "../base/repeat-forever.ts"
-import { isTransient } from "../delivery/dead-retractions.ts"
 import type { SinkSecret } from "../sinks/sink-secret.ts"
 import type { DeadLetterRow } from "../storage/dead-letter.ts"
 import { Storage } from "../storage/storage.ts"
@@ -21,13 +20,13 @@ const MAX_DELAY_MS = 30_000
  */
 const replay = Effect.fnUntraced(function* (letter: DeadLetterRow, secret: SinkSecret) {
   const letters = yield* DeadLetters
+  const storage = yield* Storage
   let acceptedAtFailure = Number.POSITIVE_INFINITY
   for (let failures = 1; ; failures++) {
     const { accepted } = secret
     const isDone = yield* letters.replay(deadLetterId(letter)).pipe(
-      Effect.map(
-        ({ deadLetter: kept }) => kept === null || accepted > (isTransient(kept.reason) ? acceptedAtFailure : 0),
-      ),
+      Effect.andThen(storage.deadLetter(letter.network, letter.seq)),
+      Effect.map((kept) => kept === null || accepted > (kept.cause === "transient" ? acceptedAtFailure : 0)),
       Effect.catch(({ _tag }) => Effect.succeed(_tag === "NotFound" || _tag === "NotReplayable")),
     )
     if (isDone) return
@@ -41,13 +40,13 @@ const follow = (network: string, sink: string, secret: SinkSecret) => {
   const after = { match: 0, retracted: 0 }
   const eachRefused = Effect.fnUntraced(function* <E>(
     kind: DeadLetterRow["kind"],
-    send: (letters: ReadonlyArray<DeadLetterRow>) => Effect.Effect<unknown, E, DeadLetters>,
+    send: (letters: ReadonlyArray<DeadLetterRow>) => Effect.Effect<unknown, E, DeadLetters | Storage>,
   ) {
     const storage = yield* Storage
     while (true) {
       const page = yield* storage.deadLetters({ network, sink, kind }, { after: after[kind], limit: PAGE })
       if (page.length === 0) return
-      const refused = page.filter(({ reason }) => secret.supersedes(reason))
+      const refused = page.filter(({ cause }) => secret.supersedes(cause))
       if (refused.length > 0) yield* send(refused)
       after[kind] = page.at(-1)!.died
       yield* Effect.yieldNow

@@ -4,7 +4,7 @@ import type { DeadCause } from "../storage/dead-letter.ts"
 /** How long deliveries wait for a new secret after the receiver has refused the current one. */
 const WAIT_MS = 60_000
 
-/** Ends the reason of a refusal, followed by a time. Dead letters are found by it, also after a restart. */
+/** Ends the reason of a refusal, followed by a time. After a downgrade, the older release finds its dead letters by it. */
 const MARK = "; sent again when the secret changes, which was read at "
 
 export const isUnauthorized = (error: DeliveryError): boolean =>
@@ -56,8 +56,8 @@ export class SinkSecret {
     this.#wait = { until: now, accepted: this.#accepted }
   }
 
-  /** Whether a dead letter with this reason was refused with an earlier secret. */
-  supersedes(reason: string): boolean {
-    return reason.includes(MARK) && !reason.endsWith(this.#mark)
+  /** Whether a dead letter with this cause was refused with an earlier secret. */
+  supersedes(cause: DeadCause): boolean {
+    return cause.startsWith("secret:") && cause !== this.cause
   }
 }

@@ -9,6 +9,17 @@ import type { Cursor } from "../model/cursor.ts"
  */
 export type DeadCause = "transient" | "permanent" | `secret:${string}`
 
+/**
+ * Releases before migration 0008 stored no cause, and decided by the reason. These are their texts, so they stay whatever
+ * today's reasons say.
+ */
+export const causeOfLetter = (stored: DeadCause | null, reason: string): DeadCause => {
+  if (stored !== null) return stored
+  if (/^(transient|rate_limited):/.test(reason)) return "transient"
+  const readAt = /; sent again when the secret changes, which was read at (\S+)$/.exec(reason)?.[1]
+  return readAt === undefined ? "permanent" : `secret:${readAt}`
+}
+
 /** A dead letter as it is listed. Times are in ms since 1970. */
 export interface DeadLetterRow {
   readonly seq: number
@@ -23,6 +34,7 @@ export interface DeadLetterRow {
   readonly kind: "match" | "retracted"
   readonly attempts: number
   readonly reason: string
+  readonly cause: DeadCause
   readonly createdAt: number
   readonly payload: string | null
   /** Whether the match has been retracted since. */
@@ -76,6 +88,9 @@ export interface DeadRetraction {
   readonly matchId: string
   readonly life: number
   readonly reason: string
+  readonly cause: DeadCause
+  /** As in a `DeliveryRow`: empty unless the match resolved an alert. */
+  readonly payload: string
   /**
    * Whether the match is canonical again in a later life, which has the same id at the receiver.
    *

@@ -62,10 +62,10 @@ export const downgrade = Command.make(
   { file },
   Effect.fnUntraced(function* ({ file }) {
     const database = yield* loadDatabase
-    yield* database.downgrade(file)
+    const migration = yield* database.downgrade(file)
     yield* Console.log(
-      `Downgraded ${database.name}. Start the previous release now: this version would upgrade it again.\n` +
-        `What only this version stores, such as lists and open alerts, is now only in the backup ${file}.`,
+      `Downgraded ${database.name} to migration ${migration}. Start the previous release now: this version would upgrade it again.\n` +
+        `What that release cannot store is now only in the backup ${file}.`,
     )
   }),
 ).pipe(

@@ -30,8 +30,9 @@ describe("the source tree", () => {
     const others = [
       // They test a plugin without a runtime.
       "core/plugin/conformance/",
-      // It makes a sink of the program's function.
+      // They send nothing by themselves: one makes a sink of the program's function, one masks the errors of a plugin's.
       "core/definitions/host-sink.ts",
+      "core/plugin/build.ts",
       // The log's output has a method of the same name.
       "server/logging/",
     ]

@@ -1,16 +1,34 @@
 import { Effect } from "effect"
-import { needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
+import { needsUpgrade, RELEASED, tooNew, unknownMigration } from "../migrations/index.ts"
 import type { MaintenanceError } from "./database.ts"
-import { MaintenanceFailed, missing } from "./error.ts"
+import { attempt, MaintenanceFailed, missing } from "./error.ts"
+import { migrationsOf, useFile } from "./sqlite-file.ts"
 
-/** Only this version's newest migration can be undone. A second downgrade must not replace the backup of the first. */
-export const checkDowngrade = (
+/** The migrations in a backup; none if the file is missing or is something else. */
+const migrationsIn = (file: string): Effect.Effect<ReadonlyArray<string>> =>
+  useFile(file).pipe(
+    Effect.flatMap(({ native }) => attempt(`read ${file}`, () => migrationsOf(native))),
+    Effect.scoped,
+    Effect.orElseSucceed(() => []),
+  )
+
+/** The migration to which a downgrade returns: the last one of the release before the database's own. */
+export const downgradeTarget = Effect.fnUntraced(function* (
   database: string,
   executed: ReadonlyArray<string>,
-): Effect.Effect<void, MaintenanceError> => {
-  if (executed.length === 0) return Effect.fail(missing(database))
+  file: string,
+): Effect.fn.Return<string, MaintenanceError> {
+  if (executed.length === 0) return yield* missing(database)
   const found = unknownMigration(executed)
-  if (found !== undefined) return Effect.fail(tooNew(database, found))
+  if (found !== undefined) return yield* tooNew(database, found)
+  const target = executed.slice(0, -1).findLast((name) => RELEASED.includes(name))
   const reason = `database ${database} already has the tables of an older version. Start that version`
-  return needsUpgrade(executed) ? Effect.fail(new MaintenanceFailed({ reason })) : Effect.void
-}
+  if (target === undefined) return yield* new MaintenanceFailed({ reason })
+  // A command that is repeated by mistake must neither go back further nor replace the backup of the first.
+  if (needsUpgrade(executed) && (yield* migrationsIn(file)).length > executed.length) {
+    return yield* new MaintenanceFailed({
+      reason: `${reason}. To go back one more release, name another file than ${file}`,
+    })
+  }
+  return target
+})

@@ -6,7 +6,7 @@ import { openEndpoint } from "../postgres/endpoint.ts"
 import { connect, MIGRATING } from "../postgres/open.ts"
 import { unusable } from "../postgres/unusable.ts"
 import type { Database, MaintenanceError, Target } from "./database.ts"
-import { checkDowngrade } from "./downgrade.ts"
+import { downgradeTarget } from "./downgrade.ts"
 import { attempt, inUse, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
 import { writeBackup } from "./file.ts"
 import { paceWrites } from "./pace.ts"
@@ -126,12 +126,13 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     }, Effect.scoped),
     downgrade: Effect.fnUntraced(function* (file) {
       const { orm, client } = yield* lock
-      yield* checkDowngrade(name, yield* readMigrations(client))
+      const to = yield* downgradeTarget(name, yield* readMigrations(client), file)
       yield* writeBackup(file, (work) => copyTo(client, "", work))
       yield* attempt(`downgrade ${name}`, async () => {
         await query(client, `DROP TABLE IF EXISTS ${CLUSTER_TABLES.join()}`)
-        await orm.migrator.down()
+        await orm.migrator.down({ to })
       })
+      return to
     }, Effect.scoped),
     vacuum,
     workPlace: Effect.succeed,

@@ -7,7 +7,7 @@ import type { Opened } from "../sqlite/connect.ts"
 import { isLock } from "../sqlite/error.ts"
 import type { Driver, Native } from "../sqlite/native.ts"
 import type { Database, Target } from "./database.ts"
-import { checkDowngrade } from "./downgrade.ts"
+import { downgradeTarget } from "./downgrade.ts"
 import { attempt, inUse, isDamage, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
 import { publish, writeBackup } from "./file.ts"
 import { paceWrites } from "./pace.ts"
@@ -95,13 +95,14 @@ const backUp = Effect.fnUntraced(function* (path: string, file: string) {
 const downgrade = Effect.fnUntraced(function* (path: string, file: string) {
   yield* checkPaths(path, file)
   const { native, orm } = yield* lock(path)
-  yield* checkDowngrade(path, yield* attempt(`read ${path}`, () => migrationsOf(native)))
+  const to = yield* downgradeTarget(path, yield* attempt(`read ${path}`, () => migrationsOf(native)), file)
   yield* writeBackup(file, (work) => snapshot(native, path, work))
   yield* attempt(`downgrade ${path}`, async () => {
     native.exec("BEGIN")
-    await orm.migrator.down()
+    await orm.migrator.down({ to })
     native.exec("COMMIT")
   })
+  return to
 }, Effect.scoped)
 
 const vacuum = Effect.fnUntraced(function* (path: string) {

@@ -77,6 +77,7 @@ export const DeliveryEntity = defineEntity({
     deadMonitor: p.text().fieldName("dead_monitor").nullable(),
     deadKind: p.text().fieldName("dead_kind").nullable(),
     reason: p.text().nullable(),
+    cause: p.text().nullable(),
   },
 })
 

@@ -6,6 +6,7 @@ import { SourceRecords } from "./0004-source-records.ts"
 import { LetterKinds } from "./0005-letter-kinds.ts"
 import { Events } from "./0006-events.ts"
 import { Rules } from "./0007-rules/index.ts"
+import { Causes } from "./0008-causes.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -16,7 +17,11 @@ export const migrations = [
   { name: "0005-letter-kinds", class: LetterKinds },
   { name: "0006-events", class: Events },
   { name: "0007-rules", class: Rules },
+  { name: "0008-causes", class: Causes },
 ]
+
+/** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */
+export const RELEASED = ["0006-events", "0007-rules"]
 
 /** The last of a database's migrations that this version does not know. */
 export const unknownMigration = (executed: ReadonlyArray<string>): string | undefined =>

@@ -1,4 +1,6 @@
 import {
+  causeOfLetter,
+  type DeadCause,
   type DeadLetterCount,
   type DeadLetterFilter,
   type DeadLetterKey,
@@ -12,7 +14,7 @@ import { type EventTerms, OUTBOX_SINK } from "../events.ts"
 import type { Owner } from "../network-row.ts"
 import { all, type Database, ONCE, type Queries, type Read, run, type Write } from "../queries.ts"
 import { among, anyOf, equalities, FENCE, indexedBy, MATCH_OF, type Sql, sql, unindexed } from "../sql.ts"
-import { type DeliveryRow, type DeliveryTuple, type Outcome, toDeliveryRow } from "./deliveries.ts"
+import { type DeliveryRow, type DeliveryTuple, type Outcome, SENT_PAYLOAD, toDeliveryRow } from "./deliveries.ts"
 import { ACTION_COLUMNS, type ActionRowTuple, toNewEvent } from "./outbox.ts"
 
 export interface DeadLetterOperations {
@@ -46,7 +48,7 @@ export interface DeadLetterOperations {
   readonly isRetractionOwed: (letter: Pick<DeadLetterRow, "network" | "sink" | "matchId" | "cursor">) => Read<boolean>
   /**
    * Stores the outcome of a replay. Until then, the row remains a dead letter. After a failure it keeps its order and
-   * time, and gets the new attempts and reason. Returns false and changes nothing if the row is no longer a dead
+   * time, and gets the new attempts, reason and cause. Returns false and changes nothing if the row is no longer a dead
    * letter. With `terms`, a canonical match for the outbox sink becomes an event in the same transaction.
    */
   readonly replayed: (owner: Owner, outcome: Outcome, terms?: EventTerms) => Write<boolean>
@@ -60,7 +62,7 @@ export interface DeadLetterOperations {
 }
 
 const LETTER_COLUMNS = `d.seq, d.died AS died, d.network, d.sink, m.monitor, m.id, m.life, m.primary_pos, m.secondary_pos, d.kind,
-  d.attempts, d.reason, d.settled_at, m.payload, m.ended`
+  d.attempts, d.reason, d.cause, d.settled_at, m.payload, m.ended`
 
 type DeadLetterTuple = readonly [
   seq: number,
@@ -75,6 +77,7 @@ type DeadLetterTuple = readonly [
   kind: DeadLetterRow["kind"],
   attempts: number,
   reason: string | null,
+  cause: DeadCause | null,
   createdAt: number,
   payload: string,
   ended: number,
@@ -82,7 +85,7 @@ type DeadLetterTuple = readonly [
 
 const toDeadLetterRow = (tuple: DeadLetterTuple): DeadLetterRow => {
   const [seq, died, network, sink, monitor, matchId, life, primary, secondary, kind] = tuple
-  const [, , , , , , , , , , attempts, reason, createdAt, payload, ended] = tuple
+  const [, , , , , , , , , , attempts, reason, cause, createdAt, payload, ended] = tuple
   return {
     seq,
     died,
@@ -95,6 +98,7 @@ const toDeadLetterRow = (tuple: DeadLetterTuple): DeadLetterRow => {
     kind,
     attempts,
     reason: reason ?? "",
+    cause: causeOfLetter(cause, reason ?? ""),
     createdAt,
     payload: kind === "match" ? payload : null,
     ended: ended === 1,
@@ -107,19 +111,30 @@ type DeadRetractionTuple = readonly [
   matchId: string,
   life: number,
   reason: string | null,
+  cause: DeadCause | null,
+  payload: string,
   /** Null without a canonical later life. */
   laterLife: "unsent" | "sent" | null,
   mayBePruned: number,
 ]
 
 const toDeadRetraction = (tuple: DeadRetractionTuple): DeadRetraction => {
-  const [seq, died, matchId, life, reason, later, mayBePruned] = tuple
+  const [seq, died, matchId, life, reason, cause, payload, later, mayBePruned] = tuple
   const laterLife = later !== "sent" && mayBePruned === 1 ? "unknown" : (later ?? "none")
-  return { seq, died, matchId, life, reason: reason ?? "", laterLife }
+  return {
+    seq,
+    died,
+    matchId,
+    life,
+    reason: reason ?? "",
+    cause: causeOfLetter(cause, reason ?? ""),
+    payload,
+    laterLife,
+  }
 }
 
 /** The assignments that end a dead letter. */
-const NOT_DEAD = `died = NULL, dead_monitor = NULL, dead_kind = NULL`
+const NOT_DEAD = `died = NULL, dead_monitor = NULL, dead_kind = NULL, cause = NULL`
 
 /** The row that was found by its `seq` is a dead letter of this network. */
 const isLetterOf = (network: string) => sql`${unindexed("d.network")} = ${network} AND coalesce(d.died, 0) > 0`
@@ -135,7 +150,7 @@ export const letterSql = {
   letterCounts: sql`SELECT sink, monitor, sum(letters) FROM dead_letter_counts WHERE network = $1
     GROUP BY sink, monitor HAVING sum(letters) > 0 ORDER BY sink, monitor`,
   // A match row is kept while the feed shows it, and a later life comes after the retraction in the feed.
-  deadRetractions: sql`SELECT d.seq, d.died, m.id, m.life, d.reason,
+  deadRetractions: sql`SELECT d.seq, d.died, m.id, m.life, d.reason, d.cause, ${SENT_PAYLOAD},
       (SELECT CASE WHEN EXISTS (SELECT 1 FROM deliveries l ${indexedBy("deliveries_journal")}
           WHERE l.network = later.network AND l.primary_pos = coalesce(later.kept_primary, later.primary_pos)
           AND l.match_pk = later.pk AND l.sink = d.sink AND l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead') ${FENCE})
@@ -160,10 +175,10 @@ export const letterSql = {
     WHERE d.seq = $1 AND ${isLetterOf("$2")} AND ${unindexed("d.sink")} = '${OUTBOX_SINK}' AND m.ended = 0`,
   replayDelivered: sql`UPDATE deliveries AS d SET state = 'delivered', attempts = $1, reason = NULL, settled_at = $2, ${NOT_DEAD}
     WHERE seq = $3 AND ${isLetterOf("$4")}`,
-  replayFailed: sql`UPDATE deliveries AS d SET attempts = $1, reason = $2 WHERE seq = $3 AND ${isLetterOf("$4")}`,
+  replayFailed: sql`UPDATE deliveries AS d SET attempts = $1, reason = $2, cause = $3 WHERE seq = $4 AND ${isLetterOf("$5")}`,
   discard: sql`UPDATE deliveries AS d SET state = 'discarded', settled_at = $1, ${NOT_DEAD}
     WHERE seq ${anyOf("$2")} AND ${isLetterOf("$3")}`,
-  requeueableRetractions: sql`SELECT d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, 'pending', 0, d.slot, d.digest, m.event_time, ''
+  requeueableRetractions: sql`SELECT d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, 'pending', 0, d.slot, d.digest, m.event_time, ${SENT_PAYLOAD}
     FROM deliveries d ${indexedBy("deliveries_dead_retracted_sink")} ${MATCH_OF}
     WHERE d.network = $1 AND d.sink = $2 AND d.died > 0 AND d.kind = 'retracted' AND NOT EXISTS (SELECT 1 ${LATER_LIFE})
     ORDER BY d.died LIMIT $3`,
@@ -290,7 +305,7 @@ export const deadLetterOperations = ({ read, write, storable }: Database): DeadL
       return found.length > 0
     }),
 
-  replayed: (owner, { seq, state, attempts, reason }, terms) =>
+  replayed: (owner, { seq, state, attempts, reason, cause = null }, terms) =>
     write("replayed", owner, function* ({ id }, now) {
       if (terms !== undefined) {
         const [letter] = yield* all<ActionRowTuple>(letterSql.letterToActions, seq, id)
@@ -300,7 +315,7 @@ export const deadLetterOperations = ({ read, write, storable }: Database): DeadL
       const changed =
         state === "delivered"
           ? yield* run(letterSql.replayDelivered, attempts, now, seq, id)
-          : yield* run(letterSql.replayFailed, attempts, reason === null ? null : storable(reason), seq, id)
+          : yield* run(letterSql.replayFailed, attempts, reason === null ? null : storable(reason), cause, seq, id)
       return changed > 0
     }),
 

@@ -1,5 +1,6 @@
 import type { Cursor } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
+import type { DeadCause } from "../dead-letter.ts"
 import type { Owner } from "../network-row.ts"
 import { all, type Database, type Read, type Write } from "../queries.ts"
 import { indexedBy, MATCH_OF, sql } from "../sql.ts"
@@ -48,6 +49,8 @@ export interface Outcome {
   readonly state: "delivered" | "dead"
   readonly attempts: number
   readonly reason: string | null
+  /** Set if it is dead. */
+  readonly cause?: DeadCause
 }
 
 export interface SettleInput {
@@ -123,9 +126,11 @@ export const toDeliveryRow =
     }
   }
 
-/** A retraction needs the payload of its match only if that resolved an alert. */
+/** The payload of the delivery `d` of the match `m`. A retraction needs it only if the match resolved an alert. */
+export const SENT_PAYLOAD = `CASE WHEN d.kind = 'match' OR m.payload LIKE '%"status":"resolved"%' THEN m.payload ELSE '' END`
+
 const DELIVERY_COLUMNS = `d.seq, m.monitor, m.id, m.life, d.kind, d.primary_pos, d.secondary_pos, d.state, d.attempts, d.slot,
-  d.digest, m.event_time, CASE WHEN d.kind = 'match' OR m.payload LIKE '%"status":"resolved"%' THEN m.payload ELSE '' END`
+  d.digest, m.event_time, ${SENT_PAYLOAD}`
 
 /** The undelivered rows `d`, with their matches `m`. More conditions may follow. */
 export const UNDELIVERED = sql`deliveries d ${indexedBy("deliveries_owed")} ${MATCH_OF}

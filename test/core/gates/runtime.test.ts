@@ -5,11 +5,16 @@ import {
   Action,
   Blockwatcher,
   DeadLetters,
+  type Delivery,
+  type DeliveryError,
   type HostSink,
   layerSqlite,
   Match,
   type MatchEvent,
+  Permanent,
+  Transient,
 } from "../../../core/index.ts"
+import { endOf } from "../../../core/model/cursor.ts"
 import { MonitorDefinition } from "../../../core/model/resource.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
 import { networkNow, resourcesOf } from "../../support/runtime.ts"
@@ -25,6 +30,11 @@ const start = Effect.gen(function* () {
   const sent: Array<Match> = []
   const handled: Array<MatchEvent<unknown>> = []
   const deliver: HostSink["deliver"] = (event) => Effect.sync(() => event.type === "match" && sent.push(event))
+  const retractions = { error: null as DeliveryError | null, accepted: [] as Array<Delivery> }
+  const retracting: HostSink["deliver"] = (event, delivery) =>
+    event.type === "retracted"
+      ? (retractions.error ?? Effect.sync(() => retractions.accepted.push(delivery)))
+      : deliver(event, delivery)
   const runtime = yield* Layer.build(
     Blockwatcher.layer({
       storage: layerSqlite({ path: ":memory:" }),
@@ -43,6 +53,7 @@ const start = Effect.gen(function* () {
         ],
         sinks: [
           { id: "mine", deliver },
+          { id: "retracting", deliver: retracting, retry: { maxAttempts: 1 } },
           { id: "once", deliver, throttle: { maxDeliveries: 1, windowMs: 3_600_000 } },
         ],
       },
@@ -53,6 +64,8 @@ const start = Effect.gen(function* () {
     runtime,
     sent,
     handled,
+    retractions,
+    chain,
     resources: resourcesOf(runtime),
     mine: (seconds: number, ...readings: ReadonlyArray<Reading>) => {
       chain.add(seconds, readings)
@@ -117,6 +130,31 @@ describe("an alert", () => {
       assert.include((yield* Effect.flip(resources.deleteSink("mine"))).message, "has alerts to resolve")
       yield* resources.resumeNetwork("net")
       yield* receives("a monitor_deleted 3")
+    }),
+  )
+
+  it.live.each([
+    ["the first attempt", null],
+    ["the resender", new Transient({ reason: "down" })],
+    ["offerRetractions", new Permanent({ reason: "no" })],
+  ] as const)("that fires again is named in the retraction of its end, sent by %s", ([, error]) =>
+    Effect.gen(function* () {
+      const { runtime, resources, mine, receives, sent, retractions, chain } = yield* start
+      retractions.error = error
+      yield* resources.putMonitor({ ...edge, sinks: ["retracting"] })
+      yield* mine(1, { key: "a", value: 5 })
+      yield* mine(2, { key: "a", value: 50 })
+      yield* receives("a firing 1", "a resolved 1")
+      chain.blocks[2]!.readings = []
+      yield* resources.rewindNetwork("net", endOf(1))
+      if (error !== null) {
+        const isDead = Effect.map(networkNow(runtime, "net"), ({ deadLetterCount }) => deadLetterCount === 1)
+        yield* waitUntil("the retraction is dead", isDead)
+        retractions.error = null
+        if (error._tag === "Permanent") yield* Context.get(runtime, DeadLetters).offerRetractions("net", "retracting")
+      }
+      yield* waitUntil("it is retracted", () => retractions.accepted.length === 1)
+      assert.deepInclude(retractions.accepted[0]!.reopens, { id: sent[0]!.id, alert: sent[0]!.alert! })
     }),
   )
 

@@ -1,9 +1,17 @@
-import { statements } from "../../../core/storage/migrations/0007-rules/index.ts"
+import { statements as rules } from "../../../core/storage/migrations/0007-rules/index.ts"
+import { statements as causes } from "../../../core/storage/migrations/0008-causes.ts"
 import { type Dialect, dialects } from "../../../core/storage/migrations/dialect.ts"
 import { undo } from "../../../core/storage/migrations/undo.ts"
 
-/** The statements that turn a current database into one with the tables of the release. */
+/** The statements that turn a current database into one with the tables of the last release. */
+export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
+  ...undo(causes(dialects[database])),
+  "delete from mikro_orm_migrations where name > '0007-rules'",
+]
+
+/** The same for the tables of the first release. */
 export const downgrade = (database: Dialect["database"]): Array<string> => [
-  ...undo(statements(dialects[database])),
+  ...downgradeOnce(database),
+  ...undo(rules(dialects[database])),
   "delete from mikro_orm_migrations where name = '0007-rules'",
 ]

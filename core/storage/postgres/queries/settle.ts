@@ -41,5 +41,7 @@ export const settle = Effect.fnUntraced(function* (
     [...settled.map(({ reason }) => (reason === null ? null : storable(reason))), ...none(offered)],
     [...settled.map(({ state }) => (state === "dead" ? deaths.next().value! : null)), ...none(offered)],
     [...none(settled), ...offered.map(([, digest]) => digest)],
+    // `unnest` fills a shorter array with nulls.
+    dead === 0 ? [] : settled.map(({ cause }) => cause ?? null),
   ])
 })

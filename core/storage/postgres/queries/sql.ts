@@ -6,7 +6,7 @@ import { ENCODING } from "../../events.ts"
  * `coalesce` hides a column from an unsuitable index. A test checks the plans.
  */
 
-const deliveryColumns = `seq, network, sink, match_pk, kind, primary_pos, secondary_pos, state, attempts, slot, digest, created_at, settled_at, died, dead_monitor, dead_kind, reason`
+const deliveryColumns = `seq, network, sink, match_pk, kind, primary_pos, secondary_pos, state, attempts, slot, digest, created_at, settled_at, died, dead_monitor, dead_kind, reason, cause`
 
 /**
  * Inserts deliveries from the array parameters after parameter `first`. $1 is the network, $2 the time, $3 the kind.
@@ -17,7 +17,7 @@ const deliveriesFrom = (first: number): string => {
   return `INSERT INTO deliveries (${deliveryColumns})
     SELECT u.seq, $1, u.sink, u.pk, $3, u.p, u.s, u.state, 0, u.slot, u.digest, $2,
       CASE WHEN u.state IN ('dead', 'delivered') THEN $2::bigint END, u.died, u.dead_monitor,
-      CASE u.state WHEN 'dead' THEN $3 END, u.reason
+      CASE u.state WHEN 'dead' THEN $3 END, u.reason, CASE u.state WHEN 'dead' THEN 'permanent' END
     FROM unnest(${arrays.join(", ")}) u(seq, sink, pk, p, s, state, slot, digest, died, dead_monitor, reason)`
 }
 
@@ -91,10 +91,11 @@ export const sql = {
       digest = coalesce(u.digest, d.digest),
       settled_at = CASE u.state WHEN 'offered' THEN NULL ELSE $2::bigint END,
       died = u.died,
+      cause = u.cause,
       dead_monitor = CASE u.state WHEN 'dead' THEN (SELECT m.monitor FROM matches m WHERE m.pk = d.match_pk) END,
       dead_kind = CASE u.state WHEN 'dead' THEN d.kind END
-    FROM unnest($3::bigint[], $4::text[], $5::bigint[], $6::text[], $7::bigint[], $8::text[])
-      u(seq, state, attempts, reason, died, digest)
+    FROM unnest($3::bigint[], $4::text[], $5::bigint[], $6::text[], $7::bigint[], $8::text[], $9::text[])
+      u(seq, state, attempts, reason, died, digest, cause)
     WHERE d.seq = u.seq AND coalesce(d.network) = $1 AND coalesce(d.settled_at, -1) = -1
       AND (u.state <> 'offered' OR d.state = 'pending' OR u.digest IS NOT NULL)`,
 

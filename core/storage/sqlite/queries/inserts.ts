@@ -9,7 +9,7 @@ import { actionDeliveryColumns, deliveryColumns, eventColumns, sql } from "./sql
 
 /** Prepares the inserts of deliveries and events. */
 export const makeInserts = (native: Native) => {
-  const deliveryRows = bulkInsert(native, "deliveries", deliveryColumns)
+  const deliveryRows = bulkInsert(native, "deliveries", `${deliveryColumns}, cause`)
   const last = rows<readonly [seq: number]>(native, sql.lastEvent)
   const eventOf = rows<readonly [seq: number]>(native, sql.eventOf)
   const eventRows = bulkInsert(native, "blockwatcher_events", eventColumns)
@@ -41,6 +41,7 @@ export const makeInserts = (native: Native) => {
           dead === null ? null : dead.monitor,
           dead === null ? null : kind,
           dead === null ? null : dead.reason,
+          dead === null ? null : "permanent",
         )
       }
       insert.flush()

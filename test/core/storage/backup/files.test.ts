@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
+import { gunzipSync } from "node:zlib"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { Blockwatcher } from "../../../../core/index.ts"
@@ -8,6 +9,7 @@ import { column, useFile } from "../../../../core/storage/backup/sqlite-file.ts"
 import { isForeign, TABLES } from "../../../../core/storage/backup/tables.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import webhook from "../../../../plugins/sinks/webhook/index.ts"
+import { recorded } from "../../../released/releases.ts"
 import { POSTGRES_PASSWORD } from "../../../support/postgres.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
 import { nameIn } from "../postgres/databases.ts"
@@ -242,8 +244,10 @@ describe.each(["SQLite", "PostgreSQL"] as const)("on %s", (name) => {
       yield* restore(database, source, "move")
       assert.include(yield* failure(backUp(database, true)), "no backup from before an upgrade")
       const kept = yield* newPath
-      yield* database.downgrade(kept)
+      assert.strictEqual(yield* database.downgrade(kept), "0007-rules")
       assert.include(yield* failure(database.downgrade(kept)), "already has the tables of an older version")
+      assert.strictEqual(yield* database.downgrade(yield* newPath), "0006-events")
+      assert.include(yield* failure(database.downgrade(yield* newPath)), "already has the tables of an older version")
       assert.deepStrictEqual(contents(kept), contents(yield* migrated))
       yield* Effect.scoped(Layer.build(database.storage))
       yield* database.run("DELETE FROM matches")
@@ -251,6 +255,37 @@ describe.each(["SQLite", "PostgreSQL"] as const)("on %s", (name) => {
       assert.includeMembers(tablesIn(source), tablesIn(file))
       assert.lengthOf(sql(file, "SELECT * FROM mikro_orm_migrations"), 6)
       assert.deepStrictEqual(sql(file, "SELECT * FROM matches"), sql(source, "SELECT * FROM matches"))
+    }),
+  )
+
+  it.live("a backup of the last release gets causes, and a downgrade returns to that release's tables and rows", () =>
+    Effect.gen(function* () {
+      const database = yield* DATABASES[name]
+      const source = yield* newPath
+      writeFileSync(source, gunzipSync(readFileSync(recorded("b9a265b", "sqlite.backup.gz"))))
+      yield* restore(database, source, "move")
+      const letters = Storage.use((storage) => storage.deadLetters({ network: "main" }, { after: 0, limit: 100 })).pipe(
+        Effect.provide(database.storage),
+      )
+      const restored = yield* letters
+      assert.sameMembers([...new Set(restored.map(({ cause }) => cause))], ["transient", "permanent"])
+      for (const { cause, reason } of restored) assert.isTrue(reason.startsWith(`${cause}: `), reason)
+
+      yield* database.run(`UPDATE deliveries SET cause = 'secret:then' WHERE seq = ${restored[0]!.seq}`)
+      const kept = yield* newPath
+      yield* database.downgrade(kept)
+      const downgraded = yield* backUp(database)
+      const columns =
+        "SELECT t.name AS t, c.* FROM sqlite_schema t, pragma_table_info(t.name) c WHERE t.name <> 'deposits' ORDER BY 1, 2"
+      for (const query of [columns, "SELECT name FROM mikro_orm_migrations ORDER BY 1"]) {
+        assert.deepStrictEqual(sql(downgraded, query), sql(source, query))
+      }
+      assert.deepStrictEqual(contents(downgraded), contents(source))
+      assert.notProperty((yield* database.run("SELECT * FROM deliveries"))[0], "cause")
+      assert.deepStrictEqual(yield* letters, restored)
+
+      yield* restore(database, kept, "new-generation")
+      assert.strictEqual((yield* letters)[0]!.cause, "secret:then")
     }),
   )
 })

@@ -36,6 +36,32 @@ export const deadRetractions = (test: Test): void => {
       assert.deepStrictEqual(yield* laterLives, ["unknown", "sent", "unknown", "unknown", "unknown"])
     }))
 
+  test("a dead letter has its stored cause whatever its reason says, and otherwise what an earlier release meant", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      const time = "2026-01-02T03:04:05.678Z"
+      const refused = `permanent: HTTP 401; sent again when the secret changes, which was read at ${time}`
+      const deaths = [
+        { reason: "reworded", cause: "transient" },
+        { reason: "transient: says the receiver", cause: "permanent" },
+        { reason: "transient: down" },
+        { reason: "rate_limited: later" },
+        { reason: "permanent: HTTP 400: transient: no" },
+        { reason: refused },
+      ] as const
+      const failed = match(at(9), { failure: refused })
+      const { rows } = yield* storage.mint(owner, batch([...deaths.map((_, i) => match(at(i + 1))), failed]))
+      const outcomes = deaths.map((death, i) => ({ seq: rows[i]!.seq, state: "dead" as const, attempts: 1, ...death }))
+      yield* storage.settle(owner, { outcomes, offered: [] })
+      const letters = yield* storage.deadLetters({ network: "net" }, { after: 0, limit: 10 })
+      assert.deepStrictEqual(
+        letters.map(({ cause }) => cause),
+        ["permanent", "transient", "permanent", "transient", "transient", "permanent", `secret:${time}`],
+      )
+      yield* storage.replayed(owner, { ...outcomes[0]!, cause: "secret:now" })
+      assert.deepInclude(yield* storage.deadLetter("net", rows[0]!.seq), { reason: "reworded", cause: "secret:now" })
+    }))
+
   test("a dead retraction of a survivor is not owed again while its match stands in a later life", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()

@@ -167,6 +167,7 @@ export const settling = (test: Test): void => {
         kind: "match",
         attempts: 3,
         reason: "reason 3",
+        cause: "permanent",
         createdAt: 1000,
         payload: rows[3]!.payload,
         ended: false,
