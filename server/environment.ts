@@ -79,6 +79,7 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
   const problems: Array<string> = []
   // The devnet's variables are read elsewhere.
   const names: Array<string> = [...DEVNET_URLS, ...LOG_VARIABLES, ...CLUSTER_VARIABLES]
+  const invalid = new Set<string>()
   yield* readLogSettings(problems)
 
   const read = <A>(name: string, parse: Variable<A>["parse"], byDefault: A) => {
@@ -90,6 +91,7 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
       shown: (text) => displayed(name, text),
       // Treating an empty token as unset would leave the server open to everyone.
       mayNotBeEmpty: name === "API_TOKEN",
+      onInvalid: () => invalid.add(name),
     })
   }
 
@@ -127,7 +129,7 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
     problems.push(`${PREFIX}ALLOWED_ORIGINS needs a token: set ${PREFIX}API_TOKEN`)
   }
 
-  const cluster = yield* readCluster(problems, environment.database)
+  const cluster = yield* readCluster(problems, invalid.has("DATABASE_URL") ? null : environment.database)
   yield* warnOfUnknown(names)
   if (problems.length > 0) return yield* new EnvironmentRefused({ problems })
   const complete: Environment = cluster === undefined ? environment : { ...environment, cluster }

@@ -96,7 +96,7 @@ const makeSeeds = Effect.fnUntraced(function* () {
     if (Result.isFailure(checked)) {
       for (const refused of checked.failure) {
         const { locate } = byKind[refused.kind][refused.index]!
-        problems.push(...locate(refused.problems.map(seedProblem)))
+        problems.push(...locate(refused.problems.map((problem) => seedProblem(refused.kind, problem))))
       }
       return yield* refuse(problems)
     }

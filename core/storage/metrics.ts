@@ -1,6 +1,6 @@
 import { Cause, Clock, Effect, Exit, Metric, Predicate, Record, type Scope } from "effect"
 import { makeTrouble } from "../plugin/trouble.ts"
-import { StorageError } from "./error.ts"
+import { codeOf, StorageError } from "./error.ts"
 import type { StorageOperations } from "./storage.ts"
 
 const SECONDS = [0.001, 0.005, 0.025, 0.1, 0.5, 2.5, 10]
@@ -14,10 +14,10 @@ const SIZE_EVERY = "30 seconds"
 const OUTAGES = ["disk_full", "down", "locked"] as const
 type Outage = (typeof OUTAGES)[number]
 
-/** Both databases put their error code into the reason. */
-const causeOf = ({ reason, retryable }: StorageError): Outage | "other" => {
-  if (/\((SQLITE_FULL|SQLITE_IOERR_SHMSIZE|53100)\)/.test(reason)) return "disk_full"
-  if (/\((SQLITE_BUSY\w*|SQLITE_LOCKED\w*|55P03|40P01|40001)\)/.test(reason)) return "locked"
+const causeOf = ({ cause, retryable }: StorageError): Outage | "other" => {
+  const code = codeOf(cause)
+  if (/^(SQLITE_FULL|SQLITE_IOERR_SHMSIZE|53100)$/.test(code)) return "disk_full"
+  if (/^(SQLITE_BUSY\w*|SQLITE_LOCKED\w*|55P03|40P01|40001)$/.test(code)) return "locked"
   return retryable ? "down" : "other"
 }
 

@@ -12,29 +12,34 @@ export const CLUSTER_VARIABLES = [ADDRESS, LISTEN, SECRET]
 
 const parseSecret = (text: string) => Result.flatMap(currentToken(Redacted.make(text)), checkSecret)
 
-/** Reads the cluster's variables, and adds what is wrong with them to `problems`. */
-export const readCluster = Effect.fnUntraced(function* (problems: Array<string>, database: Database) {
-  const isInvalid = (name: string) => problems.some((problem) => problem.startsWith(`${name} is `))
+/**
+ * Reads the cluster's variables, and adds what is wrong with them to `problems`.
+ *
+ * @param database null if its variable is invalid
+ */
+export const readCluster = Effect.fnUntraced(function* (problems: Array<string>, database: Database | null) {
+  const invalid = new Set<string>()
   const read = (name: string, check: (text: string) => Parsed<unknown>) =>
     readVariable<string | undefined>(problems, {
       name,
       parse: (text) => Result.map(check(text), () => text),
       byDefault: undefined,
       shown: (text) => (name === SECRET ? "a value that is not shown" : JSON.stringify(text)),
+      onInvalid: () => invalid.add(name),
     })
   const address = yield* read(ADDRESS, parseAddress)
   const listen = yield* read(LISTEN, parseListen)
   const secret = yield* read(SECRET, parseSecret)
-  if (address === undefined && !isInvalid(ADDRESS)) {
+  if (address === undefined && !invalid.has(ADDRESS)) {
     if (listen !== undefined || secret !== undefined) {
       yield* Effect.logWarning(`this server does not join a cluster, because ${ADDRESS} is not set`)
     }
     return undefined
   }
-  if (database.kind !== "postgres" && !isInvalid("BLOCKWATCHER_DATABASE_URL")) {
+  if (database !== null && database.kind !== "postgres") {
     problems.push(`${ADDRESS} needs PostgreSQL: set BLOCKWATCHER_DATABASE_URL to the database that the servers share`)
   }
-  if (secret === undefined && !isInvalid(SECRET)) {
+  if (secret === undefined && !invalid.has(SECRET)) {
     problems.push(`${ADDRESS} needs a secret: set the same ${SECRET} on every server, from \`openssl rand -hex 32\``)
   }
   if (address === undefined || secret === undefined) return undefined

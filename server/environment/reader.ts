@@ -12,6 +12,7 @@ export interface Variable<A> {
   readonly shown?: (text: string) => string
   /** Whether an empty value is parsed, instead of counting as unset. */
   readonly mayNotBeEmpty?: boolean
+  readonly onInvalid?: () => void
 }
 
 /** Reads a variable from the ConfigProvider. If it is invalid, adds to `problems` and returns the default. */
@@ -25,6 +26,7 @@ export const readVariable = Effect.fnUntraced(function* <A>(problems: Array<stri
   }
   const result = parse(text.value)
   if (Result.isSuccess(result)) return result.success
+  variable.onInvalid?.()
   problems.push(`${name} is ${shown(text.value)}: ${result.failure}`)
   return byDefault
 })

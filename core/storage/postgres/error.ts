@@ -1,4 +1,4 @@
-import { Schema } from "effect"
+import { Predicate, Schema } from "effect"
 import { errorText } from "../../base/error-text.ts"
 import { codeOf, StorageError } from "../error.ts"
 
@@ -41,10 +41,17 @@ const losses = ["0800", "57P01", "57P02", "57P03", "57P05", "25P03", "25P04"]
 const transient = [...losses, "53", "55P03", "57014", "25006", "40", "58030"]
 // The driver has no codes for these.
 const driverLoss =
-  /^(Connection terminated|Client (has encountered|was closed)|timeout exceeded|timeout expired|Cannot use a pool|no answer)/
+  /^(Connection terminated|Client (has encountered|was closed)|timeout exceeded|timeout expired|Cannot use a pool)/
 
-const isLoss = ({ code, reason }: QueryFailed): boolean =>
-  isSqlState(code) ? isOneOf(code, losses) : code !== "" || driverLoss.test(reason)
+/** Ends a connection on which the server has stopped answering. MikroORM copies the fields of an error, not its class. */
+export class Silence extends Error {
+  readonly isSilence = true
+}
+
+const isLoss = ({ code, reason, cause }: QueryFailed): boolean =>
+  isSqlState(code)
+    ? isOneOf(code, losses)
+    : code !== "" || Predicate.hasProperty(cause, "isSilence") || driverLoss.test(reason)
 
 export const SERIALIZATION_FAILURE = "40001"
 const DEADLOCK_DETECTED = "40P01"

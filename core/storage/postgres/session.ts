@@ -1,5 +1,6 @@
 import type { NativeClient } from "./native.ts"
 import { prepareMarked } from "./prepared.ts"
+import { Silence } from "./error.ts"
 
 /** The purpose of a connection: long migrations, the runtime's short statements, or a program's own statements. */
 export type ClientUse = "migrations" | "rows" | "program"
@@ -34,7 +35,7 @@ const settings = [
 
 const prepare = async (client: NativeClient, text: string): Promise<void> => {
   const { stream } = client.connection
-  stream.setTimeout(SILENCE_MS, () => stream.destroy(new Error("no answer for 10 s")))
+  stream.setTimeout(SILENCE_MS, () => stream.destroy(new Silence("no answer for 10 s")))
   await client.query({ text })
 }
 

@@ -5,7 +5,7 @@ import { Shutdown } from "../../base/shutdown.ts"
 import { codeOf, StorageError } from "../error.ts"
 
 /** Another connection holds the lock at this moment. */
-export class Locked extends Schema.TaggedError<Locked>()("Locked", { reason: Schema.String }) {}
+export class Locked extends Schema.TaggedError<Locked>()("Locked", { reason: Schema.String, cause: Schema.Defect() }) {}
 
 export const reasonOf = (cause: unknown): string => {
   const code = codeOf(cause)
@@ -30,7 +30,7 @@ export const isLock = (cause: unknown): boolean => isOneOf(codeOf(cause), locks)
 
 export const classify = (operation: string, cause: unknown): StorageError | Locked =>
   isLock(cause)
-    ? new Locked({ reason: reasonOf(cause) })
+    ? new Locked({ reason: reasonOf(cause), cause })
     : new StorageError({ operation, reason: reasonOf(cause), retryable: isOneOf(codeOf(cause), transient), cause })
 
 const backoff = backoffSchedule(1, 40).pipe(
@@ -55,6 +55,7 @@ export const whileLocked =
               operation,
               reason: `${error.reason}, held by another connection for 5 s`,
               retryable: true,
+              cause: error.cause,
             })
           : (error as Exclude<E, Locked>),
       ),

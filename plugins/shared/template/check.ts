@@ -2,9 +2,10 @@ import * as Result from "effect/Result"
 import { errorText } from "../../../core/base/error-text.ts"
 import type { Problem } from "../../../core/plugin/index.ts"
 import type { Engine } from "./engine.ts"
+import { limitOf } from "./exact.ts"
 import { codeOf, literalOf } from "./expression.ts"
 import { type Body, isValidJson } from "./json.ts"
-import { EXCEEDS, limitIn, NAME } from "./limits.ts"
+import { NAME } from "./limits.ts"
 import type { Names, Use } from "./parser.ts"
 
 const FUNCTIONS = new Set(["range", "dict", "namespace", "cycler", "joiner", "debug", "caller", "loop", "super"])
@@ -76,9 +77,9 @@ export const warningsOf = (
       Result.try(() => render(message)),
       {
         onFailure: (error) => {
-          const limit = limitIn(errorText(error))
+          const limit = limitOf(error)
           // Without an event, the engine may give up on an empty value, which is no matter of size.
-          if (limit !== undefined && (limit !== EXCEEDS.engine || "event" in message)) throw error
+          if (limit !== undefined && (limit !== "engine" || "event" in message)) throw error
           return errorText(error)
         },
         onSuccess: ({ text, isJson }) => {

@@ -1,7 +1,7 @@
 import { Environment } from "minijinja-js"
 import { numberOf, TESTS } from "./compare.ts"
 import { Refusal } from "./exact.ts"
-import { EXCEEDS, MAX_BODY_BYTES, MAX_STEPS, NAME } from "./limits.ts"
+import { EXCEEDS, type Limit, MAX_BODY_BYTES, MAX_STEPS, NAME } from "./limits.ts"
 import { escapeStandIns, NUMBER } from "./marks.ts"
 import { date, inOrder, NUMBER_FILTERS, operate, ordersAmounts, units } from "./number-filters.ts"
 import { Numbers } from "./numbers.ts"
@@ -15,12 +15,12 @@ const MARKED_NUMBER = new RegExp(`"${NUMBER}([^"]*)"`, "g")
 type Callback = (...values: Array<never>) => unknown
 
 /** How the engine reports its own limits. */
-const LIMITS: ReadonlyArray<readonly [RegExp, string]> = [
-  [/^engine ran out of fuel/, EXCEEDS.steps],
-  [/recursion limit|^RangeError: Maximum call stack|^RuntimeError: memory access out of bounds/, EXCEEDS.depth],
-  [/^invalid operation: range has too many/, EXCEEDS.range],
-  [/^RangeError: Invalid string length/, EXCEEDS.memory],
-  [/^RuntimeError: unreachable/, EXCEEDS.engine],
+const LIMITS: ReadonlyArray<readonly [RegExp, Limit]> = [
+  [/^engine ran out of fuel/, "steps"],
+  [/recursion limit|^RangeError: Maximum call stack|^RuntimeError: memory access out of bounds/, "depth"],
+  [/^invalid operation: range has too many/, "range"],
+  [/^RangeError: Invalid string length/, "memory"],
+  [/^RuntimeError: unreachable/, "engine"],
 ]
 
 /** The first line of the engine's error, with `(in body_template:2)` rewritten as `line 2`. */
@@ -28,8 +28,9 @@ const refusalOf = (error: unknown, reason?: string): Refusal => {
   const text = String(error)
   const line = / \(in body_template:(\d+)\)$/m.exec(text)
   const own = text.slice(0, line?.index).replace(/^Error: |\n[^]*/g, "")
-  const message = reason ?? LIMITS.find(([pattern]) => pattern.test(own))?.[1] ?? own
-  return new Refusal(line === null ? message : `line ${line[1]}: ${message}`, { cause: error })
+  const limit = reason === undefined ? LIMITS.find(([pattern]) => pattern.test(own))?.[1] : undefined
+  const message = reason ?? (limit === undefined ? own : EXCEEDS[limit])
+  return new Refusal(message, { line: line === null ? undefined : Number(line[1]), limit, cause: error })
 }
 
 /** Throws a `Refusal` for a syntax error. */
@@ -68,7 +69,7 @@ export class Engine {
 
   render(variables: unknown): string {
     const output = this.#run((environment) => environment.renderTemplate(NAME, variables))
-    if (output.length > MAX_BODY_BYTES) throw new Refusal(EXCEEDS.body)
+    if (output.length > MAX_BODY_BYTES) throw new Refusal(EXCEEDS.body, { limit: "body" })
     return output
   }
 

@@ -1,5 +1,22 @@
+import type { Limit } from "./limits.ts"
+
 /** Why a template cannot give a correct result. The message never quotes a value, which might be a secret. */
-export class Refusal extends Error {}
+export class Refusal extends Error {
+  /** The message without its line. */
+  readonly reason: string
+  readonly line: number | undefined
+  readonly limit: Limit | undefined
+
+  constructor(reason: string, options: { line?: number | undefined; limit?: Limit | undefined; cause?: unknown } = {}) {
+    super(options.line === undefined ? reason : `line ${options.line}: ${reason}`, options)
+    this.reason = reason
+    this.line = options.line
+    this.limit = options.limit
+  }
+}
+
+/** The limit that an error reports, if any. */
+export const limitOf = (error: unknown): Limit | undefined => (error instanceof Refusal ? error.limit : undefined)
 
 const MAX_BITS = 4_096n
 const BOUND = 1n << MAX_BITS

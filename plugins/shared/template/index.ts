@@ -7,7 +7,7 @@ import {
   type Sink,
   type Transient,
 } from "../../../core/plugin/index.ts"
-import { EXCEEDS, limitIn, MAX_SOURCE_BYTES, NAME } from "./limits.ts"
+import { type Failure, MAX_SOURCE_BYTES, NAME } from "./limits.ts"
 import { makeJobRunner } from "./process.ts"
 
 const MAX_REASON_LENGTH = 500
@@ -25,10 +25,10 @@ export interface Template {
   readonly findings: Pick<Sink, "problems" | "warnings" | "noDigests">
 }
 
-const withAdvice = (reason: string): string =>
-  limitIn(reason) === undefined ? reason : `${reason}; docs/reference/templates.md lists the limits`
+const withAdvice = ({ reason, limit }: Failure): string =>
+  limit === undefined ? reason : `${reason}; docs/reference/templates.md lists the limits`
 
-const refusal = (reason: string) => PluginRefused.of([{ path: NAME, message: withAdvice(reason) }])
+const refusal = (failure: Failure) => PluginRefused.of([{ path: NAME, message: withAdvice(failure) }])
 
 const variablesOf = (message: string, secrets: TemplateSecrets["bodySecrets"]): string =>
   `{"secrets":${JSON.stringify(secrets)},${message.slice(1)}`
@@ -40,9 +40,9 @@ const sizeProblems = (source: string): ReadonlyArray<Problem> => {
 }
 
 /** An example exceeded a limit. What the engine stops at once did no harm in earlier releases. */
-const limitProblem = (reason: string): Problem => {
-  const problem = { path: NAME, message: `it cannot render an example message: ${withAdvice(reason)}` }
-  const isHarmless = [EXCEEDS.depth, EXCEEDS.range, EXCEEDS.engine].includes(limitIn(reason) ?? "")
+const limitProblem = (failure: Failure): Problem => {
+  const problem = { path: NAME, message: `it cannot render an example message: ${withAdvice(failure)}` }
+  const isHarmless = failure.limit === "depth" || failure.limit === "range" || failure.limit === "engine"
   return isHarmless ? { ...problem, tolerated: true } : problem
 }
 

@@ -27,6 +27,10 @@ export const EXCEEDS = {
   engine: "the engine gave up, as it does on a value of gigabytes or on [::-1] of an empty one",
 }
 
-/** The limit that a reason names, if any. */
-export const limitIn = (reason: string): string | undefined =>
-  Object.values(EXCEEDS).find((limit) => reason.replace(/^line \d+: /, "").startsWith(limit))
+export type Limit = keyof typeof EXCEEDS
+
+/** Why a template failed, and the limit that it exceeded, if that is why. */
+export interface Failure {
+  readonly reason: string
+  readonly limit?: Limit | undefined
+}

@@ -1,4 +1,3 @@
-import { errorText } from "../../../core/base/error-text.ts"
 import { Refusal } from "./exact.ts"
 import { Renderer } from "./renderer.ts"
 import type { Rewritten } from "./rewrite.ts"
@@ -68,11 +67,6 @@ const whereIs = ({ written, tokens, index }: Place): string => {
   return field === undefined ? `in ${tag.slice(0, MAX_QUOTED)}…` : `near ${field}`
 }
 
-const partsOf = (error: unknown) => {
-  const [, line, reason] = /^line (\d+): (.*)/s.exec(errorText(error)) ?? []
-  return { line: Number(line), reason }
-}
-
 /**
  * Adds the failed expression to the error of a rendering. The engine names only a line, and its debug mode is far too
  * slow. So this renders again, with one token on each line.
@@ -85,12 +79,13 @@ export const makeLocator = (rewritten: Rewritten) => {
       renderer.render(variables)
       return error
     } catch (again) {
-      const { line, reason } = partsOf(again)
-      const place = places[line]
-      if (place === undefined || reason !== partsOf(error).reason) return error
+      if (!(again instanceof Refusal && error instanceof Refusal) || error.line === undefined) return error
+      const { line, reason } = again
+      const place = line === undefined ? undefined : places[line]
+      if (place === undefined || reason !== error.reason) return error
       const missing = reason === "undefined value" ? containerAt(place) : undefined
       const what = missing === undefined ? reason : `${missing} is undefined`
-      return new Refusal(`line ${place.written.line}: ${what}, ${whereIs(place)}`)
+      return new Refusal(`${what}, ${whereIs(place)}`, { line: place.written.line })
     }
   }
 }

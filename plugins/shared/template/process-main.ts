@@ -4,15 +4,15 @@ import { Worker } from "node:worker_threads"
 import { errorText } from "../../../core/base/error-text.ts"
 import { problemsOf, warningsOf } from "./check.ts"
 import { checkSyntax } from "./engine.ts"
-import { Refusal } from "./exact.ts"
-import { allowanceFor, EXCEEDS, limitIn, MAX_BODY_BYTES } from "./limits.ts"
+import { limitOf, Refusal } from "./exact.ts"
+import { allowanceFor, EXCEEDS, type Failure, MAX_BODY_BYTES } from "./limits.ts"
 import { makeLocator } from "./locate.ts"
 import { Renderer } from "./renderer.ts"
 import { rewrite } from "./rewrite.ts"
 
 /** The engine cannot be interrupted, so a thread names the exceeded limit and ends the whole process. */
 const WATCHDOG = `
-  const { parentPort, workerData: exceeds } = require("node:worker_threads")
+  const { parentPort } = require("node:worker_threads")
   let timer
   parentPort.on("message", (limit) => {
     clearInterval(timer)
@@ -22,7 +22,7 @@ const WATCHDOG = `
       const isLarge = process.memoryUsage.rss() > limit.bytes
       if (!isLarge && (user + system) / 1000 < limit.cpuMs) return
       try {
-        require("node:fs").writeSync(1, isLarge ? exceeds.memory : exceeds.time)
+        require("node:fs").writeSync(1, isLarge ? "memory" : "time")
       } finally {
         process.kill(process.pid, "SIGKILL")
       }
@@ -56,7 +56,7 @@ const render = (source: string, variables: string) => {
     return renderer.render(variables)
   } catch (error) {
     hasCrashed ||= isCrash(error)
-    throw hasCrashed || limitIn(errorText(error)) !== undefined ? error : locator(error, variables)
+    throw hasCrashed || limitOf(error) !== undefined ? error : locator(error, variables)
   }
 }
 
@@ -72,19 +72,19 @@ const JOBS = {
   },
   render: (source: string, variables: string) => {
     const { text } = render(source, variables)
-    if (Buffer.byteLength(text) > MAX_BODY_BYTES) throw new Refusal(EXCEEDS.body)
+    if (Buffer.byteLength(text) > MAX_BODY_BYTES) throw new Refusal(EXCEEDS.body, { limit: "body" })
     return text
   },
 }
 
 export type Jobs = typeof JOBS
 
-export type Answer = ({ readonly value: unknown } | { readonly reason: string }) & {
+export type Answer = ({ readonly value: unknown } | Failure) & {
   /** Whether the process should get no more jobs. */
   readonly isSpent: boolean
 }
 
-const watchdog = new Worker(WATCHDOG, { eval: true, workerData: EXCEEDS })
+const watchdog = new Worker(WATCHDOG, { eval: true })
 
 const cpuMsUsed = (): number => {
   const { user, system } = process.cpuUsage()
@@ -100,7 +100,7 @@ const answerTo = ([job, source, input]: readonly [keyof Jobs, string, never]): A
     result = { value: JOBS[job](source, input) }
   } catch (error) {
     hasCrashed ||= isCrash(error)
-    result = { reason: errorText(error) }
+    result = { reason: errorText(error), limit: limitOf(error) }
   }
   watchdog.postMessage(null, [])
   const isSpent = hasCrashed || compiled.size > MAX_COMPILED || process.memoryUsage.rss() > MAX_IDLE_BYTES

@@ -3,7 +3,7 @@ import type { Socket } from "node:net"
 import { extname } from "node:path"
 import { Effect, Fiber, Result, Semaphore } from "effect"
 import { Transient } from "../../../core/plugin/index.ts"
-import { EXCEEDS, limitIn, NAME } from "./limits.ts"
+import { EXCEEDS, type Failure, NAME } from "./limits.ts"
 import type { Answer, Jobs } from "./process-main.ts"
 
 const ENTRY = new URL(`process-main${extname(import.meta.filename)}`, import.meta.url)
@@ -35,9 +35,10 @@ class TemplateProcess {
     this.#child.on("error", ({ message }) => this.#fail(message))
     this.#child.on("close", (code, signal) => {
       // V8 aborts if the heap is full before the watchdog notices.
-      const reason = limitIn(exceeded) ?? (signal === "SIGABRT" ? EXCEEDS.memory : undefined)
-      if (reason === undefined) this.#fail(`it ended with ${signal ?? `the code ${code}`}`)
-      else this.#finish({ reason, isSpent: true })
+      const limit =
+        exceeded === "time" || exceeded === "memory" ? exceeded : signal === "SIGABRT" ? "memory" : undefined
+      if (limit === undefined) this.#fail(`it ended with ${signal ?? `the code ${code}`}`)
+      else this.#finish({ reason: EXCEEDS[limit], limit, isSpent: true })
     })
   }
 
@@ -100,8 +101,8 @@ export const makeJobRunner = Effect.fnUntraced(function* (source: string) {
   return <Job extends keyof Jobs>(
     job: Job,
     input: Parameters<Jobs[Job]>[1],
-  ): Effect.Effect<Result.Result<ReturnType<Jobs[Job]>, string>, Transient> =>
+  ): Effect.Effect<Result.Result<ReturnType<Jobs[Job]>, Failure>, Transient> =>
     Effect.map(ask(own, [job, source, input]), (answer) =>
-      "reason" in answer ? Result.fail(answer.reason) : Result.succeed(answer.value as ReturnType<Jobs[Job]>),
+      "reason" in answer ? Result.fail(answer) : Result.succeed(answer.value as ReturnType<Jobs[Job]>),
     )
 })

@@ -56,6 +56,10 @@ export class RpcFailure extends Schema.TaggedError<RpcFailure>()("RpcFailure", {
   retryAfterMs: Schema.optionalKey(Schema.Number),
   /** The number of calls per batch that the message names. */
   batchLimit: Schema.optionalKey(Schema.Number),
+  /** The HTTP status, if the body is not JSON-RPC or the status tells the cause. */
+  status: Schema.optionalKey(Schema.Number),
+  /** The code of a JSON-RPC error. */
+  code: Schema.optionalKey(Schema.Number),
   /** No response came in time. */
   timedOut: Schema.optionalKey(Schema.Boolean),
 }) {
@@ -202,9 +206,15 @@ export const isTooLarge = ({ kind }: RpcFailure): boolean => kind === "range" ||
 export const mayBeOutage = ({ kind }: RpcFailure): boolean =>
   kind === "unreachable" || kind === "overload" || kind === "malformed"
 
+/** Whether the response had this HTTP status, or quotes it, as a gateway does with that of its upstream. */
+export const hasStatus = (failure: RpcFailure, status: number): boolean =>
+  failure.status === status || failure.reason.includes(`HTTP ${status}`)
+
+export const INVALID_PARAMS = -32602
+
 /** Whether more than the code -32005 points to a quota. A bare "limit exceeded" can also be about the range. */
-export const isStatedQuota = ({ kind, reason }: RpcFailure): boolean =>
-  kind === "quota" && (reason.includes("HTTP 429") || QUOTA.test(reason))
+export const isStatedQuota = (failure: RpcFailure): boolean =>
+  failure.kind === "quota" && (hasStatus(failure, 429) || QUOTA.test(failure.reason))
 
 const SHORT_WAIT_MS = 2000
 

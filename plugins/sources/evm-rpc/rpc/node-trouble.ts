@@ -1,14 +1,16 @@
 import type { SetTrouble, TroubleCause } from "../../../../core/plugin/index.ts"
-import type { RpcFailure } from "./errors.ts"
+import { hasStatus, type RpcFailure } from "./errors.ts"
 import { isNodeFault } from "./health.ts"
 
-const REFUSED_KEY = /HTTP 40[13]|unauthori[sz]ed|authenticat|forbidden|access denied|\bapi[ -]?key\b|project id/i
+const REFUSED_KEY = /unauthori[sz]ed|authenticat|forbidden|access denied|\bapi[ -]?key\b|project id/i
 
 /** Null if the failure concerns only one request. */
-const causeOf = ({ kind, reason }: RpcFailure): TroubleCause | null => {
+const causeOf = (failure: RpcFailure): TroubleCause | null => {
+  const { kind, reason } = failure
   if (kind === "quota") return "node_rate_limited"
   if (!isNodeFault(kind) && kind !== "wrong-chain") return null
-  return REFUSED_KEY.test(reason) ? "node_refusing_key" : "node_down"
+  const refusesKey = hasStatus(failure, 401) || hasStatus(failure, 403) || REFUSED_KEY.test(reason)
+  return refusesKey ? "node_refusing_key" : "node_down"
 }
 
 /** Tells the metrics what is wrong with a node. A node that fails is not also reported as lagging. */

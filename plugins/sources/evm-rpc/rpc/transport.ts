@@ -95,9 +95,12 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
       message: text,
     })
     const wait = retryAfter(response, now)
+    const isNamed = NAMED_STATUSES.has(response.status)
     return new RpcFailure({
       ...found,
-      reason: `${label}: ${method}: ${NAMED_STATUSES.has(response.status) ? `HTTP ${response.status}: ` : ""}${clean(text)}${typeof code === "number" ? ` (code ${code})` : ""}`,
+      ...(isNamed ? { status: response.status } : {}),
+      ...(typeof code === "number" ? { code } : {}),
+      reason: `${label}: ${method}: ${isNamed ? `HTTP ${response.status}: ` : ""}${clean(text)}${typeof code === "number" ? ` (code ${code})` : ""}`,
       ...(wait === undefined ? {} : { retryAfterMs: wait }),
     })
   }
@@ -108,14 +111,17 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
     const read = (bytes: number) => new TextDecoder().decode(response.body.subarray(0, bytes)).trim()
     // Secrets are masked before the cut, which could fall inside one.
     const start = clean(read(READ_BYTES)).slice(0, QUOTED_BYTES)
-    if (status >= 200 && status < 300)
-      return failure("malformed", `${method}: the answer is not JSON-RPC: ${start === "" ? "it is empty" : start}`)
+    if (status >= 200 && status < 300) {
+      const reason = `${method}: the answer is not JSON-RPC: ${start === "" ? "it is empty" : start}`
+      return new RpcFailure({ kind: "malformed", status, reason: `${label}: ${clean(reason)}` })
+    }
     const found = classify({ status, code: null, message: read(QUOTED_BYTES) })
     const kind = found.kind === "refused" ? "unreachable" : found.kind
     const wait = retryAfter(response, now)
     return new RpcFailure({
       ...found,
       kind,
+      status,
       reason: `${label}: ${method}: HTTP ${status}${start === "" ? "" : `: ${start}`}`,
       ...(wait === undefined ? {} : { retryAfterMs: wait }),
     })

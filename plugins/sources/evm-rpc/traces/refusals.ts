@@ -1,4 +1,4 @@
-import { isTooLarge, isTransient, type RpcFailure } from "../rpc/errors.ts"
+import { INVALID_PARAMS, isTooLarge, isTransient, type RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 
 /**
@@ -18,7 +18,7 @@ const NOT_OFFERED =
   /not (?:supported|whitelisted|allowed|permitted|enabled|implemented)|unsupported|only supports|disabled|restricted|unknown (?:method|tracer)|tracer (?:not found|is not defined)|\b(?:plans?|(?:free)?tier|paid)\b/i
 
 /** What proxies answer for a method that they block. */
-const BLOCKED = /: HTTP (?:40[1235]|501)\b/
+const BLOCKED = new Set([401, 402, 403, 405, 501])
 
 /** Whether the node began to trace, and gave up for the time or the size. */
 export const exceedsLimit = (failure: RpcFailure): boolean =>
@@ -27,9 +27,10 @@ export const exceedsLimit = (failure: RpcFailure): boolean =>
 export const refusalOf = ({ client }: RpcNode, failure: RpcFailure): Refusal => {
   const { kind } = failure
   const words = failure.reason.slice(client.label.length)
-  if (kind === "quota" || /temporar|not JSON-RPC/i.test(words)) return "outage"
+  const isNotJsonRpc = kind === "malformed" && failure.status !== undefined
+  if (kind === "quota" || isNotJsonRpc || /temporar/i.test(words)) return "outage"
   if (PRUNED.test(words)) return "pruned"
-  if (kind === "unsupported" || BLOCKED.test(words)) return "unsupported"
+  if (kind === "unsupported" || BLOCKED.has(failure.status ?? 0)) return "unsupported"
   if (isTransient(failure) && !exceedsLimit(failure)) return "outage"
   return !isTooLarge(failure) && NOT_OFFERED.test(words) ? "unsupported" : "unclear"
 }
@@ -42,6 +43,6 @@ export const isTooHeavy = (failure: RpcFailure): boolean =>
   exceedsLimit(failure) || failure.timedOut === true || /time.?d? ?out/i.test(failure.reason)
 
 /** Whether the node may have refused the request for its option `timeout`, which not all nodes know or allow. */
-export const mayRefuseTimeout = ({ reason }: RpcFailure): boolean =>
-  reason.includes("(code -32602)") ||
+export const mayRefuseTimeout = ({ code, reason }: RpcFailure): boolean =>
+  code === INVALID_PARAMS ||
   (/\btimeout\b/i.test(reason) && /unknown|unexpected|unrecogni|invalid|allowed|support|maximum/i.test(reason))

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { NEAR_BLOCKS } from "../near-blocks.ts"
-import { isTooLarge, isTransient, type RpcFailure } from "../../rpc/errors.ts"
+import { hasStatus, INVALID_PARAMS, isTooLarge, isTransient, type RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import { readQuantity } from "../../wire/values.ts"
 
@@ -10,7 +10,7 @@ const NO_STATE =
 const NO_BLOCK = /(?:block|header|resource|hash).*not (?:be )?found|not (?:currently )?canonical/i
 
 /** Unlike `isTooLarge`, this leaves out timeouts, which depend on the node's load. */
-const OVER_LIMIT = /more gas than|gas required exceeds|size (?:limit )?exceeded|too (?:large|big)|oversized|HTTP 413/i
+const OVER_LIMIT = /more gas than|gas required exceeds|size (?:limit )?exceeded|too (?:large|big)|oversized/i
 
 /** Without the name of the node, which may contain a word such as "archive". */
 const messageOf = ({ reason }: RpcFailure): string => reason.slice(reason.indexOf(": "))
@@ -24,7 +24,8 @@ export const lacksState = (failure: RpcFailure): boolean =>
 
 /** Whether the node may accept only numbers for blocks. */
 export const mayRefuseHashes = (failure: RpcFailure): boolean =>
-  !lacksState(failure) && /invalid (?:argument|param)|unmarshal|code -32602/i.test(messageOf(failure))
+  !lacksState(failure) &&
+  (failure.code === INVALID_PARAMS || /invalid (?:argument|param)|unmarshal/i.test(messageOf(failure)))
 
 /** Whether fewer reads in a shared call, or none, may succeed. */
 export const mayRefuseSharing = (failure: RpcFailure): boolean =>
@@ -41,7 +42,7 @@ export const servesOnlyHead = (failure: RpcFailure): boolean =>
 
 /** Whether a call exceeds the node's limit on gas or size. */
 export const exceedsLimit = (failure: RpcFailure): boolean =>
-  !isTransient(failure) && OVER_LIMIT.test(messageOf(failure))
+  !isTransient(failure) && (hasStatus(failure, 413) || OVER_LIMIT.test(messageOf(failure)))
 
 /** Whether the node has dropped the state of a block. A node that lags can use the same words, so its head decides. */
 export const hasDropped = Effect.fnUntraced(function* ({ client }: RpcNode, block: number, failure: RpcFailure) {
