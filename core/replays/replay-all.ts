@@ -1,10 +1,142 @@
 import { Effect } from "effect"
+import { noReplayReasons } from "../definitions/error.ts"
+import type { DeadLetterFilter, DeadLetterRow, LetterFilter } from "../storage/dead-letter.ts"
+import type { StorageError } from "../storage/error.ts"
+import { Storage } from "../storage/storage.ts"
+import { letterPages } from "./letter-pages.ts"
 import { Probation } from "../delivery/attempt-policy.ts"
 import type { NetworkFault } from "../ownership/owned-network.ts"
-import type { Storage } from "../storage/storage.ts"
-import { type BulkReplay, chooseLetters, type Chosen, countSkipped } from "./choose-letters.ts"
 import type { Replays } from "./replays.ts"
-import { Skipped } from "./skipped.ts"
+
+/** Selects the dead letters of a bulk replay. */
+export interface BulkReplay {
+  readonly filter: DeadLetterFilter
+  /** Only those whose `died` is greater. That number orders dead letters by when they failed. */
+  readonly after: number
+  /** The maximum number to send. */
+  readonly first: number
+  /** Why a sink cannot take replays now; null if it can. */
+  readonly refusalOf: (sink: string) => string | null
+}
+
+type Chosen = Pick<DeadLetterRow, "seq" | "sink" | "died">
+
+/** What a bulk replay sends and what it skips. */
+interface Choice {
+  readonly letters: ReadonlyArray<Chosen>
+  /** The `died` of the last chosen dead letter; null if none that can be sent remains. */
+  readonly end: number | null
+  /** What is skipped, and why. */
+  readonly passed: ReadonlyArray<{ readonly filter: LetterFilter; readonly why: string }>
+}
+
+/** Dead letters per counting query, which keeps it to a few ms. */
+const STEP = 10_000
+
+/** Pages through the replayable dead letters of one sink, oldest first. */
+class Lane {
+  readonly #read: Effect.Effect<ReadonlyArray<DeadLetterRow>, StorageError, Storage>
+  #page: ReadonlyArray<DeadLetterRow> = []
+  #next = 0
+
+  constructor(read: Effect.Effect<ReadonlyArray<DeadLetterRow>, StorageError, Storage>) {
+    this.#read = read
+  }
+
+  /** The next dead letter. Valid after `seek`. */
+  get head(): DeadLetterRow | undefined {
+    return this.#page[this.#next]
+  }
+
+  take(): void {
+    this.#next++
+  }
+
+  /** Reads the next page if necessary. Returns whether there is a `head`. */
+  readonly seek: Effect.Effect<boolean, StorageError, Storage> = Effect.suspend(() => {
+    if (this.head !== undefined) return Effect.succeed(true)
+    return Effect.map(this.#read, (page) => {
+      this.#page = page
+      this.#next = 0
+      return page.length > 0
+    })
+  })
+}
+
+/** Chooses the oldest replayable dead letters, up to `first`. */
+const chooseLetters = Effect.fnUntraced(function* ({
+  filter,
+  after,
+  first,
+  refusalOf,
+}: BulkReplay): Effect.fn.Return<Choice, StorageError, Storage> {
+  const storage = yield* Storage
+  const counts = yield* storage.deadLetterCounts(filter.network)
+  const sinks = new Set(counts.map(({ sink }) => sink).filter((sink) => [undefined, sink].includes(filter.sink)))
+  let lanes: Array<Lane> = []
+  const passed: Array<Choice["passed"][number]> = []
+  for (const sink of sinks) {
+    const ofSink = { ...filter, sink }
+    const refusal = refusalOf(sink)
+    if (refusal !== null) {
+      passed.push({ filter: ofSink, why: refusal })
+      continue
+    }
+    passed.push(
+      { filter: { ...ofSink, kind: "match", ended: true }, why: unsendable(noReplayReasons.RETRACTED) },
+      { filter: { ...ofSink, kind: "retracted" }, why: unsendable(noReplayReasons.NO_REPLAY_RETRACTED) },
+    )
+    const sendable: LetterFilter = { ...ofSink, kind: "match", ended: false }
+    lanes.push(new Lane(letterPages(sendable, after)))
+  }
+  const letters: Array<Chosen> = []
+  while (letters.length < first) {
+    lanes = yield* Effect.filter(lanes, (lane) => lane.seek)
+    if (lanes.length === 0) return { letters, end: null, passed }
+    const oldest = lanes.reduce((a, b) => (b.head!.died < a.head!.died ? b : a))
+    const { seq, sink, died } = oldest.head!
+    letters.push({ seq, sink, died })
+    oldest.take()
+  }
+  return { letters, end: letters.at(-1)!.died, passed }
+})
+
+const unsendable = (reason: string): string => `a dead letter cannot be replayed: ${reason}`
+
+/** Counts the skipped dead letters between `after` and `end` only, so that consecutive calls count each one once. */
+const countSkipped = Effect.fnUntraced(function* (
+  passed: Choice["passed"],
+  after: number,
+  end: number | null,
+  skipped: Skipped,
+): Effect.fn.Return<void, StorageError, Storage> {
+  const storage = yield* Storage
+  const upTo = end ?? Number.MAX_SAFE_INTEGER
+  for (const { filter, why } of passed) {
+    for (let place = after, isLast = false; !isLast;) {
+      const { letters, last } = yield* storage.deadLettersBetween(filter, { after: place, upTo, limit: STEP })
+      if (letters > 0) skipped.add(why, letters)
+      isLast = letters < STEP
+      place = last
+      yield* Effect.yieldNow
+    }
+  }
+})
+
+/** Counts the dead letters that a bulk replay skips, and collects the distinct reasons. */
+class Skipped {
+  count = 0
+  readonly reasons = new Set<string>()
+
+  add(reason: string, letters = 1): void {
+    this.count += letters
+    this.reasons.add(reason)
+  }
+
+  gone(): void {
+    this.add("a dead letter was already replayed or discarded")
+  }
+}
 
 export interface BulkOutcome {
   readonly delivered: number
