@@ -78,7 +78,12 @@ const SHORTCUTS = {
 const NO_SHORTCUTS: typeof SHORTCUTS = { globalSetup: [], setupFiles: [] }
 
 const full = (exclude: ReadonlyArray<string>, { globalSetup, setupFiles } = NO_SHORTCUTS) => ({
-  globalSetup: ["test/support/install-programs.ts", "test/support/bundle/setup.ts", ...globalSetup],
+  globalSetup: [
+    "test/support/install-programs.ts",
+    "test/support/bundle/setup.ts",
+    ...globalSetup,
+    "test/support/shared-postgres.ts",
+  ],
   setupFiles: [...setupFiles, "test/support/skip-missing-programs.ts"],
   // More workers than the two cores of CI, because many tests mostly wait.
   maxWorkers: 4,

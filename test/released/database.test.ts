@@ -4,9 +4,10 @@ import { gunzipSync } from "node:zlib"
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { layerPostgres, layerSqlite } from "blockwatcher"
 import { Effect } from "effect"
-import { postgres } from "../support/postgres.ts"
+import { nameIn } from "../support/postgres.ts"
 import { temporaryFolder } from "../support/process.ts"
 import { isMissing } from "../support/programs.ts"
+import { sharedPostgres } from "../support/shared-postgres.ts"
 import { type AfterUpgrade, afterUpgrade, FINAL_CHAIN } from "./after-upgrade.ts"
 import type { BeforeUpgrade } from "./before-upgrade.ts"
 import { bodyOf } from "./receivers.ts"
@@ -27,9 +28,10 @@ const OPEN = {
   "sqlite database": (release: Release) =>
     Effect.map(unpackToFile(release, "sqlite.db"), (path) => layerSqlite({ path })),
   "postgres database": Effect.fnUntraced(function* (release: Release) {
-    const server = yield* postgres
-    yield* Effect.promise(() => server.execute("postgres", unpack(release, "postgres.sql").toString()))
-    return layerPostgres({ url: server.url("postgres") })
+    const server = yield* sharedPostgres
+    const url = yield* Effect.promise(() => server.database("released"))
+    yield* Effect.promise(() => server.execute(nameIn(url), unpack(release, "postgres.sql").toString()))
+    return layerPostgres({ url })
   }),
   "sqlite backup": Effect.fnUntraced(function* (release: Release) {
     const backup = yield* unpackToFile(release, "sqlite.backup")

@@ -54,9 +54,42 @@ const guard = (pid: number, folder: string): ChildProcess => {
   return watcher
 }
 
-/** A real server in a temporary folder. Its data would not survive a crash of the machine. */
-export class Postgres {
+/** The name of the database in a URL. */
+export const nameIn = (url: string): string => new URL(url).pathname.slice(1)
+
+/** Uses a running server, and cannot stop it. */
+export class PostgresClient {
   readonly port: number
+
+  constructor(port: number) {
+    this.port = port
+  }
+
+  /** The address of one of its databases. */
+  url(database: string): string {
+    return `postgres://postgres:${POSTGRES_PASSWORD}@127.0.0.1:${this.port}/${database}`
+  }
+
+  /** Creates an empty database, or a copy of an unused one. Returns its URL. */
+  async database(name: string, template = "template1"): Promise<string> {
+    await this.execute("postgres", `create database "${name}" template "${template}"`)
+    return this.url(name)
+  }
+
+  /** Runs a statement in a database and returns the rows. */
+  async execute(database: string, statement: string): Promise<ReadonlyArray<Record<string, unknown>>> {
+    const client = new Client({ connectionString: this.url(database) })
+    await client.connect()
+    try {
+      return (await client.query(statement)).rows
+    } finally {
+      await client.end()
+    }
+  }
+}
+
+/** A real server in a temporary folder. Its data would not survive a crash of the machine. */
+export class Postgres extends PostgresClient {
   readonly #folder: string
   readonly #ids: Ids
   #process: ChildProcess | null = null
@@ -64,7 +97,7 @@ export class Postgres {
   #frozen: Array<number> = []
 
   private constructor(port: number, folder: string, as: Ids) {
-    this.port = port
+    super(port)
     this.#folder = folder
     this.#ids = as
   }
@@ -90,11 +123,6 @@ export class Postgres {
     return join(this.#folder, "data")
   }
 
-  /** The address of one of its databases. */
-  url(database: string): string {
-    return `postgres://postgres:${POSTGRES_PASSWORD}@127.0.0.1:${this.port}/${database}`
-  }
-
   /** Starts it again after `stop`, on the same port with the same databases. `durable` turns `fsync` on. */
   async resume({ durable = false } = {}): Promise<void> {
     const settings = {
@@ -103,7 +131,7 @@ export class Postgres {
       port: this.port,
       fsync: durable,
       full_page_writes: durable,
-      max_connections: 200,
+      max_connections: 800,
       lc_messages: "C",
     }
     const flags = Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`])
@@ -148,23 +176,6 @@ export class Postgres {
     for (const pid of this.#frozen.splice(0)) process.kill(pid, "SIGCONT")
   }
 
-  /** Creates an empty database, or a copy of an unused one. Returns its URL. */
-  async database(name: string, template = "template1"): Promise<string> {
-    await this.execute("postgres", `create database "${name}" template "${template}"`)
-    return this.url(name)
-  }
-
-  /** Runs a statement in a database and returns the rows. */
-  async execute(database: string, statement: string): Promise<ReadonlyArray<Record<string, unknown>>> {
-    const client = new Client({ connectionString: this.url(database) })
-    await client.connect()
-    try {
-      return (await client.query(statement)).rows
-    } finally {
-      await client.end()
-    }
-  }
-
   /** Ends it and removes its folder. */
   async close(): Promise<void> {
     await this.stop()
@@ -172,7 +183,7 @@ export class Postgres {
   }
 }
 
-/** Starts a server that ends with the scope. */
+/** Starts a server that ends with the scope, for a test that stops, freezes or reconfigures it. */
 export const postgres: Effect.Effect<Postgres, never, Scope.Scope> = Effect.acquireRelease(
   Effect.promise(() => Postgres.start()),
   (server) => Effect.promise(() => server.close()),

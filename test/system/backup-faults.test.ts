@@ -13,7 +13,7 @@ import {
   sql,
   writeReleased,
 } from "../core/storage/backup/databases.ts"
-import { nameIn } from "../core/storage/postgres/databases.ts"
+import { nameIn } from "../support/postgres.ts"
 import { postgresServer } from "../support/postgres-server.ts"
 import { launchNode, type Process } from "../support/process.ts"
 import { canMount, smallDisk } from "../support/small-disk.ts"

@@ -4,7 +4,7 @@ import { layerSqlite } from "../../core/storage/sqlite/layer.ts"
 import { Storage } from "../../core/storage/storage.ts"
 import { type Failpoint, news, onRequest, steps, stepsOf } from "../support/failpoints.ts"
 import { networkAt } from "../support/network.ts"
-import { postgres } from "../support/postgres.ts"
+import { newDatabase } from "../support/shared-postgres.ts"
 import type { Server } from "../support/process.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
@@ -202,7 +202,7 @@ const HANGING = isSoak ? [...FLOW, ...both(["deliver"])] : ["settle:before"]
 
 const databases = [
   ["SQLite", Effect.succeed(undefined)],
-  ["PostgreSQL", Effect.flatMap(postgres, (server) => Effect.promise(() => server.database("rows")))],
+  ["PostgreSQL", newDatabase],
 ] as const
 
 describe("the list of failpoints", () => {

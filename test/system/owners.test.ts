@@ -2,7 +2,7 @@ import { DatabaseSync } from "node:sqlite"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { networkAt } from "../support/network.ts"
-import { postgres } from "../support/postgres.ts"
+import { newDatabase } from "../support/shared-postgres.ts"
 import { type StartedServer, startServe, writeFiles } from "../support/process.ts"
 import { respond } from "../support/receiver.ts"
 import { waitFor } from "../support/wait.ts"
@@ -22,7 +22,7 @@ const WHO = "x-process"
 
 const databases = [
   ["SQLite", Effect.succeed(undefined)],
-  ["PostgreSQL", Effect.flatMap(postgres, (server) => Effect.promise(() => server.database("rows")))],
+  ["PostgreSQL", newDatabase],
 ] as const
 
 const stateIs = (server: StartedServer, state: string) =>

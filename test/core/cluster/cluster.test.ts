@@ -1,4 +1,4 @@
-import { afterAll, assert, beforeAll, describe, it } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Latch, Layer } from "effect"
 import { HeldLease, instant } from "../../../core/ownership/held-lease.ts"
 import { layerPostgres, Storage } from "../../../core/index.ts"
@@ -6,7 +6,7 @@ import { ThisProcessOnly } from "../../../core/services/this-process.ts"
 import { lockPresence, revokeIfAbsent } from "../../../core/storage/cluster/leases.ts"
 import { isForeign } from "../../../core/storage/backup/tables.ts"
 import { makeHolder } from "../../../core/storage/holder.ts"
-import { Postgres } from "../../support/postgres.ts"
+import { postgresServer } from "../../support/postgres-server.ts"
 import { startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { waitUntil } from "../../support/wait.ts"
@@ -14,11 +14,7 @@ import { drawRounds, playRounds } from "../../simulation/cluster/rounds.ts"
 import { choices, isSoak, seed } from "../../support/seed.ts"
 import { makeHarness, SECRET, type TestServer } from "./harness.ts"
 
-let postgres: Postgres
-beforeAll(async () => {
-  postgres = await Postgres.start()
-})
-afterAll(() => postgres?.close())
+const postgres = postgresServer()
 
 const refusal = <A>(request: Effect.Effect<A, Error>) => Effect.map(Effect.flip(request), ({ message }) => message)
 
@@ -37,7 +33,7 @@ const lists = (server: TestServer, expected: ReadonlyArray<TestServer>) =>
 describe.concurrent("a cluster", () => {
   it.live("spreads, moves and drains networks, and hands them over at a stop, without repeating a delivery", () =>
     Effect.gen(function* () {
-      const { start, mine, spreadOver, delivered, violations, repeats, sql } = yield* makeHarness(postgres, 6)
+      const { start, mine, spreadOver, delivered, violations, repeats, sql } = yield* makeHarness(postgres.server, 6)
       const a = yield* start()
       mine(3)
       const b = yield* start()
@@ -74,7 +70,7 @@ describe.concurrent("a cluster", () => {
 
   it.live("forwards requests from a server that is starting, and leaves no alert on a network's previous owner", () =>
     Effect.gen(function* () {
-      const { start, mine, feed, spreadOver } = yield* makeHarness(postgres, 1)
+      const { start, mine, feed, spreadOver } = yield* makeHarness(postgres.server, 1)
       const stall: ScriptedFeed["run"] = () => (run) =>
         run.interests.pipe(
           Effect.flatMap((interests) => run.emit(feed.batch(1, 1, interests, run.resume.cursor))),
@@ -115,7 +111,7 @@ describe.concurrent("a cluster", () => {
 
   it.live("keeps networks off servers that lack their plugin or on which their source fails", () =>
     Effect.gen(function* () {
-      const { start, mine, spreadOver, delivered } = yield* makeHarness(postgres, 2)
+      const { start, mine, spreadOver, delivered } = yield* makeHarness(postgres.server, 2)
       const refusing = new ScriptedFeed()
       refusing.refusal = "its secret is not set"
       yield* start({ plugins: [scriptedSource(refusing)] })
@@ -135,7 +131,7 @@ describe.concurrent("a cluster", () => {
 
   it.live("takes networks over from a process outside it, even if its servers cannot talk to each other", () =>
     Effect.gen(function* () {
-      const { start, mine, spreadOver, delivered, violations, sql } = yield* makeHarness(postgres, 2)
+      const { start, mine, spreadOver, delivered, violations, sql } = yield* makeHarness(postgres.server, 2)
       const outsider = yield* start({ secret: null })
       yield* spreadOver(outsider)
       const a = yield* start()
@@ -161,7 +157,7 @@ describe.concurrent("a cluster", () => {
   it.live("ends leases early only if both address and session are gone, and their owner sends nothing afterwards", () =>
     Effect.gen(function* () {
       // These leases would last two hours.
-      const { start, mine, spreadOver, delivered, violations } = yield* makeHarness(postgres, 3, 3_600_000)
+      const { start, mine, spreadOver, delivered, violations } = yield* makeHarness(postgres.server, 3, 3_600_000)
       const survivor = yield* start()
       const [noAddress, noSession] = yield* Effect.all([start(), start()])
       yield* spreadOver(survivor, noAddress, noSession)
@@ -186,7 +182,7 @@ describe.concurrent("a cluster", () => {
 
   it.live("cannot end the leases of a server that has its session", () =>
     Effect.gen(function* () {
-      const url = yield* Effect.promise(() => postgres.database("presence"))
+      const url = yield* postgres.database
       const storage = Context.get(yield* Layer.build(layerPostgres({ url })), Storage)
       const [own, other] = yield* Effect.all([storage.cluster!.session, storage.cluster!.session])
       for (const holder of ["present", "absent"])
@@ -210,7 +206,7 @@ describe.concurrent("a cluster", () => {
       `delivers the chain from one owner at a time through rounds of faults (seed ${seed}, cluster ${stream})`,
       () =>
         Effect.gen(function* () {
-          const harness = yield* makeHarness(postgres, isSoak ? 4 : 2)
+          const harness = yield* makeHarness(postgres.server, isSoak ? 4 : 2)
           const random = choices(stream)
           yield* isSoak
             ? playRounds(harness, random, drawRounds(random, 50), 0.25)

@@ -10,7 +10,7 @@ import {
 } from "../../../core/index.ts"
 import type { Owner } from "../../../core/storage/storage.ts"
 import { freePort } from "../../support/free-port.ts"
-import type { Postgres } from "../../support/postgres.ts"
+import { nameIn, type PostgresClient } from "../../support/postgres.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { makeWire } from "./wire.ts"
@@ -26,9 +26,8 @@ interface StartOptions extends Pick<RuntimeOptions<never>, "plugins"> {
 }
 
 /** Runtimes on one database, each behind proxies, and one receiver. All networks follow the same scripted chain. */
-export const makeHarness = Effect.fnUntraced(function* (postgres: Postgres, size: number, timeoutMs = 5_000) {
-  const name = `cluster_${crypto.randomUUID().slice(0, 8)}`
-  const url = yield* Effect.promise(() => postgres.database(name))
+export const makeHarness = Effect.fnUntraced(function* (postgres: PostgresClient, size: number, timeoutMs = 5_000) {
+  const url = yield* Effect.promise(() => postgres.database("cluster"))
   const parent = yield* Scope.fork(yield* Effect.scope, "parallel")
   const networks = Array.from({ length: size }, (_, i) => `net-${i}`)
   const feed = new ScriptedFeed()
@@ -162,7 +161,7 @@ export const makeHarness = Effect.fnUntraced(function* (postgres: Postgres, size
     violations,
     start,
     repeats: () => repeats,
-    sql: (statement: string) => Effect.promise(() => postgres.execute(name, statement)),
+    sql: (statement: string) => Effect.promise(() => postgres.execute(nameIn(url), statement)),
     mine: (count: number) => feed.append(...blocks(count)),
     reorganise: (depth: number) => feed.fork(feed.blocks.length - depth, `f${values}`, ...blocks(depth + 1)),
     /** Waits until the receiver holds exactly the chain's events, in order, for every network. */

@@ -1,27 +1,22 @@
-import { afterAll, assert, beforeAll, describe, it } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { layerPostgres, layerSqlite } from "../../../core/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
-import { Postgres } from "../../support/postgres.ts"
+import { newDatabase } from "../../support/shared-postgres.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { addresses, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
 describe.each(["SQLite", "PostgreSQL"])("changes of a list on %s", (name) => {
-  let server: Postgres | undefined
-  let databases = 0
-  beforeAll(async () => {
-    if (name === "PostgreSQL") server = await Postgres.start()
-  })
-  afterAll(() => server?.close())
-  const newDatabase = Effect.promise(async () =>
-    server ? layerPostgres({ url: await server.database(`lists_${++databases}`) }) : layerSqlite({ path: ":memory:" }),
-  )
+  const newStorage =
+    name === "SQLite"
+      ? Effect.sync(() => layerSqlite({ path: ":memory:" }))
+      : Effect.map(newDatabase, (url) => layerPostgres({ url }))
 
   it.live("count from the next block, whichever process makes them, across a restart and a reorganisation", () =>
     Effect.gen(function* () {
-      const { chain, start, receives } = yield* makeWorld({ database: yield* newDatabase })
+      const { chain, start, receives } = yield* makeWorld({ database: yield* newStorage })
       const [first, other] = [yield* start(), yield* start(Effect.never)]
       chain.mine(1, pay(1, 2))
       yield* receives("paid 2001")
@@ -48,7 +43,7 @@ describe.each(["SQLite", "PostgreSQL"])("changes of a list on %s", (name) => {
       const [blocks, accounts] = [250, range(2, 9)]
       const paidIn = (block: number) => accounts.filter((account) => account % 10 === block % 10)
       const chain = new SimulatedChain().mine(blocks, (block) => pay(...paidIn(block))(block))
-      const world = yield* makeWorld({ database: yield* newDatabase, chain, config: { max_block_range: 10 } })
+      const world = yield* makeWorld({ database: yield* newStorage, chain, config: { max_block_range: 10 } })
       world.node.latencyMs = 10
       const other = yield* world.start(Effect.never)
       let owner = yield* world.start()

@@ -2,7 +2,7 @@ import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { callSteps, transactionSteps } from "../../support/exchange-failpoints.ts"
-import { postgres } from "../../support/postgres.ts"
+import { sharedPostgres } from "../../support/shared-postgres.ts"
 import { temporaryFolder } from "../../support/process.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { type Choices, choices, isSoak, seed } from "../../support/seed.ts"
@@ -115,7 +115,7 @@ describe.concurrent(`an exchange whose runners are killed (BLOCKWATCHER_TEST_SEE
     `${KILLS} times over PostgreSQL holds what the final chain says, and asked the bank for everything once`,
     () =>
       Effect.gen(function* () {
-        yield* killOften(yield* postgresDatabase(yield* postgres, "exchange"), 2)
+        yield* killOften(yield* postgresDatabase(yield* sharedPostgres, "exchange"), 2)
       }),
     TIMEOUT_MS,
   )

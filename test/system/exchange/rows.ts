@@ -1,6 +1,6 @@
 import { DatabaseSync } from "node:sqlite"
 import { Effect, type Scope } from "effect"
-import type { Postgres } from "../../support/postgres.ts"
+import { nameIn, type PostgresClient } from "../../support/postgres.ts"
 
 export type Row = Readonly<Record<string, unknown>>
 
@@ -34,8 +34,8 @@ export const sqliteDatabase = (path: string): Effect.Effect<Database, never, Sco
   )
 
 /** A database of a PostgreSQL server. */
-export const postgresDatabase = (server: Postgres, name: string): Effect.Effect<Database> =>
+export const postgresDatabase = (server: PostgresClient, name: string): Effect.Effect<Database> =>
   Effect.map(
     Effect.promise(() => server.database(name)),
-    (url) => ({ url, rows: { query: (sql) => Effect.promise(() => server.execute(name, sql)) } }),
+    (url) => ({ url, rows: { query: (sql) => Effect.promise(() => server.execute(nameIn(url), sql)) } }),
   )

@@ -9,8 +9,8 @@ import { postgresDatabase } from "../../../../core/storage/backup/postgres.ts"
 import { useFile } from "../../../../core/storage/backup/sqlite-file.ts"
 import { sqliteDatabase } from "../../../../core/storage/backup/sqlite.ts"
 import { recorded } from "../../../released/releases.ts"
-import { postgres } from "../../../support/postgres.ts"
 import { temporaryFolder } from "../../../support/process.ts"
+import { newDatabase } from "../../../support/shared-postgres.ts"
 import { isSoak } from "../../../support/seed.ts"
 
 /** For logic that both databases share, only the soak run includes PostgreSQL. */
@@ -25,8 +25,8 @@ export const onPostgres = (url: string) => ({
   storage: layerPostgres({ url }),
 })
 
-/** An empty database on a PostgreSQL server of its own. */
-export const onNewPostgres = Effect.map(postgres, (server) => onPostgres(server.url("postgres")))
+/** An empty PostgreSQL database. */
+export const onNewPostgres = Effect.map(newDatabase, onPostgres)
 
 export type TestDatabase = ReturnType<typeof onSqlite>
 

@@ -10,9 +10,8 @@ import { isForeign, TABLES } from "../../../../core/storage/backup/tables.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import webhook from "../../../../plugins/sinks/webhook/index.ts"
 import { recorded } from "../../../released/releases.ts"
-import { POSTGRES_PASSWORD } from "../../../support/postgres.ts"
+import { nameIn, POSTGRES_PASSWORD } from "../../../support/postgres.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
-import { nameIn } from "../postgres/databases.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import {
   backUp,

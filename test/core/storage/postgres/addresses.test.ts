@@ -11,10 +11,10 @@ import { parseDatabase } from "../../../../server/environment/values.ts"
 import { isMissing } from "../../../support/programs.ts"
 import { at, batch, lease, match } from "../builders.ts"
 import { pgbouncer } from "./pgbouncer.ts"
-import { postgresServer } from "../../../support/postgres-server.ts"
+import { ownPostgresServer } from "../../../support/postgres-server.ts"
 import { enableTls } from "./tls-server.ts"
 
-const postgres = postgresServer()
+const postgres = ownPostgresServer()
 
 const urlOf = (address: string): string =>
   `postgresql://${address.replaceAll("PORT", `${postgres.server.port}`).replaceAll("DIR", encodeURIComponent(postgres.server.folder))}`

@@ -1,16 +1,13 @@
 import { Effect, Layer, type Scope } from "effect"
 import { beforeAll } from "vitest"
 import { layerPostgres } from "../../../../core/storage/postgres/layer.ts"
-import type { Postgres } from "../../../support/postgres.ts"
+import { nameIn, type PostgresClient } from "../../../support/postgres.ts"
 import { isMissing } from "../../../support/programs.ts"
-
-/** The name of the database that an address is of. */
-export const nameIn = (url: string): string => new URL(url).pathname.slice(1)
 
 const quoted = (text: string): string => `'${text.replaceAll("'", "''")}'`
 
 /** The statement that makes a copy of a database what the database is now, whatever happened to the copy meanwhile. */
-const emptying = async (server: Postgres, database: string): Promise<string> => {
+const emptying = async (server: PostgresClient, database: string): Promise<string> => {
   const read = (statement: string) => server.execute(database, statement)
   const tables = await read("select tablename::text as name from pg_tables where schemaname = 'public'")
   const names = tables.map(({ name }) => name as string)
@@ -52,22 +49,23 @@ const emptying = async (server: Postgres, database: string): Promise<string> => 
  * @param options.prepared what is run before the tables are made; nothing unless set
  */
 export const runtimeDatabases = (
-  server: () => Postgres,
+  server: () => PostgresClient,
   options: { readonly prepared?: string } = {},
 ): Effect.Effect<string, never, Scope.Scope> => {
-  const template = "runtime"
+  let template = ""
   const free: Array<string> = []
   let made = 0
   let empty = ""
   beforeAll(async () => {
     if (isMissing("postgres")) return
-    const url = await server().database(template)
+    const url = await server().database("runtime")
+    template = nameIn(url)
     await server().execute(template, options.prepared ?? "")
     await Effect.runPromise(Effect.scoped(Layer.build(layerPostgres({ url }))))
     empty = await emptying(server(), template)
   })
   return Effect.acquireRelease(
-    Effect.promise(async () => free.pop() ?? server().database(`${template}_${++made}`, template)),
+    Effect.promise(async () => free.pop() ?? server().database(`copy_${++made}`, template)),
     (url) =>
       Effect.promise(async () => {
         await server().execute(nameIn(url), empty)

@@ -5,10 +5,9 @@ import { DatabaseTooNew, DatabaseUnusable } from "../../../../core/storage/open-
 import { layerPostgres } from "../../../../core/storage/postgres/layer.ts"
 import { open } from "../../../../core/storage/postgres/open.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
-import { POSTGRES_PASSWORD } from "../../../support/postgres.ts"
+import { nameIn, POSTGRES_PASSWORD } from "../../../support/postgres.ts"
 import { at, batch, lease, match } from "../builders.ts"
 import { downgrade } from "../downgrade.ts"
-import { nameIn } from "./databases.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 
 const postgres = postgresServer()

@@ -6,9 +6,9 @@ import { Storage } from "../../../../core/storage/storage.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { at, batch, lease, match, sink } from "../builders.ts"
 import { proxy } from "./proxy.ts"
-import { postgresServer } from "../../../support/postgres-server.ts"
+import { ownPostgresServer } from "../../../support/postgres-server.ts"
 
-const postgres = postgresServer()
+const postgres = ownPostgresServer()
 
 type Service = Storage["Service"]
 
