@@ -1,75 +1,37 @@
+import { tmpdir } from "node:os"
 import { defineConfig, type TestUserConfig } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
 
-/**
- * The longest files run first, so that the run does not end by waiting for one. Isolated files are kept together, because
- * each of them ends a worker that has already loaded the sources.
- */
-const FIRST = [
-  "installs/",
-  "system/exchange/",
-  "simulation/mutants",
-  "simulation/",
-  "package/programs",
-  "system/failpoints",
-  "system/monitoring/",
-  "core/engine/races/races",
-  "core/storage/postgres/contract",
-  "system/stall",
-  "core/storage/postgres/",
-  "server/dead-letters",
-  "system/owners",
-  "system/",
-  "server/cli",
-  "server/long-reads",
-  "server/graphiql",
-  "released/",
-  "core/actions/",
-  "core/storage/sqlite/",
-  "server/devnet/",
-  "core/engine/policies/",
-  "core/engine/owners/",
-  "core/engine/outages/",
-  "core/engine/faults/",
+const ALL = "test/**/*.test.ts"
+
+/** Left out of `npm test`. */
+const SLOW = "test/**/*.slow.test.ts"
+
+/** Small in `npm test`, and larger or with further cases in `test:slow`. */
+const SCALED = "test/**/*.scaled.test.ts"
+
+const INSTALLS = "test/installs/*.test.ts"
+const MUTANTS = "test/simulation/mutants.test.ts"
+
+/** The folders whose tests need no other program, and take little time. */
+const QUICK = [
+  "test/core/{base,definitions,delivery,feed,model,network/rollback,pipeline,predicate,sinks}/*.test.ts",
+  "test/plugins/sources/evm-rpc/{forks,head,wire}/*.test.ts",
 ]
 
-const placeOf = ({ moduleId }: TestSpecification): number => {
-  const found = FIRST.findIndex((name) => moduleId.includes(`/test/${name}`))
-  return found < 0 ? FIRST.length : found
-}
+/** The kinds of files that take longest start first, so that a run does not end by waiting for one. */
+const isLongRunning = ({ moduleId }: TestSpecification): boolean =>
+  /\.scaled\.|\/test\/(installs|released|simulation|system)\//.test(moduleId)
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: Array<TestSpecification>): Promise<Array<TestSpecification>> {
     // oxlint-disable-next-line unicorn/no-array-sort
     const byDefault = await super.sort(files)
-    return byDefault.toSorted((a, b) => placeOf(a) - placeOf(b))
+    return byDefault.toSorted((a, b) => Number(isLongRunning(b)) - Number(isLongRunning(a)))
   }
 }
 
-/** These leave no state in their process, so they share workers and load the sources once. */
-const TOGETHER = [
-  "test/{core,examples,plugins,released,server,support,system}/**/*.test.ts",
-  "test/simulation/{scripted,simulation}.test.ts",
-  "test/package/{backoff,code-blocks,deployment,import-rule,links,scripts,structure}.test.ts",
-]
-
-/** `npm run test:quick`: the unit tests and the main paths of the runtime, without servers, PostgreSQL or a browser. */
-const QUICK = [
-  "test/core/{model,predicate,delivery,pipeline,storage}/*.test.ts",
-  "test/core/engine/{delivery,dead-letters,gates,resources,rollback/forks,rollback/rewinds}.test.ts",
-  "test/plugins/sinks/{log,webhook}/*.test.ts",
-  "test/plugins/sources/evm-rpc/{config,decode,errors,logs,poll-schedule,range-size,reorg,routing,selector*,source}.test.ts",
-  "test/package/{import-rule,links,structure}.test.ts",
-  "test/server/{environment,schema}.test.ts",
-]
-
-/** `npm run test:installs`: the package installs into empty folders, and the documented programs run there. */
-const INSTALLS = "test/installs/*.test.ts"
-
-/** `npm run test:mutants`: the simulation catches deliberate faults. */
-const MUTANTS = "test/simulation/mutants.test.ts"
-
-/** What `npm test` does to save time. */
+/** Time savers: bundled sources and packages, and temporary files in memory. */
 const SHORTCUTS = {
   globalSetup: ["test/support/bundle/setup-sources.ts", "test/support/temporary-files.ts"],
   setupFiles: ["test/support/bundle/setup-worker.ts"],
@@ -77,33 +39,55 @@ const SHORTCUTS = {
 
 const NO_SHORTCUTS: typeof SHORTCUTS = { globalSetup: [], setupFiles: [] }
 
-const full = (exclude: ReadonlyArray<string>, { globalSetup, setupFiles } = NO_SHORTCUTS) => ({
+const SKIP_MISSING = "test/support/skip-missing-programs.ts"
+
+/** Read before the shortcuts replace it. */
+const DISK = tmpdir()
+
+/** Tests leave no state in their process, so they share workers and load the sources once. */
+const sharing = (name: string, test: TestUserConfig) => ({
+  extends: true as const,
+  test: { name, isolate: false, ...test },
+})
+
+const short = (...exclude: ReadonlyArray<string>) =>
+  sharing("short", { include: [ALL], exclude: [INSTALLS, MUTANTS, ...exclude] })
+
+const long = sharing("long", { include: [SLOW, SCALED], env: { BLOCKWATCHER_TEST_LONG: "1" } })
+
+/** The installs write gigabytes, so they use the disk. */
+const apart = { extends: true as const, test: { name: "apart", include: [INSTALLS, MUTANTS], env: { TMPDIR: DISK } } }
+
+const suite = (
+  projects: NonNullable<TestUserConfig["projects"]>,
+  { globalSetup, setupFiles } = SHORTCUTS,
+): TestUserConfig => ({
   globalSetup: [
     "test/support/install-programs.ts",
     "test/support/bundle/setup.ts",
     ...globalSetup,
     "test/support/shared-postgres.ts",
   ],
-  setupFiles: [...setupFiles, "test/support/skip-missing-programs.ts"],
+  setupFiles: [...setupFiles, SKIP_MISSING],
   // More workers than the two cores of CI, because many tests mostly wait.
   maxWorkers: 4,
-  projects: [
-    {
-      extends: true as const,
-      test: { name: "apart", include: ["test/**/*.test.ts"], exclude: [...TOGETHER, ...exclude] },
-    },
-    { extends: true as const, test: { name: "together", include: TOGETHER, isolate: false } },
-  ],
+  projects,
 })
 
-/** By `--mode`. Without one, every test runs. */
+/** By `--mode`. */
 const SUITES: Readonly<Record<string, TestUserConfig>> = {
-  quick: { include: QUICK, isolate: false, maxWorkers: 2 },
-  main: full([INSTALLS, MUTANTS], SHORTCUTS),
-  installs: { include: [INSTALLS] },
+  quick: { include: QUICK, exclude: [SLOW], isolate: false, maxWorkers: 3 },
+  main: suite([short(SLOW)]),
+  slow: suite([apart, long]),
+  // postgres-tests.ts names the files.
+  postgres: suite([short()]),
+  installs: { include: [INSTALLS], setupFiles: [SKIP_MISSING] },
   mutants: { include: [MUTANTS] },
-  soak: { ...full([]), env: { BLOCKWATCHER_TEST_SOAK: "1" } },
+  soak: { ...suite([apart, short()], NO_SHORTCUTS), env: { BLOCKWATCHER_TEST_SOAK: "1" } },
 }
+
+/** `npx vitest run FILE` runs any file, and a scaled one at its small size. */
+const ANY_FILE = suite([apart, short(SLOW), sharing("long", { ...long.test, include: [SLOW] })], NO_SHORTCUTS)
 
 export default defineConfig(({ mode }) => ({
   test: {
@@ -118,6 +102,6 @@ export default defineConfig(({ mode }) => ({
     sequence: { sequencer: LongestFirst },
     testTimeout: 120_000,
     hookTimeout: 120_000,
-    ...(SUITES[mode] ?? full([])),
+    ...(SUITES[mode] ?? ANY_FILE),
   },
 }))

@@ -12,7 +12,7 @@ import { type CodeBlock, codeBlocks } from "../support/code-blocks.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 import { startReceiver } from "../support/receiver.ts"
 
-// `npm run test:installs` type-checks and runs the programs, and selector-docs.test.ts checks the selectors.
+// `npm run test:installs` type-checks and runs the programs, and evm-rpc/selectors/documented.test.ts checks the selectors.
 
 const root = join(import.meta.dirname, "../..")
 

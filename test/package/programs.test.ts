@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { assert, beforeEach, describe, it, vi } from "vitest"
+import manifest from "../../package.json" with { type: "json" }
 import { providePrograms } from "../support/install-programs.ts"
 import { postgresTests } from "../support/postgres-tests.ts"
 import { choosePostgres, findProgram, INSTALL_FOLDER } from "../support/programs.ts"
@@ -87,21 +88,45 @@ describe("PostgreSQL", () => {
       ["test/a/direct.test.ts", 'import { postgres } from "../support/postgres.ts"'],
       ["test/a/indirect.test.ts", 'await import("./world.ts")'],
       ["test/a/other.test.ts", 'import "./postgres.ts"'],
+      ["test/a/types.test.ts", 'import type { Postgres } from "../support/postgres.ts"'],
       ["test/a/world.ts", 'export * from "../support/postgres.ts"'],
     ])
     assert.deepStrictEqual(postgresTests(sources), ["test/a/direct.test.ts", "test/a/indirect.test.ts"])
   })
+
+  it("is tested again on a version only if the other suites use another", () => {
+    const runOn18 = (own: number) => {
+      // This stands in for Vitest, which would install the version.
+      const standIn = script("stand-in.mjs")
+      writeFileSync(
+        standIn,
+        `if (process.argv[1].endsWith("vitest.mjs")) {
+          const { BLOCKWATCHER_TEST_POSTGRES: path, BLOCKWATCHER_TEST_POSTGRES_VERSION: version } = process.env
+          console.log(path + version, ...process.argv.slice(2))
+          process.exit(3)
+        }`,
+      )
+      const env = {
+        NODE_OPTIONS: `--import="${standIn}"`,
+        BLOCKWATCHER_TEST_POSTGRES: script("postgres", `echo ${own}.1`),
+      }
+      const program = join(import.meta.dirname, "../support/postgres-tests.ts")
+      const { status, stdout } = spawnSync(process.execPath, [program, "18", "a.test.ts"], { env, encoding: "utf8" })
+      return [status, stdout.trim()]
+    }
+    assert.deepStrictEqual(runOn18(18), [0, "Nothing to do: the other suites run on PostgreSQL 18."])
+    assert.deepStrictEqual(runOn18(17), [3, "18 run --mode postgres a.test.ts"])
+  })
 })
 
 describe(".ci/run", () => {
-  /** Returns the exit code and the runs of `npm test`. The run on the version `failing` fails. */
-  const runCi = (own: number, failing = "none") => {
+  /** Returns the exit code and the runs of tests, each with its variables. The script `failing` fails. */
+  const runCi = (failing = "none") => {
     const log = script("log")
-    script("npx", `if [ "$2" = -p ]; then echo ${own}; else echo a.test.ts b.test.ts; fi`)
     script(
       "npm",
       `echo $(env | grep ^BLOCKWATCHER_TEST_ | cut -c19- | sort) "$@" >> "${log}"
-      [ "$BLOCKWATCHER_TEST_POSTGRES_VERSION" != ${failing} ]`,
+      [ "$2" != ${failing} ]`,
     )
     const env = {
       PATH: `${folder}:${PATH}`,
@@ -109,17 +134,16 @@ describe(".ci/run", () => {
       BLOCKWATCHER_TEST_POSTGRES_VERSION: "16",
     }
     const { status } = spawnSync(join(import.meta.dirname, "../../.ci/run"), { env })
-    return { status, runs: readFileSync(log, "utf8").match(/^.* run test( .*)?$/gm) }
+    return { status, runs: [...(readFileSync(log, "utf8").match(/^.* run test.*$/gm) ?? [])] }
   }
-  const plain = "REQUIRE_PROGRAMS=1 run test"
-  const on = (version: number) => `POSTGRES_VERSION=${version} ${plain} -- a.test.ts b.test.ts`
+  const PARTS = ["test", "test:slow", "test:postgres-15", "test:postgres-18"] as const
 
-  it("runs npm test as a newcomer does, and then PostgreSQL's tests on the versions that this left out", () => {
-    assert.deepStrictEqual(runCi(15), { status: 0, runs: [plain, on(18)] })
-    assert.deepStrictEqual(runCi(17), { status: 0, runs: [plain, on(15), on(18)] })
+  it("runs npm test as a newcomer does, and then the rest of test:all", () => {
+    assert.deepStrictEqual(runCi(), { status: 0, runs: PARTS.map((part) => `REQUIRE_PROGRAMS=1 run ${part}`) })
+    assert.strictEqual(manifest.scripts["test:all"], PARTS.map((part) => manifest.scripts[part]).join(" && "))
   })
 
   it.each(["15", "18"])("fails if the tests fail only on PostgreSQL %s", (version) => {
-    assert.strictEqual(runCi(17, version).status, 1)
+    assert.strictEqual(runCi(`test:postgres-${version}`).status, 1)
   })
 })

@@ -1,5 +1,4 @@
 import { assert, describe, it } from "@effect/vitest"
-import { isSoak } from "../support/seed.ts"
 import { hasProviders, lineupOf } from "./lineup.ts"
 import { MUTANTS } from "./mutants.ts"
 import { hasRules } from "./rules/rules.ts"
@@ -11,7 +10,7 @@ const MOST_SEEDS = 50
 const TIMEOUT_MS = 300_000
 
 describe("the simulation finds", () => {
-  for (const mutant of MUTANTS.filter(({ isSlow }) => isSoak || isSlow !== true)) {
+  for (const mutant of MUTANTS) {
     it(
       `that ${mutant.name}`,
       async () => {

@@ -29,8 +29,6 @@ export interface Mutant {
   readonly script?: Options["script"]
   /** The search starts at this seed, which usually catches it quickly. */
   readonly firstSeed?: number
-  /** Takes half a minute to catch, so it runs only in a soak test. */
-  readonly isSlow?: boolean
   /** Changes the node settings of the network's config. */
   readonly nodes?: (config: NodesConfig) => NodesConfig
   readonly storage?: (storage: Service, life: Life, world: World) => Partial<Service>
@@ -228,7 +226,6 @@ const neverResent: Mutant = {
   name: "a retraction that failed is not sent again",
   about: new Set(["Chain"]),
   shows: /^hasty: not canonical/,
-  isSlow: true,
   storage: () => ({ deadRetractions: () => Effect.succeed([]) }),
 }
 
@@ -268,7 +265,6 @@ const leftOutBelieved: Mutant = {
   name: "what a node leaves out is believed not to be",
   shows: lateDropped.shows,
   needsProviders: true,
-  isSlow: true,
   nodes: ({ urls, ...rest }) => {
     const { audit: _, ...config } = rest as Record<string, unknown>
     return { urls, ...config }
@@ -279,7 +275,6 @@ const oneNode: Mutant = {
   name: "no other node is asked when one fails",
   shows: /is not current although a node is well|although that never left the chain/,
   needsProviders: true,
-  isSlow: true,
   nodes: ({ urls, ...rest }) => ({ urls: urls.slice(0, 1), ...rest }),
 }
 

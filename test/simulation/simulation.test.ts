@@ -1,28 +1,17 @@
 import { assert, describe, it } from "@effect/vitest"
 import { FAULT_KINDS } from "../../server/devnet/simulated/catalog.ts"
-import { Postgres } from "../support/postgres.ts"
-import { isSoak } from "../support/seed.ts"
 import { kindsOf, lineupOf, nameOf } from "./lineup.ts"
 import { runSeed } from "./run-seed.ts"
 
 /** One node: with an action, with rules and gaps in the block numbers. Several nodes: at the head, at the finalized block. */
 const SEEDS = [13, 21, 4, 58]
 
-/** Most of these found a bug once. */
-const SOAK_SEEDS = [1, 2, 5, 7, 11, 54, 80, 177, 446]
-
 describe("the whole system over a simulated chain", () => {
-  for (const seed of [...SEEDS, ...(isSoak ? SOAK_SEEDS : [])]) {
+  for (const seed of SEEDS) {
     it(`keeps its promises whatever happens (seed ${seed})`, async () => {
       assert.deepStrictEqual([...(await runSeed(seed))], [])
     })
   }
-
-  it.runIf(isSoak)("keeps samples, alerts and lists on PostgreSQL", async (test) => {
-    const postgres = await Postgres.start()
-    test.onTestFinished(() => postgres.close())
-    assert.deepStrictEqual(await runSeed(2, { postgres }), [])
-  })
 })
 
 it("the simulation draws from every fault of the catalog, except the one that nothing can detect", () => {

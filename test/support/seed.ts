@@ -1,7 +1,14 @@
-/** Whether the run may take its time. */
+/** Whether this is `test:soak`, which takes as long as it needs. */
 export const isSoak = process.env["BLOCKWATCHER_TEST_SOAK"] !== undefined
 
-/** The seed of a run's random choices. `npm test` always plays the same ones; each soak run tries new ones. */
+/** Whether this is `test:slow` or the soak. Only `*.scaled.test.ts` and `*.slow.test.ts` run in `test:slow`. */
+export const isLong = isSoak || process.env["BLOCKWATCHER_TEST_LONG"] !== undefined
+
+/** The cases of a scaled file: the `first` in `npm test`, the `further` ones in `test:slow`, and all in the soak. */
+export const casesOf = <A>(first: ReadonlyArray<A>, further: ReadonlyArray<A>): ReadonlyArray<A> =>
+  isSoak ? [...first, ...further] : isLong ? further : first
+
+/** The seed of a run's random choices. Only the soak tries a new one each time. */
 export const seed = Number(process.env["BLOCKWATCHER_TEST_SEED"] ?? (isSoak ? Date.now() % 1_000_000 : 1))
 
 /** Random choices that a seed decides; `stream` keeps those of different parts of a test apart. */

@@ -152,7 +152,7 @@ describe("a value that falls below its limit and recovers gives the two matches 
     () => killInEveryGap(low, inTurn),
     TIMEOUT_MS,
   )
-  for (const [fires, resolves] of isSoak ? OF_MATCHES : [])
+  for (const [fires, resolves] of OF_MATCHES)
     it.live(
       `with a SIGKILL at ${fires} when it fires, and at ${resolves} when it resolves`,
       () => killInEveryGap(2, (block, isMatch) => (!isMatch ? IDLE : block === FIRES ? fires : resolves)),

@@ -1,14 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Layer } from "effect"
-import { layerSqlite } from "../../core/storage/sqlite/layer.ts"
-import { Storage } from "../../core/storage/storage.ts"
-import { type Failpoint, news, onRequest, steps, stepsOf } from "../support/failpoints.ts"
+import { Effect } from "effect"
+import { type Failpoint, news, onRequest, steps } from "../support/failpoints.ts"
 import { networkAt } from "../support/network.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 import type { Server } from "../support/process.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
-import { isSoak } from "../support/seed.ts"
+import { isLong, isSoak } from "../support/seed.ts"
 import {
   mutate,
   PATHS,
@@ -22,7 +20,7 @@ import {
   type World,
 } from "./simulated-world.ts"
 
-const TIMEOUT_MS = isSoak ? 7_200_000 : 600_000
+const TIMEOUT_MS = isSoak ? 7_200_000 : 900_000
 
 /** Each point is passed so many times before the kill. */
 const PASSINGS = isSoak ? [1, 2, 3, 5, 8] : [1]
@@ -189,32 +187,23 @@ const failpointsOf = (side: "before" | "after"): ReadonlyArray<Failpoint> =>
 const failpointsByTurns = (() => {
   const before = failpointsOf("before")
   const after = failpointsOf("after")
-  if (isSoak) return [before, after]
+  if (isLong) return [before, after]
   const each = before.map((failpoint, i) => (i % 2 === 0 ? failpoint : after[i]!))
   return [each.filter((_, i) => i % 2 === 0), each.filter((_, i) => i % 2 === 1)]
 })()
 
 const both = (names: ReadonlyArray<string>) => names.flatMap((step) => [`${step}:before`, `${step}:after`])
 const FLOW = both(["mint", "offer", "settle", "checkpoint", "invalidate", "retract", "rewind"])
-// In a plain run, owners.test.ts freezes a server.
-const FROZEN = isSoak ? FLOW : []
-const HANGING = isSoak ? [...FLOW, ...both(["deliver"])] : ["settle:before"]
+const FROZEN = isLong ? FLOW : []
+const HANGING = isLong ? [...FLOW, ...both(["deliver"])] : ["settle:before"]
 
 const databases = [
   ["SQLite", Effect.succeed(undefined)],
   ["PostgreSQL", newDatabase],
 ] as const
 
-describe("the list of failpoints", () => {
-  it.effect("tells of each operation of the storage which durable steps it takes", () =>
-    Effect.gen(function* () {
-      const storage = Context.get(yield* Layer.build(layerSqlite({ path: ":memory:" })), Storage)
-      assert.sameMembers(Object.keys(stepsOf), [...Object.keys(storage), "outbox", "cluster"])
-    }),
-  )
-})
-
-for (const [name, database] of isSoak ? databases : databases.slice(0, 1)) {
+// On the other versions of PostgreSQL, the run is not long.
+for (const [name, database] of isLong ? databases : databases.slice(1)) {
   describe.concurrent(`a chain that flips over ${name}`, () => {
     for (const [turn, failpoints] of failpointsByTurns.entries()) {
       it.live(

@@ -6,7 +6,6 @@ import { newDatabase } from "../support/shared-postgres.ts"
 import { type StartedServer, startServe, writeFiles } from "../support/process.ts"
 import { respond } from "../support/receiver.ts"
 import { waitFor } from "../support/wait.ts"
-import { isSoak } from "../support/seed.ts"
 import { PATHS, setUpWorld, sinkOf, transfers, type World } from "./simulated-world.ts"
 
 const TIMEOUT_MS = 300_000
@@ -100,7 +99,7 @@ const lateFrom = ({ receiver }: World, who: string, other: string) => {
 
 for (const [name, database] of databases) {
   describe.concurrent(`two servers over one ${name} database`, () => {
-    it.live.runIf(isSoak || name === "PostgreSQL")(
+    it.live(
       "of which the owner is killed: the other takes over, as soon as it sees that the process has gone",
       () =>
         Effect.gen(function* () {
@@ -119,7 +118,7 @@ for (const [name, database] of databases) {
       TIMEOUT_MS,
     )
 
-    it.live.runIf(isSoak || name === "PostgreSQL")(
+    it.live(
       "of which the owner is stopped by SIGTERM: the other takes over at once, and nothing is sent twice",
       () =>
         Effect.gen(function* () {
@@ -143,7 +142,7 @@ for (const [name, database] of databases) {
       TIMEOUT_MS,
     )
 
-    it.live.runIf(isSoak || name === "SQLite")(
+    it.live(
       "of which the owner stands still for longer than its lease: it sends nothing after the other took over",
       () =>
         Effect.gen(function* () {

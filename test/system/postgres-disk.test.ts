@@ -6,11 +6,10 @@ import { Postgres } from "../support/postgres.ts"
 import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { canMount, smallDisk } from "../support/small-disk.ts"
 import { waitFor } from "../support/wait.ts"
-import { isSoak } from "../support/seed.ts"
 
 const MEGABYTES = 100
 
-it.live.runIf(isSoak && canMount)(
+it.live.runIf(canMount)(
   "a full PostgreSQL disk shows as such, and nothing is lost or repeated once there is room",
   () =>
     Effect.gen(function* () {

@@ -8,7 +8,6 @@ import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 import { waitFor } from "../support/wait.ts"
 import { faultsOf } from "./deliveries.ts"
-import { isSoak } from "../support/seed.ts"
 
 const TIMEOUT_MS = 300_000
 
@@ -39,8 +38,8 @@ const MOST_GROWTH = 40_000_000
 
 const sink = (id: string, url: string) => ({ id, module: "webhook", config: { url } })
 
-// Telling memory from garbage takes a long flood. core/engine/delivery.test.ts checks the back-pressure quickly.
-describe.runIf(isSoak)("a webhook that takes 2 seconds to answer", () => {
+// Telling memory from garbage takes a long flood. core/delivery/delivery.test.ts checks the back-pressure quickly.
+describe("a webhook that takes 2 seconds to answer", () => {
   it.live(
     "stalls its network alone, in bounded memory, and loses nothing",
     () =>

@@ -2,11 +2,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { postgres } from "../support/postgres.ts"
 import { startServe } from "../support/process.ts"
-import { isSoak } from "../support/seed.ts"
 import { setUpWorld, transfers } from "./simulated-world.ts"
 
 // These wait for real timeouts and leases. stop-deadline.test.ts plays the same with TestClock.
-describe.runIf(isSoak).concurrent("a server stops within the drain timeout and loses nothing while", () => {
+describe.concurrent("a server stops within the drain timeout and loses nothing while", () => {
   for (const [name, fail, recover] of [
     ["PostgreSQL is down", "stop", "resume"],
     ["PostgreSQL is silent", "freeze", "thaw"],

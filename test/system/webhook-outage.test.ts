@@ -8,7 +8,6 @@ import { type Received, respond, startReceiver } from "../support/receiver.ts"
 import { allTransfers, transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { postgresServer } from "../support/postgres-server.ts"
-import { isSoak } from "../support/seed.ts"
 
 const tenFrom = (first: number) => Array.from({ length: 10 }, (_, i) => first + i)
 const blocksOf = (values: ReadonlyArray<number>) => values.map((value) => [transfer(value)])
@@ -24,42 +23,40 @@ const heldAfter = (requests: ReadonlyArray<Received>): Array<number> => {
   return [...held.values()].toSorted((a, b) => a - b)
 }
 
-describe
-  .runIf(isSoak)
-  .concurrent("a webhook with default policies that is down during a ten-block reorganisation", () => {
-    const postgres = postgresServer()
-    for (const database of ["SQLite", "PostgreSQL"]) {
-      // The retries of one delivery may outlast 20 s, but never 30 s.
-      for (const seconds of [20, 30]) {
-        it.live(`ends up with the canonical chain after ${seconds} s (${database})`, () =>
-          Effect.gen(function* () {
-            const receiver = yield* startReceiver()
-            const feed = new ScriptedFeed()
-            feed.append(...blocksOf([1, ...tenFrom(100)]))
-            const runtime = yield* Layer.build(
-              Blockwatcher.layer({
-                storage:
-                  database === "SQLite"
-                    ? layerSqlite({ path: ":memory:" })
-                    : layerPostgres({ url: yield* postgres.database }),
-                plugins: [scriptedSource(feed), webhook],
-                resources: {
-                  networks: [{ id: "test", module: "scripted", config: {} }],
-                  monitors: [allTransfers(["a"])],
-                  sinks: [{ id: "a", module: "webhook", config: { url: receiver.origin } }],
-                },
-              }),
-            )
-            yield* waitForCheckpoint(runtime, "test", 11)
-            const backAt = Date.now() + seconds * 1_000
-            receiver.always(() => respond(Date.now() < backAt ? 503 : 200))
-            feed.fork(1, "x", ...blocksOf(tenFrom(200)))
-            yield* receiver.waitUntil((requests) => heldAfter(requests).includes(209), (seconds + 60) * 1_000)
-            yield* waitForCheckpoint(runtime, "test", 11)
-            yield* lettersIn(runtime).replayAll({ network: "test" }, 100)
-            assert.deepStrictEqual(heldAfter(receiver.requests), [1, ...tenFrom(200)])
-          }),
-        )
-      }
+describe.concurrent("a webhook with default policies that is down during a ten-block reorganisation", () => {
+  const postgres = postgresServer()
+  for (const database of ["SQLite", "PostgreSQL"]) {
+    // The retries of one delivery may outlast 20 s, but never 30 s.
+    for (const seconds of [20, 30]) {
+      it.live(`ends up with the canonical chain after ${seconds} s (${database})`, () =>
+        Effect.gen(function* () {
+          const receiver = yield* startReceiver()
+          const feed = new ScriptedFeed()
+          feed.append(...blocksOf([1, ...tenFrom(100)]))
+          const runtime = yield* Layer.build(
+            Blockwatcher.layer({
+              storage:
+                database === "SQLite"
+                  ? layerSqlite({ path: ":memory:" })
+                  : layerPostgres({ url: yield* postgres.database }),
+              plugins: [scriptedSource(feed), webhook],
+              resources: {
+                networks: [{ id: "test", module: "scripted", config: {} }],
+                monitors: [allTransfers(["a"])],
+                sinks: [{ id: "a", module: "webhook", config: { url: receiver.origin } }],
+              },
+            }),
+          )
+          yield* waitForCheckpoint(runtime, "test", 11)
+          const backAt = Date.now() + seconds * 1_000
+          receiver.always(() => respond(Date.now() < backAt ? 503 : 200))
+          feed.fork(1, "x", ...blocksOf(tenFrom(200)))
+          yield* receiver.waitUntil((requests) => heldAfter(requests).includes(209), (seconds + 60) * 1_000)
+          yield* waitForCheckpoint(runtime, "test", 11)
+          yield* lettersIn(runtime).replayAll({ network: "test" }, 100)
+          assert.deepStrictEqual(heldAfter(receiver.requests), [1, ...tenFrom(200)])
+        }),
+      )
     }
-  })
+  }
+})

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, References } from "effect"
+import { Effect, Layer } from "effect"
 import type { MatchView } from "../../../core/definitions/views.ts"
 import { endOf, nextOf } from "../../../core/model/cursor.ts"
 import { layer as layerPostgres } from "../../../core/storage/postgres/service.ts"
@@ -7,35 +7,20 @@ import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
 import { Storage } from "../../../core/storage/storage.ts"
 import { isSoak } from "../../support/seed.ts"
 import { postgresServer } from "../../support/postgres-server.ts"
-import { GATES, playHistory } from "./histories.ts"
 import { makeStepper } from "./stepper.ts"
 
 const postgres = postgresServer()
 const sqlite = layerSqlite({ path: ":memory:" })
 
-/** `runs` counts each gate of a history. */
 const DATABASES = [
-  { name: "SQLite", runs: isSoak ? 10_000 : 300, storage: sqlite },
-  {
-    name: "PostgreSQL",
-    runs: isSoak ? 1_200 : 36,
-    storage: Layer.unwrap(Effect.map(postgres.database, layerPostgres)),
-  },
+  { name: "SQLite", storage: sqlite },
+  { name: "PostgreSQL", storage: Layer.unwrap(Effect.map(postgres.database, layerPostgres)) },
 ]
 
 const brief = ({ cursor, alert, sum }: MatchView) => `${cursor.primary} ${alert?.reason ?? alert?.status ?? sum}`
 const edge = { predicate: "value < 10", gate: { type: "edge", by: "key" } }
 
-describe.each(DATABASES)("gates on $name", ({ runs, storage: layer }) => {
-  it.live(
-    "equal a naive fold in random histories of batches, kills, late events, reorganisations and pruning",
-    () =>
-      Effect.gen(function* () {
-        for (let history = 0; history * GATES.length < runs; history++) yield* playHistory(history)
-      }).pipe(Effect.provide(layer), Effect.provideService(References.MinimumLogLevel, "None")),
-    isSoak ? 1_800_000 : 600_000,
-  )
-
+describe.each(DATABASES)("gates on $name", ({ storage: layer }) => {
   it.live("add up exactly where floating point would round", () =>
     Effect.gen(function* () {
       const above = 2n ** 201n + 3n

@@ -102,7 +102,7 @@ const killOften = Effect.fnUntraced(function* (database: Database, stream: numbe
 })
 
 describe.concurrent(`an exchange whose runners are killed (BLOCKWATCHER_TEST_SEED=${seed})`, () => {
-  it.live.runIf(isSoak)(
+  it.live(
     `${KILLS} times over SQLite holds what the final chain says, and asked the bank for everything once`,
     () =>
       Effect.gen(function* () {

@@ -5,7 +5,6 @@ import { postgres } from "../../support/postgres.ts"
 import { startServe, temporaryFolder, writeFiles } from "../../support/process.ts"
 import { startReceiver } from "../../support/receiver.ts"
 import { waitUntil } from "../../support/wait.ts"
-import { isSoak } from "../../support/seed.ts"
 import { canMount, serveOnSmallDisks } from "./small-disks.ts"
 
 const makeSetting = Effect.gen(function* () {
@@ -75,7 +74,7 @@ const check = Effect.fnUntraced(function* (name: string) {
   yield* waitUntil(`a heartbeat after ${name}`, () => requests.length > before, 120_000)
 }, Effect.scoped)
 
-it.live.runIf(isSoak && canMount())(
+it.live.runIf(canMount())(
   "the heartbeat of a real process stops within two minutes of each fault, and resumes after it",
   () => Effect.forEach(Object.keys(FAULTS), check, { concurrency: "unbounded" }),
   500_000,

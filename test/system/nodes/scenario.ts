@@ -13,7 +13,6 @@ import { temporaryFolder } from "../../support/process.ts"
 import { startReceiver } from "../../support/receiver.ts"
 import { networkNow, type Runtime, startRuntime } from "../../support/runtime.ts"
 import { waitFor } from "../../support/wait.ts"
-import { isSoak } from "../../support/seed.ts"
 import { TOKEN, type Traffic, TRANSFERS } from "./traffic.ts"
 
 export const NETWORK = "net"
@@ -193,7 +192,7 @@ export interface Scenario extends WorldOptions {
   readonly fault: (world: World) => NodeFault | ReadonlyArray<NodeFault>
   /** Set if the network cannot continue with this node alone. */
   readonly aloneStops?: Stop
-  /** By default, "after a good node" runs only in a soak test: the second node gets few requests. */
+  /** By default, all. */
   readonly lineups?: ReadonlyArray<(typeof LINEUPS)[number]["name"]>
   /** Further assertions at the end of each test. */
   readonly check?: (world: World, faulty: SimulatedNode) => void
@@ -203,7 +202,7 @@ export interface Scenario extends WorldOptions {
 export const scenario = (title: string, options: Scenario): void => {
   describe(title, () => {
     for (const { name, count, faulty } of LINEUPS) {
-      if (!(options.lineups?.includes(name) ?? (isSoak || faulty === 0))) continue
+      if (options.lineups?.includes(name) === false) continue
       const stop = count === 1 ? options.aloneStops : undefined
       it.live(`${name}: ${stop === undefined ? "the webhook holds the chain" : "the network stops and says why"}`, () =>
         Effect.gen(function* () {

@@ -11,12 +11,12 @@ const KIND_PAIRS = Array.from({ length: KINDS }, (_, a) =>
 
 /** One pair alone, run again and again, because its moments are not those of the first time. */
 const only = process.env["BLOCKWATCHER_TEST_PAIR"]
-/** Every pair in a soak, several times over; a quarter, chosen by the seed, in a plain run. */
+/** Every pair; in the soak, several times over. */
 const PAIRS =
   only === undefined
     ? isSoak
       ? Array.from({ length: 1_000 }, (_, i) => i)
-      : [...KIND_PAIRS.keys()].filter((pair) => (pair + seed) % 4 === 0)
+      : [...KIND_PAIRS.keys()]
     : Array(50).fill(Number(only))
 const TIMEOUT_MS = isSoak ? 3_600_000 : 600_000
 

@@ -11,10 +11,8 @@ import { sqliteDatabase } from "../../../../core/storage/backup/sqlite.ts"
 import { recorded } from "../../../released/releases.ts"
 import { temporaryFolder } from "../../../support/process.ts"
 import { newDatabase } from "../../../support/shared-postgres.ts"
-import { isSoak } from "../../../support/seed.ts"
 
-/** For logic that both databases share, only the soak run includes PostgreSQL. */
-export const SOAK_DATABASES: ReadonlyArray<"SQLite" | "PostgreSQL"> = isSoak ? ["SQLite", "PostgreSQL"] : ["SQLite"]
+export const DATABASES = ["SQLite", "PostgreSQL"] as const
 
 export const newPath = Effect.map(temporaryFolder, (folder) => join(folder, "file"))
 

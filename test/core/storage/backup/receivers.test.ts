@@ -6,10 +6,10 @@ import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { resourcesOf, type Runtime } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { backUp, newPath, onNewPostgres, onSqlite, SOAK_DATABASES } from "./databases.ts"
+import { backUp, newPath, onNewPostgres, onSqlite, DATABASES } from "./databases.ts"
 import { logs, makeWorld } from "./world.ts"
 
-it.live.each(SOAK_DATABASES)(
+it.live.each(DATABASES)(
   "a retraction in a restored backlog does not undo the later life that the receiver already has (%s)",
   (name) =>
     Effect.gen(function* () {

@@ -7,7 +7,7 @@ import { respond } from "../../../support/receiver.ts"
 import { networkNow, resourcesOf, type Runtime, startRuntime } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
-import { backUp, newPath, onPostgres, onSqlite, SOAK_DATABASES } from "./databases.ts"
+import { backUp, newPath, onPostgres, onSqlite, DATABASES } from "./databases.ts"
 import { logs, makeWorld } from "./world.ts"
 
 const postgres = postgresServer()
@@ -136,7 +136,7 @@ describe.each(["SQLite", "PostgreSQL"] as const)("a restore on %s", (name) => {
   )
 })
 
-describe.each(SOAK_DATABASES)("a restore on %s", (name) => {
+describe.each(DATABASES)("a restore on %s", (name) => {
   it.live("takes nothing over from an unrelated database, and sends no match until the reset is accepted", () =>
     Effect.gen(function* () {
       const { chain, run, start, catchUp, receiver, messages } = yield* makeWorld
@@ -195,7 +195,7 @@ it.live("resets are rejected for a sink without a reset function", () =>
   }),
 )
 
-it.live.each(SOAK_DATABASES)(
+it.live.each(DATABASES)(
   "a new network continues from the checkpoint that a deletion logged, unless the hash differs (%s)",
   (name) =>
     Effect.gen(function* () {

@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { restore, type RestoreMode } from "../../../../core/storage/backup/restore.ts"
 import { assignDatabaseId, RESET_RECORD } from "../../../../core/storage/generation.ts"
 import { describeRestore } from "../../../../server/cli/restore-report.ts"
-import { backUp, migrated, newPath, onNewPostgres, onSqlite, released, SOAK_DATABASES, sql } from "./databases.ts"
+import { backUp, migrated, newPath, onNewPostgres, onSqlite, released, DATABASES, sql } from "./databases.ts"
 
 const copyOf = (path: string) => Effect.tap(newPath, (copy) => Effect.sync(() => copyFileSync(path, copy)))
 
@@ -25,7 +25,7 @@ const restoreOnPostgres = Effect.fnUntraced(function* (path: string, file: strin
   return restored
 })
 
-describe.each(SOAK_DATABASES)("taking over on %s", (name) => {
+describe.each(DATABASES)("taking over on %s", (name) => {
   const restoreInto: typeof restoreOnPostgres = (path, ...rest) =>
     name === "SQLite" ? restore(onSqlite(path), ...rest) : restoreOnPostgres(path, ...rest)
 

@@ -1,18 +1,19 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { isSoak } from "../../../support/seed.ts"
+import { casesOf, isSoak } from "../../../support/seed.ts"
 import { playMisbehaving } from "./misbehaving.ts"
 
 /** Seeds that found faults once. */
 const KEPT = [40, 85]
 
-const FIRST = Number(process.env["BLOCKWATCHER_TEST_SEED"] ?? 111)
-const COUNT = Number(process.env["BLOCKWATCHER_TEST_SEEDS"] ?? (isSoak ? 8 : 1))
+const from = (first: number, length: number) => Array.from({ length }, (_, i) => first + i)
 
-const seeds = [
-  ...(process.env["BLOCKWATCHER_TEST_SEED"] === undefined && isSoak ? KEPT : []),
-  ...Array.from({ length: COUNT }, (_, i) => FIRST + i),
-]
+const { BLOCKWATCHER_TEST_SEED: FIRST, BLOCKWATCHER_TEST_SEEDS: COUNT } = process.env
+
+const seeds =
+  (FIRST ?? COUNT) === undefined
+    ? casesOf([111], [...KEPT, ...from(112, 7)])
+    : from(Number(FIRST ?? 111), Number(COUNT ?? (isSoak ? 8 : 1)))
 
 describe.concurrent("three providers of which two at most misbehave, each in its own way", () => {
   for (const seed of seeds)

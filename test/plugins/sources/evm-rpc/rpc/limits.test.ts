@@ -11,7 +11,6 @@ import { answerThrough, type NodeFault } from "../../../../../server/devnet/simu
 import * as capacity from "../../../../../server/devnet/simulated/faults/capacity.ts"
 import * as limits from "../../../../../server/devnet/simulated/faults/limits.ts"
 import * as transport from "../../../../../server/devnet/simulated/faults/transport.ts"
-import { isSoak } from "../../../../support/seed.ts"
 
 const view = { chain: new SimulatedChain(), lag: 0, blockTimestamps: true, tags: true }
 
@@ -76,7 +75,7 @@ describe("the batch size", () => {
     it.effect(`is learned from ${form}, with any status and down to one call`, () =>
       Effect.gen(function* () {
         for (const status of [200, 400, 413, 429, 500])
-          for (const max of isSoak || status === 200 ? [1, 3] : [3]) {
+          for (const max of [1, 3]) {
             const { node, client, headers } = yield* setUp(capacity.batchLimit(max, { form, status }))
             yield* Effect.retry(headers(33), { times: 2 })
             node.refusals = 0

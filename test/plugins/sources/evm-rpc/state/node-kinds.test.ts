@@ -15,7 +15,7 @@ import { steadyClock } from "../../../../simulation/clock.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
 import { waitUntil } from "../../../../support/wait.ts"
-import { isSoak } from "../../../../support/seed.ts"
+import { casesOf } from "../../../../support/seed.ts"
 import { quick } from "../driver.ts"
 import { DEPOSIT, TRANSFERS, WALLET } from "../traces/payments.ts"
 import { assetsOf, monitorOf, stateOf } from "./watch.ts"
@@ -252,7 +252,7 @@ const play = Effect.fnUntraced(function* (kind: Kind, firstHead: number, lastHea
   assert.isEmpty(received.filter(({ type }) => type !== "match"))
 })
 
-/** `npm test` plays only these, to save time. */
+/** `npm test` plays these, and `test:slow` the others. */
 const MAIN = /^(?:in a backfill, with (?:no archive|200 ms)|at the head, with too little gas)/
 
 describe("a network waits for no retry of a read, reports what it skips and invents nothing", () => {
@@ -260,5 +260,7 @@ describe("a network waits for no retry of a read, reports what it skips and inve
     [`at the head, with ${name}`, play(kind, MINED_AT_ONCE, 48)] as const,
     [`in a backfill, with ${name}`, play(kind, 112, kind.isFinalized ? 128 : 120)] as const,
   ])
-  for (const [name, played] of cases) if (isSoak || MAIN.test(name)) it.live(name, () => played)
+  const main = cases.filter(([name]) => MAIN.test(name))
+  const further = cases.filter(([name]) => !MAIN.test(name))
+  for (const [name, played] of casesOf(main, further)) it.live(name, () => played)
 })

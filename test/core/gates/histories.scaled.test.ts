@@ -1,0 +1,24 @@
+import { describe, it } from "@effect/vitest"
+import { Effect, Layer, References } from "effect"
+import { layer as layerPostgres } from "../../../core/storage/postgres/service.ts"
+import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
+import { isLong } from "../../support/seed.ts"
+import { newDatabase } from "../../support/shared-postgres.ts"
+import { GATES, playHistory } from "./histories.ts"
+
+/** `runs` counts each gate of a history. */
+const DATABASES = [
+  { name: "SQLite", runs: isLong ? 10_000 : 300, storage: layerSqlite({ path: ":memory:" }) },
+  { name: "PostgreSQL", runs: isLong ? 1_200 : 36, storage: Layer.unwrap(Effect.map(newDatabase, layerPostgres)) },
+]
+
+describe.each(DATABASES)("gates on $name", ({ runs, storage }) => {
+  it.live(
+    "equal a naive fold in random histories of batches, kills, late events, reorganisations and pruning",
+    () =>
+      Effect.gen(function* () {
+        for (let history = 0; history * GATES.length < runs; history++) yield* playHistory(history)
+      }).pipe(Effect.provide(storage), Effect.provideService(References.MinimumLogLevel, "None")),
+    isLong ? 1_800_000 : 600_000,
+  )
+})

@@ -1,0 +1,11 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Postgres } from "../support/postgres.ts"
+import { runSeed } from "./run-seed.ts"
+
+describe("the whole system over a simulated chain", { timeout: 300_000 }, () => {
+  it("keeps samples, alerts and lists on PostgreSQL", async (test) => {
+    const postgres = await Postgres.start()
+    test.onTestFinished(() => postgres.close())
+    assert.deepStrictEqual(await runSeed(2, { postgres }), [])
+  })
+})
