@@ -29,6 +29,14 @@ const SERVER_ERROR = new RegExp(
   "i",
 )
 
+/** Where a status is put without a word for it, as in `${status} ${body}`. The commonest ones count anywhere. */
+const BARE_STATUS = new RegExp(
+  String.raw`(?<!(?:\b(?:id|no|order|invoice|account|user|customer)|#)\W{0,3})(?:(?<=^|[:([]\s?)|(?<=\s)(?=50[234]))${STATUS}(?! (?:is|was|has)\b)`,
+  "i",
+)
+/** Words with which a bare number is more likely an amount, or the provider's code for a refusal. */
+const OF_REFUSAL = /funds|balance|amount|limit|insufficient|exceed|minimum|maximum|declin|\b4\d\d\b/i
+
 const fieldsOf = (value: unknown, ...names: ReadonlyArray<string>): ReadonlyArray<unknown> =>
   names.flatMap((name) => (Predicate.hasProperty(value, name) ? [value[name]] : []))
 
@@ -44,7 +52,7 @@ const labelsOf = (error: unknown): ReadonlyArray<string> => [
 const namesServerError = (error: unknown): boolean =>
   [error, ...fieldsOf(error, "message", "reason"), ...labelsOf(error)]
     .filter(Predicate.isString)
-    .some((text) => SERVER_ERROR.test(text))
+    .some((text) => SERVER_ERROR.test(text) || (BARE_STATUS.test(text) && !OF_REFUSAL.test(text)))
 
 /** @param repeated whether an earlier request with the same key may have taken effect */
 export const mayBeRefusal = (cause: Cause.Cause<unknown>, repeated: boolean): boolean =>

@@ -176,6 +176,11 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
         "507 Insufficient Storage",
         "502: <html>",
         "POST /v1/charges -> 502",
+        "503 upstream connect error",
+        "Stripe: 500",
+        "charge of order 7: 520 try again later",
+        "the card gateway is down (503)",
+        "the request ended with 504",
       ].map((message) => new Error(message)),
       ...[{ status: 503 }, { statusCode: "502" }, { response: { status: 503 } }, { code: "BAD_GATEWAY" }].map(
         withFields,
@@ -192,6 +197,11 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
       "500 is more than the balance",
       "decline code 530",
       "error 5003",
+      "insufficient funds (502)",
+      "account 503 is closed",
+      "no such customer: 504",
+      "cannot pay 500",
+      "HTTP 422: 550",
     ].map((message) => new Error(message))
     for (const error of [...unknown, ...refusals, withFields({ status: 402, amount: 500 })]) {
       const { sent, retry } = yield* order([[{ error }]], ({ call }) =>
