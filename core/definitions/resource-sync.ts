@@ -1,5 +1,6 @@
 import { Effect, Result } from "effect"
 import { MonitorLists } from "../lists/monitor-lists.ts"
+import { loadSkipped } from "../pipeline/skipped.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { StoredMonitor, StoredResources, StoredSink } from "../storage/stored.ts"
@@ -17,7 +18,7 @@ export const monitorEntry = (catalog: Catalog, plugins: Plugins["Service"], stor
     plugin === undefined
       ? Result.fail([{ path: "network", message: `no source plugin is named "${module}"` }])
       : compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
-  if (active._tag === "Success") active.success.compiled.skipped.ranges = stored.skipped ?? []
+  if (active._tag === "Success") loadSkipped(active.success.compiled, stored.skipped ?? [])
   return { stored, active, effectiveFrom, waitsFor: null, error: null }
 }
 

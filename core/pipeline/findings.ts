@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import type { Decoding, Finding } from "../plugin/source.ts"
+import type { SkippedRange } from "../storage/stored.ts"
 
 type Known = Pick<Finding, "level" | "problem">
 
@@ -8,10 +9,25 @@ const KEPT_SUBJECTS = 1000
 
 const SHOWN_PROBLEMS = 5
 
+const STORED_SUBJECTS = 20
+
 /** What its source has found wrong with a monitor revision, across runs. */
 export class Findings {
   readonly #problems = new Map<string, Known>()
   readonly #decoded = new Set<string>()
+  #undecodable: ReadonlyArray<SkippedRange> = []
+
+  /** The errors of decoding, which are stored: a source finds the others again, but the next such event may take months. */
+  get undecodable(): ReadonlyArray<SkippedRange> {
+    return this.#undecodable
+  }
+
+  /** Replaces them with those that were stored. */
+  loadUndecodable(stored: ReadonlyArray<SkippedRange>): void {
+    for (const { subject } of this.#undecodable) this.#problems.delete(`decoding ${subject}`)
+    for (const { subject, reason } of stored) this.note(`decoding ${subject}`, { level: "error", problem: reason })
+    this.#undecodable = stored
+  }
 
   /** Returns the finding if it is new. A problem that only changes its words is not. */
   note(subject: string, finding: Known): Known | null {
@@ -25,9 +41,16 @@ export class Findings {
   }
 
   /** Once a subject has decoded, its later problems are warnings: a contract may emit two forms of one event. */
-  noteDecoding({ subject, problem }: Decoding): Known | null {
+  noteDecoding({ subject, problem }: Decoding, primary: number): Known | null {
     if (problem === null && this.#decoded.size < KEPT_SUBJECTS) this.#decoded.add(subject)
-    return this.note(`decoding ${subject}`, { level: this.#decoded.has(subject) ? "warning" : "error", problem })
+    const level = this.#decoded.has(subject) ? "warning" : "error"
+    const at = this.#undecodable.findIndex((one) => one.subject === subject)
+    if (problem === null) {
+      if (at !== -1) this.#undecodable = this.#undecodable.toSpliced(at, 1)
+    } else if (level === "error" && at === -1 && this.#undecodable.length < STORED_SUBJECTS) {
+      this.#undecodable = [...this.#undecodable, { subject, reason: problem, from: primary, to: primary, count: 1 }]
+    }
+    return this.note(`decoding ${subject}`, { level, problem })
   }
 
   /** The first few problems of a level. */
@@ -55,15 +78,22 @@ export const noteFinding = ({ id, findings }: Monitor, { subject, level, problem
 /** Lists that were noted already: a source may repeat its list with each batch. */
 const noted = new WeakSet<ReadonlyArray<Decoding>>()
 
-/** Passes a batch's decoding results to the monitors that it was read for. */
-export const noteDecoding = Effect.fnUntraced(function* (
-  monitors: ReadonlyMap<string, Monitor>,
+/** Passes a batch's decoding results to the monitors that it was read for. Returns those that must be stored. */
+export const noteDecoding = Effect.fnUntraced(function* <M extends Monitor>(
+  monitors: ReadonlyMap<string, M>,
   decoding: ReadonlyArray<Decoding>,
+  primary: number,
 ) {
-  if (noted.has(decoding)) return
+  if (noted.has(decoding)) return []
   noted.add(decoding)
+  const changed = new Set<M>()
   for (const one of decoding) {
-    const found = monitors.get(one.interest)?.findings.noteDecoding(one) ?? null
+    const monitor = monitors.get(one.interest)
+    if (monitor === undefined) continue
+    const { undecodable } = monitor.findings
+    const found = monitor.findings.noteDecoding(one, primary)
+    if (monitor.findings.undecodable !== undecodable) changed.add(monitor)
     if (found !== null) yield* log(one.interest, found)
   }
+  return [...changed]
 })

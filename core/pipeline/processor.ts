@@ -251,7 +251,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       metrics.age("seen", batch.events.at(-1)!.time, yield* Clock.currentTimeMillis)
     }
     const monitors = interests.take(batch.interests)
-    if (batch.decoding !== undefined) yield* noteDecoding(monitors, batch.decoding)
+    if (batch.decoding !== undefined)
+      yield* skipped.store(yield* noteDecoding(monitors, batch.decoding, batch.upTo.primary))
     if (batch.undecodable) metrics.count("undecodable", batch.undecodable)
     if (position === null && before !== null) yield* skipped.resume(monitors, nextOf(before))
     if (batch.skipped !== undefined) yield* skipped.note(monitors, batch.skipped)

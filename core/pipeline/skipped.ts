@@ -1,6 +1,7 @@
 import { Effect } from "effect"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { untilStored } from "../ownership/until-stored.ts"
+import type { Findings } from "./findings.ts"
 import type { Skipped } from "../plugin/source.ts"
 import { Storage } from "../storage/storage.ts"
 import type { SkippedRange } from "../storage/stored.ts"
@@ -60,13 +61,20 @@ interface Monitor {
   readonly id: string
   readonly matchRevision: string
   readonly skipped: SkippedStatus
+  readonly findings: Findings
 }
 
-export const skippedOfMonitor = ({ id, matchRevision, skipped }: Monitor) => ({
+export const skippedOfMonitor = ({ id, matchRevision, skipped, findings }: Monitor) => ({
   id,
   matchRevision,
-  skipped: skipped.ranges,
+  skipped: [...skipped.ranges, ...findings.undecodable],
 })
+
+/** The reverse of `skippedOfMonitor`. */
+export const loadSkipped = ({ skipped, findings }: Monitor, stored: ReadonlyArray<SkippedRange>): void => {
+  skipped.ranges = stored.filter(({ subject }) => subject === undefined)
+  findings.loadUndecodable(stored.filter(({ subject }) => subject !== undefined))
+}
 
 /** Records skipped ranges in memory and in storage. Call it before the batch is minted, so that a crash cannot lose them. */
 export const makeSkippedReporter = Effect.gen(function* () {
@@ -80,6 +88,7 @@ export const makeSkippedReporter = Effect.gen(function* () {
       : Effect.suspend(() => storage.putSkipped(owner, changed.map(skippedOfMonitor))).pipe(untilStored(status))
 
   return {
+    store,
     note: Effect.fnUntraced(function* (
       monitors: Pick<ReadonlyMap<string, Monitor>, "get">,
       skipped: ReadonlyArray<Skipped>,

@@ -22,6 +22,7 @@ import { makeSinkPauses } from "../definitions/sink-pauses.ts"
 import { makeSinkRegistry, type SinkRegistry } from "../definitions/sink-registry.ts"
 import { makeSupervisor, type Supervisor } from "../network/supervisor.ts"
 import { makeSupervisors } from "../network/supervisors.ts"
+import { loadSkipped } from "../pipeline/skipped.ts"
 import type { EngineSettings } from "./settings.ts"
 
 /**
@@ -146,7 +147,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       if (entry?.stored.matchRevision !== matchRevision || !isOf(entry.stored.definition.network)) continue
       entry.effectiveFrom = effectiveFrom
       if (effectiveFrom !== null) entry.waitsFor = null
-      if (entry.active._tag === "Success") entry.active.success.compiled.skipped.ranges = skipped
+      if (entry.active._tag === "Success") loadSkipped(entry.active.success.compiled, skipped)
     }
   })
 

@@ -6,6 +6,7 @@ import { logWarnings } from "../definitions/warnings.ts"
 import { repeatForever } from "../base/repeat-forever.ts"
 import type { Supervisor } from "../network/supervisor.ts"
 import type { Supervisors } from "../network/supervisors.ts"
+import { skippedOfMonitor } from "../pipeline/skipped.ts"
 import { type Plugin, Plugins, type PluginUpdate } from "../plugin/registry.ts"
 
 /** Moves networks, monitors and sinks to new and changed plugins, for as long as it runs. */
@@ -35,7 +36,8 @@ export const followPlugins = Effect.fnUntraced(function* (
     }
     // A network builds its source when it runs again.
     for (const { stored, active, effectiveFrom } of ids.flatMap((id) => catalog.monitorsOf(id))) {
-      const skipped = active._tag === "Success" ? active.success.compiled.skipped.ranges : (stored.skipped ?? [])
+      const skipped =
+        active._tag === "Success" ? skippedOfMonitor(active.success.compiled).skipped : (stored.skipped ?? [])
       catalog.monitors.set(stored.definition.id, monitorEntry(catalog, plugins, { ...stored, effectiveFrom, skipped }))
     }
     yield* logWarnings(

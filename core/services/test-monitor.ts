@@ -60,7 +60,7 @@ export const testMonitor = Effect.fnUntraced(function* (
     return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems })
   }
   const findings = new Findings()
-  for (const one of batches.flatMap((batch) => batch.decoding ?? [])) findings.noteDecoding(one)
+  for (const { decoding = [], upTo } of batches) for (const one of decoding) findings.noteDecoding(one, upTo.primary)
   const undecoded = findings.problems("error").map((message) => ({ path: "selector", message }))
   if (report.matches.length + hits.length === 0 && undecoded.length > 0) {
     return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems: undecoded })

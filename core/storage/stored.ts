@@ -10,7 +10,10 @@ export interface Stored<D> {
 }
 
 /** Primaries that a source could not read for a monitor. */
-export type SkippedRange = Omit<Skipped, "interest">
+export interface SkippedRange extends Omit<Skipped, "interest"> {
+  /** Set if it could read them, but this part of the selector did not decode its events. */
+  readonly subject?: string
+}
 
 export interface StoredMonitor extends Stored<MonitorDefinition> {
   /** Hash of selector, predicate and gate. */

@@ -100,6 +100,27 @@ describe("a monitor that cannot see", () => {
     }),
   )
 
+  it.live("still says so after a restart, until a log of that contract decodes", () =>
+    Effect.gen(function* () {
+      const { node, folder, server, put, monitor, read } = yield* setUp
+      const address = yield* Effect.promise(() => node.deployEmitter())
+      yield* put("owners", { kind: "event", address, event: INDEXED })
+      yield* read(() => node.emit(address, [plainLog]))
+      const { error } = yield* monitor("owners")
+      assert.include(error, "do not decode")
+
+      let running = server
+      const errorAfterRestart = Effect.gen(function* () {
+        yield* running.stop
+        running = yield* startServe({ DATABASE_URL: `sqlite:${folder}/rows.db` })
+        return (yield* Effect.promise(() => graphqlData(running.url, "{ monitors { error } }"))).monitors[0].error
+      })
+      assert.strictEqual(yield* errorAfterRestart, error)
+      yield* waitForCheckpoint(running.url, "net", yield* Effect.promise(() => node.emit(address, [indexedLog])))
+      assert.isNull(yield* errorAfterRestart)
+    }),
+  )
+
   it.live("has a warning while its address has no code, and for what its definition shows", () =>
     Effect.gen(function* () {
       const { node, server, put, monitor, get } = yield* setUp
