@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import { checkSeeds } from "../../server/seeds.ts"
-import { temporaryFolder, writeFiles } from "../support/process.ts"
+import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 import { resourcesOf, startRuntime } from "../support/runtime.ts"
 
 const NETWORK = { id: "n", module: "evm-rpc", config: { url: "http://127.0.0.1:9", chain_id: 1 } }
@@ -136,6 +136,17 @@ describe("input above a limit", () => {
         problems.join("\n"),
         /^monitors\/m.json: is larger than 64 MiB.*\nlists\/l.txt: is larger than 256 MiB/,
       )
+    }),
+  )
+
+  it.live("is refused if its YAML would fill the heap", () =>
+    Effect.gen(function* () {
+      const folder = yield* temporaryFolder
+      yield* writeFiles(folder, { "lists/l.yaml": "- 1\n".repeat(1_000_000) })
+      const args = ["--max-old-space-size=200", join(import.meta.dirname, "../../bin/blockwatcher.js"), "check"]
+      const check = yield* launchNode(args, { cwd: folder, env: { BLOCKWATCHER_SEEDS_DIR: folder } })
+      assert.strictEqual(yield* check.ended, 1)
+      assert.match(check.output.stdout + check.output.stderr, /lists\/l\.yaml: .*too large for a heap of/)
     }),
   )
 

@@ -1,3 +1,4 @@
+import { getHeapStatistics } from "node:v8"
 import { type CST, isAlias, isMap, isScalar, isSeq, Lexer, type ParsedNode, Parser, type YAMLMap } from "yaml"
 import { Predicate } from "effect"
 import { jsonSize } from "../../model/json-size.ts"
@@ -8,10 +9,20 @@ import { Unreadable } from "./document.ts"
 /** How often the aliases of a file may be expanded. One inside an anchor counts at each use of that anchor. */
 const MAX_EXPANSIONS = 250_000
 
-/** Parses a text, and stops where it is too deep for the recursive steps that follow. Throws `Unreadable`. */
+/** Twice what the library keeps for each word, sign and space, so that half of the heap stays free. */
+const HEAP_PER_LEXEME = 600
+
+/** Parses a text, and stops where it is too deep or too large for the steps that follow. Throws `Unreadable`. */
 export function* tokensOf(text: string): Generator<CST.Token> {
   const parser = new Parser()
+  const heap = getHeapStatistics().heap_size_limit
+  let needed = 0
   for (const lexeme of new Lexer().lex(text)) {
+    needed += HEAP_PER_LEXEME
+    if (needed > heap) {
+      const advice = "write it as JSON, move its addresses to a .txt list, or raise Node's --max-old-space-size"
+      throw new Unreadable(parser.offset, `it is too large for a heap of ${Math.round(heap / 2 ** 20)} MiB; ${advice}`)
+    }
     yield* parser.next(lexeme)
     // The stack also holds the document and a scalar.
     if (parser.stack.length > MAX_NESTING + 2) throw new Unreadable(parser.offset, `it ${tooDeep()}`)
