@@ -5,20 +5,22 @@ export type { Started } from "./actions/started.ts"
 // For the payloads of programs that do not import Effect.
 export { Schema } from "effect"
 export { Actions } from "./actions/actions.ts"
-export { DefinitionInvalid } from "./actions/definition-invalid.ts"
-export type { EmitOptions } from "./actions/emit.ts"
 export {
   ActionNotFound,
+  DefinitionInvalid,
   DeliveryNotFound,
   DeliveryRefused,
   EmitRefused,
   InvalidCursor,
+  InvalidPayload,
   ResultInvalid,
+  StagingRefused,
+  TenantViolation,
 } from "./actions/error.ts"
+export type { EmitOptions } from "./actions/emit.ts"
 export { EventStore, type EventStoreOptions, PrepareFailed } from "./actions/event-store.ts"
 export { type EmittedEvent, EventType } from "./actions/event-type.ts"
-export { InvalidPayload } from "./actions/invalid-payload.ts"
-export { MatchStateUnavailable } from "./actions/match-states.ts"
+export { MatchStateUnavailable } from "./actions/context.ts"
 export { Match, type MatchEvent, type MatchOf } from "./actions/match.ts"
 export {
   type CallOptions,
@@ -29,7 +31,6 @@ export {
   ProviderRefused,
   type Repeat,
 } from "./actions/provider.ts"
-export { StagingRefused, TenantViolation } from "./actions/staging/refused.ts"
 export { EventStoreUnusable } from "./actions/store/create-tables.ts"
 export { StoreFailed } from "./actions/store/error.ts"
 export * from "./actions/views.ts"
@@ -48,7 +49,7 @@ export { defaultSettings, type EngineSettings } from "./services/settings.ts"
 export { Conflict, InvalidPosition, NotFound, NotReplayable, Refused, StalePosition } from "./definitions/error.ts"
 export { Feed, type FeedItem, type FeedRequest, type MatchPage } from "./services/feed.ts"
 export type { HostSink } from "./definitions/host-sink.ts"
-export type { RecheckRange } from "./services/recheck/range.ts"
+export type { RecheckRange } from "./services/recheck/recheck.ts"
 export type { RecheckedMonitor, RecheckReport, UncheckedRange } from "./services/recheck/report.ts"
 export type { ListEdit, ListSummary } from "./services/lists.ts"
 export type { RewindOptions } from "./services/rewind.ts"

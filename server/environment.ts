@@ -1,23 +1,22 @@
 import { ConfigProvider, Effect, FileSystem, Option, type Redacted, Schema } from "effect"
 import type { ClusterOptions } from "../core/cluster/options.ts"
 import { CLUSTER_VARIABLES, readCluster } from "./environment/cluster.ts"
-import { closest } from "./environment/closest.ts"
+import { readVariable, type Variable } from "./environment/reader.ts"
+import { isServiceLink } from "./environment/service-links.ts"
+import { parseTokenSetting } from "./environment/token-file.ts"
 import {
+  type Database,
   DEVNET_URLS,
   displayed,
   parseBoolean,
-  parseDatabase,
   parseCidrs,
+  parseDatabase,
   parseDirectoryName,
   parseHost,
   parseInteger,
   parseSecretUrl,
 } from "./environment/values.ts"
-import type { Database } from "./environment/values.ts"
-import { readVariable, type Variable } from "./environment/reader.ts"
 import { parseOrigins } from "./http/origins.ts"
-import { isServiceLink } from "./environment/service-links.ts"
-import { parseTokenSetting } from "./environment/token-file.ts"
 import { LOG_VARIABLES, readLogSettings } from "./logging/settings.ts"
 import { readTracing, type TracingEnvironment } from "./tracing/environment.ts"
 
@@ -135,6 +134,26 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
   const complete: Environment = cluster === undefined ? environment : { ...environment, cluster }
   return complete
 })
+
+const distance = (a: string, b: string): number => {
+  let row = Array.from({ length: b.length + 1 }, (_, index) => index)
+  for (let i = 1; i <= a.length; i++) {
+    const next = [i]
+    for (let j = 1; j <= b.length; j++) {
+      next.push(Math.min(row[j]! + 1, next[j - 1]! + 1, row[j - 1]! + (a[i - 1] === b[j - 1] ? 0 : 1)))
+    }
+    row = next
+  }
+  return row[b.length]!
+}
+
+/** The candidate that a mistyped name most likely meant, or null if none is near. */
+const closest = (name: string, candidates: ReadonlyArray<string>): string | null => {
+  const [best] = candidates
+    .map((candidate) => ({ candidate, edits: distance(name, candidate) }))
+    .toSorted((a, b) => a.edits - b.edits)
+  return best !== undefined && best.edits <= 4 ? best.candidate : null
+}
 
 const warnOfUnknown = Effect.fnUntraced(function* (known: ReadonlyArray<string>) {
   const provider = yield* ConfigProvider.ConfigProvider

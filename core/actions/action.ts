@@ -1,6 +1,7 @@
 import { type Effect, Result, type Scope } from "effect"
-import type { Retry } from "../model/policy.ts"
+import { Retry, retryDelayMs } from "../model/policy.ts"
 import { type Problem, under } from "../model/problem.ts"
+import { decodeConfig } from "../plugin/decode-config.ts"
 import type {
   ActionContext,
   AsyncActionContext,
@@ -9,10 +10,9 @@ import type {
   StandingContext,
   Subscription,
 } from "./context.ts"
-import { nameProblems, refuseInvalid } from "./definition-invalid.ts"
-import { fromAsync, runHandler } from "./runner/handlers.ts"
+import { nameProblems, refuseInvalid } from "./error.ts"
 import type { MatchOf } from "./match.ts"
-import { decodeRetry } from "./runner/retry.ts"
+import { fromAsync, runHandler } from "./runner/handlers.ts"
 
 export type * from "./context.ts"
 
@@ -54,6 +54,27 @@ interface Definition<On> {
   /** Deliveries with the same key never run at the same time, in any action or process. Null means no key. */
   readonly oneAtATime?: (event: EventOf<Each<On>>) => Key
 }
+
+const DAY_MS = 86_400_000
+
+/** No delay grows after this many attempts. */
+const GROWING = 32
+
+/** The number of attempts whose average delays add up to a day. */
+const attemptsInADay = (retry: Retry): number => {
+  const delay = (failed: number) => Math.max(1, retryDelayMs(retry, failed, 0.5, null))
+  let attempts = 1
+  let left = DAY_MS
+  while (left > 0 && attempts < GROWING) left -= delay(attempts++)
+  return attempts + Math.ceil(Math.max(left, 0) / delay(attempts))
+}
+
+/** An action's retry policy. It has the default delays of a sink, but lasts a day. */
+const decodeRetry = (input: Partial<Retry>): Result.Result<Retry, ReadonlyArray<Problem>> =>
+  Result.map(decodeConfig(Retry, input), (retry) => ({
+    ...retry,
+    maxAttempts: input.maxAttempts ?? attemptsInADay(retry),
+  }))
 
 const define = (
   definition: Omit<Definition<any>, "oneAtATime"> & Pick<Action, "oneAtATime"> & { readonly calls?: Operations },

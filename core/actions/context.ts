@@ -1,10 +1,9 @@
 import type { EntityManager } from "@mikro-orm/core"
-import type { Effect } from "effect"
+import { type Effect, Schema } from "effect"
 import type { MatchState } from "../storage/events.ts"
+import type { InvalidPayload } from "./error.ts"
 import type { EmittedEvent, EventType } from "./event-type.ts"
-import type { InvalidPayload } from "./invalid-payload.ts"
 import type { MatchEvent, MatchOf } from "./match.ts"
-import type { MatchStates } from "./match-states.ts"
 import type { Operation } from "./provider.ts"
 
 /** What an action can subscribe to. */
@@ -22,6 +21,22 @@ export type Calls<Ops extends Operations> = {
   readonly [Name in keyof Ops]: Ops[Name] extends Operation<infer In, infer Out, infer E, infer R>
     ? (input: In) => Effect.Effect<Out, E, R>
     : never
+}
+
+/** The database that holds the matches could not be read. */
+export class MatchStateUnavailable extends Schema.TaggedError<MatchStateUnavailable>()("MatchStateUnavailable", {
+  reason: Schema.String,
+  cause: Schema.optionalKey(Schema.Defect()),
+}) {
+  override get message() {
+    return `the state of a match cannot be read: ${this.reason}`
+  }
+}
+
+/** The current state of matches. Events may arrive in any order, so an action should act on this state. */
+export interface MatchStates {
+  /** Null if the match was pruned or never existed. */
+  readonly state: (matchId: string) => Effect.Effect<MatchState | null, MatchStateUnavailable>
 }
 
 /** The argument of an action's `run`. */

@@ -1,6 +1,29 @@
 import { Schema } from "effect"
 import { Problem } from "../model/problem.ts"
 
+/** An event type, provider operation, action or set of actions is invalid. Lists all problems. */
+export class DefinitionInvalid extends Schema.TaggedError<DefinitionInvalid>()("DefinitionInvalid", {
+  /** The kind and name of the definition. */
+  what: Schema.String,
+  problems: Schema.Array(Problem),
+}) {
+  override get message() {
+    const all = this.problems.map(({ path, message }) => `\n  ${path === "" ? "" : `${path}: `}${message}`).join("")
+    return `${this.what} is not valid:${all}`
+  }
+}
+
+/** Throws, because definitions are created while modules load, outside any Effect. */
+export const refuseInvalid = (what: string, problems: ReadonlyArray<Problem>): void => {
+  if (problems.length > 0) throw new DefinitionInvalid({ what, problems })
+}
+
+/** Validates a name that is stored with rows. */
+export const nameProblems = (name: string): ReadonlyArray<Problem> =>
+  /^[\w.-]{1,100}$/.test(name)
+    ? []
+    : [{ path: "name", message: "must be 1 to 100 letters, digits, '.', '_' or '-'; it is stored with every row" }]
+
 export class DeliveryNotFound extends Schema.TaggedError<DeliveryNotFound>()("DeliveryNotFound", {
   id: Schema.String,
 }) {
@@ -58,5 +81,36 @@ export class EmitRefused extends Schema.TaggedError<EmitRefused>()("EmitRefused"
 }) {
   override get message() {
     return `an event "${this.type}" was not emitted: ${this.reason}`
+  }
+}
+
+/** A payload does not match its event type. Nothing was emitted. The message names rules and fields, never a value. */
+export class InvalidPayload extends Schema.TaggedError<InvalidPayload>()("InvalidPayload", {
+  type: Schema.String,
+  problems: Schema.Array(Problem),
+}) {
+  override get message() {
+    const all = this.problems.map(({ path, message }) => (path === "" ? message : `${path}: ${message}`)).join("; ")
+    return `the payload of event type "${this.type}" does not fit its schema: ${all}`
+  }
+}
+
+/** An action used its EntityManager in a forbidden way. This is a programming error. Nothing was written. */
+export class StagingRefused extends Schema.TaggedError<StagingRefused>()("StagingRefused", {
+  reason: Schema.String,
+}) {
+  override get message() {
+    return this.reason
+  }
+}
+
+/** An action accessed an entity of another tenant. Nothing was written. */
+export class TenantViolation extends Schema.TaggedError<TenantViolation>()("TenantViolation", {
+  entity: Schema.String,
+  tenant: Schema.String,
+  reason: Schema.String,
+}) {
+  override get message() {
+    return `entity ${this.entity}: ${this.reason}; this action runs for tenant "${this.tenant}" and may use only that tenant's entities`
   }
 }

@@ -1,5 +1,5 @@
 import type { Schema } from "effect"
-import { nameProblems, refuseInvalid } from "./definition-invalid.ts"
+import { nameProblems, refuseInvalid } from "./error.ts"
 
 /** An event type: its name and payload schema. */
 export interface EventType<Name extends string = string, A = any> {

@@ -1,6 +1,6 @@
 import type { Schema } from "effect"
 import type { Match as MatchBody } from "../model/sink-event.ts"
-import { refuseInvalid } from "./definition-invalid.ts"
+import { refuseInvalid } from "./error.ts"
 
 /** A subscription to the matches of a monitor, and to their retractions. */
 export interface MatchOf<A = any> {

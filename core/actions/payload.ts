@@ -2,8 +2,8 @@ import { Result, Schema } from "effect"
 import { under } from "../model/problem.ts"
 import { ENCODING } from "../storage/events.ts"
 import type { Subscription } from "./action.ts"
+import { InvalidPayload } from "./error.ts"
 import type { EventType } from "./event-type.ts"
-import { InvalidPayload } from "./invalid-payload.ts"
 import { payloadProblems } from "./payload-problems.ts"
 
 /** A payload as it is stored. */

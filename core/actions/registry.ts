@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { matchType } from "../storage/events.ts"
 import type { Action, Subscription } from "./action.ts"
-import { DefinitionInvalid } from "./definition-invalid.ts"
+import { DefinitionInvalid } from "./error.ts"
 import { type Reader, readerOf } from "./payload.ts"
 import type { Subscriber } from "./store/known.ts"
 

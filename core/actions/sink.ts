@@ -1,11 +1,12 @@
-import { Effect, Schema } from "effect"
-import type { Action } from "./action.ts"
+import { Effect, Layer, Schema } from "effect"
 import { defaultRetry } from "../model/policy.ts"
 import type { Problem } from "../model/problem.ts"
 import type { SinkDefinition } from "../model/resource.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import { SinkPlugin } from "../plugin/sink.ts"
-import { OUTBOX_SINK } from "../storage/events.ts"
+import { type EventTerms, OUTBOX_SINK } from "../storage/events.ts"
+import { Storage } from "../storage/storage.ts"
+import type { Action } from "./action.ts"
 
 /** The names of the actions that subscribe to each monitor. Undefined if the program has no actions. */
 export const subscriptions = (
@@ -112,4 +113,27 @@ export const warnOfUnreachableActions = (
       )
     },
     { discard: true },
+  )
+
+/**
+ * Wraps Storage for a program with actions: the transactions that mint and retract matches also write their events.
+ * @param actions the names of the actions that subscribe to each monitor
+ */
+export const withOutbox = (actions: EventTerms["actions"]): Layer.Layer<Storage, never, Storage> =>
+  Layer.effect(
+    Storage,
+    Effect.gen(function* () {
+      const storage = yield* Storage
+      return Storage.of({
+        ...storage,
+        mint: (owner, input) => storage.mint(owner, { ...input, actions }),
+        mintLate: (owner, input) => storage.mintLate(owner, { ...input, actions }),
+        retract: (owner, limit) => storage.retract(owner, limit, { actions }),
+        outbox: {
+          sink: OUTBOX_SINK,
+          deliverBacklog: (owner, limit) => storage.emitOwed(owner, { actions }, limit),
+          replayed: (owner, outcome) => storage.replayed(owner, outcome, { actions }),
+        },
+      })
+    }),
   )

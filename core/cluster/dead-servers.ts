@@ -5,9 +5,9 @@
  */
 import { Effect, FiberMap, Metric } from "effect"
 import { describeHolder, isGone } from "../storage/holder.ts"
-import { serverOf } from "./holder.ts"
+import { serverOf } from "./leases.ts"
+import { Parts } from "./local-server.ts"
 import { revocations } from "./metrics.ts"
-import { Parts } from "./parts.ts"
 
 const RETRY = "500 millis"
 

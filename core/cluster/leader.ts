@@ -2,9 +2,8 @@ import { Clock, Effect } from "effect"
 import { Signal } from "../base/signal.ts"
 import { isGone } from "../storage/holder.ts"
 import { type Placeable, plan, TOLERANCE } from "./assign-networks.ts"
-import { candidatesFor } from "./local-server.ts"
+import { candidatesFor, Parts } from "./local-server.ts"
 import { Claim, Move } from "./messages.ts"
-import { Parts } from "./parts.ts"
 import type { Member } from "./peers.ts"
 
 const REBALANCING_MS = 10_000

@@ -3,8 +3,15 @@ import type { SqlClient } from "effect/sql/SqlClient"
 import { Signal } from "../base/signal.ts"
 import { elapsedMs, instant, type Instant, type Presence } from "../ownership/held-lease.ts"
 import { type LeaseRow, lockPresence, readLeases, revoke, revokeIfAbsent } from "../storage/cluster/leases.ts"
+import { makeHolder } from "../storage/holder.ts"
 import type { ClusterStorage } from "../storage/operations/cluster.ts"
 import { reconnecting } from "./reconnecting.ts"
+
+/** A lease holder that also names its server. Processes outside the cluster ignore the addition. */
+export const makeServerHolder = (address: string): string => `${makeHolder()} cluster=${address}`
+
+/** The server of a holder; null if it is outside the cluster. */
+export const serverOf = (holder: string | null): string | null => holder?.match(/ cluster=(\S+)/)?.[1] ?? null
 
 const READ_EVERY_MS = 400
 

@@ -1,12 +1,12 @@
-import { Clock, Effect, Latch } from "effect"
-import { parseProgress } from "../storage/cluster/leases.ts"
+import { Clock, Context, Effect, Latch } from "effect"
 import { Shutdown } from "../base/shutdown.ts"
-import { serverOf } from "./holder.ts"
-import type { Leases } from "./leases.ts"
+import { parseProgress } from "../storage/cluster/leases.ts"
+import { FITNESS, type LocalNetwork, type PlacementOperations } from "./advice.ts"
+import { type Leases, serverOf } from "./leases.ts"
 import { IDLE_LOAD, nextLoad, type Work } from "./load.ts"
 import type { Report } from "./messages.ts"
 import { type Member, memberOf, type Peers } from "./peers.ts"
-import { FITNESS, type LocalNetwork, type PlacementOperations } from "./advice.ts"
+import type { Transport } from "./transport.ts"
 
 /** How long a network without an owner is left to the leader's choice. A server that should not run it waits longer. */
 const GRACE_MS = { suitable: 1_000, unsuitable: 3_000 }
@@ -153,4 +153,10 @@ export const makeLocalServer = Effect.fnUntraced(function* (holder: string, leas
   }
 })
 
-export type LocalServer = Effect.Success<ReturnType<typeof makeLocalServer>>
+type LocalServer = Effect.Success<ReturnType<typeof makeLocalServer>>
+
+/** What the tasks of a cluster member share. */
+export class Parts extends Context.Service<
+  Parts,
+  { readonly self: LocalServer; readonly peers: Peers; readonly leases: Leases; readonly transport: Transport }
+>()("blockwatcher/cluster/Parts") {}

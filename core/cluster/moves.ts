@@ -1,8 +1,7 @@
 import { Effect, Metric, Schedule } from "effect"
-import { candidatesFor, type Entry } from "./local-server.ts"
+import { candidatesFor, type Entry, Parts } from "./local-server.ts"
 import { BETWEEN_OWNERS, Claim, Drain, Move, Prepare } from "./messages.ts"
 import { moves } from "./metrics.ts"
-import { Parts } from "./parts.ts"
 
 /** Polls until the condition holds. It counts steps, so a pause of the process does not use up the time. */
 const eventually = (ms: number, condition: () => boolean): Effect.Effect<boolean> =>

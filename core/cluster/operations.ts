@@ -3,10 +3,10 @@ import { Conflict, NotFound } from "../definitions/error.ts"
 import { describeHolder } from "../storage/holder.ts"
 import { type ClusterOperations, describeTarget, type Server, type Target } from "./cluster.ts"
 import { Unreachable } from "./error.ts"
-import { serverOf } from "./holder.ts"
+import { serverOf } from "./leases.ts"
 import { IDLE_LOAD } from "./load.ts"
+import type { Parts } from "./local-server.ts"
 import { BETWEEN_OWNERS, Drain, Move } from "./messages.ts"
-import type { Parts } from "./parts.ts"
 
 /** The members as last seen. A server that has stopped is listed until it owns nothing. */
 export const listServers = ({ self, peers, leases }: Parts["Service"]): ReadonlyArray<Server> => {

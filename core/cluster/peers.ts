@@ -1,7 +1,7 @@
 import { Clock, Effect, FiberMap, Result } from "effect"
 import { repeatForever } from "../base/repeat-forever.ts"
 import { Signal } from "../base/signal.ts"
-import { serverOf } from "./holder.ts"
+import { serverOf } from "./leases.ts"
 import { Changed, GetReport, type NetworkReport, type Report } from "./messages.ts"
 import { isRefusal } from "./tls.ts"
 import type { Transport } from "./transport.ts"

@@ -1,6 +1,7 @@
 import { Result } from "effect"
 import { errorText } from "../base/error-text.ts"
 import type { MonitorLists } from "../lists/monitor-lists.ts"
+import { revisionOf } from "../model/canonical.ts"
 import { eventRenderer } from "../model/event-json.ts"
 import type { EventShape } from "../model/fields.ts"
 import { observesMisses, windowOf } from "../model/gate.ts"
@@ -15,7 +16,6 @@ import { decodeConfig } from "../plugin/decode-config.ts"
 import type { SelectorDescription, SourcePlugin } from "../plugin/source.ts"
 import { type CompiledPredicate, compileMayMatch, compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
 import { compileGate, gateSyntax, sharedAlertProblems, timeProblems, type WrittenGate } from "./compile-gate.ts"
-import { revisionOf } from "./revision.ts"
 
 /** The revision of the fields that decide what a monitor matches. Only a change to these resets `effectiveFrom`. */
 export const matchRevisionOf = ({ network, selector, predicate, gate }: MonitorDefinition): string =>

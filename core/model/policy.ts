@@ -1,7 +1,18 @@
-import { Schema } from "effect"
+import { Effect, Schema } from "effect"
 import { backoff } from "../base/backoff.ts"
 import { durationMs } from "./duration.ts"
-import { between, orElse, positiveInt } from "./schemas.ts"
+
+/** The largest number of ms, deliveries or attempts that a definition takes. */
+const MAX = 2_147_483_647
+
+export const between = (minimum: number, maximum: number) => Schema.Int.check(Schema.isBetween({ minimum, maximum }))
+export const positiveInt = between(1, MAX)
+
+/** Defaults an absent key to `value`, given in its encoded form. */
+export const orElse =
+  <E>(value: E) =>
+  <S extends Schema.Codec<any, E>>(schema: S) =>
+    schema.pipe(Schema.withDecodingDefault(Effect.succeed(value as S["Encoded"])))
 
 /** @param length the maximum in words */
 const msUpTo = (maximum: number, length: string) =>

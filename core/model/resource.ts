@@ -1,6 +1,5 @@
 import { Schema } from "effect"
-import { Aggregate, Gate, MAX_CONCURRENCY, Retry, Throttle } from "./policy.ts"
-import { between, orElse, positiveInt } from "./schemas.ts"
+import { Aggregate, between, Gate, MAX_CONCURRENCY, orElse, positiveInt, Retry, Throttle } from "./policy.ts"
 
 export const ResourceId = Schema.String.check(
   Schema.isPattern(/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/, {

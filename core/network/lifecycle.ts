@@ -49,17 +49,16 @@ import { describeHolder } from "../storage/holder.ts"
 import { type DeliveryRow, type Invalidation, type Owner, Storage } from "../storage/storage.ts"
 import { watchBacklogs } from "./backlog.ts"
 import { catalogMonitors } from "./catalog-monitors.ts"
-import { makeLocalNetwork } from "./cluster/local-network.ts"
+import { makeLocalNetwork } from "./local-network.ts"
 import type { Command } from "./mailbox.ts"
 import type { NetworkCondition } from "./network-condition.ts"
-import { deliverOutboxBacklog } from "./outbox-backlog.ts"
 import { type PipelineRun, withPipelineRun } from "./pipeline-run.ts"
 import { prunePeriodically } from "./pruning.ts"
 import { RestartDelay } from "./restart-delay.ts"
 import { describeRollback, makeRollback, storeInvalidation } from "./rollback.ts"
 import { makeRetractions, type RetractionTask } from "./send-retractions.ts"
 import { makeSourceCache, SourceCache } from "./source-cache.ts"
-import { watchSourceSecrets } from "./source-secrets.ts"
+import { watchSourceSecrets } from "./source-runner.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
 /** What API calls may do with a network's rows while this process owns it. */
@@ -102,6 +101,16 @@ const endsState = (state: State, { _tag: command }: Command, { ending, paused }:
 
 const isFenced = (cause: Cause.Cause<NetworkFault>): boolean =>
   Option.exists(Cause.findErrorOption(cause), ({ _tag }) => _tag === "NotOwner")
+
+/** Rows per transaction, which keeps it to about 5 ms. */
+const OUTBOX_STEP = 256
+
+/** Delivers the backlog that a process without an outbox left for the outbox sink. */
+const deliverOutboxBacklog = Effect.gen(function* () {
+  const { owner, storage } = yield* OwnedNetwork
+  if (storage.outbox === undefined) return
+  while ((yield* storage.outbox.deliverBacklog(owner, OUTBOX_STEP)) >= OUTBOX_STEP) yield* Effect.yieldNow
+})
 
 export const makeLifecycle = Effect.gen(function* () {
   const supervised = yield* SupervisedNetwork

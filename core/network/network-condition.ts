@@ -1,13 +1,14 @@
-import { Latch } from "effect"
+import { type Effect, Latch } from "effect"
 import type { SecretFiles } from "../definitions/secret-files.ts"
 import type { CheckpointView, NetworkState } from "../definitions/views.ts"
-import { NetworkStatus } from "../ownership/status.ts"
 import type { Cursor } from "../model/cursor.ts"
+import { NetworkStatus } from "../ownership/status.ts"
 import type { Pipeline } from "../pipeline/pipeline.ts"
+import type { InterestSet, Resume, Source } from "../plugin/source.ts"
+import type { StorageError } from "../storage/error.ts"
 import type { SinkBacklog } from "./backlog.ts"
 import type { Orphans } from "./orphans.ts"
 import type { Readiness } from "./readiness.ts"
-import type { RunningSource } from "./running-source.ts"
 
 /** A snapshot of a network for views. */
 export interface NetworkActivity {
@@ -28,6 +29,23 @@ export interface NetworkActivity {
  * `leave`: shut down, and leave undelivered rows to the next start. `finish`: send all retractions before a deletion.
  */
 export type Ending = "leave" | "finish"
+
+/** One run of a network's source, as views and an operator's commands see it. */
+export interface RunningSource {
+  readonly source: Source<unknown>
+  readonly pipeline: Pipeline
+  readonly interests: () => InterestSet<unknown>
+  /** The hashes and records that are stored now. */
+  readonly recorded: Effect.Effect<Pick<Resume, "anchors" | "records">, StorageError>
+  /** Drains the pipeline and starts another run; completes when this one has ended. */
+  readonly restart: Effect.Effect<void>
+  /** Completes when the run has ended. */
+  readonly ended: Effect.Effect<void>
+  /** A normal wait, such as for confirmations. */
+  waitingFor: string | null
+  /** The chain may have lost everything after this cursor. */
+  offeredRewind: Cursor | null
+}
 
 /** The mutable state of a network. The supervisor and its parts write it, and views read it. */
 export class NetworkCondition {

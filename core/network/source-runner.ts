@@ -1,27 +1,27 @@
 import { Clock, Effect, Latch, Metric, Result, Schedule } from "effect"
 import { backoffSchedule } from "../base/backoff.ts"
-import { trackSecretFiles } from "../definitions/secret-files.ts"
-import { compareCursors, type Cursor, nextOf } from "../model/cursor.ts"
+import { repeatForever } from "../base/repeat-forever.ts"
+import { CHECK_SECRETS_EVERY, trackSecretFiles } from "../definitions/secret-files.ts"
+import { compareCursors, type Cursor, isAfter, nextOf, startOf } from "../model/cursor.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { NetworkStatus } from "../ownership/status.ts"
 import { withAnswers } from "../pipeline/answers.ts"
 import { noteFinding } from "../pipeline/findings.ts"
 import type { Pipeline } from "../pipeline/pipeline.ts"
+import { makeSource } from "../plugin/build.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import { PluginRefused, type SourceRefused } from "../plugin/error.ts"
-import { makeSource } from "../plugin/build.ts"
 import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
-import type { Resume, Source, SourceRecord, SourceRun } from "../plugin/source.ts"
+import type { ConfiguredStart, Resume, Source, SourceRecord, SourceRun } from "../plugin/source.ts"
 import { withinNone } from "../plugin/tracing.ts"
-import { Storage } from "../storage/storage.ts"
-import { ignoredStart, isStartRecord, startChange } from "./changed-start.ts"
+import { type StartChange, Storage } from "../storage/storage.ts"
 import { withLists } from "./lists/follow.ts"
 import type { Mailbox } from "./mailbox.ts"
+import type { RunningSource } from "./network-condition.ts"
 import { isRestoreRecord, needsReset, sendResets } from "./resets.ts"
 import { rewindCommand } from "./rewind-command.ts"
-import type { RunningSource } from "./running-source.ts"
 import { SourceCache } from "./source-cache.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
@@ -45,7 +45,7 @@ export const buildSource = Effect.fnUntraced(function* (definition: NetworkDefin
 })
 
 /** Builds the source, and records which secret files to watch. */
-export const buildTrackedSource = Effect.fnUntraced(function* (definition: NetworkDefinition) {
+const buildTrackedSource = Effect.fnUntraced(function* (definition: NetworkDefinition) {
   const { condition } = yield* SupervisedNetwork
   condition.secretFiles = trackSecretFiles(yield* Secrets, condition.usesSecretFiles)
   return yield* Effect.provideService(buildSource(definition), Secrets, condition.secretFiles.secrets)
@@ -98,6 +98,36 @@ export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
       withinNone,
     )
 })
+
+/**
+ * The setting that a network's start was resolved from is stored among its source's records, hidden from the source. It
+ * distinguishes a change to "latest" from a restart, which must not resolve "latest" again.
+ */
+const KEY = "blockwatcher:start"
+
+const isStartRecord = ({ key }: SourceRecord): boolean => key === KEY
+
+/** Records that the configured start is in effect, at a cursor that no rollback removes. */
+const startChange = (
+  { setting }: ConfiguredStart,
+  previous: SourceRecord | undefined,
+  moveTo: Cursor | null,
+): StartChange => ({
+  moveTo,
+  records: [{ key: KEY, value: setting, cursor: startOf(0) }],
+  forget: previous === undefined ? [] : [previous],
+})
+
+/** Why a changed start has no effect on a network that has begun to read; null if the network starts there anyway. */
+const ignoredStart = (network: string, { setting, cursor }: ConfiguredStart, start: Cursor): string | null => {
+  // A rewind reaches no further back than the end of primary 0.
+  if (cursor !== null && Math.max(1, nextOf(cursor)) === Math.max(1, nextOf(start))) return null
+  const remedy =
+    cursor !== null && isAfter(start, cursor)
+      ? `retract its matches and read again from there: ${rewindCommand(network, cursor, start)}`
+      : "delete the network and create it again"
+  return `start is now ${setting}, which has no effect: the network started at ${nextOf(start)} and continues from its checkpoint. Set start to ${nextOf(start)}, or ${remedy}`
+}
 
 /** Reads what the source needs to resume, and the runtime's own records, which the source does not see. */
 const readResume = Effect.fnUntraced(function* (pipeline: Pipeline) {
@@ -235,3 +265,20 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
   }
   return yield* withAnswers((answers) => withLists(running, { ...run, answers }, (whole) => source.run(whole)))
 })
+
+/** Restarts a network's source when its secret files change, unless it cannot be built from them. Never ends. */
+export const watchSourceSecrets = Effect.gen(function* () {
+  const { network, catalog, condition, mailbox } = yield* SupervisedNetwork
+  yield* condition.usesSecretFiles.await
+  yield* Effect.sleep(CHECK_SECRETS_EVERY)
+  if (condition.secretFiles === null || !(yield* condition.secretFiles.haveChanged)) return
+  const stored = catalog.networks.get(network)
+  if (stored === undefined) return
+  const trial = yield* Effect.result(Effect.scoped(buildTrackedSource(stored.definition)))
+  if (Result.isFailure(trial) && condition.failure === null) {
+    return yield* Effect.logWarning(`the network keeps its old secrets: ${trial.failure.reason}`)
+  }
+  yield* Effect.logInfo("a secret file has changed; the source restarts with it")
+  condition.secretChanges++
+  yield* mailbox.send({ _tag: "Refresh" })
+}).pipe(repeatForever("check the network's secret files"))

@@ -1,5 +1,9 @@
+import { Effect } from "effect"
 import { isAfter } from "../model/cursor.ts"
-import type { Skipped, SourceEvent } from "../plugin/source.ts"
+import type { Match } from "../model/sink-event.ts"
+import { OwnedNetwork } from "../ownership/owned-network.ts"
+import type { LateBatch, Skipped, SourceEvent } from "../plugin/source.ts"
+import type { NewMatch } from "../storage/storage.ts"
 import type { CompiledMonitor } from "./matcher.ts"
 import type { NetworkMonitors } from "./monitors.ts"
 
@@ -30,3 +34,33 @@ export const limitToEffective = (
   })
   return { events, skipped: [...skipped.values()] }
 }
+
+/**
+ * Leaves out the late matches that are stored under another id. Matches with one fingerprint are paired one to one, those
+ * with the same id first; these stay in the list, because storage recognises them.
+ */
+export const withoutDuplicates = Effect.fnUntraced(function* (
+  matches: ReadonlyArray<NewMatch>,
+  { fingerprint }: LateBatch,
+) {
+  if (fingerprint === undefined || matches.length === 0) return matches
+  const { network, storage } = yield* OwnedNetwork
+  const [from, to] = [matches[0]!.cursor.primary, matches.at(-1)!.cursor.primary]
+  const payloads = yield* storage.payloads(network, from, to, [...new Set(matches.map(({ monitor }) => monitor))])
+  const read = (payload: string) => {
+    const { id, monitor, event } = JSON.parse(payload) as Match
+    return { id, key: `${monitor} ${fingerprint(event)}` }
+  }
+  const stored = new Map(payloads.map(read).map(({ id, key }) => [id, key]))
+  const unpaired = new Map<NewMatch, string>()
+  for (const match of matches) {
+    const { id, key } = read(match.payload)
+    if (stored.get(id) === key) stored.delete(id)
+    else unpaired.set(match, key)
+  }
+  const left = Map.groupBy(stored.values(), (key) => key)
+  return matches.filter((match) => {
+    const key = unpaired.get(match)
+    return key === undefined || left.get(key)?.pop() === undefined
+  })
+})

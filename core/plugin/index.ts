@@ -1,15 +1,9 @@
 /** The plugin API. Import it as `blockwatcher/plugin`. */
 
 export { type Answers, noAnswers, type StoredAnswer } from "./answers.ts"
-export {
-  type ConformanceCheck,
-  type ConformanceEnvironment,
-  ConformanceFailure,
-  type SinkConformance,
-  sinkConformance,
-  type SourceConformance,
-  sourceConformance,
-} from "./conformance.ts"
+export { type ConformanceCheck, type ConformanceEnvironment, ConformanceFailure } from "./conformance/check.ts"
+export { type SinkConformance, sinkConformance } from "./conformance/sink.ts"
+export { type SourceConformance, sourceConformance } from "./conformance/source.ts"
 export { decodeConfig } from "./decode-config.ts"
 export {
   Egress,

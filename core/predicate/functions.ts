@@ -1,12 +1,11 @@
-import { scaleAmount } from "./amounts.ts"
-import { type Code, type Compiler, type Expression, type Int, type Scope, constant, impossible } from "./expression.ts"
-import { integerOfDouble, integerOfText } from "./exact-integers.ts"
+import { integerOfDouble, integerOfText, isWithinBounds } from "./exact-integers.ts"
+import { type Code, type Compiler, constant, type Expression, impossible, type Int, type Scope } from "./expression.ts"
 import { PredicateFailure } from "./failure.ts"
-import { stepsOfString } from "./limits.ts"
-import { hexPart } from "./literals.ts"
+import { MAX_INT_BITS, stepsOfString } from "./limits.ts"
 import { comprehensionNames } from "./lists.ts"
+import { hexPart } from "./literals.ts"
 import { excerpt, type Node, type NodeOf } from "./syntax.ts"
-import { BOOL, type CelType, DOUBLE, INT, STRING, isText, nameOf } from "./types.ts"
+import { BOOL, type CelType, DOUBLE, INT, isText, nameOf, STRING } from "./types.ts"
 
 type Kind = "bool" | "int" | "double" | "string" | "bytes" | "list"
 
@@ -60,6 +59,21 @@ const doubleOfText = (text: string): number => {
 }
 
 const ascii = (pattern: RegExp, change: (part: string) => string) => (text: string) => text.replaceAll(pattern, change)
+
+const DECIMAL = /^(-?\d{1,255})(?:\.(\d{1,255}))?$/
+
+/** A decimal amount times 10^decimals. Fails rather than rounds. `name` is the function, for messages. */
+const scaleAmount = (name: string, text: string, decimals: Int): bigint => {
+  const failure = (reason: string) => new PredicateFailure(`${name}(): ${reason}`)
+  const [, whole, written = ""] = DECIMAL.exec(text) ?? []
+  if (whole === undefined) throw failure("the text is not a decimal amount such as '1000.5'")
+  if (decimals < 0 || decimals > 255) throw failure(`the decimals must be from 0 to 255, but are ${decimals}`)
+  const fraction = written.replace(/0+$/, "")
+  if (fraction.length > decimals) throw failure(`${text} has more than ${decimals} decimals`)
+  const amount = BigInt(whole + fraction.padEnd(Number(decimals), "0"))
+  if (!isWithinBounds(amount)) throw failure(`the amount has more than ${MAX_INT_BITS} bits`)
+  return amount
+}
 
 const AMOUNTS: ReadonlyArray<Overload> = [
   functionOf("ether", "string", INT, (text: string) => scaleAmount("ether", text, 18)),

@@ -2,44 +2,44 @@ import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { Cause, Context, Effect, Layer, Result, type Scope } from "effect"
 import type { Action, Requirements } from "../actions/action.ts"
 import { Actions } from "../actions/actions.ts"
-import type { DefinitionInvalid } from "../actions/definition-invalid.ts"
+import type { DefinitionInvalid } from "../actions/error.ts"
 import { EventStore } from "../actions/event-store.ts"
-import { type Started, startLayer } from "../actions/started.ts"
-import { withOutbox } from "../actions/with-outbox.ts"
-import { Cluster } from "../cluster/cluster.ts"
-import { layerCluster } from "../cluster/layer.ts"
-import type { ClusterOptions } from "../cluster/options.ts"
-import { firstProblems, under } from "../model/problem.ts"
-import { Egress, type EgressPolicy, type EgressPolicyInvalid } from "../plugin/egress.ts"
-import { Plugins } from "../plugin/registry.ts"
-import { Secrets } from "../plugin/secrets.ts"
-import type { Plugin } from "../plugin/sink.ts"
-import type { StorageError } from "../storage/error.ts"
-import { closingWithin } from "../base/shutdown.ts"
-import { Storage } from "../storage/storage.ts"
+import { slotsFor } from "../actions/runner/slots.ts"
 import {
   actionsDefinition,
   actionsPlugin,
   idConflicts,
   subscriptions,
   warnOfUnreachableActions,
+  withOutbox,
 } from "../actions/sink.ts"
-import { checkDefinitions } from "../definitions/check-definitions.ts"
+import { type Started, startLayer } from "../actions/started.ts"
+import { closingWithin } from "../base/shutdown.ts"
+import { Placement } from "../cluster/advice.ts"
+import { Cluster, standalone } from "../cluster/cluster.ts"
+import type { ClusterOptions } from "../cluster/options.ts"
 import { checkConflicts } from "../definitions/check-conflicts.ts"
-import { DeadLetters } from "./dead-letters.ts"
-import { Engine } from "./engine.ts"
-import { slotsFor } from "../actions/runner/slots.ts"
-import { defaultSettings, type EngineSettings } from "./settings.ts"
+import { checkDefinitions } from "../definitions/check-definitions.ts"
 import { type Conflict, Refused } from "../definitions/error.ts"
-import { Feed } from "./feed.ts"
-import { type Health, health } from "./health.ts"
-import { runHeartbeat } from "./heartbeat-schedule.ts"
-import { FeedHub } from "../feed/hub.ts"
 import { hostDefinition, hostPlugin, isHostSink } from "../definitions/host-sink.ts"
 import type { ResourceInputs, SinkServices } from "../definitions/inputs.ts"
+import { FeedHub } from "../feed/hub.ts"
+import { firstProblems, under } from "../model/problem.ts"
+import { Egress, type EgressPolicy, type EgressPolicyInvalid } from "../plugin/egress.ts"
+import { Plugins } from "../plugin/registry.ts"
+import { Secrets } from "../plugin/secrets.ts"
+import type { Plugin } from "../plugin/sink.ts"
+import type { StorageError } from "../storage/error.ts"
+import { Storage } from "../storage/storage.ts"
+import { DeadLetters } from "./dead-letters.ts"
+import { Engine } from "./engine.ts"
+import { Feed } from "./feed.ts"
+import { health, type Health } from "./health.ts"
+import { runHeartbeat } from "./heartbeat-schedule.ts"
 import { resendRefusedLetters } from "./refused-letters.ts"
 import { Resources } from "./resources.ts"
 import { type SeedFile, Seeds } from "./seeds.ts"
+import { defaultSettings, type EngineSettings } from "./settings.ts"
 
 export type { Health }
 
@@ -73,6 +73,17 @@ export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = ne
   /** Runs once a minute while this process owns a network, those it owns are ready, and the database accepts a write. */
   readonly heartbeat?: Effect.Effect<void, unknown> | undefined
 }
+
+/** Provides `Cluster` and `Placement`. Without options nothing more is loaded, or inherited from another runtime. */
+const layerCluster = (options: ClusterOptions | undefined): Layer.Layer<never, Refused, Storage | Secrets> =>
+  options === undefined
+    ? Layer.merge(Layer.succeed(Cluster, standalone), Layer.succeed(Placement, null))
+    : Layer.effectContext(
+        Effect.flatMap(
+          Effect.promise(() => import("../cluster/join.ts")),
+          ({ join }) => join(options),
+        ),
+      )
 
 /** The running engine. */
 export class Blockwatcher extends Context.Service<

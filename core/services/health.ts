@@ -1,4 +1,4 @@
-import { Clock, Effect, Result } from "effect"
+import { Clock, Context, Effect, Result } from "effect"
 import { type MonitorFault, monitorFaults } from "../definitions/monitor-errors.ts"
 import type { NetworkState, SinkState } from "../definitions/views.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
@@ -69,3 +69,6 @@ export const health: Effect.Effect<Health, never, Engine | Storage> = Effect.gen
     storage: Result.isFailure(answer) ? answer.failure.message : null,
   }
 })
+
+/** Whether views and health leave out what other servers of a cluster know. Metrics do, or they would count it repeatedly. */
+export const ThisProcessOnly = Context.Reference("blockwatcher/ThisProcessOnly", { defaultValue: () => false })

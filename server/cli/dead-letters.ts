@@ -1,10 +1,8 @@
-import { Effect, Option } from "effect"
+import { Effect, Option, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { CommandFailed } from "./client/command-failed.ts"
-import { common, each, print, send } from "./client/command.ts"
-import { oneLine } from "./client/one-line.ts"
-import { table } from "./client/table.ts"
-import { DISCARD, DISCARD_ALL, type Letter, LIST, OFFER, REPLAY, REPLAY_ALL } from "./dead-letters/operations.ts"
+import { common, each, operation, print, send } from "./client/command.ts"
+import { oneLine, table } from "./client/table.ts"
 
 const network = Flag.String("network").pipe(Flag.withDescription("The network that the dead letters belong to."))
 const sink = Flag.String("sink").pipe(Flag.withDescription("Only dead letters for this sink."))
@@ -45,6 +43,83 @@ const isFilter = Effect.fnUntraced(function* (
   }
   return all
 })
+
+const Letter = Schema.Struct({
+  id: Schema.String,
+  network: Schema.String,
+  sink: Schema.String,
+  monitor: Schema.String,
+  matchId: Schema.String,
+  cursor: Schema.Struct({ primary: Schema.String, secondary: Schema.Int }),
+  kind: Schema.String,
+  attempts: Schema.Int,
+  reason: Schema.String,
+  createdAt: Schema.String,
+  replayable: Schema.Boolean,
+  whyNot: Schema.NullOr(Schema.String),
+})
+
+type Letter = typeof Letter.Type
+
+const LETTER = `id network sink monitor matchId cursor { primary secondary } kind attempts reason createdAt replayable whyNot`
+
+const LIST = operation(
+  `query ($network: ID!, $sink: ID, $monitor: ID, $kind: DeliveryKind, $ended: Boolean, $first: Int, $after: String) {
+    deadLetters(
+      network: $network, sink: $sink, monitor: $monitor, kind: $kind, ended: $ended, first: $first, after: $after
+    ) {
+      totalCount edges { node { ${LETTER} } } pageInfo { hasNextPage endCursor }
+    }
+  }`,
+  Schema.Struct({
+    deadLetters: Schema.Struct({
+      totalCount: Schema.Int,
+      edges: Schema.Array(Schema.Struct({ node: Letter })),
+      pageInfo: Schema.Struct({ hasNextPage: Schema.Boolean, endCursor: Schema.NullOr(Schema.String) }),
+    }),
+  }),
+)
+
+const REPLAY = operation(
+  `mutation ($id: ID!) { replayDeadLetter(id: $id) { delivered deadLetter { ${LETTER} } } }`,
+  Schema.Struct({
+    replayDeadLetter: Schema.Struct({ delivered: Schema.Boolean, deadLetter: Schema.NullOr(Letter) }),
+  }),
+)
+
+const REPLAY_ALL = operation(
+  `mutation ($network: ID!, $sink: ID, $monitor: ID, $first: Int, $after: String) {
+    replayDeadLetters(network: $network, sink: $sink, monitor: $monitor, first: $first, after: $after) {
+      delivered failed skipped whySkipped endCursor
+    }
+  }`,
+  Schema.Struct({
+    replayDeadLetters: Schema.Struct({
+      delivered: Schema.Int,
+      failed: Schema.Int,
+      skipped: Schema.Int,
+      whySkipped: Schema.Array(Schema.String),
+      endCursor: Schema.NullOr(Schema.String),
+    }),
+  }),
+)
+
+const DISCARD = operation(
+  `mutation ($id: ID!) { discardDeadLetter(id: $id) }`,
+  Schema.Struct({ discardDeadLetter: Schema.Boolean }),
+)
+
+const DISCARD_ALL = operation(
+  `mutation ($network: ID!, $sink: ID, $monitor: ID, $kind: DeliveryKind, $ended: Boolean) {
+    discardDeadLetters(network: $network, sink: $sink, monitor: $monitor, kind: $kind, ended: $ended)
+  }`,
+  Schema.Struct({ discardDeadLetters: Schema.Int }),
+)
+
+const OFFER = operation(
+  `mutation ($network: ID!, $sink: ID!) { offerRetractions(network: $network, sink: $sink) }`,
+  Schema.Struct({ offerRetractions: Schema.Int }),
+)
 
 const HEADING = ["ID", "DIED", "SINK", "MONITOR", "KIND", "AT", "ATTEMPTS", "REPLAY", "REASON"]
 

@@ -1,18 +1,17 @@
 import { join } from "node:path"
-import { Config, ConfigProvider, Effect, Layer, Option, type Scope } from "effect"
+import { Config, ConfigProvider, Effect, Layer, Option, Predicate, type Scope } from "effect"
 import { Command, Flag } from "effect/cli"
-import type { SinkEvent } from "../../core/model/sink-event.ts"
+import type { Match, SinkEvent } from "../../core/model/sink-event.ts"
 import { LogSinkWriter } from "../../plugins/sinks/log/writer.ts"
 import type { DevnetError } from "../devnet/error.ts"
-import { ReorgSchedule } from "../devnet/reorg-schedule.ts"
 import type { SimulatedOptions } from "../devnet/simulated/devnet.ts"
-import { DEVNET_URLS } from "../environment/values.ts"
 import { type EnvironmentDefaults, readEnvironment } from "../environment.ts"
+import { DEVNET_URLS } from "../environment/values.ts"
+import { ReorgSchedule } from "../http/graphiql-countdown.ts"
 import { printText } from "../logging/layer.ts"
-import { CommandFailed } from "./client/command-failed.ts"
-import { loadServer } from "./load-server.ts"
 import { packageRoot } from "../package.ts"
-import { shortLines } from "./short-lines.ts"
+import { CommandFailed } from "./client/command-failed.ts"
+import { loadServer } from "./serve.ts"
 
 /** Each run has a new chain, which makes earlier data useless, so the database is in memory by default. */
 const defaultsWith = (seeds: string): EnvironmentDefaults => ({
@@ -57,6 +56,29 @@ const startSimulated = Effect.fnUntraced(function* (
   yield* Effect.logInfo(`devnet: simulated nodes, --faults ${options.faults} --seed ${options.seed}`)
   return running
 })
+
+const WIDTH = 80
+const ID_LENGTH = 6
+
+/** One line of at most 80 characters for each match or retraction in a sink event. */
+export const shortLines = (event: SinkEvent): string => {
+  if (event.type === "retracted") return `RETRACTED ${event.match_id.slice(0, ID_LENGTH)}`
+  return (event.type === "digest" ? event.matches : [event]).map(lineOf).join("\n")
+}
+
+const lineOf = ({ id, monitor, event, alert }: Match): string => {
+  const { block, args } = event
+  const number = Predicate.hasProperty(block, "number") ? [`#${String(block.number)}`] : []
+  const status = alert === undefined ? [] : [alert.status.toUpperCase()]
+  const fields = Object.entries(Predicate.isObject(args) ? args : event).flatMap(([name, value]) =>
+    typeof value === "object" ? [] : [`${name}=${String(value).replace(/^(0x[\da-f]{4})[\da-f]{36,}$/i, "$1…")}`],
+  )
+  // Text from the chain must not control the terminal.
+  const line = [id.slice(0, ID_LENGTH), ...number, monitor.padEnd(15), ...status, ...fields]
+    .join(" ")
+    .replaceAll(/\p{C}/gu, "?")
+  return line.length > WIDTH ? `${line.slice(0, WIDTH - 1)}…` : line
+}
 
 /** Log sinks print short lines, unless the user chose a log format. */
 const shortOutput = Layer.effect(

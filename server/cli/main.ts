@@ -1,23 +1,30 @@
 import * as NodeServices from "@effect/platform-node/NodeServices"
-import { ConfigProvider, Effect, Layer } from "effect"
-import { Command } from "effect/cli"
+import { ConfigProvider, Console, Effect, Layer } from "effect"
+import { CliOutput, Command } from "effect/cli"
+import { version } from "../package.ts"
 import { actions } from "./actions.ts"
-import { check } from "./check.ts"
 import { deadLetters } from "./dead-letters.ts"
 import { devnet } from "./devnet.ts"
 import { loadDotEnv } from "./dot-env.ts"
 import { loggingLayer } from "./logging.ts"
 import { backup, downgrade, restore, vacuum } from "./maintenance.ts"
-import { version } from "../package.ts"
 import { plugin } from "./plugin.ts"
 import { recheck } from "./recheck.ts"
 import { rewind } from "./rewind.ts"
 import { runMain } from "./run-main.ts"
-import { serve } from "./serve.ts"
-import { usageLayer } from "./usage.ts"
+import { check, serve } from "./serve.ts"
 
 // Not through the log: the file can configure the log, and some commands print JSON.
 for (const warning of loadDotEnv()) console.error(`blockwatcher: ${warning}`)
+
+/** Prints usage errors with a pointer to --help. The full help text would scroll them out of view. */
+const usageLayer = Layer.succeed(CliOutput.Presenter, {
+  present: (event) => {
+    if (event._tag !== "InvalidInvocation") return CliOutput.defaultPresenter.present(event)
+    const lines = event.errors.map(({ message }) => `blockwatcher: ${message}`)
+    return Console.error([...lines, `Run ${event.commandPath.join(" ")} --help for usage.`].join("\n"))
+  },
+} satisfies CliOutput.Presenter)
 
 Command.make("blockwatcher").pipe(
   Command.withDescription("Watches chains and delivers what matches, at least once."),

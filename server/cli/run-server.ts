@@ -1,17 +1,87 @@
-import { Deferred, Effect, Layer } from "effect"
+import { Deferred, Effect, Fiber, Layer, Redacted } from "effect"
+import { longestStopMs, makeShutdown, Shutdown } from "../../core/base/shutdown.ts"
+import { shownAddress } from "../../core/storage/postgres/address.ts"
 import type { Environment } from "../environment.ts"
+import { tokenPath } from "../environment/token-file.ts"
+import type { Database } from "../environment/values.ts"
 import { GraphqlServer } from "../http.ts"
+import { isLoopback } from "../http/guard.ts"
 import { printText } from "../logging/layer.ts"
 import { StatusLine } from "../logging/status-line.ts"
-import { seedStatusLayer } from "../seeds/status.ts"
 import { followSeeds } from "../seeds.ts"
+import { seedStatusLayer } from "../seeds/status.ts"
 import type { TracingEnvironment } from "../tracing/environment.ts"
-import { banner } from "./banner.ts"
 import type { Engine } from "./engine.ts"
-import { stoppingWithin } from "./stop.ts"
 
 /** The share of the drain timeout that in-flight requests get at shutdown. */
 const REQUEST_SHARE = 0.25
+
+/** A plain timer, so that the exit does not depend on the Effect runtime. */
+const forceExit = (afterMs: number): void =>
+  void setTimeout(() => {
+    console.error(`blockwatcher did not finish within ${afterMs} ms; forcing an exit`)
+    process.exit(1)
+  }, afterMs).unref()
+
+/** Starts the countdown of the stop when the server is interrupted, and ends the process if the server overruns it. */
+const stoppingWithin = (drainTimeoutMs: number) =>
+  Effect.fnUntraced(function* <A, E, R>(server: Effect.Effect<A, E, R>) {
+    const shutdown = yield* makeShutdown(drainTimeoutMs)
+    // Forked, so that the countdown also starts while the server is in an uninterruptible write.
+    const fiber = yield* Effect.forkScoped(Effect.provideService(server, Shutdown, shutdown))
+    return yield* Effect.onInterrupt(Fiber.join(fiber), () =>
+      Effect.gen(function* () {
+        forceExit(longestStopMs(drainTimeoutMs))
+        yield* shutdown.begin
+        yield* Effect.logInfo("shutting down: finishing what is in flight (signal again to exit immediately)")
+        yield* Fiber.interrupt(fiber)
+        // Reports a defect in a finalizer.
+        yield* Fiber.join(fiber)
+      }),
+    )
+  }, Effect.scoped)
+
+/** The database's location, without credentials. */
+const locationOf = (database: Database): string => {
+  if (database.kind === "memory") return "in memory, lost on exit"
+  return database.kind === "sqlite" ? database.path : shownAddress(Redacted.value(database.url))
+}
+
+/** Shell code that expands to the token, so that the token itself is not printed. */
+const tokenInShell = (setting: Redacted.Redacted): string =>
+  tokenPath(setting) === null ? "$BLOCKWATCHER_API_TOKEN" : `$(tr -cd '[:graph:]' < "\${BLOCKWATCHER_API_TOKEN#file:}")`
+
+/** The text printed once the server is up. */
+export const banner = (input: {
+  readonly url: string
+  readonly environment: Environment
+  readonly devnet?: { readonly urls: ReadonlyArray<string>; readonly token: string }
+}): string => {
+  const { url, environment, devnet } = input
+  const { apiToken, tracing } = environment
+  const lines = [
+    "",
+    `  blockwatcher is up: open ${url} in a browser`,
+    "",
+    "  Its tabs show an overview, live matches, retractions and a new monitor.",
+    "  From a script:",
+    `    curl ${url} -H 'content-type: application/json' \\`,
+    ...(apiToken === null ? [] : [`      -H "authorization: Bearer ${tokenInShell(apiToken)}" \\`]),
+    `      -d '{"query":"{ networks { id state } }"}'`,
+    "",
+    `  data     ${locationOf(environment.database)}`,
+    `  seeds    ${environment.seedsDir ?? "none (BLOCKWATCHER_SEEDS_DIR)"}`,
+    ...(devnet === undefined ? [] : [`  devnet   ${devnet.urls.join(", ")}`, `  token    contract ${devnet.token}`]),
+    ...(tracing === null ? [] : [`  traces   ${tracing.endpoint.origin}${tracing.endpoint.pathname}`]),
+    ...(apiToken === null ? [] : ["  access   by BLOCKWATCHER_API_TOKEN"]),
+    ...(apiToken === null && !isLoopback(environment.host)
+      ? [`  access   OPEN: anyone who can reach ${environment.host} can change everything; set BLOCKWATCHER_API_TOKEN`]
+      : []),
+    "  to stop  Ctrl-C",
+    "",
+  ]
+  return lines.join("\n")
+}
 
 /**
  * Runs the engine, the seed files and the control plane until interrupted, then drains. Networks start only after the

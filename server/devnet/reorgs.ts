@@ -1,6 +1,6 @@
 import { Clock, Effect, Random } from "effect"
 import type { Address, Hex } from "viem"
-import { announceReorg } from "./reorg-schedule.ts"
+import { announceReorg } from "../http/graphiql-countdown.ts"
 import { callOf, movesOf } from "./traffic.ts"
 import type { Wallet } from "./wallet.ts"
 

@@ -20,7 +20,7 @@ import { type ExecutionContext, getFieldDef } from "graphql/execution/execute.js
 import { MAX_PAGE_SIZE } from "../../core/feed/page-size.ts"
 import { jsonSize } from "../../core/model/json-size.ts"
 import { Budget } from "./budget.ts"
-import type { GraphqlContext } from "./context.ts"
+import type { GraphqlContext } from "./builder.ts"
 import { MAX_LIST_PAGE, MAX_PAGE } from "./input.ts"
 import type { ViewKind } from "./views.ts"
 

@@ -1,5 +1,5 @@
 import type { PutOptions } from "../../core/services/resources.ts"
-import { invalid } from "./problems.ts"
+import { invalid } from "./errors.ts"
 
 type Input = { readonly [field: string]: unknown }
 

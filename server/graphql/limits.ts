@@ -12,14 +12,14 @@ import {
   TokenKind,
   typeFromAST,
 } from "graphql"
-import { buildExecutionContext } from "graphql/execution/execute.js"
 import { isAsyncIterable, type Plugin } from "graphql-yoga"
+import { buildExecutionContext } from "graphql/execution/execute.js"
 import { jsonSize } from "../../core/model/json-size.ts"
 import { isTooDeep, MAX_NESTING, tooDeep } from "../../core/model/nesting.ts"
 import { MAX_PROBLEMS, type Problem } from "../../core/model/problem.ts"
 import { MAX_RESULT_BYTES, tooComplex, tooCostly } from "./budget.ts"
 import { checkCost } from "./cost.ts"
-import { invalid } from "./problems.ts"
+import { invalid } from "./errors.ts"
 
 const MAX_TOKENS = 4000
 

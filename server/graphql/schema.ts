@@ -1,7 +1,7 @@
 import { builder } from "./builder.ts"
 import "./scalars.ts"
 import "./schema/cursor.ts"
-import "./schema/checkpoint.ts"
+import "./schema/cursor.ts"
 import "./schema/network.ts"
 import "./schema/recheck.ts"
 import "./schema/server.ts"

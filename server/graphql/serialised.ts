@@ -1,6 +1,6 @@
 import type { ExecutionArgs, ExecutionResult } from "graphql"
 import { isAsyncIterable, type Plugin } from "graphql-yoga"
-import type { GraphqlContext } from "./context.ts"
+import type { GraphqlContext } from "./builder.ts"
 
 /** Returns the next result for a transport. `take` waits for results as JSON; if it has none, ask `results`. */
 type Next = (

@@ -2,9 +2,8 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { Clock, Effect } from "effect"
-import { ReorgSchedule } from "../devnet/reorg-schedule.ts"
 import { GRAPHQL_PATH } from "../graphql/yoga.ts"
-import { COUNTDOWN, COUNTDOWN_HEADER } from "./graphiql-countdown.ts"
+import { COUNTDOWN, COUNTDOWN_HEADER, ReorgSchedule } from "./graphiql-countdown.ts"
 
 const QUERY = `# The current state. Press the run button or
 # Ctrl-Enter. The next tabs follow matches

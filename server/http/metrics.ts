@@ -2,8 +2,8 @@ import { Clock, Effect, Fiber, Metric } from "effect"
 import { PrometheusMetrics } from "effect/observability"
 import { Actions } from "../../core/actions/actions.ts"
 import { Blockwatcher } from "../../core/services/blockwatcher.ts"
+import { ThisProcessOnly } from "../../core/services/health.ts"
 import { Resources } from "../../core/services/resources.ts"
-import { ThisProcessOnly } from "../../core/services/this-process.ts"
 import { ofProcess } from "./process-metrics.ts"
 
 /** The text format of Prometheus, version 0.0.4. */

@@ -1,18 +1,17 @@
 import type { IncomingMessage } from "node:http"
 import type { Duplex } from "node:stream"
-import { type Context as EffectContext, Cause, Effect, Predicate } from "effect"
+import { Cause, type Context as EffectContext, Effect, Predicate } from "effect"
 import { type ExecutionArgs, type ExecutionResult, GraphQLError } from "graphql"
 import { CloseCode, type ConnectionInitMessage, handleProtocols, makeServer, type SubscribePayload } from "graphql-ws"
 import { isAsyncIterable } from "graphql-yoga"
 import { type WebSocket, WebSocketServer } from "ws"
 import { isTooDeep, MAX_NESTING, tooDeep } from "../../core/model/nesting.ts"
+import { isExpected, maskDefect } from "../graphql/errors.ts"
 import { refusalOf } from "../graphql/limits.ts"
 import { withSerialised } from "../graphql/serialised.ts"
 import type { Services } from "../graphql/services.ts"
-import { isExpected, maskDefect } from "../graphql/errors.ts"
 import { MAX_MESSAGE_BYTES, type Yoga } from "../graphql/yoga.ts"
 import { guard, type GuardOptions } from "./guard.ts"
-import { textFrames } from "./text-frames.ts"
 import { type TokenCheck, unauthenticated } from "./token.ts"
 
 /** A peer that has not answered by the next ping is disconnected. */
@@ -49,6 +48,27 @@ const isTooDeepToEcho = (text: string): boolean => {
   } catch {
     return false // graphql-ws reports it.
   }
+}
+
+const FINAL_TEXT = 0x81
+const LONGEST_HEADER = 10
+
+/**
+ * Encodes messages as unmasked WebSocket text frames (RFC 6455, 5.2) in one buffer. `ws` makes two writes for each
+ * message, which costs more than producing it.
+ */
+export const textFrames = (messages: ReadonlyArray<string>): Buffer => {
+  const lengths = messages.map((message) => Buffer.byteLength(message))
+  const frames = Buffer.allocUnsafe(lengths.reduce((sum, length) => sum + LONGEST_HEADER + length, 0))
+  let at = 0
+  for (const [i, length] of lengths.entries()) {
+    frames[at++] = FINAL_TEXT
+    if (length < 126) frames[at++] = length
+    else if (length < 65_536) at = frames.writeUInt16BE(length, frames.writeUInt8(126, at))
+    else at = frames.writeBigUInt64BE(BigInt(length), frames.writeUInt8(127, at))
+    at += frames.write(messages[i]!, at)
+  }
+  return frames.subarray(0, at)
 }
 
 /** Sends messages with one system call. A subscription waits while its client's buffer is full. */

@@ -6,7 +6,7 @@ import { WebSocket, WebSocketServer } from "ws"
 import type { FeedItem } from "../../core/index.ts"
 import { projectionOf } from "../../server/graphql/projection.ts"
 import { schema } from "../../server/graphql/schema.ts"
-import { textFrames } from "../../server/http/text-frames.ts"
+import { textFrames } from "../../server/http/websocket.ts"
 
 const cursor = { primary: 7, secondary: 1 }
 const common = { position: "p", network: 'a "network"' }

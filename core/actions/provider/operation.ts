@@ -1,6 +1,6 @@
 import { type Effect, Schema } from "effect"
 import type { Problem } from "../../model/problem.ts"
-import { nameProblems, refuseInvalid } from "../definition-invalid.ts"
+import { nameProblems, refuseInvalid } from "../error.ts"
 
 /**
  * The effect of repeating a call.

@@ -1,20 +1,20 @@
 import { Cause, Clock, Effect, Exit, Random, Result } from "effect"
 import { retryDelayMs } from "../../model/policy.ts"
+import { restoredAt } from "../../storage/generation.ts"
 import type { Action } from "../action.ts"
-import type { DeliveryName } from "../keys.ts"
+import { type DeliveryName, restoredKey } from "../keys.ts"
 import { describeError } from "../provider/reason.ts"
 import type { Registry, Subscribed } from "../registry.ts"
-import { LEASE_MARGIN_MS } from "../store/claim.ts"
+import { readApplied } from "../store/applied.ts"
+import { type Claimed, LEASE_MARGIN_MS } from "../store/claim.ts"
 import { type Code, extend, fail, Lost, park, retryLater, succeed } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
-import { AlreadyHandled, Overtaken, readRecords } from "../store/records.ts"
-import type { Store } from "../store/store.ts"
+import { AlreadyHandled, Overtaken, readHandled, readRecords, recordHandled } from "../store/records.ts"
+import { RUNTIME, type Store } from "../store/store.ts"
 import { commitRun, release, settleDelivery } from "./commit.ts"
 import { type Environment, execute } from "./execute.ts"
 import { type Job, shownId } from "./job.ts"
 import type { ActionMetrics, RunOutcome } from "./metrics.ts"
-import { mayRepeatCalls, parkAsRestored } from "./restored.ts"
-import { standingStep, type Step } from "./standing.ts"
 
 /** An event this deep in a chain of events is not run. */
 const CHAIN_LIMIT = 16
@@ -75,6 +75,53 @@ export const processJob = (job: Job, running: InRunner): Effect.Effect<void> =>
   )
 
 type Restore = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
+
+const RESTORED_REASON =
+  "the database was restored, and this event may have been handled after the backup; check with the providers, then retry or cancel it"
+
+/** Whether a run could repeat a call whose record was lost. Any action counts, because a run can emit events for others. */
+const mayRepeatCalls = ({ store, claimed }: Job, registry: Registry, generation: number): boolean =>
+  generation > 0 &&
+  store.name === RUNTIME &&
+  claimed.occurredAt <= restoredAt(generation) &&
+  registry.actions.values().some(({ calls }) => Object.values(calls).some(({ repeat }) => repeat !== "safe"))
+
+/** Parks a delivery once per restore, so that it runs when an operator retries it. Returns whether it did. */
+const parkAsRestored = Effect.fnUntraced(function* (job: Job, generation: number) {
+  const keys = [restoredKey(job.run.key, generation)]
+  if ((yield* job.store.read("read delivery records", (session) => readHandled(session, keys))).size > 0) return false
+  const now = yield* Clock.currentTimeMillis
+  yield* settleDelivery(job, "park a delivery", async (session) => {
+    await park(session, job.held, { code: "restored", reason: RESTORED_REASON, reader: null })
+    await recordHandled(session, keys, now)
+  })
+  yield* Effect.logWarning(`a delivery to action ${job.claimed.action} is parked: restored: ${RESTORED_REASON}`)
+  return true
+})
+
+/** What to run for a delivery, and with which payload. */
+interface Step {
+  readonly action: Action
+  readonly source: Pick<Claimed, "encoding" | "payload">
+}
+
+/** Decides what a delivery to a `whileStanding` action does. Null means nothing. */
+const standingStep = Effect.fnUntraced(function* (
+  claimed: Claimed,
+  action: Action,
+  { written, matches }: Environment,
+): Effect.fn.Return<Step | null, Error> {
+  const applied = yield* written.read("read an applied match", (session) => readApplied(session, claimed))
+  if (claimed.kind === "retracted") {
+    // Neither number is enough alone: lives start again with a new network, and keys with a new runtime database.
+    const isObsolete = applied === null || (applied.life > claimed.life! && applied.pk > claimed.pk)
+    return isObsolete ? null : { action, source: applied }
+  }
+  const state = yield* matches.state(claimed.matchId!)
+  if (state?.canonical !== true || state.life !== claimed.life) return null
+  // If an earlier life is still applied, only the record changes, which makes that life's retraction obsolete.
+  return { action: applied === null ? action : { ...action, run: () => Effect.void }, source: claimed }
+})
 
 const decide = Effect.fnUntraced(function* (
   job: Job,

@@ -11,7 +11,7 @@ import {
   Utils,
   wrap,
 } from "@mikro-orm/core"
-import { StagingRefused, TenantViolation } from "./refused.ts"
+import { StagingRefused, TenantViolation } from "../error.ts"
 import { isOwned, type TenantLimit, tenantOf } from "./tenant.ts"
 
 type ChangeSet = ReturnType<UnitOfWork["getChangeSets"]>[number]

@@ -1,9 +1,9 @@
 import { type EntityManager, FlushMode } from "@mikro-orm/core"
+import { StagingRefused } from "../error.ts"
 import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import { checkFlush } from "./check-flush.ts"
 import { type NewRow, newRows } from "./inserts.ts"
-import { StagingRefused } from "./refused.ts"
 import { checkLoaded, limitReads, type TenantLimit } from "./tenant.ts"
 
 /** Collects the writes of one run, to commit them afterwards. */

@@ -1,5 +1,5 @@
 import { type AnyEntity, type EntityManager, type EntityMetadata, Reference, Utils, wrap } from "@mikro-orm/core"
-import { TenantViolation } from "./refused.ts"
+import { TenantViolation } from "../error.ts"
 
 /** The tenant that a run is restricted to. */
 export interface TenantLimit {

@@ -1,19 +1,18 @@
 import { Effect, type Latch, Result } from "effect"
 import { backoff } from "../../base/backoff.ts"
 import type { NetworkMarks } from "../../lists/network-marks.ts"
-import { nextOf } from "../../model/cursor.ts"
+import { type Cursor, isAfter, nextOf } from "../../model/cursor.ts"
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import { untilStored } from "../../ownership/until-stored.ts"
 import { abortable } from "../../pipeline/answers.ts"
 import type { SourceError } from "../../plugin/error.ts"
 import { Plugins } from "../../plugin/registry.ts"
-import type { SourceRun } from "../../plugin/source.ts"
+import type { SourceBatch, SourceRun } from "../../plugin/source.ts"
 import { Storage } from "../../storage/storage.ts"
-import type { RunningSource } from "../running-source.ts"
+import type { RunningSource } from "../network-condition.ts"
 import { SupervisedNetwork } from "../supervised-network.ts"
 import { readPast } from "./past.ts"
 import { affectedBy, type Entries, readAgain } from "./read-again.ts"
-import { Revisions } from "./revisions.ts"
 import { Searches } from "./searches.ts"
 
 /** Reads fail while the chain reorganises, so only this many failures in a row are reported. */
@@ -41,6 +40,56 @@ const consecutiveGroups = (all: ReadonlyArray<number>, chosen: ReadonlySet<numbe
     else runs.push([seq])
   }
   return runs
+}
+
+/** Which revision of the lists a run has read its batches with. A revision is the number of an entry in their log. */
+class Revisions {
+  /** The first version of the interests with each revision. */
+  #versions = [{ version: 0, revision: 0 }]
+  /** The end of the last batch of each revision. What earlier runs have read counts as read without any entry. */
+  #batches: Array<{ readonly revision: number; upTo: Cursor }>
+
+  constructor(resume: Cursor) {
+    this.#batches = [{ revision: 0, upTo: resume }]
+  }
+
+  get published(): number {
+    return this.#versions.at(-1)!.revision
+  }
+
+  /** The revision of the last batch. Later batches have none before it. */
+  get emitted(): number {
+    return this.#batches.at(-1)!.revision
+  }
+
+  publish(version: number, revision: number): void {
+    this.#versions.push({ version, revision })
+  }
+
+  /** The revision that a version of the interests was published with. */
+  of(interests: number): number {
+    return this.#versions.findLast(({ version }) => version <= interests)?.revision ?? 0
+  }
+
+  onEmitted({ interests, upTo }: SourceBatch): void {
+    const last = this.#batches.at(-1)!
+    // A batch that only stores records may have a newer version than the ranges that were read ahead.
+    if (!isAfter(upTo, last.upTo)) return
+    while (this.#versions.length > 1 && this.#versions[1]!.version <= interests) this.#versions.shift()
+    const { revision } = this.#versions[0]!
+    if (revision === last.revision) last.upTo = upTo
+    else this.#batches.push({ revision, upTo })
+  }
+
+  /** The last primary that was emitted without an entry. */
+  lastWithout(seq: number): number {
+    return this.#batches.findLast(({ revision }) => revision < seq)!.upTo.primary
+  }
+
+  /** Keeps only what `lastWithout` needs for the entries after this one. */
+  forgetBefore(seq: number): void {
+    this.#batches = this.#batches.slice(this.#batches.findLastIndex(({ revision }) => revision <= seq))
+  }
 }
 
 /** Reads again what was emitted without the open marks, and closes those that the source has caught up with. */

@@ -5,7 +5,7 @@ import { isAlertGate } from "../../model/gate.ts"
 import { OwnedNetwork } from "../../ownership/owned-network.ts"
 import type { SourceError } from "../../plugin/error.ts"
 import type { SourceEvent } from "../../plugin/source.ts"
-import type { RunningSource } from "../running-source.ts"
+import type { RunningSource } from "../network-condition.ts"
 import { type Affected, affectedBy, readAgain } from "./read-again.ts"
 import type { Searches } from "./searches.ts"
 

@@ -8,7 +8,7 @@ import { type ActiveMonitor, interestOf } from "../../pipeline/interest-versions
 import { makeSkippedReporter } from "../../pipeline/skipped.ts"
 import { SourceUnavailable } from "../../plugin/error.ts"
 import type { Interest, SourceBatch, SourceEvent } from "../../plugin/source.ts"
-import type { RunningSource } from "../running-source.ts"
+import type { RunningSource } from "../network-condition.ts"
 import { SupervisedNetwork } from "../supervised-network.ts"
 
 /** Entries of the log of lists. */

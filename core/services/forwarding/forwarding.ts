@@ -1,14 +1,103 @@
-import { Context, Effect, Scope } from "effect"
+import { Context, Effect, FiberMap, Queue, RcMap, Scope, Stream } from "effect"
 import { Actions } from "../../actions/actions.ts"
+import type { DeliveryChange } from "../../actions/views.ts"
+import { parseDeadLetterId } from "../dead-letter-id.ts"
 import { DeadLetters } from "../dead-letters.ts"
 import { Engine } from "../engine.ts"
 import type { Health } from "../health.ts"
-import { forwardActions } from "./actions.ts"
-import { forwardDeadLetters } from "./dead-letters.ts"
+import { Forwarder, makeForwarder, QUERY_WAIT_MS } from "./forwarder.ts"
+import { takeActionChanges } from "./operations.ts"
+import * as operations from "./operations.ts"
 import { makeOwners, Owners } from "./owners.ts"
-import { makePeers, Peers } from "./peers.ts"
 import { forwardResources } from "./resources.ts"
 import { makeStatus, Status } from "./status.ts"
+
+/** As for local changes, a slow reader misses the oldest. */
+const BUFFER = { capacity: 1_024, strategy: "sliding" } as const
+
+/** How long changes are buffered for a server that has stopped asking. */
+const READER_EXPIRY = "10 seconds"
+
+/** How often to look for new members, and to ask again after a failure. */
+const CONNECT_EVERY = "1 second"
+
+/** `Actions` whose `changes` include those of all servers. Its other methods need only the database. */
+const forwardActions = Effect.gen(function* () {
+  const local = yield* Actions
+  const forwarder = yield* Forwarder
+
+  const readers = yield* RcMap.make({
+    lookup: (_reader: string) => Stream.toQueue(local.changes, BUFFER),
+    idleTimeToLive: READER_EXPIRY,
+  })
+  const take = forwarder.serve(takeActionChanges, (reader) =>
+    RcMap.get(readers, reader).pipe(
+      Effect.flatMap(Queue.takeAll),
+      // The changes end only when this server stops.
+      Effect.catch(() => Effect.interrupt),
+      Effect.scoped,
+    ),
+  )
+
+  const followOthers = Effect.fnUntraced(function* (
+    emit: (changes: Iterable<DeliveryChange>) => Effect.Effect<unknown>,
+  ) {
+    const reader = crypto.randomUUID()
+    const followers = yield* FiberMap.make<string>()
+    while (true) {
+      for (const server of yield* forwarder.reachable) {
+        const follow = take({ server }, reader).pipe(Effect.flatMap(emit), Effect.forever, Effect.ignore)
+        yield* FiberMap.run(followers, server, follow, { onlyIfMissing: true })
+      }
+      yield* Effect.sleep(CONNECT_EVERY)
+    }
+  })
+
+  // Shared, so that other servers are asked once for all subscribers, and not at all without one.
+  const remote = yield* Stream.callback<DeliveryChange>(
+    (queue) => followOthers((changes) => Queue.offerAll(queue, changes)),
+    { bufferSize: BUFFER.capacity },
+  ).pipe(Stream.share(BUFFER))
+
+  return Actions.of({ ...local, changes: Stream.merge(local.changes, remote, { haltStrategy: "left" }) })
+})
+
+/** `DeadLetters` for a whole cluster. */
+const forwardDeadLetters = Effect.gen(function* () {
+  const local = yield* DeadLetters
+  const owners = yield* Owners
+
+  const list = owners.serve(operations.deadLetters, (network, request) => local.list({ ...request, network }))
+  const replay = owners.serve(operations.replayDeadLetter, (_, id) => local.replay(id))
+  const replayAll = owners.serve(operations.replayDeadLetters, (network, { first, after, ...filter }) =>
+    local.replayAll({ ...filter, network }, first, after),
+  )
+  const discard = owners.serve(operations.discardDeadLetter, (_, id) => local.discard(id))
+  const discardAll = owners.serve(operations.discardDeadLetters, (network, filter) =>
+    local.discardAll({ ...filter, network }),
+  )
+
+  return DeadLetters.of({
+    // Without the owner, only `whyNot` can be wrong: it misses the replays in progress.
+    list: (request) =>
+      list(request.network, request).pipe(
+        Effect.timeout(QUERY_WAIT_MS),
+        Effect.catchTag(["TimeoutError", "NotOwner", "Conflict"], () => local.list(request)),
+      ),
+    replay: (id) => {
+      const key = parseDeadLetterId(id)
+      return key === null ? local.replay(id) : replay(key.network, id)
+    },
+    replayAll: (filter, first, after = null) => replayAll(filter.network, { ...filter, first, after }),
+    discard: (id) => {
+      const key = parseDeadLetterId(id)
+      return key === null ? local.discard(id) : discard(key.network, id)
+    },
+    discardAll: (filter) => discardAll(filter.network, filter),
+    offerRetractions: owners.serve(operations.offerRetractions, local.offerRetractions),
+    endReplays: local.endReplays,
+  })
+})
 
 /**
  * Wraps the services of this process, so that they answer for every network of the cluster. `Feed` needs no wrapper,
@@ -21,10 +110,10 @@ export const forwardServices = Effect.fnUntraced(
       Context.add(Actions, yield* forwardActions),
     )
     // Other servers must get answers for as long as this one owns networks.
-    yield* Scope.provide((yield* Peers).listen, (yield* Engine).scope)
+    yield* Scope.provide((yield* Forwarder).listen, (yield* Engine).scope)
     return { services, health: (yield* Status).health(localHealth) }
   },
   Effect.provideServiceEffect(Owners, makeOwners),
   Effect.provideServiceEffect(Status, makeStatus),
-  Effect.provideServiceEffect(Peers, makePeers),
+  Effect.provideServiceEffect(Forwarder, makeForwarder),
 )

@@ -4,8 +4,8 @@ import { Unreachable } from "../../cluster/error.ts"
 import type { Conflict } from "../../definitions/error.ts"
 import { NotOwner, type StorageError } from "../../storage/error.ts"
 import { Engine } from "../engine.ts"
+import { Forwarder, SEARCH_EVERY_MS } from "./forwarder.ts"
 import { findOwner, type OwnerOperation } from "./operations.ts"
-import { Peers, SEARCH_EVERY_MS } from "./peers.ts"
 
 /** How long a request waits for an owner. That covers the take-over after a crash, but not a whole lease. */
 const OWNER_WAIT_MS = 10_000
@@ -20,13 +20,13 @@ const outcomeUnknown = (network: string, what: string) =>
 
 export const makeOwners = Effect.gen(function* () {
   const engine = yield* Engine
-  const peers = yield* Peers
+  const forwarder = yield* Forwarder
 
   const roleIn = (network: string): Effect.Effect<"owner" | "moving" | "faulty" | "standby"> =>
     Effect.matchEffect(engine.supervisor(network), {
       // This server may still be starting. If no other runs the network, the local service says why it does not.
       onFailure: () =>
-        Effect.map(peers.others, (others) =>
+        Effect.map(forwarder.others, (others) =>
           engine.catalog.networks.has(network) && others.some(({ networks }) => networks.includes(network))
             ? ("standby" as const)
             : ("owner" as const),
@@ -42,14 +42,14 @@ export const makeOwners = Effect.gen(function* () {
         }),
     })
 
-  const ask = peers.serve(findOwner, (network) =>
-    Effect.map(roleIn(network), (role) => ({ server: peers.address, isMoving: role === "moving" })),
+  const ask = forwarder.serve(findOwner, (network) =>
+    Effect.map(roleIn(network), (role) => ({ server: forwarder.address, isMoving: role === "moving" })),
   )
 
   /** Finds an owner that answers. A request that was sent to a frozen one could not be repeated at the next. */
   const locate = Effect.fnUntraced(function* (network: string) {
     const role = yield* roleIn(network)
-    return yield* ask(role === "owner" ? { server: peers.address } : { ownerOf: network }, network).pipe(
+    return yield* ask(role === "owner" ? { server: forwarder.address } : { ownerOf: network }, network).pipe(
       Effect.catchTag("Unreachable", ({ reason }) => notSent(network, reason)),
     )
   })
@@ -94,8 +94,8 @@ export const makeOwners = Effect.gen(function* () {
       const lost = (network: string) =>
         operation.isAtomic
           ? notSent(network, "the network has moved")
-          : outcomeUnknown(network, `server ${peers.address} lost network "${network}" during the request`)
-      const call = peers.serve(
+          : outcomeUnknown(network, `server ${forwarder.address} lost network "${network}" during the request`)
+      const call = forwarder.serve(
         {
           ...operation,
           input: Schema.Tuple([Schema.String, operation.input]),

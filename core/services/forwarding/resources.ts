@@ -2,9 +2,9 @@ import { Context, Effect } from "effect"
 import { Engine } from "../engine.ts"
 import { type PutOptions, Resources } from "../resources.ts"
 import { Seeds } from "../seeds.ts"
+import { Forwarder } from "./forwarder.ts"
 import * as operations from "./operations.ts"
 import { Owners } from "./owners.ts"
-import { Peers } from "./peers.ts"
 import { Status } from "./status.ts"
 
 /** How long a change waits for a server to apply it. One that takes longer reads it from the database by itself. */
@@ -22,11 +22,11 @@ export const forwardResources = Effect.gen(function* () {
   const local = yield* Resources
   const seeds = yield* Seeds
   const engine = yield* Engine
-  const peers = yield* Peers
+  const forwarder = yield* Forwarder
   const owners = yield* Owners
   const status = yield* Status
 
-  const apply = peers.serve(
+  const apply = forwarder.serve(
     operations.applyChanges,
     Effect.fnUntraced(function* (restart) {
       yield* engine.sync
@@ -36,7 +36,7 @@ export const forwardResources = Effect.gen(function* () {
 
   /** Not only on the owner: the next query may go to any server, and any may be the next owner. */
   const applyEverywhere = Effect.fnUntraced(function* (restart: Restart) {
-    const others = (yield* peers.reachable).map((server) => apply({ server }, restart))
+    const others = (yield* forwarder.reachable).map((server) => apply({ server }, restart))
     yield* Effect.all([engine.sync, ...others], { concurrency: "unbounded", mode: "result" })
   }, Effect.timeoutOption(APPLY_WAIT))
 

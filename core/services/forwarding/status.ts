@@ -3,11 +3,10 @@ import type { Server } from "../../cluster/cluster.ts"
 import { monitorFaults } from "../../definitions/monitor-errors.ts"
 import type { MonitorView, NetworkView, SinkView } from "../../definitions/views.ts"
 import { Engine } from "../engine.ts"
-import { type Health, networkHealth } from "../health.ts"
-import { ThisProcessOnly } from "../this-process.ts"
+import { type Health, networkHealth, ThisProcessOnly } from "../health.ts"
 import { activityView, monitorView, sinkActivity } from "../views-of.ts"
+import { Forwarder, QUERY_WAIT_MS, SEARCH_EVERY_MS } from "./forwarder.ts"
 import { type NetworkReport, report } from "./operations.ts"
-import { Peers, QUERY_WAIT_MS, SEARCH_EVERY_MS } from "./peers.ts"
 
 /** Below the default timeout of a Kubernetes probe, so that a frozen server does not get the others restarted. */
 const HEALTH_WAIT_MS = 750
@@ -44,7 +43,7 @@ class Reports {
 
 export const makeStatus = Effect.gen(function* () {
   const engine = yield* Engine
-  const peers = yield* Peers
+  const forwarder = yield* Forwarder
   const { catalog, sinks } = engine
   /** Networks that had no owner for a whole query. Further queries do not wait for one. */
   const ownerless = new Set<string>()
@@ -55,7 +54,7 @@ export const makeStatus = Effect.gen(function* () {
       Effect.match({ onSuccess: ({ owner }) => owner.epoch, onFailure: () => 0 }),
     )
 
-  const ask = peers.serve(
+  const ask = forwarder.serve(
     report,
     Effect.fnUntraced(function* ({ networks: ids, withMonitors }) {
       const monitors = Map.groupBy(withMonitors ? catalog.monitors.values() : [], (m) => m.stored.definition.network)
@@ -83,7 +82,7 @@ export const makeStatus = Effect.gen(function* () {
   const gather = Effect.fnUntraced(function* (ids: Iterable<string>, withMonitors: boolean, waitMs = QUERY_WAIT_MS) {
     const reports = new Reports()
     if (yield* ThisProcessOnly) return reports
-    const servers = [peers.address, ...(yield* peers.reachable)]
+    const servers = [forwarder.address, ...(yield* forwarder.reachable)]
     const wanted = [...new Set(ids)]
     const awaited = () =>
       wanted.filter((id) => !reports.networks.has(id) && !ownerless.has(id) && engine.activity(id) !== undefined)
@@ -98,7 +97,7 @@ export const makeStatus = Effect.gen(function* () {
       yield* askAll(wanted)
       while (awaited().length > 0) yield* Effect.delay(askAll(awaited()), SEARCH_EVERY_MS)
     }).pipe(Effect.timeoutOption(waitMs))
-    reports.others = yield* peers.others
+    reports.others = yield* forwarder.others
     for (const id of awaited()) ownerless.add(id)
     for (const id of ownerless) if (reports.networks.has(id) || !catalog.networks.has(id)) ownerless.delete(id)
     return reports

@@ -1,17 +1,40 @@
 import { Effect, Option, Schedule, Stream } from "effect"
+import type { MonitorEntry } from "../../definitions/catalog.ts"
+import { Conflict, Refused } from "../../definitions/error.ts"
 import { nextOf } from "../../model/cursor.ts"
+import type { Problem } from "../../model/problem.ts"
+import type { RunningSource } from "../../network/network-condition.ts"
+import type { Supervisor } from "../../network/supervisor.ts"
 import { withReadOnlyAnswers } from "../../pipeline/answers.ts"
 import { skippedOfMonitor } from "../../pipeline/skipped.ts"
 import type { Answers } from "../../plugin/answers.ts"
 import type { LateBatch, RecheckedPiece } from "../../plugin/source.ts"
+import type { FeedState } from "../../storage/feed-item.ts"
 import { Storage } from "../../storage/storage.ts"
 import { Engine } from "../engine.ts"
-import { Conflict, Refused } from "../../definitions/error.ts"
-import type { RunningSource } from "../../network/running-source.ts"
-import type { Supervisor } from "../../network/supervisor.ts"
-import { rangeProblems, type RecheckRange } from "./range.ts"
-import { reachOf } from "./reach.ts"
 import { RecheckProgress } from "./report.ts"
+
+/** Either the `last` primaries (blocks) that were read, or `from` to `to`, both included. `to` defaults to the last one read. */
+export interface RecheckRange {
+  readonly last?: number
+  readonly from?: number
+  readonly to?: number
+}
+
+const below = (path: string, value: number | undefined, minimum: number): ReadonlyArray<Problem> =>
+  value === undefined || (Number.isSafeInteger(value) && value >= minimum)
+    ? []
+    : [{ path, message: `is ${value}; expected a whole number of at least ${minimum}` }]
+
+const rangeProblems = ({ last, from, to }: RecheckRange): ReadonlyArray<Problem> => {
+  const isOneForm = last === undefined ? from !== undefined : from === undefined && to === undefined
+  return [
+    ...(isOneForm ? [] : [{ path: "", message: "give either last, or from with an optional to" }]),
+    ...below("last", last, 1),
+    ...below("from", from, 0),
+    ...below("to", to, from ?? 0),
+  ]
+}
 
 /** How long to wait for a source that is starting, for example after a reorganisation. */
 const SOURCE_WAIT = "10 seconds"
@@ -105,6 +128,38 @@ const applyNewRecords = Effect.fnUntraced(function* (supervisor: Supervisor, pro
   const reason = "these blocks were read without contracts that this recheck discovered; recheck them too"
   progress.addUnchecked({ from: progress.to + 1, to: lastRead(running), monitor: null, reason })
 })
+
+/** How far back a monitor can be rechecked without delivering anything twice. */
+export interface Reach {
+  readonly monitor: string
+  /** The first primary that the monitor watched. */
+  readonly watchedFrom: number
+  /** The first primary that can be checked. */
+  readonly from: number
+  /** Why the primaries from `watchedFrom` up to `from` cannot be checked. */
+  readonly reason: string
+}
+
+const PRUNED =
+  "the stored matches of these blocks may have been pruned, so a missed match cannot be told from a delivered one; a larger journal depth keeps them longer"
+
+const PRUNED_WINDOWS =
+  "earlier windows of its max_once gate may have been pruned, so a missed match cannot be told from one that the gate discarded"
+
+/**
+ * A match's row stays while the journal or the feed holds it. What a gate held or discarded is known only within the journal.
+ *
+ * @param journalFrom nothing was pruned from this primary on
+ */
+const reachOf = ({ stored, effectiveFrom }: MonitorEntry, journalFrom: number, trims: FeedState["trims"]): Reach => {
+  const { id: monitor, gate } = stored.definition
+  const watchedFrom = effectiveFrom === null ? Infinity : nextOf(effectiveFrom)
+  const isInFeed = gate == null && !trims.some((trim) => trim.monitor === monitor && trim.kind === "match")
+  if (isInFeed || watchedFrom >= journalFrom) return { monitor, watchedFrom, from: watchedFrom, reason: PRUNED }
+  return gate?.type !== "max_once"
+    ? { monitor, watchedFrom, from: journalFrom, reason: PRUNED }
+    : { monitor, watchedFrom, from: Infinity, reason: PRUNED_WINDOWS }
+}
 
 /** Makes the function that reads a range of a network again and delivers what was missed. */
 export const makeRecheck = Effect.fnUntraced(function* () {

@@ -2,7 +2,7 @@ import { Console, Effect, Option, type Schema } from "effect"
 import { Flag } from "effect/cli"
 import { readAddress } from "./address.ts"
 import { CommandFailed } from "./command-failed.ts"
-import { oneLine } from "./one-line.ts"
+import { oneLine } from "./table.ts"
 
 /** The flags of every command that calls a running server. */
 export const common = {

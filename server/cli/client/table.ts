@@ -1,4 +1,5 @@
-import { oneLine } from "./one-line.ts"
+/** Replaces control characters with spaces. Reasons quote receivers, which must not control the terminal. */
+export const oneLine = (text: string): string => text.replace(/[\p{Cc}\p{Cf}\u2028\u2029]+/gu, " ")
 
 /** Aligns columns under a heading. The last column is not padded. */
 export const table = (heading: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<string>>): string => {

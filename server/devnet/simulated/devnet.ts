@@ -1,7 +1,7 @@
 import { Clock, Effect, Random as EffectRandom, type Scope } from "effect"
 import type { Address } from "viem"
+import { announceReorg } from "../../http/graphiql-countdown.ts"
 import { DevnetError } from "../error.ts"
-import { announceReorg } from "../reorg-schedule.ts"
 import { TOKEN_ADDRESS } from "../token.ts"
 import { movesOf } from "../traffic.ts"
 import { FAULT_KINDS } from "./catalog.ts"

@@ -1,7 +1,8 @@
 import { type Cursor, MAX_SECONDARY } from "../../../core/model/cursor.ts"
+import type { CheckpointView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
+import { invalid } from "../errors.ts"
 import { blockNumber } from "../input.ts"
-import { invalid } from "../problems.ts"
 
 export const CursorType = builder.objectRef<Cursor>("Cursor").implement({
   description: "An event's position in its source. Cursors are ordered by `primary`, then by `secondary`.",
@@ -34,3 +35,14 @@ export const toCursor = (
   }
   return { primary: blockNumber(`${path}.primary`, primary), secondary: secondary ?? MAX_SECONDARY }
 }
+
+export const CheckpointType = builder.objectRef<CheckpointView>("Checkpoint").implement({
+  description:
+    "How far a network has finished: everything at or before this cursor is delivered, a dead letter, or in a " +
+    "durable buffer.",
+  fields: (t) => ({
+    network: t.exposeID("network", { description: "The network's id." }),
+    cursor: t.field({ type: CursorType, description: "The position.", resolve: (checkpoint) => checkpoint.cursor }),
+    updatedAt: t.expose("updatedAt", { type: "DateTime", description: "When it was written." }),
+  }),
+})

@@ -1,9 +1,9 @@
 import { Effect } from "effect"
 import { type DeadLetterReplay, DeadLetters, type ReplayCounts } from "../../../core/services/dead-letters.ts"
 import { builder } from "../builder.ts"
+import { invalid } from "../errors.ts"
 import { defined } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
-import { invalid } from "../problems.ts"
 import { DeadLetterType, DeliveryKindType, ENDED, kindFilter } from "./dead-letter.ts"
 
 const DeadLetterReplayType = builder.objectRef<DeadLetterReplay>("DeadLetterReplay").implement({

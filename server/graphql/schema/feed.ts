@@ -6,13 +6,11 @@ import {
   type MatchEmitted,
   type MatchRetracted,
 } from "../../../core/services/feed.ts"
-import { builder } from "../builder.ts"
-import type { GraphqlContext } from "../context.ts"
+import { builder, type GraphqlContext } from "../builder.ts"
 import { defined } from "../input.ts"
 import { subscribe } from "../run.ts"
 import type { SharedEvent } from "../shared-results.ts"
-import { CheckpointType } from "./checkpoint.ts"
-import { CursorType } from "./cursor.ts"
+import { CheckpointType, CursorType } from "./cursor.ts"
 import { MatchType } from "./match.ts"
 
 const FeedItemType = builder.interfaceRef<FeedItem>("FeedItem").implement({

@@ -3,8 +3,7 @@ import { type NetworkState, Resources } from "../../../core/services/resources.t
 import { builder } from "../builder.ts"
 import { toDefinition, toPutOptions } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
-import { CheckpointType } from "./checkpoint.ts"
-import { CursorInput, CursorType, toCursor } from "./cursor.ts"
+import { CheckpointType, CursorInput, CursorType, toCursor } from "./cursor.ts"
 import { MonitorType, NetworkType } from "./refs.ts"
 
 const states = {

@@ -1,11 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { makeLeader } from "../../../core/cluster/leader.ts"
-import { Claim, type Move } from "../../../core/cluster/messages.ts"
-import { Parts } from "../../../core/cluster/parts.ts"
-import { memberOf } from "../../../core/cluster/peers.ts"
 import { FITNESS } from "../../../core/cluster/advice.ts"
+import { makeLeader } from "../../../core/cluster/leader.ts"
+import { Parts } from "../../../core/cluster/local-server.ts"
+import { Claim, type Move } from "../../../core/cluster/messages.ts"
+import { memberOf } from "../../../core/cluster/peers.ts"
 import { makeHolder } from "../../../core/storage/holder.ts"
 
 /**

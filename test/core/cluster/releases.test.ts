@@ -10,19 +10,18 @@ import { createInterface } from "node:readline"
 import { connect, createServer, type TLSSocket } from "node:tls"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Redacted } from "effect"
-import { Cluster, standalone } from "../../../core/cluster/cluster.ts"
-import { makeServerHolder } from "../../../core/cluster/holder.ts"
-import { PRESENCE_MS } from "../../../core/cluster/leases.ts"
-import * as messages from "../../../core/cluster/messages.ts"
 import { FITNESS } from "../../../core/cluster/advice.ts"
+import { Cluster, standalone } from "../../../core/cluster/cluster.ts"
+import { makeServerHolder, PRESENCE_MS } from "../../../core/cluster/leases.ts"
+import * as messages from "../../../core/cluster/messages.ts"
 import { makeTransport } from "../../../core/cluster/transport.ts"
 import { Catalog } from "../../../core/definitions/catalog.ts"
 import { Conflict } from "../../../core/definitions/error.ts"
 import type { Supervisor } from "../../../core/network/supervisor.ts"
 import { Engine } from "../../../core/services/engine.ts"
+import { Forwarder, makeForwarder } from "../../../core/services/forwarding/forwarder.ts"
 import * as operations from "../../../core/services/forwarding/operations.ts"
 import { makeOwners } from "../../../core/services/forwarding/owners.ts"
-import { makePeers, Peers } from "../../../core/services/forwarding/peers.ts"
 import { lockPresence } from "../../../core/storage/cluster/leases.ts"
 import { clusterMessages } from "../../released/cluster-messages.ts"
 import { isSince, recorded, RELEASES } from "../../released/releases.ts"
@@ -119,7 +118,7 @@ describe("a server of another release", () => {
   it.effect("can forward an operation to the owner of a network", () =>
     Effect.gen(function* () {
       const handlers = new Map<string, (body: unknown) => Effect.Effect<unknown>>()
-      const peers = yield* Effect.provideService(makePeers, Cluster, {
+      const forwarder = yield* Effect.provideService(makeForwarder, Cluster, {
         ...standalone,
         handle: (topic, handler) => Effect.sync(() => void handlers.set(topic, handler)),
       })
@@ -127,13 +126,13 @@ describe("a server of another release", () => {
       const engine = { catalog: new Catalog(), sync: Effect.void, supervisor: () => Effect.succeed(supervisor) }
       const owners = yield* Effect.provide(makeOwners, [
         Layer.succeed(Engine, engine as unknown as Engine["Service"]),
-        Layer.succeed(Peers, peers),
+        Layer.succeed(Forwarder, forwarder),
       ])
       owners.serve(operations.offerRetractions, (network, sink) => {
         if (sink === "crashing") return Effect.die("a defect")
         return sink === "sink" ? Effect.succeed(1) : Effect.fail(new Conflict({ reason: network }))
       })
-      yield* peers.listen
+      yield* forwarder.listen
       for (const [operation, sink, expected] of [
         ["offerRetractions", "sink", { _tag: "Done", output: 1 }],
         ["offerRetractions", "other", { _tag: "Failed", error: { _tag: "Conflict", reason: "net" } }],

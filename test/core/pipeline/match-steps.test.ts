@@ -1,6 +1,6 @@
 import { assert, describe, it } from "vitest"
 import { endOf, isAfter } from "../../../core/model/cursor.ts"
-import { matchInSteps } from "../../../core/pipeline/match-steps.ts"
+import { matchInSteps } from "../../../core/pipeline/chunks.ts"
 import type { SourceEvent } from "../../../core/plugin/source.ts"
 import type { NewMatch } from "../../../core/storage/storage.ts"
 import { at, match } from "../storage/builders.ts"

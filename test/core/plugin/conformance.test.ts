@@ -5,7 +5,7 @@ import {
   ConformanceFailure,
   sinkConformance,
   sourceConformance,
-} from "../../../core/plugin/conformance.ts"
+} from "../../../core/plugin/index.ts"
 import { denyAll } from "../../../core/plugin/conformance/check.ts"
 import { Egress } from "../../../core/plugin/egress.ts"
 import { Permanent, PluginRefused, SourceUnavailable, Transient } from "../../../core/plugin/error.ts"

@@ -9,9 +9,9 @@ import type { NetworkView } from "../../../core/definitions/views.ts"
 import { NetworkCondition } from "../../../core/network/network-condition.ts"
 import type { Supervisor } from "../../../core/network/supervisor.ts"
 import { Engine } from "../../../core/services/engine.ts"
+import { Forwarder, makeForwarder } from "../../../core/services/forwarding/forwarder.ts"
 import { discardDeadLetter, offerRetractions } from "../../../core/services/forwarding/operations.ts"
 import { makeOwners } from "../../../core/services/forwarding/owners.ts"
-import { makePeers, Peers } from "../../../core/services/forwarding/peers.ts"
 import { makeStatus } from "../../../core/services/forwarding/status.ts"
 import { NotOwner } from "../../../core/storage/error.ts"
 
@@ -39,7 +39,7 @@ const setUp = Effect.gen(function* () {
   }
 
   const start = Effect.fnUntraced(function* (address: string) {
-    const peers = yield* Effect.provideService(makePeers, Cluster, {
+    const forwarder = yield* Effect.provideService(makeForwarder, Cluster, {
       ...(yield* Cluster),
       address,
       servers,
@@ -60,10 +60,10 @@ const setUp = Effect.gen(function* () {
       supervisor: () =>
         Effect.succeed({ tenure, activity: () => activity, isMoving: () => state.isMoving } as unknown as Supervisor),
     })
-    yield* peers.listen
+    yield* forwarder.listen
     return yield* Effect.all({ owners: makeOwners, status: makeStatus }).pipe(
       Effect.provide(engine),
-      Effect.provideService(Peers, peers),
+      Effect.provideService(Forwarder, forwarder),
     )
   })
   const all = { a: yield* start("a"), b: yield* start("b"), c: yield* start("c") }

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest"
 import { Effect, Layer } from "effect"
-import { sourceConformance } from "../../../../core/plugin/conformance.ts"
+import { sourceConformance } from "../../../../core/plugin/index.ts"
 import { Secrets } from "../../../../core/plugin/secrets.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"

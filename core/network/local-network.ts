@@ -1,7 +1,7 @@
 import { Clock, Effect, Latch } from "effect"
-import { FITNESS, type LocalNetwork } from "../../cluster/advice.ts"
-import { type Readiness, readinessOf } from "../readiness.ts"
-import { SupervisedNetwork } from "../supervised-network.ts"
+import { FITNESS, type LocalNetwork } from "../cluster/advice.ts"
+import { type Readiness, readinessOf } from "./readiness.ts"
+import { SupervisedNetwork } from "./supervised-network.ts"
 
 /** How long a server avoids a network whose source was FAILED on it, unless the network's definition changes. */
 const AVOID_FAILED_MS = 3_600_000

@@ -28,7 +28,7 @@ const answerOf = <A, E>({ output, error }: Pick<Operation<unknown, A, E>, "outpu
     ]),
   )
 
-export const makePeers = Effect.gen(function* () {
+export const makeForwarder = Effect.gen(function* () {
   const cluster = yield* Cluster
   const address = cluster.address!
   const handlers = new Map<string, (input: unknown) => Effect.Effect<unknown, Schema.SchemaError>>()
@@ -104,4 +104,6 @@ export const makePeers = Effect.gen(function* () {
 })
 
 /** Typed requests between the servers of a cluster. */
-export class Peers extends Context.Service<Peers, Effect.Success<typeof makePeers>>()("blockwatcher/Peers") {}
+export class Forwarder extends Context.Service<Forwarder, Effect.Success<typeof makeForwarder>>()(
+  "blockwatcher/Forwarder",
+) {}
