@@ -43,7 +43,7 @@ import { earlyTraces, untilLateTrace } from "./reading/traces/reads.ts"
 import { Factories } from "./routing/factories.ts"
 import { type Routing, routingOf } from "./routing/routing.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
-import type { Nodes, RpcNode } from "./rpc/nodes.ts"
+import type { RpcNode } from "./rpc/nodes.ts"
 import type { Selector } from "./selectors/selector.ts"
 import { EarlySamples } from "./state/early-samples.ts"
 import { Sampler } from "./state/sampler.ts"
@@ -66,7 +66,6 @@ const idle: Step = { _tag: "Idle", error: null }
 
 interface FollowerParts {
   readonly chain: Chain
-  readonly nodes: Nodes
   readonly config: Config
   readonly announcements: HeadAnnouncements
   readonly watch: LagWatch
@@ -79,7 +78,6 @@ interface FollowerParts {
 /** Follows the chain for one run. Each `step` polls the head, checks for a reorganisation and emits the next blocks. */
 export class Follower {
   readonly #chain: Chain
-  readonly #nodes: Nodes
   readonly #config: Config
   readonly #announcements: HeadAnnouncements
   readonly #run: SourceRun<Selector>
@@ -111,21 +109,22 @@ export class Follower {
   /** Whether every confirmed block was read, and the node has them all. */
   #isCaughtUp = false
 
-  constructor({ chain, nodes, config, announcements, watch, ahead, background, code, run }: FollowerParts) {
+  constructor({ chain, config, announcements, watch, ahead, background, code, run }: FollowerParts) {
     this.#chain = chain
-    this.#nodes = nodes
     this.#config = config
     this.#announcements = announcements
     this.#run = run
     this.#factories = new Factories(run.resume.records.filter(({ key }) => key !== KNOWN_TAGS && key !== DEFERRED))
     const start = run.resume.start ?? startOf(0)
-    this.#past = new FactoryPast(chain, nodes, this.#factories, start, config.requests_per_second)
+    this.#past = new FactoryPast(chain, this.#factories, start)
     this.#routing = Effect.tap(routingOf(run.interests, this.#factories), (routing) =>
       Effect.sync(() => chain.readCheck.track(routing)),
     )
     // Keep a hash for every block whose matches can still be retracted.
     this.#known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
-    this.#confirmations = new Confirmations(config.confirmations, nodes, run.resume.records, (id) => this.#record(id))
+    this.#confirmations = new Confirmations(config.confirmations, chain.nodes, run.resume.records, (id) =>
+      this.#record(id),
+    )
     this.#poller = new HeadPoller(chain, config, announcements, this.#confirmations)
     this.#sampler = new Sampler(chain)
     this.#firstSeen = new FirstSeen(chain, config.poll_interval_ms, [
@@ -133,10 +132,9 @@ export class Follower {
       new EarlySamples(chain, this.#sampler, background),
       earlyReads(chain, run.interests, this.#factories, background),
     ])
-    this.agreement = new Agreement(chain, nodes, this.#known, watch.pace, config.poll_interval_ms)
+    this.agreement = new Agreement(chain, this.#known, watch.pace, config.poll_interval_ms)
     this.#forks = new ForkDetector({
       chain,
-      nodes,
       known: this.#known,
       agreement: this.agreement,
       pause: this.#poller.pause,
@@ -171,7 +169,7 @@ export class Follower {
     }
     const poll = yield* this.#poller.poll(this.#next, yield* this.#routing)
     const { latest, by, target } = poll
-    if (latest.number > this.#highest + NEAR_BLOCKS) yield* proveHead(this.#chain, this.#nodes, by, latest)
+    if (latest.number > this.#highest + NEAR_BLOCKS) yield* proveHead(this.#chain, by, latest)
     const prove = this.#prove(by, latest)
     this.agreement.polled(by, latest)
     yield* this.#reportHead(latest)
@@ -278,7 +276,7 @@ export class Follower {
     return Effect.suspend(() => {
       const count = Math.max(0, Math.min(NEAR_BATCH, latest.number - this.#next))
       const below = Array.from({ length: count }, (_, i) => this.#next + i)
-      return proveHead(this.#chain, this.#nodes, by, latest, below)
+      return proveHead(this.#chain, by, latest, below)
     }).pipe(
       Effect.ensuring(
         Effect.sync(() => {

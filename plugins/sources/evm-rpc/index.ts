@@ -38,24 +38,24 @@ export default SourcePlugin.make({
     const { nodes: endpoints, socket } = yield* resolveEndpoints(config)
     const clients = makeClients(egress, endpoints, config.requests_per_second)
     const nodes = yield* makeNodes(clients, config.chain_id, config.max_block_range)
-    const chain = makeChain(nodes)
+    const chain = makeChain(nodes, config.requests_per_second)
     const chainWith = (answers: Answers = chain.answers) => ({ ...chain, answers })
     const announcements = new HeadAnnouncements()
     const rereads = new Rereads()
-    const code = new CodeCheck(nodes, config.chain_id, config.requests_per_second)
+    const code = new CodeCheck(chain, config.chain_id)
     const readCheck = new ReadCheck(nodes)
     const subscription =
       socket === null ? Effect.never : followSubscription(egress, socket, config.chain_id, headListener(announcements))
     // The socket opens with the first run and stays open between runs.
     const subscribe = yield* Effect.cached(Effect.forkIn(subscription, yield* Effect.scope))
     return {
-      start: resolveStart(chain, nodes, config),
+      start: resolveStart(chain, config),
       configuredStart: configuredStart(config),
       reusable: true,
       run: Effect.fnUntraced(function* (run) {
         const subscribed = yield* subscribe
         const outcome = yield* Effect.raceFirst(
-          runChain({ ...chainWith(run.answers), readCheck }, nodes, config, announcements, rereads, code, run),
+          runChain({ ...chainWith(run.answers), readCheck }, config, announcements, rereads, code, run),
           Fiber.join(subscribed),
         )
         yield* warnOfReplacedChain(run, outcome)
@@ -63,9 +63,9 @@ export default SourcePlugin.make({
         return outcome
       }),
       blockAt: (number, end) => readBlockTime(chain, number, end),
-      scan: (range) => rereads.afterDeferrals(range, scanChain(chainWith(range.answers), nodes, config, range)),
+      scan: (range) => rereads.afterDeferrals(range, scanChain(chainWith(range.answers), config, range)),
       fingerprint,
-      recheck: (request) => rereads.afterDeferrals(request, recheckChain(chainWith(request.answers), nodes, request)),
+      recheck: (request) => rereads.afterDeferrals(request, recheckChain(chainWith(request.answers), request)),
     }
   }),
 })

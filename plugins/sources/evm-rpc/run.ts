@@ -1,4 +1,4 @@
-import { Effect, FiberSet, Result, type Scope } from "effect"
+import { Effect, FiberSet, type Scope } from "effect"
 import type { SourceOutcome, SourceRefused, SourceRun } from "../../../core/plugin/index.ts"
 import type { Config } from "./config.ts"
 import type { Rereads } from "./deferred/rereads.ts"
@@ -9,8 +9,8 @@ import { BackgroundReads } from "./reading/background-reads.ts"
 import type { Chain } from "./reading/chain.ts"
 import type { CodeCheck } from "./reading/code-check.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
-import { waitAfter } from "./rpc/backoff.ts"
-import type { Nodes } from "./rpc/nodes.ts"
+import { retryRpc } from "./rpc/backoff.ts"
+import type { RpcFailure } from "./rpc/errors.ts"
 import { OnSlowFailover } from "./rpc/slow-failover.ts"
 import type { Selector } from "./selectors/selector.ts"
 
@@ -20,7 +20,6 @@ const SILENT_FAILURES = 3
 /** Follows the chain after `resume` until a reorganisation replaces emitted blocks. Reports and retries RPC failures. */
 export const runChain = Effect.fnUntraced(function* (
   chain: Chain,
-  nodes: Nodes,
   config: Config,
   announcements: HeadAnnouncements,
   rereads: Rereads,
@@ -29,11 +28,11 @@ export const runChain = Effect.fnUntraced(function* (
 ): Effect.fn.Return<SourceOutcome, SourceRefused, Scope.Scope> {
   announcements.runBegins()
   chain.readCheck.begin(run.report)
-  const watch = yield* makeLagWatch(chain, nodes, config.poll_interval_ms)
-  const ahead = new RangesAhead(chain, nodes, yield* Effect.scope, config.requests_per_second)
+  const watch = yield* makeLagWatch(chain, config.poll_interval_ms)
+  const ahead = new RangesAhead(chain, yield* Effect.scope)
   const fibers = yield* FiberSet.make<void, never>()
-  const background = new BackgroundReads(fibers, config.requests_per_second)
-  const follower = new Follower({ chain, nodes, config, announcements, watch, ahead, background, code, run })
+  const background = new BackgroundReads(chain, fibers)
+  const follower = new Follower({ chain, config, announcements, watch, ahead, background, code, run })
   yield* follower.deferrals.resume
   yield* rereads.follow(follower.deferrals)
   let reported: string | null = null
@@ -46,20 +45,13 @@ export const runChain = Effect.fnUntraced(function* (
       reported = error
       return run.trouble(error)
     })
+  const onFailure = (failure: RpcFailure | SourceRefused, failures: number) => {
+    if (failure._tag === "SourceRefused") return Effect.fail(failure)
+    return failure.kind !== "missing" || failures >= SILENT_FAILURES ? report(failure.reason) : Effect.void
+  }
   const follow = Effect.gen(function* () {
-    let failures = 0
     for (;;) {
-      const result = yield* Effect.result(follower.step)
-      if (Result.isFailure(result)) {
-        const { failure } = result
-        if (failure._tag === "SourceRefused") return yield* failure
-        failures++
-        if (failure.kind !== "missing" || failures >= SILENT_FAILURES) yield* report(failure.reason)
-        yield* Effect.sleep(waitAfter(failures, failure.retryAfterMs))
-        continue
-      }
-      const step = result.success
-      failures = 0
+      const step = yield* retryRpc(follower.step, onFailure)
       code.wake()
       // After the step, whose samples make a trial needless.
       yield* background.fork(chain.readCheck.tryDue)

@@ -21,7 +21,6 @@ import { Factories } from "./routing/factories.ts"
 import { routingOf } from "./routing/routing.ts"
 import { waitAfter } from "./rpc/backoff.ts"
 import { type RpcFailure, unavailable } from "./rpc/errors.ts"
-import type { Nodes } from "./rpc/nodes.ts"
 import type { Selector } from "./selectors/selector.ts"
 import { Sampler } from "./state/sampler.ts"
 
@@ -44,24 +43,18 @@ interface Range {
  * Reads an inclusive range in order, with a few retries if the chain reorganises meanwhile. Fails if the range is not
  * mined yet, the nodes stay unavailable, or blocks that were already yielded are replaced.
  */
-export const scanChain = (
-  chain: Chain,
-  nodes: Nodes,
-  config: Config,
-  range: Range,
-): Stream.Stream<SourceBatch, SourceError> =>
-  Stream.unwrap(Effect.map(Effect.scope, (scope) => scanOnce(chain, nodes, config, range, scope)))
+export const scanChain = (chain: Chain, config: Config, range: Range): Stream.Stream<SourceBatch, SourceError> =>
+  Stream.unwrap(Effect.map(Effect.scope, (scope) => scanOnce(chain, config, range, scope)))
 
 const scanOnce = (
   chain: Chain,
-  nodes: Nodes,
   config: Config,
   range: Range,
   scope: Scope.Scope,
 ): Stream.Stream<SourceBatch, SourceError> => {
   const factories = new Factories(range.records)
   const routing = routingOf(Effect.succeed(range.interests), factories)
-  const ahead = new RangesAhead(chain, nodes, scope, config.requests_per_second)
+  const ahead = new RangesAhead(chain, scope)
   const sampler = new Sampler(chain, range.sampleEnd === true ? range.to : null)
   let at = range.from
   /** The last block that was yielded. */
@@ -103,7 +96,7 @@ const scanOnce = (
     const before = startOf(range.from)
     const begin = readStart(config.start)
     const first = range.start ?? (begin._tag === "Block" ? startOf(begin.number) : before)
-    const past = new FactoryPast(chain, nodes, factories, first, config.requests_per_second)
+    const past = new FactoryPast(chain, factories, first)
     past.followScanned(before)
     for (const factory of factories.unknown) {
       // The run is searching for it, and its blocks are read again afterwards.

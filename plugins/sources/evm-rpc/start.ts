@@ -12,7 +12,6 @@ import { proveHead } from "./head/proven-head.ts"
 import type { Chain } from "./reading/chain.ts"
 import { findFirstBlock } from "./reading/first-block.ts"
 import { type RpcFailure, unavailable } from "./rpc/errors.ts"
-import type { Nodes } from "./rpc/nodes.ts"
 
 const isMissing = (error: RpcFailure | SourceRefused): boolean =>
   error._tag === "RpcFailure" && error.kind === "missing"
@@ -45,9 +44,9 @@ export const configuredStart = (config: Config): ConfiguredStart => {
 /** Checks the chain id, and resolves `start` to the cursor before the first block that is watched. */
 export const resolveStart = Effect.fnUntraced(function* (
   chain: Chain,
-  nodes: Nodes,
   config: Config,
 ): Effect.fn.Return<Cursor, SourceError> {
+  const { nodes } = chain
   yield* nodes.verify
   if (typeof config.start === "object")
     return yield* Effect.as(verifyCheckpoint(chain, config.start), cursorOf(config.start))
@@ -56,7 +55,7 @@ export const resolveStart = Effect.fnUntraced(function* (
   if (start._tag === "Block") return start.number === 0 ? yield* earliest : startOf(start.number)
   // The start is stored permanently, and a false head would skip every block up to it.
   const { latest } = yield* chain.tagged([]).pipe(
-    Effect.tap(({ latest, by }) => proveHead(chain, nodes, by, latest)),
+    Effect.tap(({ latest, by }) => proveHead(chain, by, latest)),
     Effect.retry({ times: nodes.list.length - 1, while: isMissing }),
     Effect.catchTag("RpcFailure", unavailable),
   )

@@ -194,7 +194,7 @@ export class Audit {
   ): Effect.fn.Return<void, RpcFailure | SourceRefused> {
     const { piece } = due
     const routing = yield* this.#routingOf(piece)
-    const most = this.#blocksAtOnce
+    const most = this.#chain.spareCalls(AT_ONCE)
     const groups: Array<Due> = []
     for (let from = due.from; from <= due.to; from += most)
       groups.push({ piece, from, to: Math.min(due.to, from + most - 1) })
@@ -230,12 +230,6 @@ export class Audit {
 
   #routingOf({ routing }: EmittedRange): Effect.Effect<Routing> {
     return routing === null ? this.#routing : Effect.succeed(routing)
-  }
-
-  /** Fewer under a rate limit, so that the node's other requests do not wait long. */
-  get #blocksAtOnce(): number {
-    const { requests_per_second: perSecond } = this.#config
-    return perSecond === undefined ? AT_ONCE : Math.min(AT_ONCE, Math.max(1, Math.floor(perSecond / 4)))
   }
 
   /** Prefers a healthy node other than the one whose answer is audited. */

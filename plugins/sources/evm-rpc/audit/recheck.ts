@@ -14,7 +14,7 @@ import type { Chain, Reading } from "../reading/chain.ts"
 import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
 import { Factories } from "../routing/factories.ts"
 import { Routing } from "../routing/routing.ts"
-import { waitAfter } from "../rpc/backoff.ts"
+import { retryRpc } from "../rpc/backoff.ts"
 import { isTransient, RpcFailure, unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
@@ -32,11 +32,9 @@ const REQUESTS = 4
 /** A user waits for the result, so retries are limited. */
 const ATTEMPTS = 4
 
-const withRetries = <A>(read: Reading<A>, attempt = 1): Reading<A> =>
-  Effect.catchTag(read, "RpcFailure", (failure) =>
-    isTransient(failure) && attempt < ATTEMPTS
-      ? Effect.delay(withRetries(read, attempt + 1), waitAfter(attempt, failure.retryAfterMs))
-      : Effect.fail(failure),
+const withRetries = <A>(read: Reading<A>): Reading<A> =>
+  retryRpc(read, (failure, failures) =>
+    failure._tag === "RpcFailure" && isTransient(failure) && failures < ATTEMPTS ? Effect.void : Effect.fail(failure),
   )
 
 /** The `answered` logs of a block, joined with those of its receipts. */
@@ -53,7 +51,7 @@ const auditBlock = (nodes: Nodes, { number, hash, bloom }: Header, answered: Rea
   )
 
 /** The chain with each block's logs completed from its receipts. Blocks where that failed are added to `problems`. */
-const withAudit = (chain: Chain, nodes: Nodes, problems: Map<number, string>): Chain => ({
+const withAudit = (chain: Chain, problems: Map<number, string>): Chain => ({
   ...chain,
   logsOf: Effect.fnUntraced(function* (headers, routing, known) {
     const answer = yield* chain.logsOf(headers, routing, known)
@@ -61,7 +59,7 @@ const withAudit = (chain: Chain, nodes: Nodes, problems: Map<number, string>): C
     const byBlock = Map.groupBy(answer.logs, ({ block }) => block)
     const complete = (header: Header) => {
       const answered = byBlock.get(header.number) ?? []
-      return Effect.catchTag(withRetries(auditBlock(nodes, header, answered)), "RpcFailure", ({ reason }) => {
+      return Effect.catchTag(withRetries(auditBlock(chain.nodes, header, answered)), "RpcFailure", ({ reason }) => {
         const problem = `read again, but not compared with receipts (${reason}); add a node that has them to urls`
         problems.set(header.number, problem)
         return Effect.succeed(answered)
@@ -100,7 +98,6 @@ const verifiedHeaders = Effect.fnUntraced(function* (
 /** Reads emitted blocks again, each by its hash and with its receipts. Fails only if no node answers. */
 export const recheckChain = (
   chain: Chain,
-  nodes: Nodes,
   request: RecheckRequest<Selector>,
 ): Stream.Stream<RecheckedPiece, SourceError> => {
   let { records } = request
@@ -111,7 +108,7 @@ export const recheckChain = (
     const problems = new Map<number, string>()
     // Built for each attempt: a contract that a failed attempt discovered must be new to the next one too.
     const routing = Routing.of(request.interests, new Factories(records))
-    const near = yield* nearBatch(withAudit(chain, nodes, problems), headers, routing, startOf(from))
+    const near = yield* nearBatch(withAudit(chain, problems), headers, routing, startOf(from))
     const batch = yield* sampler.addTo(near, startOf(from), headers)
     for (const { from: first, to: last, reason } of batch.skipped ?? [])
       for (const number of blockNumbers(first, last)) problems.set(number, `read in part: ${reason}`)

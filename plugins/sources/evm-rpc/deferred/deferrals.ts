@@ -1,4 +1,4 @@
-import { Clock, Effect, Latch, Result } from "effect"
+import { Clock, Effect, Latch } from "effect"
 import {
   compareCursors,
   type RecordId,
@@ -15,7 +15,7 @@ import { servedHeader } from "../reading/details/retries.ts"
 import type { Range } from "../reading/range-reads.ts"
 import type { BlockId } from "../reading/state/block-proof.ts"
 import type { Routing } from "../routing/routing.ts"
-import { waitAfter } from "../rpc/backoff.ts"
+import { retryRpc } from "../rpc/backoff.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { sampleCursor } from "../state/due-sample.ts"
 import type { Sampler } from "../state/sampler.ts"
@@ -52,14 +52,7 @@ const untilDone = (entries: ReadonlyArray<Entry>) =>
 const ready = (found: Found): Reading<Found> => Effect.succeed(found)
 
 /** The follower reports an outage, and ends the run if the block is orphaned. */
-const untilRead = Effect.fnUntraced(function* <A>(read: Reading<A>) {
-  for (let failures = 1; ; failures++) {
-    const result = yield* Effect.result(read)
-    if (Result.isSuccess(result)) return result.success
-    const { failure } = result
-    yield* Effect.sleep(waitAfter(failures, failure._tag === "RpcFailure" ? failure.retryAfterMs : 0))
-  }
-})
+const untilRead = <A>(read: Reading<A>) => retryRpc(read, () => Effect.void)
 
 /**
  * The events and samples that were deferred because their reads failed or hung. They are read in the background,

@@ -40,9 +40,9 @@ export class Agreement {
   #disputedSince: number | null = null
   #error: string | null = null
 
-  constructor(chain: Chain, nodes: Nodes, known: HashWindow, pace: HeadPace, pollMs: number) {
+  constructor(chain: Chain, known: HashWindow, pace: HeadPace, pollMs: number) {
     this.#chain = chain
-    this.#nodes = nodes
+    this.#nodes = chain.nodes
     this.#known = known
     this.#pace = pace
     this.#majority = new Majority(known)
@@ -72,7 +72,7 @@ export class Agreement {
   readonly vote: Effect.Effect<Verdict, RpcFailure | SourceRefused> = Effect.gen({ self: this }, function* () {
     this.#due.closeUnsafe()
     const disputed = this.#majority.disputes.map(({ height }) => height)
-    const { first, final } = yield* collectBallots(this.#chain, this.#nodes, this.#known, disputed)
+    const { first, final } = yield* collectBallots(this.#chain, this.#known, disputed)
     const now = yield* Clock.currentTimeMillis
     const replacing = this.#majority.count(final, now, this.#pace.suspiciousMs)
     yield* this.#apply(this.#majority.disputes, now)
@@ -105,7 +105,7 @@ export class Agreement {
       // A node that lags is compared at an emitted block that it had last time.
       const lower = node.head < head.number ? this.#known.atOrBefore(node.head) : undefined
       const heights = lower === undefined ? [head.number] : [head.number, lower.primary]
-      const [ballot] = yield* askNodes(this.#chain, this.#nodes, [node], heights)
+      const [ballot] = yield* askNodes(this.#chain, [node], heights)
       if (ballot === undefined) return false
       const { hashes, latest } = ballot
       const differs =

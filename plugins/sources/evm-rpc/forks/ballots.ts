@@ -2,7 +2,7 @@ import { Clock, Deferred, Effect } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/index.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Nodes, RpcNode } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import type { HashWindow } from "./hash-window.ts"
 
@@ -26,7 +26,6 @@ const ballotOf = (chain: Chain, node: RpcNode, heights: ReadonlyArray<number>): 
 /** Asks nodes at the same time. Those that fail, or take much longer than the fastest, have no ballot. */
 export const askNodes = Effect.fnUntraced(function* (
   chain: Chain,
-  nodes: Nodes,
   voters: ReadonlyArray<RpcNode>,
   heights: ReadonlyArray<number>,
 ): Effect.fn.Return<ReadonlyArray<Ballot>> {
@@ -35,8 +34,8 @@ export const askNodes = Effect.fnUntraced(function* (
   const grace = Effect.flatMap(Deferred.await(answeredAt), (at) => Effect.sleep(GRACE.ms + GRACE.factor * (at - began)))
   const ask = (node: RpcNode) =>
     Effect.raceFirst(
-      nodes.consult(node, () => ballotOf(chain, node, heights)),
-      Effect.andThen(grace, nodes.timedOut(node)),
+      chain.nodes.consult(node, () => ballotOf(chain, node, heights)),
+      Effect.andThen(grace, chain.nodes.timedOut(node)),
     ).pipe(
       Effect.tap(Deferred.complete(answeredAt, Clock.currentTimeMillis)),
       Effect.orElseSucceed(() => null),
@@ -55,7 +54,6 @@ const comparableHeight = (known: HashWindow, head: number): number | undefined =
  */
 export const collectBallots = Effect.fnUntraced(function* (
   chain: Chain,
-  nodes: Nodes,
   known: HashWindow,
   disputed: ReadonlyArray<number>,
 ): Effect.fn.Return<
@@ -64,11 +62,11 @@ export const collectBallots = Effect.fnUntraced(function* (
 > {
   const round = Effect.fnUntraced(function* (voters: ReadonlyArray<RpcNode>, asked: ReadonlyArray<number | undefined>) {
     const heights = [...new Set(asked)].filter((height) => height !== undefined)
-    const ballots = yield* askNodes(chain, nodes, voters, heights)
-    return ballots.length > 0 ? ballots : [yield* nodes.use((node) => ballotOf(chain, node, heights))]
+    const ballots = yield* askNodes(chain, voters, heights)
+    return ballots.length > 0 ? ballots : [yield* chain.nodes.use((node) => ballotOf(chain, node, heights))]
   })
   const newest = known.newest?.primary
-  const first = yield* round(nodes.list, [newest, ...disputed])
+  const first = yield* round(chain.nodes.list, [newest, ...disputed])
   const isUnanimous = first.every(
     ({ latest }) => latest.hash === first[0]!.latest.hash && latest.number >= (newest ?? 0),
   )

@@ -3,7 +3,7 @@ import { compareCursors, type Cursor, nextOf, type SourceRefused } from "../../.
 import { changed, lacks } from "../reading/block-reads.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import { isUsable, type Nodes, type RpcNode } from "../rpc/nodes.ts"
+import { isUsable, type RpcNode } from "../rpc/nodes.ts"
 import type { Agreement } from "./agreement.ts"
 import { compareOn, type Invalidated, invalidation } from "./common-ancestor.ts"
 import type { Divergence, HashWindow } from "./hash-window.ts"
@@ -13,7 +13,6 @@ type Check = Effect.Effect<Invalidated | null, RpcFailure | SourceRefused>
 
 interface ForkDetectorParts {
   readonly chain: Chain
-  readonly nodes: Nodes
   readonly known: HashWindow
   readonly agreement: Agreement
   /** The wait before a node is asked to confirm a reorganisation that no other node has seen. */
@@ -38,11 +37,11 @@ export class ForkDetector {
 
   /** Compares the emitted blocks with the chain that most nodes have. */
   readonly check: Check = Effect.gen({ self: this }, function* () {
-    const { chain, nodes, known, agreement, pause } = this.#parts
-    if (nodes.list.length === 1) {
+    const { chain, known, agreement, pause } = this.#parts
+    if (chain.nodes.list.length === 1) {
       if (known.newest === undefined) return null
-      const first = yield* nodes.use((node) => compareOn(chain, node, known))
-      return first.intact ? null : yield* Effect.andThen(pause, this.#confirm(nodes.list, [first]))
+      const first = yield* chain.nodes.use((node) => compareOn(chain, node, known))
+      return first.intact ? null : yield* Effect.andThen(pause, this.#confirm(chain.nodes.list, [first]))
     }
     const { replacing, wavering } = yield* agreement.vote
     if (replacing.length === 0) return wavering === undefined ? null : yield* this.#notConfirmed(wavering)
@@ -55,12 +54,12 @@ export class ForkDetector {
    * rewind into a range, because the next block must link to it. The node that answers must have the newest known block.
    */
   readonly verify: Check = Effect.gen({ self: this }, function* () {
-    const { chain, nodes, known, begin } = this.#parts
+    const { chain, known, begin } = this.#parts
     const found = yield* this.check
     const { newest } = known
     const last = nextOf(begin) - 1
     if (found !== null || newest === undefined || newest.primary >= last) return found
-    const block = yield* nodes.use(
+    const block = yield* chain.nodes.use(
       Effect.fnUntraced(function* (node) {
         const { headers } = yield* chain.headersOn(node, [newest.primary, last])
         const [same, block] = [headers[0]!, headers[1]!]
@@ -88,11 +87,11 @@ export class ForkDetector {
     reporters: ReadonlyArray<RpcNode>,
     earlier: ReadonlyArray<Divergence>,
   ) {
-    const { chain, nodes, known, begin } = this.#parts
+    const { chain, known, begin } = this.#parts
     const highest = earlier[0]?.lowestOther?.primary
     const { by, found } = yield* Effect.firstSuccessOf(
       reporters.map((by) =>
-        nodes.on(by, () => Effect.map(compareOn(chain, by, known, highest), (found) => ({ by, found }))),
+        chain.nodes.on(by, () => Effect.map(compareOn(chain, by, known, highest), (found) => ({ by, found }))),
       ),
     )
     if (found.intact) return yield* this.#notConfirmed(by)
@@ -116,7 +115,7 @@ export class ForkDetector {
 
   /** Benches a node if there is another one. Returns whether there is. */
   readonly #preferAnother = Effect.fnUntraced(function* (this: ForkDetector, by: RpcNode, reason: string) {
-    const { nodes } = this.#parts
+    const { nodes } = this.#parts.chain
     const hasAnother = nodes.list.some((other) => other !== by && isUsable(other))
     if (hasAnother) yield* nodes.bench(by, reason)
     return hasAnother

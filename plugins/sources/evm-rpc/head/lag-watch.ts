@@ -1,7 +1,7 @@
 import { Clock, Effect, Metric, Result, type Scope } from "effect"
 import { makeTrouble } from "../../../../core/plugin/index.ts"
 import type { Chain } from "../reading/chain.ts"
-import { isUsable, type Nodes, type RpcNode } from "../rpc/nodes.ts"
+import { isUsable, type RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { HeadPace } from "./pace.ts"
 import { HALT_MS, regularBlockMs } from "./regular-blocks.ts"
@@ -47,9 +47,9 @@ const seconds = (ms: number): string => (ms < 10_000 ? `${(ms / 1000).toFixed(1)
 /** Makes the lag watch of one run. Its metric is removed when the scope closes. */
 export const makeLagWatch = Effect.fnUntraced(function* (
   chain: Chain,
-  nodes: Nodes,
   pollMs: number,
 ): Effect.fn.Return<LagWatch, never, Scope.Scope> {
+  const { nodes } = chain
   const clock = yield* Clock.Clock
   const started = clock.currentTimeMillisUnsafe()
   const pace = new HeadPace(pollMs, started)

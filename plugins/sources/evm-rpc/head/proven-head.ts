@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Nodes, RpcNode } from "../rpc/nodes.ts"
+import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 
 /**
@@ -12,12 +12,12 @@ import type { Header } from "../wire/header.ts"
  */
 export const proveHead = Effect.fnUntraced(function* (
   chain: Chain,
-  nodes: Nodes,
   by: RpcNode,
   latest: Header,
   below: ReadonlyArray<number> = [],
 ): Effect.fn.Return<void, RpcFailure> {
   if (by.health.benched) return // a successful answer would end its benching
+  const { nodes } = chain
   const { headers } = yield* nodes.on(by, () => chain.headersOn(by, [latest.number, ...below]))
   const isAlone = nodes.list.length === 1
   const says = `the node says that its newest block is ${latest.number} (${latest.hash}), and does not have`

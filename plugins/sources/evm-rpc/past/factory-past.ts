@@ -13,7 +13,6 @@ import type { Factories } from "../routing/factories.ts"
 import { MAX_FILTER_ENTRIES } from "../routing/log-filter.ts"
 import { waitAfter } from "../rpc/backoff.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Nodes } from "../rpc/nodes.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { type Extent, readPast } from "./factory-scan.ts"
 
@@ -38,20 +37,15 @@ type Reach = Pick<Extent, "deepEnd" | "hashOf">
  */
 export class FactoryPast {
   readonly #chain: Chain
-  readonly #nodes: Nodes
   readonly #factories: Factories
   readonly #networkStart: Cursor
-  readonly #perSecond: number | undefined
   readonly #failures = new Map<string, Failure>()
   #end = 0
 
-  /** @param perSecond the rate limit per node, if any */
-  constructor(chain: Chain, nodes: Nodes, factories: Factories, networkStart: Cursor, perSecond: number | undefined) {
+  constructor(chain: Chain, factories: Factories, networkStart: Cursor) {
     this.#chain = chain
-    this.#nodes = nodes
     this.#factories = factories
     this.#networkStart = networkStart
-    this.#perSecond = perSecond
   }
 
   /** Whether the past of every factory in use is known. */
@@ -142,16 +136,10 @@ export class FactoryPast {
     cursor: Cursor,
     reach: Reach,
   ): Effect.fn.Return<ReadonlyArray<Anchor>, RpcFailure | SourceRefused> {
-    const { range } = yield* this.#nodes.preferred
+    const { range } = yield* this.#chain.nodes.preferred
     this.#end = nextOf(cursor) - 1
-    const extent = {
-      ...reach,
-      start: this.#startOf(factory),
-      end: this.#end,
-      blocks: range.blocks * RANGES,
-      perSecond: this.#perSecond,
-    }
-    const anchors = yield* readPast(this.#chain, this.#nodes, this.#factories, this.#groupOf(factory), extent)
+    const extent = { ...reach, start: this.#startOf(factory), end: this.#end, blocks: range.blocks * RANGES }
+    const anchors = yield* readPast(this.#chain, this.#factories, this.#groupOf(factory), extent)
     this.followScanned(cursor)
     return anchors
   })

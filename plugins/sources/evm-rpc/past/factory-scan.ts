@@ -9,7 +9,6 @@ import { announcedBy, undecodableCreations } from "../routing/creations.ts"
 import type { Factories } from "../routing/factories.ts"
 import { Routing } from "../routing/routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
-import type { Nodes } from "../rpc/nodes.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { positionOf } from "../wire/log-position.ts"
 
@@ -23,8 +22,6 @@ export interface Extent {
   readonly deepEnd: number
   /** The most blocks per piece. */
   readonly blocks: number
-  /** The rate limit per node, if any. */
-  readonly perSecond: number | undefined
   /** The hash that a block is known to have. */
   readonly hashOf: (block: number) => string | undefined
 }
@@ -35,7 +32,6 @@ export interface Extent {
  */
 export const readPast = Effect.fnUntraced(function* (
   chain: Chain,
-  nodes: Nodes,
   factories: Factories,
   group: ReadonlyArray<WatchedFactory>,
   extent: Extent,
@@ -74,7 +70,7 @@ export const readPast = Effect.fnUntraced(function* (
     return batch.resume
   }
   const to = Math.min(extent.end, extent.deepEnd, from + extent.blocks - 1)
-  const ahead = new RangesAhead(chain, nodes, yield* Effect.scope, extent.perSecond)
+  const ahead = new RangesAhead(chain, yield* Effect.scope)
   for (let at = from; at <= to;) {
     const read = yield* ahead.next({ from: at, to }, Effect.succeed(routing))
     const { batch } = yield* deepBatch(chain, read, at, startOf(at))

@@ -1,4 +1,5 @@
 import { Clock, Effect, FiberSet, Latch } from "effect"
+import type { Chain } from "./chain.ts"
 
 /** How long a network waits for one request for a monitor's reads. */
 export const DEFER_AFTER_MS = 1000
@@ -29,10 +30,9 @@ export class BackgroundReads {
   readonly #queues = new Map<string, MonitorQueue>()
   #running = 0
 
-  /** @param perSecond the rate limit of the nodes. These reads share it with the network's own requests */
-  constructor(fibers: FiberSet.FiberSet<void, never>, perSecond = Number.POSITIVE_INFINITY) {
+  constructor(chain: Chain, fibers: FiberSet.FiberSet<void, never>) {
     this.#fibers = fibers
-    this.#maxShared = Math.min(MAX_SHARED, perSecond / 4)
+    this.#maxShared = chain.spareRate(MAX_SHARED)
   }
 
   /** Whether the monitor has reads running here, or its recent ones were slow. */

@@ -21,6 +21,8 @@ export const fullBlockByNumber = (number: number): Call => ({
 
 export const fullBlockByHash = (hash: string): Call => ({ method: "eth_getBlockByHash", params: [hash, true] })
 
+export const codeAt = (address: string): Call => ({ method: "eth_getCode", params: [address, "latest"] })
+
 /** The node's answers belong to different forks. Reading again resolves that. */
 export const changed = (node: RpcNode, what: string): RpcFailure =>
   node.client.failure("missing", `${what}; the chain changed while it was read`)

@@ -36,6 +36,10 @@ export interface Chain {
   readonly storing: Semaphore.Semaphore
   readonly tokens: Tokens
   readonly tracer: Tracer
+  /** What work beside the network's own requests may use: `most`, or a quarter of `requests_per_second` if that is less. */
+  readonly spareRate: (most: number) => number
+  /** The same as a number of calls, which is at least one. */
+  readonly spareCalls: (most: number) => number
   /** The newest block and those of `tags`, and in the same request what is `expected` to be read next. */
   readonly tagged: (tags: ReadonlyArray<string>, expected?: Expected) => Reading<Head>
   /** The newest block of one node, and its blocks of these numbers; null for those that it lacks. */
@@ -69,56 +73,25 @@ export interface Chain {
   readonly receiptsOf: (blocks: ReadonlyArray<TransactionsOfBlock>) => Reading<Receipts>
 }
 
-export const makeChain = (nodes: Nodes): Chain => {
-  const tagged: Chain["tagged"] = (tags, expected) => readHead(nodes, tags, expected)
-
-  const headersOn: Chain["headersOn"] = Effect.fnUntraced(function* (node, numbers) {
-    const answers = yield* node.client.batch(["latest", ...numbers].map(blockByNumber))
-    const latest = yield* latestHeader(node, answers[0]!)
-    yield* noteHead(node, latest.number)
-    const heightAt = heightReader(node, latest)
-    const headers = yield* Effect.forEach(numbers, (number, i) =>
-      heightAt(answers[i + 1]!, number).pipe(
-        Effect.catchIf(
-          ({ kind }) => kind === "missing",
-          () => Effect.succeed(null),
-        ),
+const headersOn: Chain["headersOn"] = Effect.fnUntraced(function* (node, numbers) {
+  const answers = yield* node.client.batch(["latest", ...numbers].map(blockByNumber))
+  const latest = yield* latestHeader(node, answers[0]!)
+  yield* noteHead(node, latest.number)
+  const heightAt = heightReader(node, latest)
+  const headers = yield* Effect.forEach(numbers, (number, i) =>
+    heightAt(answers[i + 1]!, number).pipe(
+      Effect.catchIf(
+        ({ kind }) => kind === "missing",
+        () => Effect.succeed(null),
       ),
-    )
-    return { latest, headers }
-  })
+    ),
+  )
+  return { latest, headers }
+})
 
-  const headers: Chain["headers"] = (from, to) => nodes.use((node) => headersInRange(node, from, to), { from })
-
-  const logsOf: Chain["logsOf"] = (headers, routing, known) =>
-    headers.some(isBlock)
-      ? logsOfHeaders(nodes, headers.filter(isBlock), routing, known)
-      : Effect.succeed({ logs: [], by: null })
-
-  const range: Chain["range"] = ({ from, to }, routing, avoid) =>
-    nodes.use((node) => readRange(node, { from, to }, routing), {
-      from,
-      ...(avoid === null ? {} : { avoid: new Set([avoid]) }),
-    })
-
-  const logsBetween: Chain["logsBetween"] = ({ from, to }, { filters }, by) =>
-    nodes.use((node) => Effect.map(logsOfRange(node, from, to, filters, null), (read) => ({ ...read, by: node })), {
-      from,
-      avoid: new Set(nodes.list.filter((node) => node !== by)),
-    })
-
-  const blocksOf: Chain["blocksOf"] = (headers, routing) => {
-    if (routing.need === "nothing") return Effect.succeed([])
-    if (routing.need === "headers")
-      return Effect.succeed(headers.map((header) => ({ header, transactions: [], candidates: [] })))
-    return nodes.use((node) => blocksOfHeaders(node, headers.filter(isBlock), routing.transactions), {
-      from: headers[0]!.number,
-    })
-  }
-
-  const receipts: Chain["receiptsOf"] = (blocks) =>
-    nodes.use((node) => receiptsOf(node, blocks), { from: blocks[0]!.header.number })
-
+/** @param perSecond the rate limit per node */
+export const makeChain = (nodes: Nodes, perSecond = Number.POSITIVE_INFINITY): Chain => {
+  const spareRate = (most: number) => Math.min(most, perSecond / 4)
   return {
     answers: noAnswers,
     nodes,
@@ -128,13 +101,33 @@ export const makeChain = (nodes: Nodes): Chain => {
     storing: Semaphore.makeUnsafe(1),
     tokens: new Tokens(nodes),
     tracer: new Tracer(nodes),
-    tagged,
+    spareRate,
+    spareCalls: (most) => Math.max(1, Math.floor(spareRate(most))),
+    tagged: (tags, expected) => readHead(nodes, tags, expected),
     headersOn,
-    headers,
-    logsOf,
-    range,
-    logsBetween,
-    blocksOf,
-    receiptsOf: receipts,
+    headers: (from, to) => nodes.use((node) => headersInRange(node, from, to), { from }),
+    logsOf: (headers, routing, known) =>
+      headers.some(isBlock)
+        ? logsOfHeaders(nodes, headers.filter(isBlock), routing, known)
+        : Effect.succeed({ logs: [], by: null }),
+    range: ({ from, to }, routing, avoid) =>
+      nodes.use((node) => readRange(node, { from, to }, routing), {
+        from,
+        ...(avoid === null ? {} : { avoid: new Set([avoid]) }),
+      }),
+    logsBetween: ({ from, to }, { filters }, by) =>
+      nodes.use((node) => Effect.map(logsOfRange(node, from, to, filters, null), (read) => ({ ...read, by: node })), {
+        from,
+        avoid: new Set(nodes.list.filter((node) => node !== by)),
+      }),
+    blocksOf: (headers, routing) => {
+      if (routing.need === "nothing") return Effect.succeed([])
+      if (routing.need === "headers")
+        return Effect.succeed(headers.map((header) => ({ header, transactions: [], candidates: [] })))
+      return nodes.use((node) => blocksOfHeaders(node, headers.filter(isBlock), routing.transactions), {
+        from: headers[0]!.number,
+      })
+    },
+    receiptsOf: (blocks) => nodes.use((node) => receiptsOf(node, blocks), { from: blocks[0]!.header.number }),
   }
 }

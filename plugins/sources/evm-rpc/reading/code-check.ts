@@ -1,22 +1,23 @@
 import { Clock, Effect, Latch, Result } from "effect"
 import type { Interest, SourceRun } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
+import { SOONEST_CHECK_MS, waitToCheckAgain } from "../rpc/backoff.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { WatchedEvent } from "../selectors/log-event.ts"
 import { readSelector, type Selector } from "../selectors/selector.ts"
 import { lackingHashes } from "../wire/code.ts"
 import type { Log } from "../wire/logs.ts"
+import { codeAt } from "./block-reads.ts"
+import type { Chain } from "./chain.ts"
 
 /** Checked of each monitor. A long array is generated, so its first addresses show a wrong chain as well as all would. */
 const MAX_ADDRESSES = 100
 
-/** Addresses per second, or a quarter of `requests_per_second` if that is less. */
+/** Addresses per second, at most. */
 const PER_SECOND = 10
 
-/** An address that looks wrong is asked for again after a quarter of the time since it first did, within these bounds. */
-const SOONEST_MS = 2000
+/** The shortest wait after a request that got no code. */
 const AFTER_FAILURE_MS = 60_000
-const LATEST_MS = 600_000
 
 const SHOWN_ADDRESSES = 5
 
@@ -86,10 +87,10 @@ export class CodeCheck {
   /** Expectations whose contracts have news. */
   readonly #unreported = new Set<Expectation>()
 
-  constructor(nodes: Nodes, chainId: number, requestsPerSecond = Infinity) {
-    this.#nodes = nodes
+  constructor(chain: Chain, chainId: number) {
+    this.#nodes = chain.nodes
     this.#chainId = chainId
-    this.#perSecond = Math.min(PER_SECOND, requestsPerSecond / 4)
+    this.#perSecond = chain.spareRate(PER_SECOND)
   }
 
   /** Call it after each poll. */
@@ -163,7 +164,7 @@ export class CodeCheck {
     const codes: Array<string | undefined> = []
     // Up to the first node that answers.
     for (const { client } of this.#nodes.ready({})) {
-      const calls = due.map(([address]) => ({ method: "eth_getCode", params: [address, "latest"] }))
+      const calls = due.map(([address]) => codeAt(address))
       const answers = yield* Effect.orElseSucceed(client.batch(calls), () => [])
       for (const [i, answer] of answers.entries())
         if (Result.isSuccess(answer) && isCode(answer.success)) codes[i] = answer.success
@@ -172,8 +173,8 @@ export class CodeCheck {
     for (const [i, [address, contract]] of due.entries()) {
       contract.firstAskedAt ??= now
       const code = codes[i]
-      const soonest = code === undefined ? AFTER_FAILURE_MS : SOONEST_MS
-      contract.dueAt = now + Math.min(LATEST_MS, Math.max(soonest, (now - contract.firstAskedAt) / 4))
+      const soonest = code === undefined ? AFTER_FAILURE_MS : SOONEST_CHECK_MS
+      contract.dueAt = now + waitToCheckAgain(now - contract.firstAskedAt, soonest)
       if (code === undefined) continue
       const hashes = new Set(contract.expectedBy.flatMap(({ signatures }) => [...signatures.keys()]))
       const proven = contract.checked.difference(contract.lacking)

@@ -4,7 +4,7 @@ import type { BlockNeed, Routing } from "../routing/routing.ts"
 import { type Allowance, unbounded } from "../rpc/allowance.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../rpc/nodes.ts"
-import { afterAnswer, afterRefusal, greatestLimit, hasRoom, initialShare, type Share } from "../rpc/share.ts"
+import { afterAnswer, afterRefusal, hasRoom, initialShare, MAX_IN_FLIGHT, type Share } from "../rpc/share.ts"
 import type { Chain } from "./chain.ts"
 import { type Range, type RangeContents, readRangeAhead } from "./range-reads.ts"
 import { inReadSpan } from "./read-span.ts"
@@ -81,15 +81,12 @@ export class RangesAhead {
   #hasCheckedChainIds = false
   #defect: Cause.Cause<never> | null = null
 
-  /**
-   * @param scope the scope in which requests run
-   * @param perSecond the rate limit per node, if any
-   */
-  constructor(chain: Chain, nodes: Nodes, scope: Scope.Scope, perSecond: number | undefined) {
+  /** @param scope the scope in which requests run */
+  constructor(chain: Chain, scope: Scope.Scope) {
     this.#chain = chain
-    this.#nodes = nodes
+    this.#nodes = chain.nodes
     this.#scope = scope
-    this.#greatest = greatestLimit(perSecond)
+    this.#greatest = chain.spareCalls(MAX_IN_FLIGHT)
   }
 
   /**

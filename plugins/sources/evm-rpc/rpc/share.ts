@@ -10,19 +10,12 @@ export interface Share {
   readonly pausedUntil: number
 }
 
-const MAX_IN_FLIGHT = 16
-
-/** Under a rate limit, concurrency is the rate divided by this, which leaves room for other requests. */
-const PACED_PART = 4
+export const MAX_IN_FLIGHT = 16
 
 const PAUSE_MS = 1000
 
 /** A node that lacks blocks is lagging, and will have them later. */
 const LAGGING_PAUSE_MS = 10_000
-
-/** The highest concurrency under a rate limit of `perSecond`. */
-export const greatestLimit = (perSecond: number | undefined): number =>
-  perSecond === undefined ? MAX_IN_FLIGHT : Math.min(MAX_IN_FLIGHT, Math.max(1, Math.floor(perSecond / PACED_PART)))
 
 export const initialShare = (greatest: number): Share => ({
   limit: greatest,

@@ -3,18 +3,15 @@ import { compareCursors, type Cursor, type Finding, type Interest } from "../../
 import type { DetailedInterest } from "../../routing/details.ts"
 import type { Routing } from "../../routing/routing.ts"
 import type { StateRoute } from "../../routing/state-route.ts"
+import { SOONEST_CHECK_MS, waitToCheckAgain } from "../../rpc/backoff.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
 import { MAX_MEMBERS } from "../../selectors/each.ts"
 import type { Read } from "../../selectors/reads/read.ts"
 import { type StateRequest, stateRequest } from "../../selectors/reads/request.ts"
 import { lackingHashes } from "../../wire/code.ts"
-import { fetchLatestHeader } from "../block-reads.ts"
+import { codeAt, fetchLatestHeader } from "../block-reads.ts"
 import { EventRead, type Fault, faultOf, FINE, type Verdict, verdictOf } from "./read-problems.ts"
 import { readState } from "./reader.ts"
-
-/** A monitor with a problem is tried again after a quarter of the time that the problem has lasted, within these bounds. */
-const SOONEST_MS = 2000
-const LATEST_MS = 600_000
 
 /** Of a selector's addresses, this many are tried. */
 const MAX_ADDRESSES = 100
@@ -149,13 +146,13 @@ export class ReadCheck {
       const route = routes.get(status.interest.id)
       const trial = route === undefined ? this.#trialOfEvents(status) : this.#trialOfState(status, route, head)
       // A list or factory may get its first member later.
-      status.dueAt = trial.requests.length === 0 && route !== undefined ? now + SOONEST_MS : Infinity
+      status.dueAt = trial.requests.length === 0 && route !== undefined ? now + SOONEST_CHECK_MS : Infinity
       return trial.requests.length === 0 ? [] : [trial]
     })
     const groups = Map.groupBy(trials, ({ status }) => (status.failures === 0 ? null : status))
     const retry = (some: ReadonlyArray<Trial>) =>
       Effect.sync(() => {
-        for (const { status } of some) status.dueAt = now + SOONEST_MS
+        for (const { status } of some) status.dueAt = now + SOONEST_CHECK_MS
       })
     yield* Effect.forEach(groups.values(), (some) => this.#run(some).pipe(Effect.catch(() => retry(some))), {
       concurrency: TRIALS_AT_ONCE,
@@ -230,10 +227,7 @@ export class ReadCheck {
   /** Whether the contract's code shows that it does not have the function. */
   readonly #lacks = Effect.fnUntraced(function* (this: ReadCheck, { address, data }: StateRequest) {
     const { client } = yield* this.#nodes.preferred
-    const code = yield* Effect.orElseSucceed(
-      client.call({ method: "eth_getCode", params: [address, "latest"] }),
-      () => null,
-    )
+    const code = yield* Effect.orElseSucceed(client.call(codeAt(address)), () => null)
     return typeof code === "string" && lackingHashes(code, new Set([data.slice(0, 10)])).size > 0
   })
 
@@ -265,7 +259,7 @@ export class ReadCheck {
   #schedule(status: Status, hasProblem: boolean): Effect.Effect<void> {
     return Effect.map(Clock.currentTimeMillis, (now) => {
       const since = (status.problemSince = hasProblem ? (status.problemSince ?? now) : null)
-      status.dueAt = since === null ? Infinity : now + Math.min(LATEST_MS, Math.max(SOONEST_MS, (now - since) / 4))
+      status.dueAt = since === null ? Infinity : now + waitToCheckAgain(now - since)
     })
   }
 

@@ -18,7 +18,7 @@ const watching = Effect.fnUntraced(function* (intervals: ReadonlyArray<number>, 
   const at = (number: number) => ({ number, timestamp: Math.floor(times[number]!) }) as Header
   const latest = () => at(times.length - 1)
   const headersOn: Chain["headersOn"] = (_, numbers) => Effect.succeed({ latest: latest(), headers: numbers.map(at) })
-  const watch = yield* makeLagWatch({ headersOn } as Chain, nodes, 1000)
+  const watch = yield* makeLagWatch({ nodes, headersOn } as Chain, 1000)
   const poll = Effect.suspend(() => Effect.andThen(watch.polled(node, latest(), false), watch.error))
   const after = (seconds: number) => Effect.andThen(TestClock.adjust(seconds * 1000), poll)
   yield* poll
