@@ -1,6 +1,6 @@
 import { Effect, Schema } from "effect"
 import { headersSchema, isBrokenReference, parseHttpUrl, SecretReference } from "../../../core/plugin/index.ts"
-import { RateLimit } from "../../shared/http/rate-limit.ts"
+import { RateLimit } from "../../shared/http.ts"
 
 const HttpUrl = Schema.String.check(
   Schema.makeFilter((text) => parseHttpUrl(text) !== null || "this is not an absolute http:// or https:// URL"),

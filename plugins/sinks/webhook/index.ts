@@ -10,11 +10,11 @@ import {
   type SinkEvent,
   SinkPlugin,
 } from "../../../core/plugin/index.ts"
-import { outcomeOf, outcomeOfFailure } from "../../shared/http/outcome.ts"
-import { makeRateLimit } from "../../shared/http/rate-limit.ts"
+import { makeRateLimit, outcomeOfFailure } from "../../shared/http.ts"
 import { blameMatches } from "../../shared/template/digest.ts"
 import { BASE_CPU_MS } from "../../shared/template/limits.ts"
 import { WebhookConfig } from "./config.ts"
+import { outcomeOf } from "./outcome.ts"
 import { resolveConfig } from "./resolve.ts"
 import { signatureHeader } from "./signature.ts"
 

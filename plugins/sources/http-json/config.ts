@@ -1,15 +1,12 @@
 import { Effect, Schema } from "effect"
 import {
   durationMs,
-  fieldProblems,
   headersSchema,
-  isHeaderValue,
   isSecretReference,
   parseHttpUrl,
   PluginRefused,
-  type ResolvedField,
-  resolveField,
 } from "../../../core/plugin/index.ts"
+import { resolveTarget, type Target } from "../../shared/http.ts"
 import { DottedPath, Path } from "./path.ts"
 
 const Url = Schema.String.check(
@@ -53,31 +50,17 @@ export const Config = Schema.Struct({
 export type Config = typeof Config.Type
 
 /** A config with its secrets resolved. */
-export interface Settings extends Pick<Config, "items" | "next" | "next_link"> {
-  readonly url: URL
-  /** Names in lower case. */
-  readonly headers: Readonly<Record<string, string>>
+export interface Settings extends Target, Pick<Config, "items" | "next" | "next_link"> {
   readonly everyMs: number
   readonly idPaths: ReadonlyArray<Path> | undefined
 }
 
-const valueOf = (field: ResolvedField): string => ("value" in field ? field.value : "")
-
 export const resolveConfig = Effect.fnUntraced(function* (config: Config) {
-  const url = yield* resolveField("url", config.url, (value) =>
-    parseHttpUrl(value) === null ? "it is not an absolute http:// or https:// URL" : null,
-  )
-  const headers = yield* Effect.forEach(Object.entries(config.headers), ([name, value]) =>
-    resolveField(`headers.${name}`, value, (secret) =>
-      isHeaderValue(secret) ? null : "it holds characters that a header may not hold, such as a line break",
-    ).pipe(Effect.map((field) => ({ name: name.toLowerCase(), field }))),
-  )
-  const problems = fieldProblems([url, ...headers.map(({ field }) => field)])
-  if (problems.length > 0) return yield* PluginRefused.of(problems)
+  const { problems, target } = yield* resolveTarget("url", config.url, config.headers)
+  if (target === null) return yield* PluginRefused.of(problems)
   return {
     ...config,
-    url: new URL(valueOf(url)),
-    headers: Object.fromEntries(headers.map(({ name, field }) => [name, valueOf(field)])),
+    ...target,
     everyMs: durationMs(config.every),
     idPaths: typeof config.id === "string" ? [config.id] : config.id,
   } satisfies Settings

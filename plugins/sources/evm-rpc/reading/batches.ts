@@ -6,11 +6,13 @@ import {
   endOf,
   type SourceBatch,
   type SourceEvent,
+  type SourceRefused,
 } from "../../../../core/plugin/index.ts"
 import { withFactories } from "../routing/listed-factory.ts"
 import { toEvents } from "../routing/log-events.ts"
 import type { Routing } from "../routing/routing.ts"
 import { unbounded } from "../rpc/allowance.ts"
+import type { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import type { Log } from "../wire/logs.ts"
@@ -56,33 +58,44 @@ export const deepBatch = Effect.fnUntraced(function* (
   const blocks = yield* followCalls(chain, routing.transactions, contents.blocks)
   let hashes: ReadonlyMap<number, string> | undefined
   const known = () => (hashes ??= hashesOf(blocks, logs))
-  const batch = yield* withTransfersAndInnerCalls(chain, routing, blocks, after, {
-    events: inOrder(
-      blockEvents(blocks, routing.blocks, after),
-      toEvents(logs, routing.logs, (block) => timestamps.get(block) ?? null, after),
-    ),
+  const read = { blocks, logs, timestamps, by, span }
+  return yield* buildBatch(chain, routing, after, read, {
     upTo: endOf(end.number),
     times: [blockTimeOf(end)],
     resume: anchorsOf([...anchored, end], end.number >= keptFrom ? known() : [], keptFrom),
     hashOf: (block) => known().get(block),
-    interests: routing.version,
     records,
+  })
+})
+
+/** What was read of a batch's blocks. */
+interface Contents extends Pick<ReadBatch, "logs" | "by" | "span"> {
+  readonly blocks: ReadonlyArray<Block>
+  readonly timestamps: ReadonlyMap<number, number | null>
+}
+
+/** Finds the events after a cursor, and fetches their traces and details. */
+const buildBatch = Effect.fnUntraced(function* (
+  chain: Chain,
+  routing: Routing,
+  after: Cursor,
+  { blocks, logs, timestamps, by, span }: Contents,
+  extent: Pick<SourceBatch, "upTo" | "times" | "resume" | "hashOf" | "records">,
+): Effect.fn.Return<ReadBatch, RpcFailure | SourceRefused> {
+  const plain = yield* withTransfersAndInnerCalls(chain, routing, blocks, after, {
+    events: inOrder(
+      blockEvents(blocks, routing.blocks, after),
+      toEvents(logs, routing.logs, (block) => timestamps.get(block) ?? null, after),
+    ),
+    ...extent,
+    interests: routing.version,
     pending: routing.pending,
     ...routing.signatures.check(logs, routing.version),
   })
-  const read: ReadBatch = {
-    batch: yield* completed(chain, routing, batch, blocks),
-    selected: batch.events,
-    logs,
-    by,
-    routing,
-    span,
-  }
-  return read
+  const events = withFactories(routing.listed, plain.events)
+  const batch = yield* withDetails(chain, routing.details, { ...plain, events }, blocks)
+  return { batch, selected: plain.events, logs, by, routing, span }
 })
-
-const completed = (chain: Chain, { details, listed }: Routing, batch: SourceBatch, blocks: ReadonlyArray<Block>) =>
-  withDetails(chain, details, { ...batch, events: withFactories(listed, batch.events) }, blocks)
 
 /** The hashes of the blocks that were read or have logs. */
 const hashesOf = (blocks: ReadonlyArray<Block>, logs: ReadonlyArray<Log>): ReadonlyMap<number, string> => {
@@ -119,37 +132,21 @@ export const nearBatch = (
   known: AnsweredLogs | null = null,
 ) => {
   const range = { from: headers[0]!.number, to: headers.at(-1)!.number }
-  return inReadSpan(range, unbounded(), (span) =>
-    Effect.map(readNear(chain, headers, routing, after, known), (read): ReadBatch => ({ ...read, span })),
-  )
-}
-
-const readNear = Effect.fnUntraced(function* (
-  chain: Chain,
-  headers: ReadonlyArray<Header>,
-  routing: Routing,
-  after: Cursor,
-  known: AnsweredLogs | null,
-) {
-  const timestamps = new Map(headers.map(({ number, timestamp }) => [number, timestamp]))
-  const [first, read] = yield* Effect.all(
-    [chain.logsOf(headers, routing.logs, known), chain.blocksOf(headers, routing)],
-    { concurrency: 2 },
-  )
-  const { logs, by, records } = yield* followBlocks(chain, routing.logs, headers, first)
-  const blocks = yield* followCalls(chain, routing.transactions, read)
-  const batch = yield* withTransfersAndInnerCalls(chain, routing, blocks, after, {
-    events: inOrder(
-      blockEvents(blocks, routing.blocks, after),
-      toEvents(logs, routing.logs, (block) => timestamps.get(block) ?? null, after),
-    ),
-    upTo: endOf(headers.at(-1)!.number),
-    times: headers.map(blockTimeOf),
-    resume: headers.map(({ number, hash }) => ({ primary: number, hash })),
-    interests: routing.version,
-    records,
-    pending: routing.pending,
-    ...routing.signatures.check(logs, routing.version),
+  const read = Effect.fnUntraced(function* (span: Tracer.Span | null) {
+    const timestamps = new Map(headers.map(({ number, timestamp }) => [number, timestamp]))
+    const [first, fetched] = yield* Effect.all(
+      [chain.logsOf(headers, routing.logs, known), chain.blocksOf(headers, routing)],
+      { concurrency: 2 },
+    )
+    const { logs, by, records } = yield* followBlocks(chain, routing.logs, headers, first)
+    const blocks = yield* followCalls(chain, routing.transactions, fetched)
+    const contents = { blocks, logs, timestamps, by, span }
+    return yield* buildBatch(chain, routing, after, contents, {
+      upTo: endOf(range.to),
+      times: headers.map(blockTimeOf),
+      resume: headers.map(({ number, hash }) => ({ primary: number, hash })),
+      records,
+    })
   })
-  return { batch: yield* completed(chain, routing, batch, blocks), selected: batch.events, logs, by, routing }
-})
+  return inReadSpan(range, unbounded(), read)
+}

@@ -1,5 +1,6 @@
 import { Effect } from "effect"
-import { type Anchor, type BlockTime, type SourceError, SourceUnavailable } from "../../../../core/plugin/index.ts"
+import type { Anchor, BlockTime, SourceError } from "../../../../core/plugin/index.ts"
+import { unavailable } from "../rpc/errors.ts"
 import type { Header } from "../wire/header.ts"
 import { changed, lacks } from "./block-reads.ts"
 import type { Chain } from "./chain.ts"
@@ -25,7 +26,4 @@ export const readBlockTime = (chain: Chain, number: number, end?: Anchor): Effec
   (end === undefined
     ? Effect.map(chain.headers(number, number), ([header]) => header!)
     : headerBefore(chain, number, end)
-  ).pipe(
-    Effect.map(blockTimeOf),
-    Effect.catchTag("RpcFailure", (cause) => Effect.fail(new SourceUnavailable({ reason: cause.reason, cause }))),
-  )
+  ).pipe(Effect.map(blockTimeOf), Effect.catchTag("RpcFailure", unavailable))

@@ -1,15 +1,5 @@
-import {
-  type DeliveryError,
-  type HttpFailure,
-  type HttpResponse,
-  Permanent,
-  RateLimited,
-  retryAfterMs,
-  TooLarge,
-  Transient,
-} from "../../../core/plugin/index.ts"
-
-const TRANSIENT_BELOW_500 = new Set([408, 409, 425])
+import { type DeliveryError, type HttpResponse, retryAfterMs, TooLarge } from "../../../core/plugin/index.ts"
+import { outcomeOfStatus } from "../../shared/http.ts"
 
 /** How receivers say in a 400 or 422 that a message is too long. Slack says only `invalid_blocks`. */
 const TOO_LONG =
@@ -36,15 +26,6 @@ export const outcomeOf = (
   const status = response.status === 200 ? Number(TEAMS_STATUS.exec(text)?.[1] ?? 200) : response.status
   if (status >= 200 && status < 300) return null
   const reason = explain(text)
-  const wait = retryAfterMs(response.headers["retry-after"], now) ?? waitInBody(text)
-  if (status === 429 || (status === 503 && wait !== null)) return new RateLimited({ reason, retryAfterMs: wait })
-  if (status >= 500 || TRANSIENT_BELOW_500.has(status)) return new Transient({ reason })
-  if (status === 401 || status === 403) return new Permanent({ reason, unauthorized: true })
-  if (status === 410) return new Permanent({ reason, gone: true })
-  const isTooLong = isDigest && (status === 400 || status === 422) && TOO_LONG.test(text)
-  return status === 413 || isTooLong ? new TooLarge({ reason }) : new Permanent({ reason })
+  if (isDigest && (status === 400 || status === 422) && TOO_LONG.test(text)) return new TooLarge({ reason })
+  return outcomeOfStatus(status, reason, retryAfterMs(response.headers["retry-after"], now) ?? waitInBody(text))
 }
-
-/** Classifies a request without a complete response. Only a denial by the egress policy is permanent. */
-export const outcomeOfFailure = ({ kind, reason }: HttpFailure): DeliveryError =>
-  kind === "denied" ? new Permanent({ reason }) : new Transient({ reason })

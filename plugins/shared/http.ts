@@ -1,0 +1,86 @@
+import { Clock, Effect, Schema } from "effect"
+import {
+  type DeliveryError,
+  fieldProblems,
+  type HttpFailure,
+  isHeaderValue,
+  parseHttpUrl,
+  Permanent,
+  RateLimited,
+  type ResolvedField,
+  resolveField,
+  TooLarge,
+  Transient,
+} from "../../core/plugin/index.ts"
+
+/** Where requests go, with references resolved. */
+export interface Target {
+  readonly url: URL
+  /** Names in lower case. */
+  readonly headers: Readonly<Record<string, string>>
+  /** The values of the headers that were references. */
+  readonly secrets: ReadonlyArray<string>
+}
+
+/** Empty if the field has a problem. */
+export const valueOf = (field: ResolvedField): string => ("value" in field ? field.value : "")
+
+/** Resolves a config's URL and headers. `target` is null if there are `problems`. */
+export const resolveTarget = Effect.fnUntraced(function* (
+  urlPath: string,
+  urlText: string,
+  headerTexts: Readonly<Record<string, string>>,
+) {
+  const url = yield* resolveField(urlPath, urlText, (value) =>
+    parseHttpUrl(value) === null ? "it is not an absolute http:// or https:// URL" : null,
+  )
+  const headers = yield* Effect.forEach(Object.entries(headerTexts), ([name, value]) =>
+    resolveField(`headers.${name}`, value, (secret) =>
+      isHeaderValue(secret) ? null : "it holds characters that a header may not hold, such as a line break",
+    ).pipe(Effect.map((field) => ({ name: name.toLowerCase(), field }))),
+  )
+  const fields = headers.map(({ field }) => field)
+  const problems = fieldProblems([url, ...fields])
+  if (problems.length > 0) return { problems, target: null }
+  const target: Target = {
+    url: new URL(valueOf(url)),
+    headers: Object.fromEntries(headers.map(({ name, field }) => [name, valueOf(field)])),
+    secrets: fields.filter((field) => "isSecret" in field && field.isSecret).map(valueOf),
+  }
+  return { problems, target }
+})
+
+const TRANSIENT_BELOW_500 = new Set([408, 409, 425])
+
+/** Classifies a status other than 2xx. `wait` is the delay that the receiver asked for, in ms. */
+export const outcomeOfStatus = (status: number, reason: string, wait: number | null): DeliveryError => {
+  if (status === 429 || (status === 503 && wait !== null)) return new RateLimited({ reason, retryAfterMs: wait })
+  if (status >= 500 || TRANSIENT_BELOW_500.has(status)) return new Transient({ reason })
+  if (status === 401 || status === 403) return new Permanent({ reason, unauthorized: true })
+  if (status === 410) return new Permanent({ reason, gone: true })
+  return status === 413 ? new TooLarge({ reason }) : new Permanent({ reason })
+}
+
+/** Classifies a request without a complete response. Only a denial by the egress policy is permanent. */
+export const outcomeOfFailure = ({ kind, reason }: HttpFailure): DeliveryError =>
+  kind === "denied" ? new Permanent({ reason }) : new Transient({ reason })
+
+/** The `rate_limit` of a sink's config. */
+export const RateLimit = Schema.Struct({
+  max_requests: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 10_000 })),
+  window_ms: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 86_400_000 })),
+})
+
+/** Returns an effect that counts a request, or fails if the window before it is full. */
+export const makeRateLimit = ({ max_requests, window_ms }: typeof RateLimit.Type): Effect.Effect<void, RateLimited> => {
+  /** When the latest requests began, oldest first. */
+  const times: Array<number> = []
+  const reason = `rate_limit allows ${max_requests} requests in ${window_ms} ms`
+  return Effect.flatMap(Clock.currentTimeMillis, (now) => {
+    // A clock that was set back must not make the wait longer.
+    while (times.length > 0 && (times[0]! <= now - window_ms || times[0]! > now)) times.shift()
+    if (times.length >= max_requests) return new RateLimited({ reason, retryAfterMs: times[0]! + window_ms - now })
+    times.push(now)
+    return Effect.void
+  })
+}
