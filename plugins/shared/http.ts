@@ -1,13 +1,11 @@
 import { Clock, Effect, Schema } from "effect"
+import type { DeliveryError, HttpFailure, ResolvedField } from "../../core/plugin/index.ts"
 import {
-  type DeliveryError,
   fieldProblems,
-  type HttpFailure,
   isHeaderValue,
   parseHttpUrl,
   Permanent,
   RateLimited,
-  type ResolvedField,
   resolveField,
   TooLarge,
   Transient,

@@ -27,7 +27,7 @@ describe("the import rule", () => {
     ["plugins/sources/evm-rpc/rpc/client.ts", "../../../../core/base/signal.ts"],
     ["plugins/sinks/webhook/outcome.ts", "../../../core/plugin/egress/undici.ts"],
     ["plugins/sinks/webhook/outcome.ts", "../../sinks/webhook/config.ts"],
-    ["plugins/sources/http-json/values.ts", "../evm-rpc/wire/values.ts"],
+    ["plugins/sources/http-json/events.ts", "../evm-rpc/wire/values.ts"],
     ["core/delivery/attempts.ts", "../pipeline/processor.ts"],
     ["core/feed/reader.ts", "../network/supervisor.ts"],
     ["core/new-folder/a.ts", "../model/cursor.ts"],

@@ -1,12 +1,6 @@
 import { Array, Clock, Effect } from "effect"
-import {
-  digestBody,
-  encodePayload,
-  type Match,
-  Permanent,
-  TooLarge,
-  type Transient,
-} from "../../../core/plugin/index.ts"
+import type { Match, Transient } from "../../../core/plugin/index.ts"
+import { digestBody, encodePayload, Permanent, TooLarge } from "../../../core/plugin/index.ts"
 
 /** Matches that are tried together. Only those of a group that fails are tried alone. */
 const GROUP = 32

@@ -1,12 +1,6 @@
 import { Effect, Result, type Scope } from "effect"
-import {
-  excerpt,
-  Permanent,
-  PluginRefused,
-  type Problem,
-  type Sink,
-  type Transient,
-} from "../../../core/plugin/index.ts"
+import type { Problem, Sink, Transient } from "../../../core/plugin/index.ts"
+import { excerpt, Permanent, PluginRefused } from "../../../core/plugin/index.ts"
 import { type Failure, MAX_SOURCE_BYTES, NAME } from "./limits.ts"
 import { makeJobRunner } from "./process.ts"
 

@@ -1,14 +1,5 @@
-import {
-  arithmetic,
-  codeOf,
-  comparison,
-  type Expression,
-  filter,
-  jsonOf,
-  literalOf,
-  numberLiteral,
-  ownOf,
-} from "./expression.ts"
+import type { Expression } from "./expression.ts"
+import { arithmetic, codeOf, comparison, filter, jsonOf, literalOf, numberLiteral, ownOf } from "./expression.ts"
 import { isName, isString, type Tag } from "./tokens.ts"
 
 /** A name that a template relies on. */

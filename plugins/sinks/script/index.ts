@@ -1,7 +1,6 @@
 import { Config, Effect } from "effect"
+import type { Delivery, DeliveryError } from "../../../core/plugin/index.ts"
 import {
-  type Delivery,
-  type DeliveryError,
   excerpt,
   fieldProblems,
   Permanent,
@@ -12,8 +11,7 @@ import {
   Transient,
 } from "../../../core/plugin/index.ts"
 import { ScriptConfig } from "./config.ts"
-import { ScriptsDirectory } from "./directory.ts"
-import { locate } from "./locate.ts"
+import { locate, ScriptsDirectory } from "./directory.ts"
 import { run, type RunEnd } from "./process.ts"
 
 export { ScriptsDirectory }

@@ -1,21 +1,11 @@
 import { Clock, Effect, Result } from "effect"
-import {
-  type Delivery,
-  Egress,
-  excerpt,
-  PluginRefused,
-  presentTraceparent,
-  type Problem,
-  type ResetEvent,
-  type SinkEvent,
-  SinkPlugin,
-} from "../../../core/plugin/index.ts"
+import type { Delivery, Problem, ResetEvent, SinkEvent } from "../../../core/plugin/index.ts"
+import { Egress, excerpt, PluginRefused, presentTraceparent, SinkPlugin } from "../../../core/plugin/index.ts"
 import { makeRateLimit, outcomeOfFailure } from "../../shared/http.ts"
 import { blameMatches } from "../../shared/template/digest.ts"
 import { BASE_CPU_MS } from "../../shared/template/limits.ts"
-import { WebhookConfig } from "./config.ts"
+import { resolveConfig, WebhookConfig } from "./config.ts"
 import { outcomeOf } from "./outcome.ts"
-import { resolveConfig } from "./resolve.ts"
 import { signatureHeader } from "./signature.ts"
 
 const MAX_RESPONSE_BYTES = 65_536

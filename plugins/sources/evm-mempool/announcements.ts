@@ -1,6 +1,6 @@
 import { Effect, Latch } from "effect"
 import type { SubscriptionListener } from "../evm-rpc/rpc/subscription.ts"
-import { readSighting, type Sighting } from "./sighting.ts"
+import { readSighting, type Sighting } from "./pending.ts"
 
 /** Nodes usually limit a transaction to 128 KiB, and hex doubles that. */
 const MAX_BYTES = 2 ** 20

@@ -1,15 +1,23 @@
-import { Effect, Stream } from "effect"
+import { Effect, Schema, Stream } from "effect"
 import { Egress, endOf, SourcePlugin, SourceRefused } from "../../../core/plugin/index.ts"
 import { evmAddress } from "../../shared/evm-address.ts"
-import { resolveEndpoints } from "../evm-rpc/config.ts"
+import { Config as RpcConfig, hasNodeUrl, resolveEndpoints } from "../evm-rpc/config.ts"
 import { makeClients } from "../evm-rpc/rpc/client.ts"
 import { makeNodes } from "../evm-rpc/rpc/nodes.ts"
 import { followSubscription } from "../evm-rpc/rpc/subscription.ts"
 import { PendingAnnouncements } from "./announcements.ts"
-import { Config } from "./config.ts"
 import { PendingFeed } from "./feed.ts"
 import { runMempool } from "./run.ts"
 import { describeSelector, Selector } from "./selector.ts"
+
+const { chain_id, url, urls, ws_url, poll_interval_ms, requests_per_second } = RpcConfig.fields
+
+/**
+ * The config of an `evm-mempool` network. Keys mean the same as for `evm-rpc`, but `ws_url` announces pending
+ * transactions.
+ */
+const Config = Schema.Struct({ chain_id, url, urls, ws_url, poll_interval_ms, requests_per_second }).check(hasNodeUrl)
+type Config = typeof Config.Type
 
 /** This source reads no ranges. */
 const NO_RANGE = 1

@@ -1,9 +1,8 @@
 import { Effect } from "effect"
 import { endOf, type SourceOutcome, type SourceRefused, type SourceRun } from "../../../core/plugin/index.ts"
-import { eventsOf } from "./events.ts"
+import { compileRouting, eventsOf, type Routing } from "./events.ts"
 import type { PendingFeed } from "./feed.ts"
 import type { PendingTransaction } from "./pending.ts"
-import { compileRouting, type Routing } from "./routing.ts"
 import type { Selector } from "./selector.ts"
 
 /** Transactions per batch. */

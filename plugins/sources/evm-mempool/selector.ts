@@ -4,12 +4,8 @@ import { CallSelector, readCalls, signedCall, type WatchedCalls } from "../evm-r
 import { includeKey, readsKey } from "../evm-rpc/selectors/details.ts"
 import { isFactory } from "../evm-rpc/selectors/factory.ts"
 import { describeLists } from "../evm-rpc/selectors/lists.ts"
-import {
-  readTransactionSelector,
-  signedTransaction,
-  TransactionSelector,
-  type WatchedTransactions,
-} from "../evm-rpc/selectors/transaction.ts"
+import type { WatchedTransactions } from "../evm-rpc/selectors/transaction.ts"
+import { readTransactionSelector, signedTransaction, TransactionSelector } from "../evm-rpc/selectors/transaction.ts"
 import { HASH } from "../evm-rpc/wire/abi.ts"
 
 /** Selectors have the same form as those of `evm-rpc`. */

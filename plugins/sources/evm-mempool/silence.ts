@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { fetchLatestHeader } from "../evm-rpc/reading/block-reads.ts"
-import { headersInRange } from "../evm-rpc/reading/header-ranges.ts"
+import { headersInRange } from "../evm-rpc/reading/range-reads.ts"
 import type { Nodes } from "../evm-rpc/rpc/nodes.ts"
 
 /** Poll intervals between two checks. */

@@ -1,13 +1,6 @@
 import { Effect, Redacted, Schema } from "effect"
-import {
-  Cursor,
-  nextOf,
-  PluginRefused,
-  type Problem,
-  SecretReference,
-  Secrets,
-  secretsOf,
-} from "../../../core/plugin/index.ts"
+import type { Problem } from "../../../core/plugin/index.ts"
+import { Cursor, nextOf, PluginRefused, SecretReference, Secrets, secretsOf } from "../../../core/plugin/index.ts"
 
 const orElse =
   <E>(value: E) =>
@@ -147,4 +140,23 @@ export const readStart = (start: Config["start"]): StartAt => {
   if (typeof start === "object") return { _tag: "Block", number: nextOf(start) }
   if (start === "earliest") return { _tag: "Block", number: 0 }
   return { _tag: "BeforeHead", blocks: start === "latest" ? 0 : Number(start.slice("latest-".length)) }
+}
+
+/** Blocks this close to the head are read one by one, with their parent hashes checked. */
+export const NEAR_BLOCKS = 64
+/** The most blocks near the head that are read and emitted together. */
+export const NEAR_BATCH = 32
+
+/** How many blocks before the head this network reads one by one. */
+export const nearBlocks = ({ confirmations }: Pick<Config, "confirmations">): number =>
+  Math.max(NEAR_BLOCKS, typeof confirmations === "number" ? confirmations : 0)
+
+/** A URL without its user and password, and the header that carries them instead. */
+export const separateCredentials = (
+  endpoint: URL,
+): { readonly url: URL; readonly headers: Readonly<Record<string, string>> } => {
+  const url = new URL(endpoint)
+  const user = `${decodeURIComponent(url.username)}:${decodeURIComponent(url.password)}`
+  url.username = url.password = ""
+  return { url, headers: user === ":" ? {} : { authorization: `Basic ${Buffer.from(user).toString("base64")}` } }
 }

@@ -1,21 +1,16 @@
 import { Effect } from "effect"
-import {
-  compareCursors,
-  type Cursor,
-  endOf,
-  minCursor,
-  nextOf,
-  type RecordId,
-  type SourceBatch,
-  type SourceOutcome,
-  type SourceRecord,
-  type SourceRefused,
-  type SourceRun,
-  startOf,
-  within,
+import type {
+  Cursor,
+  RecordId,
+  SourceBatch,
+  SourceOutcome,
+  SourceRecord,
+  SourceRefused,
+  SourceRun,
 } from "../../../core/plugin/index.ts"
+import { compareCursors, endOf, minCursor, nextOf, startOf, within } from "../../../core/plugin/index.ts"
 import { Audit } from "./audit/audit.ts"
-import type { Config } from "./config.ts"
+import { type Config, NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./config.ts"
 import { Deferrals } from "./deferred/deferrals.ts"
 import { DEFERRED } from "./deferred/stored.ts"
 import { Agreement } from "./forks/agreement.ts"
@@ -37,7 +32,6 @@ import { changed } from "./reading/block-reads.ts"
 import type { Chain, Reading } from "./reading/chain.ts"
 import type { CodeCheck } from "./reading/code-check.ts"
 import { prefetchedLogs } from "./reading/head-read.ts"
-import { NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./reading/near-blocks.ts"
 import { RangesAhead, type ReadRange } from "./reading/ranges-ahead.ts"
 import { earlyTraces, untilLateTrace } from "./reading/traces/reads.ts"
 import { Factories } from "./routing/factories.ts"

@@ -1,7 +1,7 @@
 import { Effect, FiberSet, type Scope } from "effect"
 import type { SourceOutcome, SourceRefused, SourceRun } from "../../../core/plugin/index.ts"
 import type { Config } from "./config.ts"
-import type { Rereads } from "./deferred/rereads.ts"
+import type { Rereads } from "./deferred/deferrals.ts"
 import { Follower } from "./follower.ts"
 import type { HeadAnnouncements } from "./head/announcements.ts"
 import { makeLagWatch } from "./head/lag-watch.ts"
@@ -11,7 +11,7 @@ import type { CodeCheck } from "./reading/code-check.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
 import { retryRpc } from "./rpc/backoff.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
-import { OnSlowFailover } from "./rpc/slow-failover.ts"
+import { OnSlowFailover } from "./rpc/nodes.ts"
 import type { Selector } from "./selectors/selector.ts"
 
 /** Reads fail while the chain reorganises, so missing blocks are reported only after this many failures in a row. */

@@ -1,20 +1,10 @@
 import { Effect, type Scope, Stream } from "effect"
-import {
-  type Anchor,
-  backoffSchedule,
-  type Cursor,
-  type InterestSet,
-  type SourceBatch,
-  type SourceError,
-  type SourceRecord,
-  SourceUnavailable,
-  startOf,
-} from "../../../core/plugin/index.ts"
-import { type Config, readStart } from "./config.ts"
+import type { Anchor, Cursor, InterestSet, SourceBatch, SourceError, SourceRecord } from "../../../core/plugin/index.ts"
+import { backoffSchedule, SourceUnavailable, startOf } from "../../../core/plugin/index.ts"
+import { type Config, NEAR_BATCH, NEAR_BLOCKS, nearBlocks, readStart } from "./config.ts"
 import { FactoryPast } from "./past/factory-past.ts"
 import { deepBatch, nearBatch } from "./reading/batches.ts"
 import type { Chain, Reading } from "./reading/chain.ts"
-import { NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./reading/near-blocks.ts"
 import { checkLink } from "./reading/range-reads.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
 import { Factories } from "./routing/factories.ts"

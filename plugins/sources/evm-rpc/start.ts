@@ -1,17 +1,90 @@
-import { Effect } from "effect"
-import {
-  type ConfiguredStart,
-  type Cursor,
-  formatCursor,
-  type SourceError,
-  SourceRefused,
-  startOf,
-} from "../../../core/plugin/index.ts"
+import { Effect, Result } from "effect"
+import type { ConfiguredStart, Cursor, SourceError } from "../../../core/plugin/index.ts"
+import { formatCursor, SourceRefused, startOf } from "../../../core/plugin/index.ts"
 import { type Checkpoint, type Config, readStart } from "./config.ts"
 import { proveHead } from "./head/proven-head.ts"
+import { blockByHash, blockByNumber, fetchLatestHeader, headerOrNull, lacks } from "./reading/block-reads.ts"
 import type { Chain } from "./reading/chain.ts"
-import { findFirstBlock } from "./reading/first-block.ts"
-import { type RpcFailure, unavailable } from "./rpc/errors.ts"
+import { RpcFailure, unavailable } from "./rpc/errors.ts"
+import type { Nodes, RpcNode } from "./rpc/nodes.ts"
+import type { Header } from "./wire/header.ts"
+
+/** The start is stored permanently, so a block counts as absent only after this many retries. */
+const RETRIES = 3
+const RETRY_AFTER = "100 millis"
+
+/** Nodes use any message and HTTP status for a block that they lack. */
+const mayMeanAbsent = ({ kind }: RpcFailure): boolean =>
+  kind !== "unreachable" && kind !== "quota" && kind !== "malformed"
+
+/** A block whose predecessor by number the node did not return. */
+const bisect = Effect.fnUntraced(function* (node: RpcNode, present: Header) {
+  let absent = 0
+  let lowest = present
+  while (lowest.number - absent > 1) {
+    const middle = absent === 0 ? 1 : Math.floor((absent + lowest.number) / 2)
+    const header = yield* headerOrNull(node, blockByNumber(middle), mayMeanAbsent)
+    if (header?.number === middle) lowest = header
+    else absent = middle
+  }
+  return lowest
+})
+
+/** Bisection also stops at a transient error or a gap in the block numbers. This finds the block before either. */
+const earlierThan = Effect.fnUntraced(function* (node: RpcNode, block: Header) {
+  for (let i = 0; i < RETRIES && block.number > 0; i++) {
+    if (i > 0) yield* Effect.sleep(RETRY_AFTER)
+    const parent = yield* headerOrNull(node, blockByHash(block.parentHash), mayMeanAbsent)
+    // Only a block that is served by number can be read.
+    const header = yield* headerOrNull(node, blockByNumber(parent?.number ?? block.number - 1), mayMeanAbsent)
+    if (header !== null && header.number < block.number) return header
+    // That proves nothing if the node refuses every block at present.
+    if ((yield* node.client.call(blockByNumber(block.number))) === null) return yield* lacks(node, block.number)
+  }
+  return null
+})
+
+const oldestAt = Effect.fnUntraced(function* (node: RpcNode): Effect.fn.Return<Header, RpcFailure> {
+  const genesis = yield* headerOrNull(node, blockByNumber(0), mayMeanAbsent)
+  if (genesis?.number === 0) return genesis
+  let present = yield* fetchLatestHeader(node)
+  while (true) {
+    const oldest = yield* bisect(node, present)
+    const earlier = yield* earlierThan(node, oldest)
+    if (earlier === null) return oldest
+    present = earlier
+  }
+})
+
+/** Whether no transaction can be in an earlier block. */
+const beginsChain = ({ number, parentHash }: Header): boolean => number <= 1 || /^0x0+$/.test(parentHash)
+
+/** The lowest block that any node has. Fails while a node that does not answer may have earlier history. */
+const findFirstBlock = Effect.fnUntraced(function* (
+  nodes: Nodes,
+): Effect.fn.Return<number, RpcFailure | SourceRefused> {
+  const asked = yield* nodes.use((node) => Effect.map(oldestAt(node), (oldest) => ({ node, oldest })))
+  let first = asked.oldest
+  const unanswered: Array<string> = []
+  for (const node of nodes.list) {
+    if (first.number === 0 || node === asked.node) continue
+    const oldest = yield* Effect.result(nodes.on(node, oldestAt))
+    if (Result.isSuccess(oldest)) first = oldest.success.number < first.number ? oldest.success : first
+    else if (oldest.failure.kind !== "wrong-chain") unanswered.push(oldest.failure.reason)
+  }
+  const { number } = first
+  if (number === 0) return 0
+  const starts = `the network starts at block ${number}`
+  if (beginsChain(first)) return yield* Effect.as(Effect.logInfo(`${starts}, the first one of the chain`), number)
+  if (unanswered.length > 0) {
+    const reason = `the earliest block found is ${number}, but a node that does not answer may have earlier ones (${unanswered.join("; ")}); wait for it, remove its URL, or set start to ${number}`
+    return yield* new RpcFailure({ kind: "unreachable", reason })
+  }
+  yield* Effect.logWarning(
+    `${starts}, the earliest that any of its nodes has; if the chain is older, its history needs an archive node`,
+  )
+  return number
+})
 
 const isMissing = (error: RpcFailure | SourceRefused): boolean =>
   error._tag === "RpcFailure" && error.kind === "missing"

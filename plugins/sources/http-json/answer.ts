@@ -2,8 +2,7 @@ import { Effect, Result } from "effect"
 import { backoff } from "../../../core/plugin/index.ts"
 import type { Settings } from "./config.ts"
 import { Elements, tooMuch } from "./elements.ts"
-import { nextUrl } from "./links.ts"
-import { type Page, ReadFailed, readPage } from "./page.ts"
+import { nextUrl, type Page, ReadFailed, readPage } from "./page.ts"
 import { valueAt } from "./path.ts"
 
 const MAX_PAGES = 100

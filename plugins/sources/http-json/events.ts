@@ -1,11 +1,44 @@
 import { hash } from "node:crypto"
-import type { Cursor, Decoding, Fields, Interest, SourceEvent } from "../../../core/plugin/index.ts"
+import type {
+  Cursor,
+  Decoding,
+  Fields,
+  FieldType,
+  FieldValue,
+  Interest,
+  SourceEvent,
+} from "../../../core/plugin/index.ts"
+import { evmAddress } from "../../shared/evm-address.ts"
 import type { Element } from "./elements.ts"
-import { formatJson, parseJson, rounded } from "./json.ts"
+import { formatJson, parseInteger, parseJson, rounded } from "./json.ts"
 import type { Entry, Memory } from "./memory.ts"
 import { valueAt } from "./path.ts"
 import { selectedFields, type Selector } from "./selector.ts"
-import { convert } from "./values.ts"
+
+/** Converts a JSON value to a field's type; undefined if it does not fit. Numbers may be written as strings. */
+const convert = (value: unknown, type: FieldType): FieldValue | undefined => {
+  if (type.kind === "list") {
+    const items = Array.isArray(value) ? value.map((item) => convert(item, type.items)) : undefined
+    return items?.every((item) => item !== undefined) === true ? (items as Array<FieldValue>) : undefined
+  }
+  const text = typeof value === "string" ? value : formatJson(value)
+  switch (type.kind) {
+    case "int":
+      // Such a number has a fraction, or had one before it was rounded.
+      if (typeof value === "number" && !Number.isSafeInteger(value)) return undefined
+      return /^0x[0-9a-f]{1,240}$/i.test(text) ? BigInt(text) : parseInteger(text)
+    case "double":
+      return text.trim() !== "" && Number.isFinite(Number(text)) ? Number(text) : undefined
+    case "bool":
+      return typeof value === "boolean" ? value : undefined
+    case "bytes":
+      return text.length % 2 === 0 && /^0x[0-9a-f]*$/i.test(text) ? text.toLowerCase() : undefined
+    case "address":
+      return evmAddress.parse(text.toLowerCase()) ?? undefined
+    default:
+      return text
+  }
+}
 
 const digest = (text: string, length: number): string => hash("sha256", text, "base64url").slice(0, length)
 

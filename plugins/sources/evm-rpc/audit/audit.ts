@@ -1,12 +1,6 @@
 import { Effect, Latch, Metric, Result } from "effect"
-import {
-  type Anchor,
-  backoff,
-  type Cursor,
-  type SourceRecord,
-  type SourceRefused,
-  type SourceRun,
-} from "../../../../core/plugin/index.ts"
+import type { Anchor, Cursor, SourceRecord, SourceRefused, SourceRun } from "../../../../core/plugin/index.ts"
+import { backoff } from "../../../../core/plugin/index.ts"
 import type { Config } from "../config.ts"
 import type { Deferrals } from "../deferred/deferrals.ts"
 import type { ReadBatch } from "../reading/batches.ts"

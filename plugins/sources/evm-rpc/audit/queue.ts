@@ -4,8 +4,7 @@ import type { Range } from "../reading/range-reads.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import { identityOf, type LogIdentity, newLogs } from "../wire/log-identity.ts"
-import { cursorOfLog, FIRST_LOG } from "../wire/log-position.ts"
-import type { Log } from "../wire/logs.ts"
+import { cursorOfLog, FIRST_LOG, type Log } from "../wire/logs.ts"
 
 export interface EmittedRange extends Range {
   /** Null for blocks that an earlier run emitted. They are audited with the current interests. */

@@ -1,13 +1,6 @@
 import { Effect, Option, Result, Stream } from "effect"
-import {
-  type Anchor,
-  type RecheckedPiece,
-  type RecheckRequest,
-  type SourceError,
-  type SourceEvent,
-  startOf,
-  unreadOf,
-} from "../../../../core/plugin/index.ts"
+import type { Anchor, RecheckedPiece, RecheckRequest, SourceError, SourceEvent } from "../../../../core/plugin/index.ts"
+import { startOf, unreadOf } from "../../../../core/plugin/index.ts"
 import { nearBatch } from "../reading/batches.ts"
 import { blockNumbers } from "../reading/block-reads.ts"
 import type { Chain, Reading } from "../reading/chain.ts"

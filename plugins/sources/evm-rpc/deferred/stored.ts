@@ -1,13 +1,13 @@
 import { Result } from "effect"
-import {
-  type Cursor,
-  type Fields,
-  type FieldValue,
-  FORM,
-  type SourceEvent,
-  type SourceRecord,
-  type StoredAnswer,
+import type {
+  Cursor,
+  Fields,
+  FieldValue,
+  SourceEvent,
+  SourceRecord,
+  StoredAnswer,
 } from "../../../../core/plugin/index.ts"
+import { FORM } from "../../../../core/plugin/index.ts"
 
 /** The key of the records of deferrals. */
 export const DEFERRED = "deferred"

@@ -1,12 +1,37 @@
 import { Effect, Latch } from "effect"
-import { Recent } from "./recent.ts"
+import type { SubscriptionListener } from "../rpc/subscription.ts"
+import { isWordHex, readHash, readObject, readQuantity } from "../wire/values.ts"
+
+/** A bounded set of the newest keys. Nodes report a block or transaction more than once. */
+export class Recent {
+  readonly #keys = new Set<string>()
+  readonly #most: number
+
+  constructor(most: number) {
+    this.#most = most
+  }
+
+  has(key: string): boolean {
+    return this.#keys.has(key)
+  }
+
+  add(key: string): void {
+    this.#keys.delete(key)
+    this.#keys.add(key)
+    if (this.#keys.size > this.#most) this.#keys.delete(this.#keys.values().next().value!)
+  }
+
+  clear(): void {
+    this.#keys.clear()
+  }
+}
 
 export interface HeadId {
   readonly number: number
   readonly hash: string
 }
 
-export interface AnnouncedHead extends HeadId {
+interface AnnouncedHead extends HeadId {
   readonly parentHash: string | null
 }
 
@@ -176,3 +201,33 @@ export class HeadAnnouncements {
     this.#arrived.closeUnsafe()
   }
 }
+
+/** A header is a few kilobytes; some chains put much into `extraData`. */
+const MAX_BYTES = 256 * 1024
+
+/** Each announcement is handled at once, so few are ever queued. */
+const MAX_WAITING = 256
+
+const readHead = (result: unknown): AnnouncedHead => {
+  const head = readObject(result, "a block")
+  return {
+    number: readQuantity(head["number"], "the number of a block"),
+    hash: readHash(head["hash"], "the hash of a block"),
+    parentHash: isWordHex(head["parentHash"]) ? head["parentHash"].toLowerCase() : null,
+  }
+}
+
+/** Passes the notifications of a `newHeads` subscription to `announcements`. */
+export const headListener = (announcements: HeadAnnouncements): SubscriptionListener<AnnouncedHead> => ({
+  what: "new blocks",
+  otherwise: "new blocks are found by polling until it is back",
+  subscriptions: [["newHeads"]],
+  maxBytes: MAX_BYTES,
+  maxWaiting: MAX_WAITING,
+  read: readHead,
+  receive: (head) => Effect.sync(() => announcements.announce(head)),
+  opened: () => announcements.opened(),
+  closed: () => announcements.closed(),
+  proof: announcements.proof,
+  silence: announcements.silence,
+})

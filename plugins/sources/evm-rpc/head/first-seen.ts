@@ -1,8 +1,8 @@
 import { Effect } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/index.ts"
+import { NEAR_BATCH } from "../config.ts"
 import { chainChanged } from "../reading/block-reads.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
-import { NEAR_BATCH } from "../reading/near-blocks.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { Header } from "../wire/header.ts"
 

@@ -1,5 +1,5 @@
 import type { Header } from "../wire/header.ts"
-import { regularIntervals } from "./regular-intervals.ts"
+import { regularIntervals } from "./regular-blocks.ts"
 
 /** The shortest average time between polls, unless `poll_interval_ms` is shorter still: under two requests a second. */
 const SPACING_MS = 600

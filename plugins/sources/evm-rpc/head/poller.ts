@@ -1,16 +1,44 @@
 import { Clock, Effect } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/index.ts"
-import type { Config } from "../config.ts"
+import { type Config, NEAR_BATCH } from "../config.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { Expected, Head } from "../reading/head-read.ts"
-import { NEAR_BATCH } from "../reading/near-blocks.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { Header } from "../wire/header.ts"
 import type { HeadAnnouncements } from "./announcements.ts"
 import type { Confirmations } from "./confirmations.ts"
 import { PollSchedule } from "./poll-schedule.ts"
-import { RecentHeaders } from "./recent-headers.ts"
+
+const KEPT = 256
+
+/** Caches the headers that polls returned, so that they need not be fetched again. */
+class RecentHeaders {
+  readonly #byNumber = new Map<number, Header>()
+
+  put(header: Header): void {
+    this.#byNumber.delete(header.number)
+    this.#byNumber.set(header.number, header)
+    if (this.#byNumber.size > KEPT) this.#byNumber.delete(this.#byNumber.keys().next().value!)
+  }
+
+  at(number: number): Header | undefined {
+    return this.#byNumber.get(number)
+  }
+
+  /** The blocks `from` to `to` on the chain that ends in `latest`, if each is known to be the parent of the next. */
+  below(latest: Header, from: number, to: number): ReadonlyArray<Header> | null {
+    const found: Array<Header> = []
+    let at: Header | undefined = latest
+    for (;;) {
+      if (at.number <= to) found.push(at)
+      if (at.number <= from) return found.toReversed()
+      const parent = this.#byNumber.get(at.number - 1)
+      if (parent?.hash !== at.parentHash) return null
+      at = parent
+    }
+  }
+}
 
 /** The most confirmed blocks that are left for the next poll. */
 const DEFERRED = 4

@@ -1,17 +1,10 @@
 import { Effect, type Tracer } from "effect"
-import {
-  type Anchor,
-  compareCursors,
-  type Cursor,
-  endOf,
-  type SourceBatch,
-  type SourceEvent,
-  type SourceRefused,
-} from "../../../../core/plugin/index.ts"
+import type { Anchor, Cursor, SourceBatch, SourceEvent, SourceRefused } from "../../../../core/plugin/index.ts"
+import { compareCursors, endOf } from "../../../../core/plugin/index.ts"
 import { withFactories } from "../routing/listed-factory.ts"
 import { toEvents } from "../routing/log-events.ts"
 import type { Routing } from "../routing/routing.ts"
-import { unbounded } from "../rpc/allowance.ts"
+import { inReadSpan, unbounded } from "../rpc/allowance.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
@@ -21,11 +14,9 @@ import { blockTimeOf } from "./block-times.ts"
 import type { Block } from "./blocks.ts"
 import type { Chain } from "./chain.ts"
 import { withDetails } from "./details/complete.ts"
-import { followCalls } from "./factory-calls.ts"
-import { followBlocks, followRange } from "./factory-reads.ts"
+import { followBlocks, followCalls, followRange } from "./factory-reads.ts"
 import type { AnsweredLogs } from "./logs/near-head.ts"
 import type { ReadRange } from "./ranges-ahead.ts"
-import { inReadSpan } from "./read-span.ts"
 import { withTransfersAndInnerCalls } from "./traces/events.ts"
 
 /** A batch with its logs. `by` is the node that returned them, or null if no single node did. */

@@ -2,6 +2,7 @@ import { Effect, Metric } from "effect"
 import type { SourceRecord, SourceRefused } from "../../../../core/plugin/index.ts"
 import { undecodableCreations } from "../routing/creations.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
+import type { TransactionRouting } from "../routing/transaction-routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
@@ -9,6 +10,7 @@ import { joinLogs } from "../wire/log-identity.ts"
 import { joinAnswers, type Log } from "../wire/logs.ts"
 import { MalformedAnswer } from "../wire/values.ts"
 import { chainChanged } from "./block-reads.ts"
+import type { Block } from "./blocks.ts"
 import type { Chain } from "./chain.ts"
 import type { BlockLogs } from "./logs/near-head.ts"
 import { numberAlike } from "./logs/numbering.ts"
@@ -94,4 +96,41 @@ export const followBlocks = Effect.fnUntraced(function* (
     return { logs: yield* join(logs, more.logs), by, records }
   const all = routing.refreshed()
   return after(records, yield* followBlocks(chain, all, headers, yield* chain.logsOf(headers, all, null)))
+})
+
+/**
+ * Routes calls again once all children up to the last block are known. Children may have been added or removed since
+ * the blocks were fetched.
+ */
+export const followCalls = Effect.fnUntraced(function* (
+  chain: Chain,
+  routing: TransactionRouting,
+  blocks: ReadonlyArray<Block>,
+): Effect.fn.Return<ReadonlyArray<Block>, RpcFailure | SourceRefused> {
+  if (!routing.hasFactories) return blocks
+  const late = blocks.flatMap(({ header, candidates }) => {
+    const transactions = candidates.filter((transaction) => routing.routes(transaction, header.number) !== null)
+    return transactions.length === 0 ? [] : [{ header, transactions }]
+  })
+  const receipts = late.length === 0 ? null : yield* chain.receiptsOf(late)
+  const found = new Map(late.map(({ header, transactions }) => [header.number, transactions]))
+  return blocks.map((block) => {
+    const { header, transactions } = block
+    const known = transactions.map(({ transaction, receipt }) => ({ transaction, receipt }))
+    const more = (found.get(header.number) ?? []).flatMap((transaction) => {
+      const receipt = receipts!.get(transaction)
+      return receipt === undefined ? [] : [{ transaction, receipt }]
+    })
+    const wanted = [...known, ...more].flatMap((one) => {
+      const routes = routing.routes(one.transaction, header.number)
+      return routes === null ? [] : [{ ...one, routes }]
+    })
+    return {
+      ...block,
+      transactions: wanted.toSorted(
+        ({ transaction: a }, { transaction: b }) => a.position - b.position || a.call - b.call,
+      ),
+      candidates: [],
+    }
+  })
 })

@@ -1,13 +1,58 @@
 import { type Cause, Clock, Effect, Exit, Latch, type Scope, type Tracer } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/index.ts"
 import type { BlockNeed, Routing } from "../routing/routing.ts"
-import { type Allowance, unbounded } from "../rpc/allowance.ts"
-import type { RpcFailure } from "../rpc/errors.ts"
+import { type Allowance, inReadSpan, unbounded } from "../rpc/allowance.ts"
+import { type FailureKind, isTransient, type RpcFailure } from "../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../rpc/nodes.ts"
-import { afterAnswer, afterRefusal, hasRoom, initialShare, MAX_IN_FLIGHT, type Share } from "../rpc/share.ts"
 import type { Chain } from "./chain.ts"
 import { type Range, type RangeContents, readRangeAhead } from "./range-reads.ts"
-import { inReadSpan } from "./read-span.ts"
+
+/** A node's share of the read-ahead requests. Times are in ms since 1970. */
+interface Share {
+  /** The most concurrent requests. */
+  readonly limit: number
+  readonly inFlight: number
+  /** Answers since the limit was last adjusted. */
+  readonly successes: number
+  readonly pausedUntil: number
+}
+
+const MAX_IN_FLIGHT = 16
+
+const PAUSE_MS = 1000
+
+/** A node that lacks blocks is lagging, and will have them later. */
+const LAGGING_PAUSE_MS = 10_000
+
+const initialShare = (greatest: number): Share => ({
+  limit: greatest,
+  inFlight: 0,
+  successes: 0,
+  pausedUntil: 0,
+})
+
+/** Raises the limit by one after `limit` answers. */
+const afterAnswer = (share: Share, greatest: number): Share => {
+  const successes = share.successes + 1
+  return successes < share.limit
+    ? { ...share, successes }
+    : { ...share, successes: 0, limit: Math.min(greatest, share.limit + 1) }
+}
+
+/** Pauses an overloaded node and halves its limit. A node that lacks the blocks is only paused. */
+const afterRefusal = (share: Share, kind: FailureKind, now: number, retryAfterMs = 0): Share => {
+  if (isTransient({ kind }))
+    return {
+      ...share,
+      limit: Math.max(1, share.limit >> 1),
+      successes: 0,
+      pausedUntil: Math.max(share.pausedUntil, now + Math.max(PAUSE_MS, retryAfterMs)),
+    }
+  return kind === "missing" ? { ...share, pausedUntil: Math.max(share.pausedUntil, now + LAGGING_PAUSE_MS) } : share
+}
+
+const hasRoom = ({ limit, inFlight, pausedUntil }: Share, now: number): boolean =>
+  inFlight < limit && pausedUntil <= now
 
 /** A range with what the interests of `routing` need of it. */
 export interface ReadRange {

@@ -1,6 +1,6 @@
 import { type Cursor, endOf, isAfter, type RecordId, type SourceRecord } from "../../../../core/plugin/index.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
-import { cursorOfLog, isBefore, type LogPosition, positionOf } from "../wire/log-position.ts"
+import { cursorOfLog, isBefore, type LogPosition, positionOf } from "../wire/logs.ts"
 import { addTo } from "./multimap.ts"
 
 /** A contract that a factory created, with the position of its creation log. */

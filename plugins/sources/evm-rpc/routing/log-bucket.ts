@@ -1,8 +1,7 @@
 import type { WatchedEvent } from "../selectors/log-event.ts"
 import type { DecodeArguments } from "../wire/decode.ts"
 import type { Fits } from "../wire/fit.ts"
-import { isBefore } from "../wire/log-position.ts"
-import { type Log, transactionOf } from "../wire/logs.ts"
+import { isBefore, type Log, transactionOf } from "../wire/logs.ts"
 import type { Children, Origin, Origins } from "./factories.ts"
 import { addTo } from "./multimap.ts"
 

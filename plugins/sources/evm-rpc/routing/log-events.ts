@@ -1,6 +1,5 @@
 import type { Cursor, Fields, SourceEvent } from "../../../../core/plugin/index.ts"
-import { FIRST_LOG } from "../wire/log-position.ts"
-import { type Log, transactionOf } from "../wire/logs.ts"
+import { FIRST_LOG, type Log, transactionOf } from "../wire/logs.ts"
 import type { LogShape } from "./log-bucket.ts"
 import type { LogRouting } from "./log-routing.ts"
 

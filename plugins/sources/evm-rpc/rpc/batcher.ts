@@ -1,10 +1,8 @@
 import { Clock, Effect, Result } from "effect"
 import { isLongQuota, isTooLarge, mayBeOutage, type RpcFailure, wordsOf } from "./errors.ts"
-import { half, LearnedLimit } from "./learned-limit.ts"
-import { RateLimit } from "./rate-limit.ts"
-import { RepeatedFailures } from "./repeated-failures.ts"
+import { half, LearnedLimit, RepeatedFailures } from "./learned-limit.ts"
+import { RateLimit, UnnamedQuota } from "./rate-limit.ts"
 import { type Answer, type Call, spansBlocks, type Transport, type Unread } from "./transport.ts"
-import { UnnamedQuota } from "./unnamed-quota.ts"
 
 const MAX_BATCH = 100
 

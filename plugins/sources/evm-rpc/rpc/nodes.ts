@@ -1,13 +1,56 @@
-import { Clock, Effect, Metric, Option, Result, type Scope } from "effect"
+import { Clock, Context, Effect, Metric, Option, Result, type Scope, Semaphore } from "effect"
 import { makeTrouble, type SourceError, SourceRefused } from "../../../../core/plugin/index.ts"
+import type { Log } from "../wire/logs.ts"
 import { readQuantity } from "../wire/values.ts"
 import type { RpcClient } from "./client.ts"
 import { RpcFailure, unavailable } from "./errors.ts"
-import { afterFailure, afterSuccess, type Health, healthy, inOrderOfHealth, isNodeFault } from "./health.ts"
-import { LogTraits } from "./log-traits.ts"
-import { NodeTrouble } from "./node-trouble.ts"
+import type { Health } from "./health.ts"
+import { afterFailure, afterSuccess, healthy, inOrderOfHealth, isNodeFault, NodeTrouble } from "./health.ts"
 import { RangeLimit } from "./range-size.ts"
-import { OnSlowFailover, SLOW_FAILOVER_MS } from "./slow-failover.ts"
+
+/** What has been learned about how a node answers `eth_getLogs`. */
+export class LogTraits {
+  /** Where `logIndex` starts at 0. */
+  numbering: "unknown" | "block" | "transaction" = "unknown"
+  /** Blocks that were read whole to check the numbering, and that needed no correction. */
+  numberingChecks = 0
+
+  /** Whether it refuses a query without a filter. */
+  needsFilter = false
+  /** Whether logs turned up after it had answered that there were none. */
+  wasLate = false
+  /** Rises with each read near the head whose filtered answer may lack logs, and falls with the others. */
+  unprovenScore = 0
+  /** Whether any header had a bloom that is not all zeros. */
+  hasBlooms = false
+  /** Whether a bloom announced logs in a block that has none. */
+  hasFalseBlooms = false
+
+  /** The oldest log that it is known to have. Nodes prune oldest first, so while it has this one it has all later ones. */
+  witness: Log | null = null
+  /** Whether the last range needed the witness, so that the next one asks for it in the same request. */
+  needsWitness = false
+  /** It was found to have no logs before this block. */
+  prunedBefore = 0
+  /** Ranges that fail at the same time share one search for `prunedBefore`. */
+  readonly boundarySearch = Semaphore.makeUnsafe(1)
+  /** Headers that were read in search of a witness since the last one was found. */
+  searchedHeaders = 0
+  /** Blocks that were read whole in that search. */
+  searchedBlocks = 0
+}
+
+/** Longer than one timeout, so that a single hanging node does not give the network an error. */
+const SLOW_FAILOVER_MS = 45_000
+
+/**
+ * Called with the failures so far if a request is still trying nodes after that time, and with null once one answers.
+ * The request itself fails only after a timeout for each node, which can take minutes.
+ */
+export const OnSlowFailover = Context.Reference<(reason: string | null) => Effect.Effect<void>>(
+  "blockwatcher/evm-rpc/OnSlowFailover",
+  { defaultValue: () => () => Effect.void },
+)
 
 /** A node with what was learned about it. */
 export interface RpcNode {

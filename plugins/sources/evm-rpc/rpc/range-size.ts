@@ -1,6 +1,5 @@
 import { isStatedQuota, isTooLarge, type RpcFailure } from "./errors.ts"
-import { half, LearnedLimit } from "./learned-limit.ts"
-import { RepeatedFailures } from "./repeated-failures.ts"
+import { half, LearnedLimit, RepeatedFailures } from "./learned-limit.ts"
 
 /** How many blocks one node is asked for at once. */
 export interface RangeSize {

@@ -1,9 +1,8 @@
 import { Effect, Metric, Redacted, Schema, type Scope } from "effect"
 import { type Egress, excerpt, isTextTooDeep, type OpenSocket } from "../../../../core/plugin/index.ts"
-import type { Endpoint } from "../config.ts"
+import { type Endpoint, separateCredentials } from "../config.ts"
 import { readObject } from "../wire/values.ts"
 import { waitAfter } from "./backoff.ts"
-import { separateCredentials } from "./credentials.ts"
 
 export interface SubscriptionListener<Notification> {
   /** What is announced, for log messages: "new blocks". */

@@ -1,9 +1,8 @@
 import { Clock, Effect, Predicate, Redacted, Result } from "effect"
 import { type Egress, excerpt, type HttpResponse, retryAfterMs, tooDeep } from "../../../../core/plugin/index.ts"
-import type { Endpoint } from "../config.ts"
+import { type Endpoint, separateCredentials } from "../config.ts"
 import { Allowance } from "./allowance.ts"
 import { MAX_ANSWER_NESTING, parseBody, releaseBody, TOO_DEEP } from "./body.ts"
-import { separateCredentials } from "./credentials.ts"
 import { classify, RpcFailure } from "./errors.ts"
 
 export interface Call {

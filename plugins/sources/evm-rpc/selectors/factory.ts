@@ -1,17 +1,11 @@
 import { Schema } from "effect"
 import { keccak256, stringToHex } from "viem/utils"
-import {
-  firstProblems,
-  type ListUse,
-  type Problem,
-  type SelectorDescription,
-  under,
-} from "../../../../core/plugin/index.ts"
+import type { ListUse, Problem, SelectorDescription } from "../../../../core/plugin/index.ts"
+import { firstProblems, under } from "../../../../core/plugin/index.ts"
 import { recordOf } from "../wire/abi.ts"
-import { Addresses, readAddresses } from "./addresses.ts"
 import { ArgumentFilter } from "./arguments.ts"
 import { readItems, Signature } from "./items.ts"
-import { addressList } from "./lists.ts"
+import { Addresses, addressList, readAddresses } from "./lists.ts"
 import { readEvent, type WatchedEvent } from "./log-event.ts"
 
 const expectedStart = { message: "expected the number of a block" }

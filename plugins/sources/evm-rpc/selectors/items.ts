@@ -1,17 +1,10 @@
 import { Predicate, Schema } from "effect"
 import type { Problem } from "../../../../core/plugin/index.ts"
 import { type NamedParameter, nameParameters, parameterProblems } from "../wire/abi.ts"
-import { entriesOf, looksLikeJson } from "./abi-entries.ts"
-import { readJsonItem } from "./json-abi.ts"
+import { entriesOf, looksLikeJson, readJsonItem } from "./json-abi.ts"
 import { DeclaredTypes } from "./parameters.ts"
-import {
-  type AbiItem,
-  expectedSignature,
-  type ItemKind,
-  MAX_SIGNATURE,
-  parseSignature,
-  typeProblem,
-} from "./signatures.ts"
+import type { AbiItem, ItemKind } from "./signatures.ts"
+import { expectedSignature, MAX_SIGNATURE, parseSignature, typeProblem } from "./signatures.ts"
 import { Tokens } from "./solidity.ts"
 
 /** An event or function: its signature, or its item of an ABI in JSON. */

@@ -1,8 +1,7 @@
 import { Schema } from "effect"
 import type { Problem, SelectorDescription } from "../../../../core/plugin/index.ts"
 import { UINT256 } from "../wire/abi.ts"
-import { Depth, originFields } from "./depth.ts"
-import { blockFields, transactionFields } from "./fields.ts"
+import { blockFields, Depth, originFields, transactionFields } from "./fields.ts"
 import { readTransactionSelector, TransactionSelector, type WatchedTransactions } from "./transaction.ts"
 
 /** Selects transfers of the chain's own coin that took effect. `from`, `to` and `min_value` work as for transactions. */

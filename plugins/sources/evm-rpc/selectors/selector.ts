@@ -8,12 +8,8 @@ import { describeFactory } from "./factory.ts"
 import { describeLists } from "./lists.ts"
 import { NativeTransferSelector, readTransfers, transferDescription, type WatchedTransfers } from "./native-transfer.ts"
 import { describeState, readStateSelector, StateSelector, type WatchedState } from "./state.ts"
-import {
-  readTransactionSelector,
-  transactionDescription,
-  TransactionSelector,
-  type WatchedTransactions,
-} from "./transaction.ts"
+import type { WatchedTransactions } from "./transaction.ts"
+import { readTransactionSelector, transactionDescription, TransactionSelector } from "./transaction.ts"
 
 /** What a monitor looks for. */
 export const Selector = Schema.Union([

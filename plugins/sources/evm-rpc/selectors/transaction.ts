@@ -1,9 +1,8 @@
 import { Schema } from "effect"
 import type { Problem, RecordType, SelectorDescription } from "../../../../core/plugin/index.ts"
 import { UINT256 } from "../wire/abi.ts"
-import { Addresses, readAddresses } from "./addresses.ts"
 import { blockFields, transactionFields } from "./fields.ts"
-import { addressList, type WithLists } from "./lists.ts"
+import { Addresses, addressList, readAddresses, type WithLists } from "./lists.ts"
 
 const MinValue = Schema.Union([
   Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })),

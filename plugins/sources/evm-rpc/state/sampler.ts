@@ -1,12 +1,6 @@
 import { Effect } from "effect"
-import {
-  compareCursors,
-  type Cursor,
-  isAfter,
-  nextOf,
-  type Skipped,
-  type SourceBatch,
-} from "../../../../core/plugin/index.ts"
+import type { Answers, Cursor, Skipped, SourceBatch } from "../../../../core/plugin/index.ts"
+import { compareCursors, isAfter, nextOf } from "../../../../core/plugin/index.ts"
 import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import type { ReadBatch } from "../reading/batches.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
@@ -16,10 +10,47 @@ import type { StateRoute } from "../routing/state-route.ts"
 import type { Header } from "../wire/header.ts"
 import { type DueSample, sampleCursor } from "./due-sample.ts"
 import { Fork } from "./fork.ts"
-import { linkPrevious, sampleBefore } from "./previous-samples.ts"
 import { SampleReader, type Wanted } from "./sample-reader.ts"
-import { encodeSample, type Sample } from "./sample.ts"
+import { decodeSample, encodeSample, type Sample, sampleKey } from "./sample.ts"
 import { countSampled, sampledBeforeEnd, sampledBlocks, usualDistance } from "./sampled-blocks.ts"
+
+/** The newest stored sample of an interest on this fork before a block. */
+const sampleBefore = Effect.fnUntraced(function* (answers: Answers, fork: Fork, interest: string, block: number) {
+  for (let before = block; ;) {
+    const rows = yield* answers.before(sampleKey(interest), before)
+    const header = rows.length === 0 ? null : yield* fork.earlier(rows[0]!.primary)
+    if (header === null) return null
+    const row = rows.find(({ hash }) => hash === header.hash)
+    if (row !== undefined) return decodeSample(row)
+    before = header.number
+  }
+})
+
+/**
+ * Gives each sample of one interest its `previous`, up to the block `to`. Returns the events, the newest sample, and the
+ * samples that must be stored again.
+ */
+const linkPrevious = (previous: Sample | null, due: ReadonlyArray<DueSample>, to: number) => {
+  const changed = new Set<Sample>()
+  let last = previous
+  /** A sample must outlive the journal while it is the `previous` of a block. Doubling its life keeps the writes rare. */
+  const keepFor = (block: number) => {
+    if (last === null || last.keptUntil >= block) return
+    last.keptUntil = 2 * block - last.block.number
+    changed.add(last)
+  }
+  const events = due.flatMap((one) => {
+    const { sample } = one
+    if (sample.members.size === 0) return []
+    keepFor(sample.block.number)
+    if (last !== null && one.carryOver(last)) changed.add(sample)
+    const found = one.events(last)
+    last = sample
+    return found
+  })
+  keepFor(to)
+  return { events, last, changed: [...changed] }
+}
 
 /** Headers that are kept from when they are first seen, enough for half an hour of 200 ms blocks. */
 const KEPT_HEADERS = 10_000

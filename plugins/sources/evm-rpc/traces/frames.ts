@@ -1,6 +1,5 @@
 import { Schema } from "effect"
-import { optionalAddress, optionalInteger } from "../wire/optional.ts"
-import { MalformedAnswer, readAddress, readHash, show } from "../wire/values.ts"
+import { MalformedAnswer, optionalAddress, optionalInteger, readAddress, readHash, show } from "../wire/values.ts"
 
 /** A call, creation or self-destruct inside a transaction. Neither it nor any of its callers reverted. */
 export const Frame = Schema.Struct({

@@ -1,7 +1,6 @@
 import type { Call } from "../rpc/client.ts"
 import type { Header } from "../wire/header.ts"
-import { optionalAddress, optionalQuantity } from "../wire/optional.ts"
-import { MalformedAnswer, readObject, show, toQuantity } from "../wire/values.ts"
+import { MalformedAnswer, optionalAddress, optionalQuantity, readObject, show, toQuantity } from "../wire/values.ts"
 import { type Calls, type Frame, hasFailed, optionalHash, type Raw, readFrame, readList } from "./frames.ts"
 
 /** The part of an answer that is about one transaction. */

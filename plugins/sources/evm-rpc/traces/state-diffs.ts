@@ -1,6 +1,5 @@
 import { Predicate } from "effect"
-import { optionalInteger } from "../wire/optional.ts"
-import { MalformedAnswer, readObject, show, toQuantity } from "../wire/values.ts"
+import { MalformedAnswer, optionalInteger, readObject, show, toQuantity } from "../wire/values.ts"
 import type { BalanceChange } from "./doubts.ts"
 import { optionalHash, type Raw, readList } from "./frames.ts"
 import { debugCall, type TraceCall } from "./methods.ts"

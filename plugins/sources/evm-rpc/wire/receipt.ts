@@ -1,5 +1,4 @@
-import { optionalAddress, optionalQuantity } from "./optional.ts"
-import { readHash, readObject, toQuantity, ZERO_ADDRESS } from "./values.ts"
+import { optionalAddress, optionalQuantity, readHash, readObject, toQuantity, ZERO_ADDRESS } from "./values.ts"
 
 /** The result of a transaction. */
 export interface Receipt {

@@ -1,7 +1,16 @@
-import { FIRST_LOG } from "./log-position.ts"
-import { optionalAddress, optionalInteger, optionalQuantity } from "./optional.ts"
-import { EMPTY_ROOT, hasEntries } from "./roots.ts"
-import { areDigits, MalformedAnswer, readAddress, readHash, readObject, show } from "./values.ts"
+import { EMPTY_ROOT, hasEntries } from "./header.ts"
+import { FIRST_LOG } from "./logs.ts"
+import {
+  areDigits,
+  MalformedAnswer,
+  optionalAddress,
+  optionalInteger,
+  optionalQuantity,
+  readAddress,
+  readHash,
+  readObject,
+  show,
+} from "./values.ts"
 
 /**
  * A transaction, or one call of a transaction that batches several in `calls`. Chain-specific types may lack some

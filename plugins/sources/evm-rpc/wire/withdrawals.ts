@@ -1,6 +1,5 @@
-import { optionalInteger } from "./optional.ts"
-import { hasEntries } from "./roots.ts"
-import { MalformedAnswer, readAddress, readObject, show } from "./values.ts"
+import { hasEntries } from "./header.ts"
+import { MalformedAnswer, optionalInteger, readAddress, readObject, show } from "./values.ts"
 
 /** Coin that the consensus layer pays to a validator's address. */
 export interface Withdrawal {

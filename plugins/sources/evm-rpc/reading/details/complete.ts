@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import type { SourceBatch, SourceEvent } from "../../../../../core/plugin/index.ts"
-import type { Details } from "../../routing/details.ts"
+import type { Details } from "../../routing/routing.ts"
 import type { Unread } from "../../selectors/reads/request.ts"
 import type { Block } from "../blocks.ts"
 import type { Chain, Reading } from "../chain.ts"

@@ -1,5 +1,5 @@
 import { type Fields, type FieldValue, type SourceEvent, UNREAD } from "../../../../../core/plugin/index.ts"
-import type { DetailedInterest } from "../../routing/details.ts"
+import type { DetailedInterest } from "../../routing/routing.ts"
 import type { BlockId } from "../state/block-proof.ts"
 
 /** An event for one interest, while its details are fetched. */

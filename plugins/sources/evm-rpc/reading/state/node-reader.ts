@@ -1,14 +1,14 @@
 import { Effect, Result } from "effect"
-import { blockByNumber, headerAt, lacks } from "../block-reads.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import { isTooLarge, type RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
-import { optionalQuantity } from "../../wire/optional.ts"
+import { isCall, type StateRequest } from "../../selectors/reads/request.ts"
+import { optionalQuantity } from "../../wire/values.ts"
+import { blockByNumber, headerAt, lacks } from "../block-reads.ts"
 import { type BlockId, BlockProof, type Singles } from "./block-proof.ts"
 import { OUT_OF_GAS, sharedCall, singleAnswer, singleCall, witnessCall } from "./calls.ts"
 import { type Learned, learnedOf, type Traits } from "./learned.ts"
 import { exceedsLimit, mayConcernCall, mayRefuseHashes, mayRefuseSharing } from "./refusals.ts"
-import { isCall, type StateRequest } from "../../selectors/reads/request.ts"
 import { canShare, sharedGroups, type SharedOutput, sharedOutput, TOO_COSTLY } from "./shared-call.ts"
 
 /** The answer to each request, by its key. */

@@ -1,7 +1,6 @@
 import { Clock, Effect } from "effect"
 import { compareCursors, type Cursor, type Finding, type Interest } from "../../../../../core/plugin/index.ts"
-import type { DetailedInterest } from "../../routing/details.ts"
-import type { Routing } from "../../routing/routing.ts"
+import type { DetailedInterest, Routing } from "../../routing/routing.ts"
 import type { StateRoute } from "../../routing/state-route.ts"
 import { SOONEST_CHECK_MS, waitToCheckAgain } from "../../rpc/backoff.ts"
 import type { Nodes } from "../../rpc/nodes.ts"

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { NEAR_BLOCKS } from "../near-blocks.ts"
+import { NEAR_BLOCKS } from "../../config.ts"
 import { hasStatus, INVALID_PARAMS, isTooLarge, isTransient, type RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import { readQuantity } from "../../wire/values.ts"

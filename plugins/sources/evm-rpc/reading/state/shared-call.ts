@@ -1,5 +1,5 @@
 import type { StateRequest } from "../../selectors/reads/request.ts"
-import { optionalTimestamp } from "../../wire/optional.ts"
+import { optionalTimestamp } from "../../wire/values.ts"
 import compiled from "./shared-call.json" with { type: "json" }
 
 /** The bytecode of shared-call.yul, which describes the input and the output. */

@@ -1,13 +1,6 @@
 import { Effect } from "effect"
-import {
-  compareCursors,
-  type Cursor,
-  isAfter,
-  type Skipped,
-  type SourceBatch,
-  type SourceEvent,
-  type SourceRefused,
-} from "../../../../../core/plugin/index.ts"
+import type { Cursor, Skipped, SourceBatch, SourceEvent, SourceRefused } from "../../../../../core/plugin/index.ts"
+import { compareCursors, isAfter } from "../../../../../core/plugin/index.ts"
 import { timeOf } from "../../routing/log-events.ts"
 import type { Routing } from "../../routing/routing.ts"
 import type { TraceRouting, Transfer, TransferRouting } from "../../routing/trace-routing.ts"

@@ -1,8 +1,8 @@
 // A trace is checked against its full block, which the batch needs too. Whichever is read first passes the block on.
+import { NEAR_BATCH } from "../../config.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
 import { SELECTOR_LENGTH, type Transaction } from "../../wire/transactions.ts"
-import { NEAR_BATCH } from "../near-blocks.ts"
 
 /** All transactions of a block, without their arguments. Nodes differ in the system transactions that they list. */
 export interface Listing {

@@ -1,4 +1,5 @@
 import { Clock, Effect, Result } from "effect"
+import { NEAR_BLOCKS } from "../../config.ts"
 import { isTransient, RpcFailure } from "../../rpc/errors.ts"
 import { inOrderOfHealth } from "../../rpc/health.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
@@ -7,7 +8,6 @@ import { TRACE_METHODS, type TraceMethod } from "../../traces/methods.ts"
 import { isBusy, isTooHeavy, type Refusal, refusalOf } from "../../traces/refusals.ts"
 import type { Header } from "../../wire/header.ts"
 import { blockByNumber, fetchLatestHeader, headerOrNull } from "../block-reads.ts"
-import { NEAR_BLOCKS } from "../near-blocks.ts"
 import { traceBlock, type TraceRequest, traceSingly } from "./one-node.ts"
 
 /** Why no node will trace a block. */

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Metric } from "effect"
-import { optionalTimestamp } from "../../../../../plugins/sources/evm-rpc/wire/optional.ts"
+import { optionalTimestamp } from "../../../../../plugins/sources/evm-rpc/wire/values.ts"
 import type { Selector } from "../../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
 import type { NodeFault } from "../../../../../server/devnet/simulated/fault.ts"

@@ -4,7 +4,7 @@ import { TestClock } from "effect/testing"
 import type { RpcClient } from "../../../../../plugins/sources/evm-rpc/rpc/client.ts"
 import { RpcFailure } from "../../../../../plugins/sources/evm-rpc/rpc/errors.ts"
 import { makeNodes } from "../../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
-import { OnSlowFailover } from "../../../../../plugins/sources/evm-rpc/rpc/slow-failover.ts"
+import { OnSlowFailover } from "../../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
 
 it.effect("nodes that hang are reported after two timeouts, until another one answers", () =>
   Effect.gen(function* () {
