@@ -3,7 +3,7 @@ import type { Problem, RecordType, SelectorDescription } from "../../../core/plu
 import { CallSelector, readCalls, signedCall, type WatchedCalls } from "../evm-rpc/selectors/call.ts"
 import { includeKey, readsKey } from "../evm-rpc/selectors/details.ts"
 import { isFactory } from "../evm-rpc/selectors/factory.ts"
-import { describeLists } from "../evm-rpc/selectors/lists.ts"
+import { describeLists } from "../evm-rpc/selectors/addresses-and-lists.ts"
 import type { WatchedTransactions } from "../evm-rpc/selectors/transaction.ts"
 import { readTransactionSelector, signedTransaction, TransactionSelector } from "../evm-rpc/selectors/transaction.ts"
 import { HASH } from "../evm-rpc/wire/abi.ts"

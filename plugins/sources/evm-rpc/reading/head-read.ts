@@ -7,9 +7,9 @@ import { isUsable, type Nodes, noteHead, type RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { toQuantity } from "../wire/values.ts"
 import { blockByNumber, headerOfTag, latestHeader } from "./block-reads.ts"
-import { getLogs, readAnswers } from "./logs/calls.ts"
+import { getLogs, readAnswers } from "./logs/get-logs.ts"
 import { type AnsweredLogs, filtersAtHead } from "./logs/near-head.ts"
-import { callsForBlock, readBlockLogs } from "./logs/reads.ts"
+import { callsForBlock, readBlockLogs } from "./logs/log-reads.ts"
 import { callsForHeaders, readLinkedHeaders } from "./range-reads.ts"
 
 /** What is likely to be read after a poll: a header, the logs of a block whose hash is known, or headers and logs of a range. */

@@ -9,7 +9,7 @@ import type { Log } from "../wire/logs.ts"
 import { blockByNumber, blockNumbers, chainChanged, changed, lacks } from "./block-reads.ts"
 import { type Block, blocksInRange } from "./blocks.ts"
 import { heightReader } from "./gaps.ts"
-import { askForRange, logsOfRange, type RangeOfLogs } from "./logs/reads.ts"
+import { askForRange, logsOfRange, type RangeOfLogs } from "./logs/log-reads.ts"
 
 /** Reads the answers for consecutive heights, and checks that each links to the one before. */
 export const readLinkedHeaders = Effect.fnUntraced(function* (

@@ -8,7 +8,7 @@ import { compileArguments, type DecodeArguments } from "../wire/decode.ts"
 import { compileFit, type Fits } from "../wire/fit.ts"
 import { isBefore, type Log } from "../wire/logs.ts"
 import type { Factories } from "./factories.ts"
-import { listOfField } from "./lists.ts"
+import { listOfField } from "./list-membership.ts"
 import { Bucket, type ListedEvent, type LogShape } from "./log-bucket.ts"
 import { makeShapes } from "./log-matcher.ts"
 

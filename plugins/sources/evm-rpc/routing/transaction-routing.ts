@@ -4,7 +4,7 @@ import { formName } from "../wire/abi.ts"
 import { compileArguments, type DecodeArguments } from "../wire/decode.ts"
 import { SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
 import { type Children, existsAt, type Origins } from "./factories.ts"
-import { type HoldsTransaction, transactionLists } from "./lists.ts"
+import { type HoldsTransaction, transactionLists } from "./list-membership.ts"
 import type { Route } from "./log-bucket.ts"
 import { addTo } from "./multimap.ts"
 

@@ -5,7 +5,7 @@ import { formName, type NamedParameter, recordOfAny, UINT256 } from "../wire/abi
 import { Contracts, readContracts, type WatchedContracts } from "./factory.ts"
 import { blockFields, Depth, originFields, transactionFields } from "./fields.ts"
 import { Abi, readItems, Signatures } from "./items.ts"
-import { addressList, type WithLists } from "./lists.ts"
+import { addressList, type WithLists } from "./addresses-and-lists.ts"
 
 /**
  * Selects transactions that call a function in `function` or `abi`. `address` limits them to given contracts or to a

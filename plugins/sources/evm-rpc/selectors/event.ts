@@ -1,11 +1,11 @@
 import { Schema } from "effect"
 import { MAX_PROBLEMS, type Problem, type SelectorDescription } from "../../../../core/plugin/index.ts"
 import { formName, recordOfAny } from "../wire/abi.ts"
-import { ArgumentFilter } from "./arguments.ts"
+import { ArgumentFilter } from "./argument-filter.ts"
 import { Contracts, isFactory, readContracts, type WatchedContracts } from "./factory.ts"
 import { blockFields, transactionFields } from "./fields.ts"
 import { Abi, type Item, readItems, Signatures } from "./items.ts"
-import { addressList, type WithLists } from "./lists.ts"
+import { addressList, type WithLists } from "./addresses-and-lists.ts"
 import { readEvent, type WatchedEvent } from "./log-event.ts"
 
 /**

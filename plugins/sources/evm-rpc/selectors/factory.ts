@@ -3,9 +3,9 @@ import { keccak256, stringToHex } from "viem/utils"
 import type { ListUse, Problem, SelectorDescription } from "../../../../core/plugin/index.ts"
 import { firstProblems, under } from "../../../../core/plugin/index.ts"
 import { recordOf } from "../wire/abi.ts"
-import { ArgumentFilter } from "./arguments.ts"
+import { ArgumentFilter } from "./argument-filter.ts"
 import { readItems, Signature } from "./items.ts"
-import { Addresses, addressList, readAddresses } from "./lists.ts"
+import { Addresses, addressList, readAddresses } from "./addresses-and-lists.ts"
 import { readEvent, type WatchedEvent } from "./log-event.ts"
 
 const expectedStart = { message: "expected the number of a block" }

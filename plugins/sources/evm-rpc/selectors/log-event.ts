@@ -1,9 +1,9 @@
 import { toEventSelector, toEventSignature } from "viem/utils"
 import { isListReference, type Problem } from "../../../../core/plugin/index.ts"
 import type { NamedParameter } from "../wire/abi.ts"
-import { type ArgumentFilter, topicOf } from "./arguments.ts"
+import { type ArgumentFilter, topicOf } from "./argument-filter.ts"
 import type { Item } from "./items.ts"
-import { type TopicList, topicLists } from "./lists.ts"
+import { type TopicList, topicLists } from "./addresses-and-lists.ts"
 
 /** One of the events that a selector looks for. */
 export interface WatchedEvent {

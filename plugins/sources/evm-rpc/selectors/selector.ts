@@ -5,7 +5,7 @@ import { CallSelector, describeCalls, readCalls, type WatchedCalls } from "./cal
 import { describeDetails, includeKey, readsKey } from "./details.ts"
 import { describeEvents, EventSelector, readEvents, type WatchedEvents } from "./event.ts"
 import { describeFactory } from "./factory.ts"
-import { describeLists } from "./lists.ts"
+import { describeLists } from "./addresses-and-lists.ts"
 import { NativeTransferSelector, readTransfers, transferDescription, type WatchedTransfers } from "./native-transfer.ts"
 import { describeState, readStateSelector, StateSelector, type WatchedState } from "./state.ts"
 import type { WatchedTransactions } from "./transaction.ts"

@@ -2,7 +2,7 @@ import { Schema } from "effect"
 import type { Problem, RecordType, SelectorDescription } from "../../../../core/plugin/index.ts"
 import { UINT256 } from "../wire/abi.ts"
 import { blockFields, transactionFields } from "./fields.ts"
-import { Addresses, addressList, readAddresses, type WithLists } from "./lists.ts"
+import { Addresses, addressList, readAddresses, type WithLists } from "./addresses-and-lists.ts"
 
 const MinValue = Schema.Union([
   Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })),

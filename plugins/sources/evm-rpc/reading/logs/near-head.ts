@@ -10,7 +10,7 @@ import { joinAnswers, type Log, numberedByBlock } from "../../wire/logs.ts"
 import { possiblyLacksLogs, probablyLacksLogs } from "./bloom-check.ts"
 import { renumber } from "./numbering.ts"
 import { failPruned, hasTransactions, looksPruned } from "./pruned.ts"
-import { logsOfBlocks } from "./reads.ts"
+import { logsOfBlocks } from "./log-reads.ts"
 import { isRefusal, logsInReceipts, NO_FILTER, type ReceiptLogs, sampleReceipts } from "./whole-blocks.ts"
 
 /*

@@ -9,7 +9,7 @@ import type { Log } from "../../wire/logs.ts"
 import { toQuantity } from "../../wire/values.ts"
 import { blockByNumber, blockNumbers, headerAt, latestHeader } from "../block-reads.ts"
 import { admits } from "./bloom-check.ts"
-import { getLogs } from "./calls.ts"
+import { getLogs } from "./get-logs.ts"
 import { isRefusal, logsInReceipts, onlyBlock, sampleReceipts, sendChecks, unfilteredLogs } from "./whole-blocks.ts"
 
 /*

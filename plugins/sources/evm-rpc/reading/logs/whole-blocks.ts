@@ -9,7 +9,7 @@ import { type Log, readLogs } from "../../wire/logs.ts"
 import { blockReceipts, transactionReceipt } from "../../wire/receipt.ts"
 import { toQuantity } from "../../wire/values.ts"
 import { changed, transactionHashes } from "../block-reads.ts"
-import { getLogs } from "./calls.ts"
+import { getLogs } from "./get-logs.ts"
 import { readReceiptLogs } from "./from-receipts.ts"
 
 type BlockId = Pick<Header, "number" | "hash">

@@ -1,7 +1,7 @@
 import { Predicate } from "effect"
 import type { FieldType, FieldValue, Problem } from "../../../../../core/plugin/index.ts"
 import { itemType, type NamedParameter, recordOf } from "../../wire/abi.ts"
-import { topicOf } from "../arguments.ts"
+import { topicOf } from "../argument-filter.ts"
 
 /** The names that may follow `$`, with their types. Null stands for text, which is checked when it is used. */
 export interface Placeholders {

@@ -4,7 +4,7 @@ import { isListReference, ListReference } from "../../../../core/plugin/index.ts
 import { evmAddress } from "../../../shared/evm-address.ts"
 import type { NamedParameter } from "../wire/abi.ts"
 import { areDigits } from "../wire/values.ts"
-import { topicOf } from "./arguments.ts"
+import { topicOf } from "./argument-filter.ts"
 
 /** One address or several, or the members of a list. */
 export const Addresses = Schema.Union([Schema.String, Schema.Array(Schema.String), ListReference])

@@ -1,6 +1,6 @@
 import type { ListView } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
-import type { TopicList, WithLists } from "../selectors/lists.ts"
+import type { TopicList, WithLists } from "../selectors/addresses-and-lists.ts"
 import type { Log } from "../wire/logs.ts"
 import type { Transaction } from "../wire/transactions.ts"
 import { type ListedEvent, type LogShape, NO_ROUTES, type Route } from "./log-bucket.ts"

@@ -9,7 +9,7 @@ import type { Log } from "../../wire/logs.ts"
 import { toQuantity } from "../../wire/values.ts"
 import { blockByNumber, changed, headerAt, lacks } from "../block-reads.ts"
 import { heightReader } from "../gaps.ts"
-import { getLogs, readAnswers } from "./calls.ts"
+import { getLogs, readAnswers } from "./get-logs.ts"
 import { renumber } from "./numbering.ts"
 import { checkNotPruned, witnessCheck } from "./pruned.ts"
 
