@@ -28,7 +28,7 @@ export const buildImage = async (context: string, folder: string) => {
     } else if (instruction === "COPY") {
       cpSync(words.at(-2)!, words.at(-1)!, { recursive: true, verbatimSymlinks: true })
     } else if (instruction === "ENV") {
-      Object.assign(env, Object.fromEntries(words.map((word) => word.replace("$PATH", PATH).split("="))))
+      Object.assign(env, Object.fromEntries(words.map((word) => word.replace("$PATH", PATH).split(/=(.*)/, 2))))
     }
   }
   const command = (instruction: string): Array<string> => JSON.parse(last[instruction]!.replace(/^[^[]*/, ""))

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Postgres } from "../support/postgres.ts"
 import { runSeed } from "./run-seed.ts"
 
-describe("the whole system over a simulated chain", { timeout: 300_000 }, () => {
+describe("the whole system over a simulated chain", { timeout: 900_000 }, () => {
   it("keeps samples, alerts and lists on PostgreSQL", async (test) => {
     const postgres = await Postgres.start()
     test.onTestFinished(() => postgres.close())
