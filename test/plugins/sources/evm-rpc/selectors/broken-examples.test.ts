@@ -2,6 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import { type Address, encodeFunctionData, type Hex, parseAbi } from "viem"
+import { parse } from "yaml"
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 import { anvil } from "../../../../support/anvil.ts"
 import { codeBlocks } from "../../../../support/code-blocks.ts"
@@ -31,6 +32,7 @@ const abi = parseAbi([
   "function createAndSwap()",
   "function setAssets(uint256)",
   "function withdraw(uint256)",
+  "function set(int256, uint112, uint112)",
 ])
 
 const TRAFFIC = (
@@ -40,6 +42,7 @@ const TRAFFIC = (
     [FACTORY, "createAndSwap", []],
     [of(1), "setAssets", [100n]],
     [of(1), "withdraw", [60n]],
+    [of(5), "set", [1n, 1n, 1n]],
   ] as const
 ).map(([to, functionName, args]) => ({ to, data: encodeFunctionData({ abi, functionName, args }) }))
 
@@ -49,9 +52,9 @@ interface Example {
 }
 
 /** The blocks that show a selector or a monitor. Those that show an event have a `block`. */
-const examples = codeBlocks("json")
+const examples = codeBlocks("json", "yaml")
   .filter(({ place }) => place.startsWith("docs/reference/selectors.md"))
-  .map(({ place, code }) => ({ place, json: JSON.parse(code) }))
+  .map(({ place, code }) => ({ place, json: parse(code) }))
   .filter(({ json }) => json.block === undefined)
   .map(({ place, json }) => {
     const { selector = json, predicate } = json
@@ -89,7 +92,7 @@ const MISTAKES = {
 
 /** The cases of "What the chain cannot reveal" in docs/guides/troubleshooting.md. */
 const cannotBeRevealed = ({ selector }: Example, mistake: string, path: string): boolean => {
-  if (mistake === "chain") return selector.address === undefined && selector.reads === undefined
+  if (mistake === "chain") return selector.address === undefined && !JSON.stringify(selector).includes('"function"')
   if (mistake === "address") return /^\.(from|to|args)\b|\.(balance|storage)$/.test(path)
   const hasNoCode = selector.address === undefined || selector.address.factory !== undefined
   return (mistake === "name" || mistake === "type") && path.startsWith(".event") && hasNoCode
