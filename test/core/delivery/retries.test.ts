@@ -62,7 +62,7 @@ describe("a FAILED sink", () => {
   it.effect("is started again when its secret file appears or changes", () =>
     Effect.gen(function* () {
       const { a, file, runtime } = yield* withFailedSink
-      writeFileSync(file, "wrong")
+      writeFileSync(file, "outdated")
       yield* tickUntil(
         "the new file is read",
         Effect.map(networkNow(runtime, "test"), ({ error }) => error!.includes("the secret is wrong")),
