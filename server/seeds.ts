@@ -1,16 +1,16 @@
 import { isDeepStrictEqual } from "node:util"
 import { Effect, References, Schedule, Schema } from "effect"
 import type { Conflict, Refused } from "../core/definitions/error.ts"
-import { firstProblems, Problem } from "../core/model/problem.ts"
+import { firstProblems, Problem, problemText } from "../core/model/problem.ts"
 import { changesOf } from "../core/plugin/loader/changes.ts"
 import { Resources } from "../core/services/resources.ts"
 import { type SeedFile, Seeds } from "../core/services/seeds.ts"
 import type { StorageError } from "../core/storage/error.ts"
-import { SeedStatus } from "./seeds/status.ts"
 import { jsonPart, readDirectory, type SeedsDirectory, snapshotOf } from "./seeds/directory.ts"
+import { SeedStatus } from "./seeds/status.ts"
 
 const listed = (heading: string, problems: ReadonlyArray<Problem>): string =>
-  [heading, ...problems.map(({ path, message }) => `  ${path === "" ? "" : `${path}: `}${message}`)].join("\n")
+  [heading, ...problems.map((problem) => `  ${problemText(problem)}`)].join("\n")
 
 /** Seed files were refused; nothing was changed. A problem's `path` begins with the file. */
 export class SeedsRefused extends Schema.TaggedError<SeedsRefused>()("SeedsRefused", {

@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { Problem } from "../model/problem.ts"
+import { Problem, problemsText, problemText } from "../model/problem.ts"
 
 /** An event type, provider operation, action or set of actions is invalid. Lists all problems. */
 export class DefinitionInvalid extends Schema.TaggedError<DefinitionInvalid>()("DefinitionInvalid", {
@@ -8,7 +8,7 @@ export class DefinitionInvalid extends Schema.TaggedError<DefinitionInvalid>()("
   problems: Schema.Array(Problem),
 }) {
   override get message() {
-    const all = this.problems.map(({ path, message }) => `\n  ${path === "" ? "" : `${path}: `}${message}`).join("")
+    const all = this.problems.map((problem) => `\n  ${problemText(problem)}`).join("")
     return `${this.what} is not valid:${all}`
   }
 }
@@ -69,8 +69,7 @@ export class ResultInvalid extends Schema.TaggedError<ResultInvalid>()("ResultIn
   problems: Schema.Array(Problem),
 }) {
   override get message() {
-    const all = this.problems.map(({ path, message }) => (path === "" ? message : `${path}: ${message}`)).join("; ")
-    return `delivery ${this.id}: the result does not fit the output schema of ${this.operation}: ${all}`
+    return `delivery ${this.id}: the result does not fit the output schema of ${this.operation}: ${problemsText(this.problems)}`
   }
 }
 
@@ -90,8 +89,7 @@ export class InvalidPayload extends Schema.TaggedError<InvalidPayload>()("Invali
   problems: Schema.Array(Problem),
 }) {
   override get message() {
-    const all = this.problems.map(({ path, message }) => (path === "" ? message : `${path}: ${message}`)).join("; ")
-    return `the payload of event type "${this.type}" does not fit its schema: ${all}`
+    return `the payload of event type "${this.type}" does not fit its schema: ${problemsText(this.problems)}`
   }
 }
 

@@ -1,4 +1,5 @@
 import { Effect, Metric } from "effect"
+import { exposeGauge } from "../base/gauge.ts"
 import type { Server } from "./cluster.ts"
 
 export const moves = Metric.counter("blockwatcher_cluster_moves_total", {
@@ -13,18 +14,8 @@ export const revocations = Metric.counter("blockwatcher_cluster_revoked_leases_t
 
 /** Registers the cluster's series until the scope closes. Gauges are computed on each read. */
 export const exposeMetrics = Effect.fnUntraced(function* (address: string, servers: () => ReadonlyArray<Server>) {
-  const context = yield* Effect.context<never>()
   const gauge = (name: string, description: string, read: () => number) =>
-    Effect.acquireRelease(
-      Effect.sync(() =>
-        Metric.registerUnsafe(Metric.gauge(name, { description, attributes: { server: address } }), context, {
-          get: () => ({ value: read() }),
-          update: () => {},
-          modify: () => {},
-        }),
-      ),
-      (registration) => Effect.sync(() => registration.remove()),
-    )
+    exposeGauge(name, { description, attributes: { server: address } }, read)
   const own = () => servers().find((server) => server.address === address)!
   const unreachable = () => servers().filter(({ reachable }) => !reachable).length
   yield* gauge("blockwatcher_cluster_servers", "Servers in the cluster, including this one.", () => servers().length)

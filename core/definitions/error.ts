@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { Problem } from "../model/problem.ts"
+import { Problem, problemsText } from "../model/problem.ts"
 
 /** A resource was refused; nothing was changed. Holds the first 20 problems, and a count of the rest. */
 export class Refused extends Schema.TaggedError<Refused>()("Refused", {
@@ -7,7 +7,7 @@ export class Refused extends Schema.TaggedError<Refused>()("Refused", {
   problems: Schema.Array(Problem),
 }) {
   override get message() {
-    return `${this.resource} was refused: ${this.problems.map((p) => (p.path === "" ? p.message : `${p.path}: ${p.message}`)).join("; ")}`
+    return `${this.resource} was refused: ${problemsText(this.problems)}`
   }
 }
 

@@ -13,6 +13,11 @@ export type Problem = typeof Problem.Type & {
   readonly tolerated?: true
 }
 
+export const problemText = ({ path, message }: Problem): string => (path === "" ? message : `${path}: ${message}`)
+
+/** All problems in one line. */
+export const problemsText = (problems: ReadonlyArray<Problem>): string => problems.map(problemText).join("; ")
+
 /** Prefixes the path of each problem. */
 export const under = (prefix: string, problems: ReadonlyArray<Problem>): ReadonlyArray<Problem> =>
   problems.map((problem) => ({ ...problem, path: problem.path === "" ? prefix : `${prefix}.${problem.path}` }))

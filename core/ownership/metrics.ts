@@ -1,4 +1,5 @@
-import { Context, Effect, Metric } from "effect"
+import { Context, Effect, Metric, Record } from "effect"
+import { exposeGauge } from "../base/gauge.ts"
 import type { DeliveryRow, NewMatch, Outcome } from "../storage/storage.ts"
 
 /** Histogram boundaries in seconds. They cover both following the head and backfilling. */
@@ -130,32 +131,14 @@ export class NetworkMetrics {
 
 /** Registers the gauge for a durable buffer's age until the scope closes. It is computed on each read. */
 export const exposeBuffer = (network: string, sink: string, seconds: () => number) =>
-  Effect.acquireRelease(
-    Effect.map(Effect.context<never>(), (context) =>
-      Metric.registerUnsafe(
-        Metric.gauge("blockwatcher_buffer_oldest_seconds", {
-          description: "How long the oldest delivery waits in a durable buffer.",
-          attributes: { network, sink },
-        }),
-        context,
-        { get: () => ({ value: seconds() }), update: () => {}, modify: () => {} },
-      ),
-    ),
-    (registration) => Effect.sync(() => registration.remove()),
+  exposeGauge(
+    "blockwatcher_buffer_oldest_seconds",
+    { description: "How long the oldest delivery waits in a durable buffer.", attributes: { network, sink } },
+    seconds,
   )
 
 /** Registers a network's gauges until the scope closes. They are computed on each read. */
 export const exposeGauges = (network: string, read: () => { readonly [name in keyof typeof gauges]: number | null }) =>
-  Effect.acquireRelease(
-    Effect.map(Effect.context<never>(), (context) =>
-      (Object.keys(gauges) as Array<keyof typeof gauges>).map((name) => {
-        const [id, description] = gauges[name]
-        return Metric.registerUnsafe(Metric.gauge(id, { description, attributes: { network } }), context, {
-          get: () => ({ value: read()[name] ?? Number.NaN }),
-          update: () => {},
-          modify: () => {},
-        })
-      }),
-    ),
-    (registrations) => Effect.sync(() => registrations.forEach(({ remove }) => remove())),
+  Effect.forEach(Record.toEntries(gauges), ([name, [id, description]]) =>
+    exposeGauge(id, { description, attributes: { network } }, () => read()[name] ?? Number.NaN),
   )

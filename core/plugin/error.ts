@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { Problem } from "../model/problem.ts"
+import { Problem, problemsText } from "../model/problem.ts"
 
 /** A plugin cannot be built from its config, for example because a secret is missing. Retrying does not help. */
 export class PluginRefused extends Schema.TaggedError<PluginRefused>()("PluginRefused", {
@@ -10,7 +10,7 @@ export class PluginRefused extends Schema.TaggedError<PluginRefused>()("PluginRe
 }) {
   /** Builds a refusal from field problems. */
   static of(problems: ReadonlyArray<Problem>): PluginRefused {
-    const reason = problems.map(({ path, message }) => (path === "" ? message : `${path}: ${message}`)).join("; ")
+    const reason = problemsText(problems)
     return new PluginRefused({ reason, problems })
   }
 

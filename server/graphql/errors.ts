@@ -16,7 +16,7 @@ import type {
   Refused,
   StalePosition,
 } from "../../core/definitions/error.ts"
-import type { Problem } from "../../core/model/problem.ts"
+import { type Problem, problemsText } from "../../core/model/problem.ts"
 import type { SourceError } from "../../core/plugin/error.ts"
 import type { NotOwner, StorageError } from "../../core/storage/error.ts"
 
@@ -114,6 +114,6 @@ export const isExpected = (error: unknown): error is GraphQLError =>
 
 /** An INVALID error that lists every problem, for checks that GraphQL's types cannot express. */
 export const invalid = (problems: ReadonlyArray<Problem>): GraphQLError =>
-  new GraphQLError(problems.map(({ path, message }) => (path === "" ? message : `${path}: ${message}`)).join("; "), {
+  new GraphQLError(problemsText(problems), {
     extensions: { code: "INVALID", problems },
   })

@@ -20,6 +20,18 @@ export const toDefinition = (input: Input): Input =>
       .map(([field, value]) => [field, NESTED.has(field) ? present(value as Input) : value]),
   )
 
+export const VALIDATE_ONLY = {
+  required: false,
+  defaultValue: false,
+  description: "Validates the input and returns the result without storing it.",
+} as const
+
+export const DISCARD = {
+  required: false,
+  defaultValue: false,
+  description: "Also drops its backlog and dead letters.",
+} as const
+
 export const toPutOptions = (input: {
   readonly ifRevision?: string | null | undefined
   readonly validateOnly?: boolean | null | undefined

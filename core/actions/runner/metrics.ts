@@ -1,4 +1,5 @@
-import { type Context, Effect, Metric, type Scope } from "effect"
+import { type Context, Effect, Metric, Record, type Scope } from "effect"
+import { exposeGauge } from "../../base/gauge.ts"
 
 /** The histogram's bucket bounds in seconds, up to the longest timeout. */
 const SECONDS = [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600]
@@ -69,16 +70,8 @@ export class ActionMetrics {
 
 /** Registers the backlog gauges until the scope closes. They call `read` on each scrape. */
 export const exposeBacklog = (read: () => Backlog): Effect.Effect<void, never, Scope.Scope> =>
-  Effect.acquireRelease(
-    Effect.map(Effect.context<never>(), (context) =>
-      (Object.keys(gauges) as Array<keyof typeof gauges>).map((name) => {
-        const [id, description] = gauges[name]
-        return Metric.registerUnsafe(Metric.gauge(id, { description }), context, {
-          get: () => ({ value: read()[name] }),
-          update: () => {},
-          modify: () => {},
-        })
-      }),
-    ),
-    (registrations) => Effect.sync(() => registrations.forEach(({ remove }) => remove())),
-  ).pipe(Effect.asVoid)
+  Effect.forEach(
+    Record.toEntries(gauges),
+    ([name, [id, description]]) => exposeGauge(id, { description }, () => read()[name]),
+    { discard: true },
+  )

@@ -3,7 +3,7 @@ import { NotFound } from "../../../core/definitions/error.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toGraphQLError } from "../errors.ts"
-import { toDefinition, toPutOptions } from "../input.ts"
+import { DISCARD, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { CursorType } from "./cursor.ts"
 import { GateInput, GateType } from "./gate.ts"
@@ -107,11 +107,7 @@ export const MonitorInput = builder.inputType("MonitorInput", {
     sinks: t.idList({ description: "Ids of the sinks that matches are delivered to." }),
     enabled: t.boolean({ required: false, defaultValue: true, description: "Whether the monitor is active." }),
     ifRevision: t.string({ required: false, description: "CONFLICT unless the stored monitor has this revision." }),
-    validateOnly: t.boolean({
-      required: false,
-      defaultValue: false,
-      description: "Validates the input and returns the result without storing it.",
-    }),
+    validateOnly: t.boolean(VALIDATE_ONLY),
   }),
 })
 
@@ -127,11 +123,7 @@ mutation("deleteMonitor", {
   description: "Deletes a monitor. CONFLICT while it has undelivered matches, unless `discard` is set.",
   args: {
     id: arg.id({ description: "The monitor's id." }),
-    discard: arg.boolean({
-      required: false,
-      defaultValue: false,
-      description: "Also drops its backlog and dead letters.",
-    }),
+    discard: arg.boolean(DISCARD),
   },
   resolve: ({ id, discard }) =>
     Resources.use((resources) => resources.deleteMonitor(id, { discard: discard ?? false })).pipe(Effect.as(true)),

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { type NetworkState, Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
-import { toDefinition, toPutOptions } from "../input.ts"
+import { DISCARD, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { CheckpointType, CursorInput, CursorType, toCursor } from "./cursor.ts"
 import { MonitorType, NetworkType } from "./refs.ts"
@@ -111,11 +111,7 @@ const NetworkInput = builder.inputType("NetworkInput", {
         "Defaults to the server's setting.",
     }),
     ifRevision: t.string({ required: false, description: "CONFLICT unless the stored network has this revision." }),
-    validateOnly: t.boolean({
-      required: false,
-      defaultValue: false,
-      description: "Validates the input and returns the result without storing it.",
-    }),
+    validateOnly: t.boolean(VALIDATE_ONLY),
   }),
 })
 
@@ -168,11 +164,7 @@ mutation("deleteNetwork", {
     "is set.",
   args: {
     id: arg.id({ description: "The network's id." }),
-    discard: arg.boolean({
-      required: false,
-      defaultValue: false,
-      description: "Also drops its backlog and dead letters.",
-    }),
+    discard: arg.boolean(DISCARD),
   },
   resolve: ({ id, discard }) =>
     Resources.use((resources) => resources.deleteNetwork(id, { discard: discard ?? false })).pipe(Effect.as(true)),

@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { Aggregate, Retry, Throttle } from "../../../core/model/policy.ts"
 import { Resources, type SinkState, type SinkView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
-import { toDefinition, toPutOptions } from "../input.ts"
+import { DISCARD, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 
 const states = {
@@ -189,11 +189,7 @@ const SinkInput = builder.inputType("SinkInput", {
       description: "Sends a `reset` after a restore. The receiver must understand it.",
     }),
     ifRevision: t.string({ required: false, description: "CONFLICT unless the stored sink has this revision." }),
-    validateOnly: t.boolean({
-      required: false,
-      defaultValue: false,
-      description: "Validates the input and returns the result without storing it.",
-    }),
+    validateOnly: t.boolean(VALIDATE_ONLY),
   }),
 })
 
@@ -229,11 +225,7 @@ mutation("deleteSink", {
     "set.",
   args: {
     id: arg.id({ description: "The sink's id." }),
-    discard: arg.boolean({
-      required: false,
-      defaultValue: false,
-      description: "Also drops its backlog and dead letters.",
-    }),
+    discard: arg.boolean(DISCARD),
   },
   resolve: ({ id, discard }) =>
     Resources.use((resources) => resources.deleteSink(id, { discard: discard ?? false })).pipe(Effect.as(true)),
