@@ -28,7 +28,12 @@ const LEARNED_MS = 600_000
 const MAX_READS = 20_000
 const MAX_KEY = 500
 
-const functionOf = ({ address, data }: StateRequest): string => address + data.slice(0, 10)
+/** At how many contracts a function is compared with a plain call. Many members must not cost a call each. */
+const COMPARED = 3
+
+const selectorOf = ({ data }: StateRequest): string => data.slice(0, 10)
+
+const functionOf = (request: StateRequest): string => request.address + selectorOf(request)
 
 /** What is known about how one node reads state. */
 export class Learned {
@@ -43,6 +48,12 @@ export class Learned {
   hasFailed = false
   /** Whether it does not even have a plain `eth_call`. */
   lacksCalls = false
+  /** The kinds of read that it has answered for a block hash. */
+  readonly takesHashes = new Set<StateRequest["kind"]>()
+  /** How often it answered for a block's number after it failed for the hash. Negative: how often it failed alike. */
+  numbersHelp = 0
+  /** By selector: the contracts at which a creation gave what a plain call gave. Null if one gave something else. */
+  readonly #compared = new Map<string, Set<string> | null>()
   readonly #alone = new Set<string>()
   readonly #reverting = new Set<string>()
 
@@ -56,7 +67,23 @@ export class Learned {
     if (set.size < MAX_READS && key.length <= MAX_KEY) set.add(key)
   }
 
+  /** Those of the reads that are also to be made alone, because a creation is another sender than a plain call has. */
+  toCompare(requests: ReadonlyArray<StateRequest>): ReadonlyArray<StateRequest> {
+    return [...Map.groupBy(requests, selectorOf)].flatMap(([selector, same]) => {
+      const known = this.#compared.get(selector)
+      const fresh = new Map(same.filter(({ address }) => !known?.has(address)).map((one) => [one.address, one]))
+      return [...fresh.values()].slice(0, Math.max(0, COMPARED - (known?.size ?? 0)))
+    })
+  }
+
+  compared(request: StateRequest, isSame: boolean): void {
+    const known = this.#compared.get(selectorOf(request))
+    if (known !== null)
+      this.#compared.set(selectorOf(request), isSame ? (known ?? new Set()).add(request.address) : null)
+  }
+
   worksOnlyAlone(request: StateRequest): boolean {
+    if (this.#compared.size > 0 && this.#compared.get(selectorOf(request)) === null) return true
     return this.#alone.size > 0 && this.#alone.has(functionOf(request))
   }
 

@@ -1,6 +1,6 @@
 import { Effect, Result } from "effect"
 import type { Answer, Call } from "../../rpc/client.ts"
-import { isTooLarge, type RpcFailure } from "../../rpc/errors.ts"
+import { isTooLarge, type RpcFailure, wordsOf } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import { isCall, type StateRequest } from "../../selectors/reads/request.ts"
 import { optionalQuantity } from "../../wire/values.ts"
@@ -8,7 +8,7 @@ import { blockByNumber, headerAt, lacks } from "../block-reads.ts"
 import { type BlockId, BlockProof, type Singles } from "./block-proof.ts"
 import { OUT_OF_GAS, sharedCall, singleAnswer, singleCall, witnessCall } from "./calls.ts"
 import { type Learned, learnedOf, type Traits } from "./learned.ts"
-import { exceedsLimit, mayConcernCall, mayRefuseHashes, mayRefuseSharing } from "./refusals.ts"
+import { exceedsLimit, mayConcernCall, mayRefuseHashes, mayRefuseSharing, refusesHashes } from "./refusals.ts"
 import { canShare, sharedGroups, type SharedOutput, sharedOutput, TOO_COSTLY } from "./shared-call.ts"
 
 /** The answer to each request, by its key. */
@@ -22,6 +22,9 @@ type Output = Result.Result<SharedOutput, RpcFailure>
 
 const HEAD: Call = { method: "eth_blockNumber", params: [] }
 
+/** How often numbers must help, or not help. Once may be a node that was down or late. */
+const CONVINCING = 2
+
 /** Reads from one node: in one request, or in as many as its limits need. */
 export const readOnNode = Effect.fnUntraced(function* (
   node: RpcNode,
@@ -30,18 +33,49 @@ export const readOnNode = Effect.fnUntraced(function* (
 ): Effect.fn.Return<NodeAnswers> {
   const learned = yield* learnedOf(node)
   const known = learned.traits
-  let attempt = new Attempt(node, block, learned, known)
+  const attempt = new Attempt(node, block, learned, known)
   yield* attempt.run(requests)
-  if (known.byHash && attempt.answers.values().every((one) => Result.isFailure(one) && mayRefuseHashes(one.failure))) {
-    attempt = new Attempt(node, block, learned, { ...known, byHash: false })
-    yield* attempt.run(requests)
-  }
-  const { answers, traits } = attempt
+  const { answers } = attempt
+  const traits = (known.byHash ? yield* retryByNumber(node, block, learned, requests, answers) : null) ?? attempt.traits
   if (answers.values().every(Result.isSuccess)) {
     if (traits !== known) learned.traits = traits
     learned.hasFailed = false
   }
   return answers
+})
+
+/**
+ * Replaces failures that may be refusals of the block's hash. Nodes refuse it in many words, and some only for some
+ * methods. Returns the traits to keep, if the node is to be asked by number from now on.
+ */
+const retryByNumber = Effect.fnUntraced(function* (
+  node: RpcNode,
+  block: ReadBlock,
+  learned: Learned,
+  requests: Requests,
+  answers: NodeAnswers,
+) {
+  const refused = new Map<StateRequest, RpcFailure>()
+  for (const request of requests) {
+    const answer = answers.get(request.key)!
+    const isOpen = !learned.takesHashes.has(request.kind) && learned.numbersHelp > -CONVINCING
+    if (Result.isSuccess(answer)) learned.takesHashes.add(request.kind)
+    else if (refusesHashes(answer.failure) || (isOpen && mayRefuseHashes(answer.failure)))
+      refused.set(request, answer.failure)
+  }
+  if (refused.size === 0) return null
+  const attempt = new Attempt(node, block, learned, { ...learned.traits, byHash: false })
+  yield* attempt.run([...refused.keys()])
+  let isSame = true
+  for (const [{ key }, failure] of refused) {
+    const answer = attempt.answers.get(key)!
+    isSame &&= Result.isFailure(answer) && wordsOf(answer.failure) === wordsOf(failure)
+    if (Result.isSuccess(answer) || refusesHashes(failure)) answers.set(key, answer)
+  }
+  if (isSame) learned.numbersHelp--
+  if (!attempt.answers.values().every(Result.isSuccess)) return null
+  learned.numbersHelp = Math.max(0, learned.numbersHelp) + 1
+  return learned.numbersHelp >= CONVINCING || refused.values().every(refusesHashes) ? attempt.traits : null
 })
 
 class Attempt {
@@ -85,9 +119,11 @@ class Attempt {
     const singles = open.filter((request) => !shares(request))
     // Single reads do not tell their block. The calls around them do, also if the node advances meanwhile.
     const around = singles.length === 0 ? [] : [this.#hasWitness ? witnessCall(at) : HEAD]
+    const compared = overrides ? [] : this.#learned.toCompare(groups.flat())
+    const alone = [...singles, ...compared].map((one) => singleCall(one, at))
     const [before, inner, after] = yield* this.#send(
       around,
-      [...groups.map((group) => sharedCall(group, at, overrides)), ...singles.map((one) => singleCall(one, at))],
+      [...groups.map((group) => sharedCall(group, at, overrides)), ...alone],
       around,
     )
     const outputs = groups.map((_, i) => this.#outputOf(inner[i]!))
@@ -101,6 +137,7 @@ class Attempt {
     // After a refusal, what failed is asked again.
     const isRefused = ofShared !== null || ofWitness !== null
 
+    this.#compare(groups, outputs, new Map(compared.map((one, i) => [one, inner[groups.length + singles.length + i]!])))
     for (const [i, output] of outputs.entries())
       if (Result.isSuccess(output)) yield* this.#keepShared(groups[i]!, output.success)
       else if (ofShared === null) this.#fail(groups[i]!, output.failure)
@@ -137,7 +174,7 @@ class Attempt {
     learned.hasFailed = true
     if (isFirst || (learned.lacksCalls && isCall(request))) return null
     const single = yield* Effect.result(this.#node.client.call(singleCall(request, this.#proof.at)))
-    if (Result.isFailure(single) && mayRefuseHashes(single.failure)) return yield* single.failure
+    if (Result.isFailure(single) && refusesHashes(single.failure)) return yield* single.failure
     learned.lacksCalls ||= isCall(request) && Result.isFailure(single) && single.failure.kind === "unsupported"
     this.#isUp = Result.isSuccess(single)
     return this.#isUp ? failure : null
@@ -187,6 +224,17 @@ class Attempt {
     for (const { key } of requests) if (!this.answers.has(key)) this.answers.set(key, Result.fail(failure))
   }
 
+  /** Notes whether shared calls gave the same values as these plain calls. A read without a value is tried alone anyway. */
+  #compare(groups: ReadonlyArray<Requests>, outputs: ReadonlyArray<Output>, plain: ReadonlyMap<StateRequest, Answer>) {
+    if (plain.size === 0) return
+    for (const [i, group] of groups.entries())
+      for (const [j, request] of group.entries()) {
+        const [shared, alone] = [Result.getOrNull(outputs[i]!)?.answers[j], plain.get(request)]
+        if (typeof shared === "string" && alone !== undefined && Result.isSuccess(alone))
+          this.#learned.compared(request, shared === String(alone.success).toLowerCase())
+      }
+  }
+
   readonly #keepShared = Effect.fnUntraced(function* (this: Attempt, group: Requests, output: SharedOutput) {
     if (this.#block.orLater !== true) yield* this.#proof.checkWitness(output.witness)
     const answers = output.answers.slice(0, group.length)
@@ -196,7 +244,7 @@ class Attempt {
       // A contract can tell a shared call from a plain one. That of a creation has another sender, so it is never trusted.
       const isTrusted = answer !== null || (this.traits.overrides && this.#learned.revertedAlone(request))
       if (answer === TOO_COSTLY || !isTrusted) this.#alone.set(request, true)
-      else this.answers.set(request.key, Result.succeed(answer))
+      else if (!this.#learned.worksOnlyAlone(request)) this.answers.set(request.key, Result.succeed(answer))
     }
   })
 

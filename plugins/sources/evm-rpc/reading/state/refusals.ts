@@ -22,8 +22,14 @@ export const lacksState = (failure: RpcFailure): boolean =>
     !/override/i.test(messageOf(failure)) &&
     [NO_STATE, NO_BLOCK].some((words) => words.test(messageOf(failure))))
 
-/** Whether the node may accept only numbers for blocks. */
+/** Whether the node answers with an error that it might not give for a block's number. */
 export const mayRefuseHashes = (failure: RpcFailure): boolean =>
+  failure.kind !== "quota" &&
+  (failure.kind !== "unreachable" || failure.status === 400) &&
+  ![NO_STATE, OVER_LIMIT].some((words) => words.test(messageOf(failure)))
+
+/** Whether the error is how most nodes say that they accept only numbers for blocks. */
+export const refusesHashes = (failure: RpcFailure): boolean =>
   !lacksState(failure) &&
   (failure.code === INVALID_PARAMS || /invalid (?:argument|param)|unmarshal/i.test(messageOf(failure)))
 

@@ -59,6 +59,28 @@ const reads = {
 
 describe("a read", () => {
   live(
+    "goes by number, however a node refuses block hashes and for whichever methods",
+    Effect.gen(function* () {
+      const chain = countingChain().mine(3)
+      const requests = KINDS.map((kind) => stateRequest(kind, addressOf(1), DATA[kind]))
+      const refusals: ReadonlyArray<Fault> = [
+        ...["could not parse block number", "header not found", "Internal error"].map((message) => ({
+          error: { code: -32_000, message },
+        })),
+        { http: { status: 400, body: "Bad Request" } },
+      ]
+      for (const refusal of refusals)
+        for (const methods of [/call|Balance|Storage/, /Storage/]) {
+          const node = yield* simulatedNode(chain)
+          node.fault = (method, params) =>
+            methods.test(method) && params.some((one) => one.blockHash) ? refusal : undefined
+          const { answers } = yield* readState(yield* nodesOf(node), chain.at(2)!, requests)
+          assert.deepStrictEqual([...answers.values()].map(Number), all(1002), JSON.stringify(refusal))
+        }
+    }),
+  )
+
+  live(
     "takes no value from a node that answers from its head",
     Effect.gen(function* () {
       const chain = fastChain().mine(23)

@@ -87,14 +87,13 @@ describe("reads on a real node", { concurrent: false }, () => {
         writes: view("writes"),
         answerOfZero: view("answerOfZero"),
         zero: { ...view("sender"), address: zeroAddress },
+        sender: view("sender", "address"),
         exhaustsGas: view("exhaustsGas"),
         symbol: view("symbol", "string"),
       }
       const plain = { onlyOrigin: "42", onlyWithoutCode: "43", writes: "44", answerOfZero: "0", symbol: "MKR" }
-      const expected = { ...plain, zero: null, exhaustsGas: null }
-      assert.deepStrictEqual((yield* sampled(() => {}, { ...reads, sender: view("sender", "address") }, 4)).values, [
-        { ...expected, sender: zeroAddress },
-      ])
+      const expected = { ...plain, zero: null, exhaustsGas: null, sender: zeroAddress }
+      assert.deepStrictEqual((yield* sampled(() => {}, reads, 4)).values, [expected])
       assert.deepStrictEqual((yield* sampled(noOverrides, reads, 4)).values, [expected])
     }),
   )
