@@ -81,3 +81,12 @@ export const transactionHashes = Effect.fnUntraced(function* (
   const { transactions } = readObject(block, "a block")
   return Array.isArray(transactions) ? transactions.filter(isWordHex).map((one) => one.toLowerCase()) : []
 })
+
+/** Reads by number, which also proves that the node is on the block's fork. */
+export const fullBlockOf = Effect.fnUntraced(function* (node: RpcNode, { number, hash }: Header) {
+  const block = yield* node.client.call(fullBlockByNumber(number))
+  const header = yield* node.client.read(() => readHeader(block))
+  if (header === null) return yield* lacks(node, number)
+  if (header.hash !== hash) return yield* changed(node, `the node has another block ${number}`)
+  return block
+})

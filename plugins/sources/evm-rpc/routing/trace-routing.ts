@@ -1,5 +1,5 @@
 import type { WatchedTransfers } from "../selectors/native-transfer.ts"
-import type { Transaction } from "../wire/transactions.ts"
+import { DEPLOYER, type Transaction } from "../wire/transactions.ts"
 import type { Route } from "./log-bucket.ts"
 import { type CallShape, type InterestInCalls, TransactionRouting } from "./transaction-routing.ts"
 
@@ -30,7 +30,9 @@ export class TransferRouting {
 
   /** Whether a transaction's receipt is needed. Only that names the receiver of a creation. */
   readonly needsReceipt = (transaction: Transaction, block: number): boolean =>
-    transaction.to === null ? (transaction.value ?? 0n) > 0n : this.interests(transaction, block).length > 0
+    transaction.to === null || transaction.to === DEPLOYER
+      ? (transaction.value ?? 0n) > 0n
+      : this.interests(transaction, block).length > 0
 }
 
 const isTraced = ({ watched }: InterestInCalls | InterestInTransfers): boolean => watched.depth === "any"

@@ -1,6 +1,6 @@
 import { Schema } from "effect"
 import type { TraceRouting } from "../routing/trace-routing.ts"
-import { SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
+import { DEPLOYER, hasOpenReceiver, SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
 import { BOOTLOADER, standardFrames } from "./dialects.ts"
 import { isDoubtfulPayment, Sums, sumsOf, withoutCopies } from "./doubts.ts"
 import { type Calls, Frame, isDelegate, movesValue } from "./frames.ts"
@@ -12,6 +12,8 @@ const TracedTransaction = Schema.Struct({
   /** How many calls the transaction makes itself: one, unless it is a batch. */
   ownCalls: Schema.Int,
   frames: Schema.Array(Frame),
+  /** Who got the transaction's own value; null if nobody did. Present if its `to` does not tell. */
+  receiver: Schema.optionalKey(Schema.NullOr(Schema.String)),
   /** Present while some of its payments are doubtful. */
   sums: Schema.optionalKey(Sums),
 })
@@ -56,27 +58,44 @@ export const functionOf = ({ input }: Pick<Frame, "input">): string => input.sli
 /** Ethereum's precompiled contracts. They have no functions, but are used to hash or copy the input of real calls. */
 const PRECOMPILED = /^0x0{37}(?:00[1-9a-f]|01[01]|100)$/
 
+/** Whether the root of the trace is the transaction's own call, and not a system call around it. */
+const isOwnRoot = (own: ReadonlyArray<Transaction>, root: Calls): boolean => {
+  const { from, to } = own[0]!
+  // A creation names no receiver, so only its sender tells it from a system call.
+  return own.length === 1 && (to === null ? from === null || (root.from ?? from) === from : to === root.to)
+}
+
 /** Some chains run a transaction's own calls inside a system call. They must not count a second time. */
 const innerFrames = (
   own: ReadonlyArray<Transaction>,
   root: Calls,
   frames: ReadonlyArray<Frame>,
-): ReadonlyArray<Frame> => {
-  const { from, to } = own[0]!
-  // A creation names no receiver, so only its sender tells it from a system call.
-  const isRoot = to === null ? from === null || (root.from ?? from) === from : to === root.to
-  if (own.length === 1 && isRoot) return frames
+): Pick<TracedTransaction, "frames" | "receiver"> => {
+  const isOpen = hasOpenReceiver(own[0]!)
+  if (isOwnRoot(own, root)) return { frames, ...(isOpen && { receiver: root.to }) }
   const inner = [...frames]
+  let receiver: string | null = null
   for (const call of own) {
-    const at = inner.findIndex(
-      (frame) =>
-        frame.from === call.from &&
-        frame.value === (call.value ?? 0n) &&
-        (call.to === null ? frame.via === "create" : frame.to === call.to && functionOf(frame) === functionOf(call)),
+    const isPaid = (frame: Frame) => frame.from === call.from && frame.value === (call.value ?? 0n)
+    const isCreation = (frame: Frame) => isPaid(frame) && frame.via === "create"
+    const at = inner.findIndex((frame) =>
+      call.to === null
+        ? isCreation(frame)
+        : isPaid(frame) && frame.to === call.to && functionOf(frame) === functionOf(call),
     )
-    if (at !== -1) inner.splice(at, 1)
+    const [made] = at === -1 ? [] : inner.splice(at, 1)
+    if (made !== undefined && movesValue(made)) receiver = made.to
+    else if (isOpen) {
+      // The account made the payment with another input, or the deployer passed it on.
+      const other = inner.findIndex((frame) =>
+        call.to === DEPLOYER ? isCreation(frame) : isPaid(frame) && frame.to === call.to && movesValue(frame),
+      )
+      if (other === -1) continue
+      inner[other] = { ...inner[other]!, isCounted: true }
+      receiver = inner[other].to
+    }
   }
-  return inner
+  return { frames: inner, ...(isOpen && { receiver }) }
 }
 
 /** The transaction's own calls. Only the trace names the receiver of a creation. */
@@ -95,12 +114,12 @@ export const keptOf = (
 ): TracedTransaction => {
   const { hash, index, position, from, value } = own[0]!
   const all = withoutCopies({ from, to: calls.to, value }, standardFrames(calls, chainId))
-  const inner = innerFrames(own, calls, all)
+  const { frames: inner, ...paid } = innerFrames(own, calls, all)
   const frames = inner.flatMap((frame) => {
     if (functions.has(functionOf(frame)) && !PRECOMPILED.test(frame.to)) return [frame]
     return movesValue(frame) ? [{ ...frame, input: "0x" }] : []
   })
-  return { hash, index, position, ownCalls: own.length, frames, ...withSums(own, calls, inner) }
+  return { hash, index, position, ownCalls: own.length, frames, ...paid, ...withSums(own, calls, inner) }
 }
 
 /**

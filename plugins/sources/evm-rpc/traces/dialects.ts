@@ -1,5 +1,6 @@
 // What some chains do differently in traces. Where it can be, a chain is known by frames that no other chain can have.
 import type { Selector } from "../selectors/selector.ts"
+import { DEPLOYER } from "../wire/transactions.ts"
 import { areDigits, ZERO_ADDRESS } from "../wire/values.ts"
 import { byPath, type Calls, type Frame } from "./frames.ts"
 
@@ -30,6 +31,7 @@ const withoutZkSyncSystem = (frames: ReadonlyArray<Frame>): ReadonlyArray<Frame>
     const { via, from, to, value, path } = frame
     const isFee = value > 0n && (to === BOOTLOADER || from === BOOTLOADER)
     if (isFee || to === VALUE_SIMULATOR) return []
+    if (to === DEPLOYER && value > 0n) return [{ ...frame, isCounted: true }]
     // Older nodes show a delegate call as a call, with the sender, receiver and value of its caller.
     const caller = frameAt(path.slice(0, -1))
     const isDelegate = via === "call" && from !== to && caller?.from === from && caller.to === to

@@ -12,6 +12,8 @@ export const Frame = Schema.Struct({
   path: Schema.Array(Schema.Int),
   /** Nodes are known to show frames like this one wrongly. It counts only with a proof. */
   isDoubtful: Schema.optionalKey(Schema.Literal(true)),
+  /** Its value is counted elsewhere: with the transaction, or with the creation that it pays for. */
+  isCounted: Schema.optionalKey(Schema.Literal(true)),
 })
 export type Frame = typeof Frame.Type
 
@@ -71,7 +73,7 @@ export const readList = (value: unknown, what: string): ReadonlyArray<unknown> =
 export const isDelegate = ({ via }: Frame): boolean => via === "delegatecall" || via === "callcode"
 
 export const movesValue = (frame: Frame): boolean =>
-  frame.value > 0n && frame.from !== frame.to && frame.via !== "staticcall" && !isDelegate(frame)
+  frame.value > 0n && frame.from !== frame.to && frame.via !== "staticcall" && !isDelegate(frame) && !frame.isCounted
 
 /** Returns a function that finds the frame with a path. Most traces need none, so they are indexed at the first call. */
 export const byPath = (frames: ReadonlyArray<Frame>): ((path: Frame["path"]) => Frame | undefined) => {

@@ -43,6 +43,8 @@ export const isTooHeavy = (failure: RpcFailure): boolean =>
   exceedsLimit(failure) || failure.timedOut === true || /time.?d? ?out/i.test(failure.reason)
 
 /** Whether the node may have refused the request for its option `timeout`, which not all nodes know or allow. */
-export const mayRefuseTimeout = ({ code, reason }: RpcFailure): boolean =>
+export const mayRefuseTimeout = ({ kind, code, status, reason }: RpcFailure): boolean =>
   code === INVALID_PARAMS ||
+  status === 400 ||
+  (kind === "refused" && /option|param|argument|field/i.test(reason)) ||
   (/\btimeout\b/i.test(reason) && /unknown|unexpected|unrecogni|invalid|allowed|support|maximum/i.test(reason))

@@ -1,4 +1,11 @@
-import { optionalAddress, optionalQuantity, readHash, readObject, toQuantity, ZERO_ADDRESS } from "./values.ts"
+import { optionalAddress, optionalInteger, optionalQuantity, readHash, readObject, toQuantity, ZERO_ADDRESS } from "./values.ts"
+
+/** A movement of the chain's own coin. */
+export interface LoggedPayment {
+  readonly from: string
+  readonly to: string
+  readonly value: bigint
+}
 
 /** The result of a transaction. */
 export interface Receipt {
@@ -6,6 +13,8 @@ export interface Receipt {
   readonly status: "success" | "reverted" | null
   /** Its `contractAddress`, which some chains also set for calls. */
   readonly creates: string | null
+  /** On ZKsync, whose base token logs every payment and fee. Absent if there are none. */
+  readonly payments?: ReadonlyArray<LoggedPayment>
   /** As the node sent them, since few monitors read them. */
   readonly gasUsed?: unknown
   readonly effectiveGasPrice?: unknown
@@ -24,17 +33,31 @@ const readStatus = (value: unknown): Receipt["status"] => {
   return status === 0 ? "reverted" : "success"
 }
 
+const BASE_TOKEN = /^0x0{36}800a$/i
+const TRANSFER = /^0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef$/i
+
+const addressIn = (topic: unknown): string | null => optionalAddress(`0x${String(topic).slice(26)}`)
+
+const readPayments = (logs: unknown): ReadonlyArray<LoggedPayment> =>
+  (Array.isArray(logs) ? logs : []).flatMap((log) => {
+    if (!BASE_TOKEN.test(log?.address) || !TRANSFER.test(log.topics?.[0])) return []
+    const [from, to, value] = [addressIn(log.topics[1]), addressIn(log.topics[2]), optionalInteger(log.data)]
+    return from === null || to === null || value === null ? [] : [{ from, to, value }]
+  })
+
 /** Throws `MalformedAnswer`. */
 export const readReceipt = (answer: unknown): PlacedReceipt => {
   const raw = readObject(answer, "a receipt")
   const status = readStatus(raw["status"])
   const address = optionalAddress(raw["contractAddress"])
+  const payments = readPayments(raw["logs"])
   return {
     hash: readHash(raw["transactionHash"], "the transactionHash of a receipt"),
     blockHash: readHash(raw["blockHash"], "the blockHash of a receipt"),
     blockNumber: optionalQuantity(raw["blockNumber"]),
     status,
     creates: status === "reverted" || address === ZERO_ADDRESS ? null : address,
+    ...(payments.length > 0 && { payments }),
     gasUsed: raw["gasUsed"],
     effectiveGasPrice: raw["effectiveGasPrice"],
   }

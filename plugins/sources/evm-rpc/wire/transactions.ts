@@ -30,6 +30,8 @@ export interface Transaction {
   readonly value: bigint | null
   /** Raw hex of whole bytes. The digits are checked when they are read. */
   readonly input: string
+  /** Its sender may be a contract that ignores `to` and `value`, as with type 0x71 of ZKsync. */
+  readonly isRequest?: true
   /** As the node sent them. They are parsed only for `include`. */
   readonly nonce?: unknown
   readonly gasPrice?: unknown
@@ -37,6 +39,15 @@ export interface Transaction {
 
 /** Higher indexes would run into the cursors of logs. */
 const MAX_INDEX = FIRST_LOG / 2
+
+const ACCOUNT_TYPE = 0x71
+
+/** Makes the creations of ZKsync, and passes their value on to the new contract. */
+export const DEPLOYER = "0x0000000000000000000000000000000000008006"
+
+/** Whether a transaction's `to` may not be who gets its value. */
+export const hasOpenReceiver = ({ isRequest, to, value }: Transaction): boolean =>
+  (isRequest === true || to === DEPLOYER) && (value ?? 0n) > 0n
 
 /** Harmony's shards count staking transactions in a block's root and gas, but do not list them. */
 const UNLISTED_STAKING: ReadonlySet<number | null> = new Set([1_666_600_000, 1_666_600_001, 1_666_700_000])
@@ -85,6 +96,7 @@ export const readTransaction = (answer: unknown, next: number): ReadonlyArray<Tr
     to: readReceiver(to),
     value: batch !== null && isAbsent(value) ? 0n : readValue(value, hash),
     input: readInput(input ?? data),
+    ...(optionalQuantity(raw["type"]) === ACCOUNT_TYPE && { isRequest: true }),
     nonce: raw["nonce"],
     gasPrice: raw["gasPrice"],
   }))

@@ -14,6 +14,7 @@ import type { Block } from "../blocks.ts"
 import type { Chain } from "../chain.ts"
 import { isBlock } from "../gaps.ts"
 import { readTraces, THEN } from "./reads.ts"
+import { type Receivers, receiversIn } from "./receivers.ts"
 
 /** The cursor's `secondary` for withdrawal 0. */
 const FIRST_WITHDRAWAL = 2 ** 29
@@ -30,7 +31,8 @@ const counter = () => {
 }
 
 const transferEvents = (
-  { header, transactions, withdrawals = [] }: Block,
+  { header, withdrawals = [] }: Block,
+  receivers: Receivers,
   traced: ReadonlyArray<TracedTransaction>,
   routing: Routing,
 ): ReadonlyArray<SourceEvent> => {
@@ -62,11 +64,8 @@ const transferEvents = (
     })
   }
   // These come from the block and not from its trace, so they are found even if the trace is lost.
-  for (const { transaction, receipt } of transactions) {
-    if (receipt.status === "reverted") continue
-    const own = { ...transaction, ...OWN_CALL, to: transaction.to ?? receipt.creates }
-    add(routing.transfers, FIRST_TRANSACTION + transaction.position, transaction, own)
-  }
+  for (const [transaction, to] of receivers)
+    add(routing.transfers, FIRST_TRANSACTION + transaction.position, transaction, { ...transaction, ...OWN_CALL, to })
   for (const transaction of traced)
     for (const frame of transaction.frames.filter(movesValue))
       add(routing.traces?.transfers, FIRST_TRANSACTION + transaction.position, transaction, frame)
@@ -173,9 +172,14 @@ export const withTransfersAndInnerCalls = Effect.fnUntraced(function* (
     const wanted = matched?.get(header.hash) ?? []
     const traced = wanted.map((one) => ({ ...one, frames: one.frames.filter(({ isDoubtful }) => !isDoubtful) }))
     const calls = traces === null ? [] : traced.flatMap((one) => innerCallEvents(header, one, traces))
-    added.push([...transferEvents(block, traced, routing), ...calls].filter(({ cursor }) => isAfter(cursor, after)))
     const trace = read?.traces.get(header.hash)
-    if (traces !== null && trace !== undefined) skipped.push(yield* skippedIn(traces, header, trace, wanted))
+    const { receivers, unproven } = yield* receiversIn(chain, block, transfers, trace)
+    const events = [...transferEvents(block, receivers, traced, routing), ...calls]
+    added.push(events.filter(({ cursor }) => isAfter(cursor, after)))
+    const untraced = traces === null || trace === undefined ? [] : yield* skippedIn(traces, header, trace, wanted)
+    const isNew = ({ interest }: Skipped) =>
+      ![...untraced, ...(read?.skipped ?? [])].some((one) => one.interest === interest && one.from === header.number)
+    skipped.push(untraced, unproven.filter(isNew))
   }
   return {
     ...batch,

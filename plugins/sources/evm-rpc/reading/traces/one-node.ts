@@ -6,12 +6,13 @@ import { type BlockTrace, isWanted, keptOf, type TracedTransaction } from "../..
 import type { Calls } from "../../traces/frames.ts"
 import type { TraceMethod, TransactionTrace } from "../../traces/methods.ts"
 import { exceedsLimit } from "../../traces/refusals.ts"
-import { type Header, readHeader } from "../../wire/header.ts"
+import type { Header } from "../../wire/header.ts"
 import { readTransactions, type Transaction } from "../../wire/transactions.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
-import { changed, fullBlockByNumber, lacks, transactionHashes } from "../block-reads.ts"
+import { changed, fullBlockOf, transactionHashes } from "../block-reads.ts"
 import { type Receipts, receiptsOf } from "../receipts.ts"
-import { concernsAll, isBesu, type Outcome, requestTrace, traceEach } from "./requests.ts"
+import { mayMarkWrongly } from "./besu.ts"
+import { concernsAll, type Outcome, requestTrace, traceEach } from "./requests.ts"
 import { keepBlock, type ListedHeader } from "./shared-blocks.ts"
 
 /** What is asked of a node. */
@@ -19,7 +20,8 @@ export interface TraceRequest {
   readonly header: ListedHeader
   /** The functions whose calls are kept. */
   readonly functions: ReadonlySet<string>
-  readonly routing: TraceRouting
+  /** Null if no interest wants frames. */
+  readonly routing: TraceRouting | null
   /** Whether no further method or node needs to be asked. */
   readonly isEnough: (trace: BlockTrace) => boolean
   /** Whether what a trace omits is no longer expected to come. */
@@ -35,15 +37,6 @@ const isStateSync = ({ from, to }: Transaction): boolean => from === ZERO_ADDRES
 /** The transactions that must have a trace if they ran. */
 const ordinary = (listed: Listed): ReadonlyArray<string> =>
   [...listed].filter(([, own]) => !own.some(isStateSync)).map(([hash]) => hash)
-
-/** Reads by number, which also proves that the node is on the block's fork. */
-export const fullBlockOf = Effect.fnUntraced(function* (node: RpcNode, { number, hash }: Header) {
-  const block = yield* node.client.call(fullBlockByNumber(number))
-  const header = yield* node.client.read(() => readHeader(block))
-  if (header === null) return yield* lacks(node, number)
-  if (header.hash !== hash) return yield* changed(node, `the node has another block ${number}`)
-  return block
-})
 
 const transactionsOf = Effect.fnUntraced(function* (node: RpcNode, header: Header) {
   const block = yield* fullBlockOf(node, header)
@@ -70,24 +63,28 @@ const byHash = (traces: ReadonlyArray<TransactionTrace>, ...orders: ReadonlyArra
 
 const callsIn = (outcome: Outcome | undefined): Calls | null => (outcome ? Result.getOrNull(outcome) : null)
 
-/** What is kept of the transactions that were traced, and which of them reverted by their traces. */
-const keep = Effect.fnUntraced(function* (
+/**
+ * What is kept of the transactions that were traced, and which of them reverted by their traces.
+ *
+ * @param isTrusted whether calls that the node marks as reverted are known to have reverted
+ */
+const keep = (
   node: RpcNode,
   { functions }: TraceRequest,
   listed: Listed,
   outcomes: ReadonlyMap<string, Outcome>,
-) {
+  isTrusted: boolean,
+) => {
   const [succeeded, reverted]: [Array<TracedTransaction>, Array<TracedTransaction>] = [[], []]
   for (const [hash, own] of listed) {
     const calls = callsIn(outcomes.get(hash))
     if (calls === null) continue
-    const sure = calls.frames.filter(({ isDoubtful }) => isDoubtful !== true)
-    const frames = sure.length < calls.frames.length && (yield* isBesu(node)) ? calls.frames : sure
+    const frames = isTrusted ? calls.frames.filter(({ isDoubtful }) => isDoubtful !== true) : calls.frames
     const kept = keptOf(own, { ...calls, frames }, functions, node.chainId)
-    if (kept.frames.length > 0) (calls.isReverted ? reverted : succeeded).push(kept)
+    if (kept.frames.length > 0 || "receiver" in kept) (calls.isReverted ? reverted : succeeded).push(kept)
   }
   return { succeeded, reverted }
-})
+}
 
 /** Those of the transactions that would match if they had not reverted, and whose receipts say that they did not. */
 const wronglyReverted = Effect.fnUntraced(function* (
@@ -97,7 +94,7 @@ const wronglyReverted = Effect.fnUntraced(function* (
   reverted: ReadonlyArray<TracedTransaction>,
 ) {
   const transactions = reverted
-    .filter((one) => isWanted(routing, header.number, one))
+    .filter((one) => routing !== null && isWanted(routing, header.number, one))
     .map(({ hash }) => listed.get(hash)![0]!)
   if (transactions.length === 0) return []
   // Without a receipt, nothing contradicts the trace.
@@ -118,7 +115,7 @@ const assemble = Effect.fnUntraced(function* (
   listed: Listed,
   outcomes: ReadonlyMap<string, Outcome>,
 ): Effect.fn.Return<BlockTrace, RpcFailure> {
-  const { header, functions, isFinal } = request
+  const { header, functions, routing, isFinal } = request
   const expected = ordinary(listed)
   const lacking = expected.filter((hash) => callsIn(outcomes.get(hash)) === null)
   const hasAny = lacking.length < expected.length
@@ -134,7 +131,12 @@ const assemble = Effect.fnUntraced(function* (
       untraced[hash] = omission.reason
     }
   }
-  const { succeeded, reverted } = yield* keep(node, request, listed, outcomes)
+  const all = keep(node, request, listed, outcomes, false)
+  const doubted = { functions: [...functions], transactions: all.succeeded, untraced }
+  const isTrusted =
+    outcomes.values().some((outcome) => callsIn(outcome)?.frames.some(({ isDoubtful }) => isDoubtful)) &&
+    !(yield* mayMarkWrongly(node, header, routing, doubted))
+  const { succeeded, reverted } = isTrusted ? keep(node, request, listed, outcomes, true) : all
   for (const hash of yield* wronglyReverted(node, request, listed, reverted))
     untraced[hash] = `${node.client.label}: its trace reverts, but its receipt says that it succeeded`
   return { functions: [...functions], transactions: succeeded, untraced }

@@ -11,9 +11,8 @@ import type { Header } from "../../wire/header.ts"
 import { readTransactions } from "../../wire/transactions.ts"
 import { toQuantity } from "../../wire/values.ts"
 import { readWithdrawals } from "../../wire/withdrawals.ts"
-import { transactionHashes } from "../block-reads.ts"
+import { fullBlockOf, transactionHashes } from "../block-reads.ts"
 import type { Chain } from "../chain.ts"
-import { fullBlockOf } from "./one-node.ts"
 import { requestTrace } from "./requests.ts"
 import type { ListedHeader } from "./shared-blocks.ts"
 
@@ -31,14 +30,17 @@ const changesInBlock = Effect.fnUntraced(function* (
 ): Effect.fn.Return<BalanceChange, RpcFailure> {
   const { batch, read } = node.client
   const block = yield* fullBlockOf(node, header)
-  const others = (yield* read(() => readTransactions(block, node.chainId))).filter((one) => one.hash !== hash)
+  const listed = yield* read(() => readTransactions(block, node.chainId))
+  const others = listed.filter((one) => one.hash !== hash)
   if (!isComplete(trace) || others.some(({ to, value }) => to === null && value !== 0n)) return UNKNOWN
   const frames = trace.transactions.flatMap((one) => (one.hash === hash ? [] : one.frames))
   const shared = new Set([
     ...[...others, ...frames].flatMap(({ from, to }) => [from, to]),
     ...(yield* read(() => readWithdrawals(block, node.chainId))).map(({ to }) => to),
   ])
-  const addresses = Object.keys(sums).filter((address) => !shared.has(address))
+  const own = Object.keys(sums).filter((address) => !shared.has(address))
+  const sender = listed.find((one) => one.hash === hash)?.from
+  const addresses = sender ? [...own, sender] : own
   const calls = addresses.flatMap((address) =>
     [header.number - 1, header.number].map((at) => ({ method: "eth_getBalance", params: [address, toQuantity(at)] })),
   )
@@ -46,11 +48,12 @@ const changesInBlock = Effect.fnUntraced(function* (
   const changes = yield* read(
     () => new Map(addresses.map((one, i) => [one, readBalance(answers[2 * i + 1]) - readBalance(answers[2 * i])])),
   )
-  // Some nodes answer for their newest block, whichever is named.
+  // Some nodes answer for their newest block, whichever is named. Otherwise at least the sender has paid a fee.
   return changes.values().every((change) => change === 0n) ? UNKNOWN : (address) => changes.get(address) ?? null
 })
 
-const proveOn = Effect.fnUntraced(function* (
+/** The frames of a transaction without the doubtful payments that did not happen; null if the node gives no proof. */
+export const proveOn = Effect.fnUntraced(function* (
   node: RpcNode,
   header: Header,
   trace: BlockTrace,

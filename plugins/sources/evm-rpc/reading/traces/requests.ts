@@ -1,9 +1,9 @@
 import { Effect, Result } from "effect"
-import { isTransient, type RpcFailure } from "../../rpc/errors.ts"
+import type { RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import type { Calls } from "../../traces/frames.ts"
 import type { TraceCall, TraceMethod } from "../../traces/methods.ts"
-import { isBusy, mayRefuseTimeout, refusalOf } from "../../traces/refusals.ts"
+import { mayRefuseTimeout, refusalOf } from "../../traces/refusals.ts"
 
 /** Concurrent requests for the traces of single transactions. */
 const AT_ONCE = 4
@@ -52,17 +52,4 @@ export const traceEach = Effect.fnUntraced(function* (
   for (const some of [hashes.slice(0, 1), hashes.slice(1)])
     yield* Effect.forEach(some, trace, { concurrency: AT_ONCE, discard: true })
   return outcomes
-})
-
-const besuByNode = new WeakMap<RpcNode, boolean>()
-
-/** Whether the node says that it is Besu. */
-export const isBesu = Effect.fnUntraced(function* (node: RpcNode) {
-  if (!besuByNode.has(node)) {
-    const version = yield* Effect.result(node.client.call({ method: "web3_clientVersion", params: [] }))
-    if (Result.isSuccess(version)) besuByNode.set(node, /besu/i.test(String(version.success)))
-    else if (isBusy(version.failure)) return yield* version.failure
-    else if (!isTransient(version.failure)) besuByNode.set(node, false)
-  }
-  return besuByNode.get(node) ?? false
 })

@@ -7,8 +7,9 @@ import { type BlockTrace, merged } from "../../traces/block-trace.ts"
 import { TRACE_METHODS, type TraceMethod } from "../../traces/methods.ts"
 import { isBusy, isTooHeavy, type Refusal, refusalOf } from "../../traces/refusals.ts"
 import type { Header } from "../../wire/header.ts"
-import { blockByNumber, fetchLatestHeader, headerOrNull } from "../block-reads.ts"
+import { blockByNumber, blockNumbers, fetchLatestHeader, headerAt, headerOrNull } from "../block-reads.ts"
 import { traceBlock, type TraceRequest, traceSingly } from "./one-node.ts"
+import { requestTrace } from "./requests.ts"
 
 /** Why no node will trace a block. */
 export type Lost = Exclude<Refusal, "outage">
@@ -23,6 +24,8 @@ interface Learned {
   newestAt: number
   /** Whether it never traced, and offered no method when it last answered. Nothing waits for such a node. */
   offersNone: boolean
+  /** By block hash: since when it has answered the block's traces with errors, in ms since 1970. */
+  readonly failingSince: Map<string, number>
 }
 
 /** How far before a node's head to look for a block that it can trace. */
@@ -30,6 +33,12 @@ const PROBED = [0, 1, 4, 16]
 
 /** How long a trace proves that its node can trace. Shorter than the retries before a block is skipped. */
 const EVIDENCE_MS = 500
+
+/** How long the traces of a block must have failed before it is given up. */
+const FAILING_MS = 10_000
+
+/** Failing blocks that are remembered for each node. */
+const REMEMBERED = 1024
 
 /** Gets the trace of a block from any node, and tells a trace that is not there yet from one that is lost. */
 export class Tracer {
@@ -41,7 +50,10 @@ export class Tracer {
   constructor(nodes: Nodes) {
     this.#nodes = nodes
     this.#learned = new Map(
-      nodes.list.map((node) => [node, { methods: TRACE_METHODS, newest: -1, newestAt: 0, offersNone: false }]),
+      nodes.list.map((node) => [
+        node,
+        { methods: TRACE_METHODS, newest: -1, newestAt: 0, offersNone: false, failingSince: new Map() },
+      ]),
     )
   }
 
@@ -119,7 +131,11 @@ const tryMethods = Effect.fnUntraced(function* (
     const { failure } = result
     if (trace === null && isBusy(failure)) return yield* failure
     failures.push(failure)
-    if (ofBlock === null && !isTooHeavy(failure) && mayTraceSingly(node, failure))
+    if (
+      ofBlock === null &&
+      !isTooHeavy(failure) &&
+      (mayTraceSingly(node, failure) || (request.isFinal && isTransient(failure)))
+    )
       attempts.push({ method, ofBlock: failure })
   }
   if (trace === null) return Result.fail(failures)
@@ -144,10 +160,45 @@ const judge = Effect.fnUntraced(function* (
   const head = (yield* fetchLatestHeader(node)).number
   learned.offersNone = refusals.size === 0 && learned.newest < 0
   if (refusals.size === 0) return "unsupported"
-  if (refusals.has("outage") || head <= number) return null
-  if (refusals.has("pruned")) return "pruned"
-  return head - number >= NEAR_BLOCKS && (yield* tracesLater(node, learned, request, head)) ? "unclear" : null
+  if (head <= number) return null
+  if (!refusals.has("outage")) {
+    if (refusals.has("pruned")) return "pruned"
+    if (head - number >= NEAR_BLOCKS && (yield* tracesLater(node, learned, request, head))) return "unclear"
+  }
+  // A trace that is only missing may still come.
+  const hasErrors = failures.some((one) => one.kind !== "missing" && refusalOf(node, one) !== "unsupported")
+  return hasErrors && (yield* failsAlone(node, learned, request, head)) ? "unclear" : null
 })
+
+/**
+ * Whether the block has failed for a while, although the node traces those that follow it. The head would prove less:
+ * a URL may lead to another machine for old blocks, and that may be down.
+ */
+const failsAlone = Effect.fnUntraced(function* (node: RpcNode, learned: Learned, request: TraceRequest, head: number) {
+  const { number, hash } = request.header
+  const { failingSince } = learned
+  const now = yield* Clock.currentTimeMillis
+  if (failingSince.size > REMEMBERED) failingSince.clear()
+  if (!failingSince.has(hash)) failingSince.set(hash, now)
+  if (now - failingSince.get(hash)! < FAILING_MS) return false
+  const numbers = blockNumbers(number + 1, Math.min(head, number + NEAR_BLOCKS))
+  const answers = yield* node.client.batch(numbers.map(blockByNumber))
+  const headers = yield* Effect.forEach(numbers, (at, i) =>
+    Effect.orElseSucceed(headerAt(node, answers[i]!, at), () => null),
+  )
+  const later = headers.filter((header) => header !== null).filter(({ transactions }) => transactions !== 0)
+  for (const header of new Set([...later.slice(0, 1), ...later.slice(-1)]))
+    if (yield* canTrace(node, learned, { ...request, header })) return true
+  if (later.length > 0) return false
+  // On a quiet chain, the answer for an empty block has to do.
+  const [empty] = headers
+  for (const method of learned.methods)
+    if (empty && (yield* Effect.isSuccess(requestTrace(node, method.ofBlock(empty))))) return true
+  return yield* tracesLater(node, learned, request, head)
+})
+
+const canTrace = (node: RpcNode, learned: Learned, request: TraceRequest) =>
+  Effect.map(tryMethods(node, learned, { ...request, isEnough: () => true }), Result.isSuccess)
 
 /** Whether the node traces a later block now, which shows that its traces are not just late or down. */
 const tracesLater = Effect.fnUntraced(function* (node: RpcNode, learned: Learned, request: TraceRequest, head: number) {
@@ -156,7 +207,7 @@ const tracesLater = Effect.fnUntraced(function* (node: RpcNode, learned: Learned
   for (const number of [learned.newest, ...PROBED.map((back) => head - back)].filter((one) => one > block)) {
     const header = yield* headerOrNull(node, blockByNumber(number), ({ kind }) => kind === "missing")
     if (header === null || header.transactions === 0) continue
-    if (Result.isSuccess(yield* tryMethods(node, learned, { ...request, header, isEnough: () => true }))) return true
+    if (yield* canTrace(node, learned, { ...request, header })) return true
   }
   return false
 })

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schema, Stream } from "effect"
-import { encodeAbiParameters, getAddress, parseAbiParameters } from "viem"
+import { encodeAbiParameters, getAddress, type Hex, numberToHex, pad, parseAbiParameters, toEventSelector } from "viem"
 import type { Answers } from "../../../../../core/plugin/answers.ts"
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 import type { Selector } from "../../../../../plugins/sources/evm-rpc/selectors/selector.ts"
@@ -203,6 +203,107 @@ describe("system calls", () => {
   )
 })
 
+describe("a transaction of ZKsync", () => {
+  const [BOOTLOADER, DEPLOYER] = [addressOf(0x8001), addressOf(0x8006)]
+  const OWN = { ...TRANSFERS, depth: "transaction" } as const
+  const frame = (from: string, to: string, value: number, more: object = {}) => ({
+    type: "Call",
+    from,
+    to,
+    value: numberToHex(value),
+    ...more,
+  })
+  const log = (from: string, to: string, value: number) => ({
+    address: addressOf(0x800a),
+    topics: [toEventSelector("Transfer(address,address,uint256)"), pad(from as Hex), pad(to as Hex)],
+    data: numberToHex(value, { size: 32 }),
+  })
+
+  interface Account {
+    /** What it does, as frames and as logs. Null if the node shows none. */
+    readonly calls: ReadonlyArray<object> | null
+    readonly logs: ReadonlyArray<object> | null
+    readonly code?: string
+    readonly creates?: string
+  }
+
+  /** A node whose block 1 has one transaction of type 0x71, which asks its account to pay 100. */
+  const asking = (to: string, { calls, logs, code = "0x01", creates }: Account) =>
+    nodeWith(blockOf([{ to, value: 100 }]), {
+      name: "accounts",
+      says: "has accounts with code",
+      answer: ({ method }, _, given) => {
+        if (method === "eth_getCode") return { result: code }
+        if (method === "debug_traceBlockByHash" && calls !== null)
+          return {
+            result: [{ result: frame(NOBODY, BOOTLOADER, 0, { calls: [frame(BOOTLOADER, SENDER, 0, { calls })] }) }],
+          }
+        if (method.includes("trace")) return { error: { code: -32_601, message: "Method not found" } }
+        const answer = given()
+        const result: any = "result" in answer ? answer.result : null
+        if (method === "eth_getTransactionReceipt")
+          return {
+            result: { ...result, contractAddress: creates, logs: logs ? [log(SENDER, BOOTLOADER, 1), ...logs] : [] },
+          }
+        if (typeof result?.transactions?.[0] !== "object") return answer
+        return { result: { ...result, transactions: [{ ...result.transactions[0], type: "0x71" }] } }
+      },
+    })
+
+  const pays = { calls: [frame(SENDER, DEPOSIT, 100)], logs: [log(SENDER, DEPOSIT, 100)] }
+  for (const [what, account, values] of [
+    ["pays", pays, [100]],
+    ["pays with another input", { ...pays, calls: [frame(SENDER, DEPOSIT, 100, { input: "0x12345678" })] }, [100]],
+    ["does nothing", { calls: [], logs: [] }, []],
+    ["catches the revert", { calls: [frame(SENDER, DEPOSIT, 100, { revertReason: "no" })], logs: [] }, []],
+  ] as const)
+    live(
+      `counts as its logs or its trace say, if its account ${what}`,
+      Effect.gen(function* () {
+        for (const shown of [account, { ...account, logs: null }])
+          for (const selector of [TRANSFERS, OWN]) yield* finds(read(selector, [yield* asking(DEPOSIT, shown)]), values)
+        const node = yield* asking(DEPOSIT, account)
+        yield* finds(read(OWN, [node]), values)
+        assert.notMatch([...node.counts.keys()].join(), /trace|getCode/)
+      }),
+    )
+
+  live(
+    "counts what its account paid instead",
+    Effect.gen(function* () {
+      const node = yield* asking(DEPOSIT, { calls: [frame(SENDER, DEPOSIT, 1)], logs: [log(SENDER, DEPOSIT, 1)] })
+      yield* finds(read(TRANSFERS, [node]), [1])
+    }),
+  )
+
+  live(
+    "is reported without logs and traces, unless its sender has no code",
+    Effect.gen(function* () {
+      const unknown = { calls: null, logs: null }
+      yield* finds(read(OWN, [yield* asking(DEPOSIT, unknown)]), [], /may have ignored the payment/)
+      yield* finds(read({ ...OWN, to: TOKEN }, [yield* asking(DEPOSIT, unknown)]), [])
+      yield* finds(read(OWN, [yield* asking(DEPOSIT, { ...unknown, code: "0x" })]), [100])
+    }),
+  )
+
+  live(
+    "pays a new contract once, and not the deployer",
+    Effect.gen(function* () {
+      const deploys = {
+        calls: [frame(SENDER, DEPLOYER, 100, { calls: [frame(SENDER, DEPOSIT, 100, { type: "Create" })] })],
+        logs: [log(SENDER, DEPLOYER, 100), log(DEPLOYER, DEPOSIT, 100)],
+        creates: DEPOSIT,
+      }
+      for (const selector of [TRANSFERS, DEPOSITS, { ...OWN, to: DEPOSIT }])
+        for (const shown of [deploys, { ...deploys, logs: null }])
+          yield* finds(read(selector, [yield* asking(DEPLOYER, shown)]), [100])
+      const byFactory = [frame(WALLET, DEPLOYER, 7, { calls: [frame(WALLET, DEPOSIT, 7, { type: "Create" })] })]
+      const calls = [frame(SENDER, WALLET, 100, { calls: byFactory })]
+      yield* finds(read(TRANSFERS, [yield* asking(WALLET, { calls, logs: null })]), [100, 7])
+    }),
+  )
+})
+
 describe("one transaction never costs the others", () => {
   const chain = blockOf([byWallet(pay(1)), byWallet(pay(2)), byWallet(pay(3))])
   const [first, second, third] = nestedTraces(chain.head)
@@ -296,6 +397,28 @@ describe("one transaction never costs the others", () => {
     }),
   )
 
+  for (const [what, answer, later] of [
+    ["an internal error", error("internal error", -32_603), [byWallet(pay(2))]],
+    ["HTTP 500", { http: { status: 500, body: "" } }, [byWallet(pay(2))]],
+    ["an internal error, on a quiet chain", error("internal error", -32_603), []],
+  ] as const)
+    live(
+      `and a block whose traces all keep failing with ${what} is reported`,
+      Effect.gen(function* () {
+        const lone = blockOf([byWallet(pay(1))]).mine(1, [], later)
+        const node = yield* nodeWith(lone)
+        const failing = new Set(["0x1", lone.at(1)!.hash, transactionHash(lone.at(1)!, 0)])
+        node.fault = (method, [id]) => (method.includes("trace") && failing.has(id) ? answer : undefined)
+        const { driven, reachesHead } = yield* follow(lone, node)
+        yield* reachesHead
+        assert.lengthOf(driven.events, later.length)
+        assert.deepStrictEqual(
+          driven.batches.flatMap(({ skipped = [] }) => skipped.map(({ from }) => from)),
+          [1],
+        )
+      }),
+    )
+
   live(
     "but a block of one transaction is not skipped while all traces are down",
     Effect.gen(function* () {
@@ -362,6 +485,32 @@ live(
     const besu = yield* nodeWith(chain, faults.revertedSiblings())
     yield* finds(read(CALLS, [besu]), [], UNPROVEN)
     yield* finds(read(CALLS, [besu, yield* nodeWith(chain)]), [0])
+  }),
+)
+
+live(
+  "payments that are marked as reverted are proven also if the node does not say that it is Besu",
+  Effect.gen(function* () {
+    const fails = { ...pay(1), reverts: true }
+    const hidden = yield* nodeWith(blockOf([byWallet(fails, pay(2))]), faults.revertedSiblings())
+    hidden.fault = (method) => (method === "web3_clientVersion" ? error("Method not found", -32_601) : undefined)
+    yield* finds(read(DEPOSITS, [hidden]), [2])
+    const honest = nodeWith(blockOf([byWallet(fails, fails, pay(2))]), faults.onlyTraceBlock())
+    yield* finds(read(DEPOSITS, [yield* honest]), [2])
+    yield* finds(read(DEPOSITS, [withoutProofs(yield* honest)]), [2])
+  }),
+)
+
+live(
+  "a node that refuses the option timeout without naming it is asked without it",
+  Effect.gen(function* () {
+    const node = yield* nodeWith(
+      blockOf([byWallet(pay(1))]),
+      lacksMethod("trace_block"),
+      lacksMethod("trace_transaction"),
+    )
+    node.fault = (_, [, options]) => (options?.timeout ? error("invalid options") : undefined)
+    yield* finds(read(DEPOSITS, [node]), [1])
   }),
 )
 
