@@ -14,7 +14,7 @@ export const BOOTLOADER = addressOf(0x8001)
 /** Passes on every call with a value on ZKsync, in the name of its sender. */
 const VALUE_SIMULATOR = addressOf(0x8009)
 
-/** On other chains, these addresses have no code: they can be paid, but make no calls. */
+/** On other chains, these addresses have no code: contracts can pay them, but they make no calls. */
 const isZkSync = ({ from, to, frames }: Calls, chainId: number | null): boolean =>
   ZKSYNC_CHAINS.has(chainId) ||
   (from === ZERO_ADDRESS && to === BOOTLOADER) ||
@@ -22,6 +22,7 @@ const isZkSync = ({ from, to, frames }: Calls, chainId: number | null): boolean 
   frames.some(
     (frame, i) =>
       frame.from === BOOTLOADER ||
+      (frame.from === from && frame.to === BOOTLOADER) ||
       (frame.to === VALUE_SIMULATOR && frames[i + 1]?.path.slice(0, -1).join() === frame.path.join()),
   )
 

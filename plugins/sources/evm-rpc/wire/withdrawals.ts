@@ -13,8 +13,8 @@ const WEI_PER_GWEI = 1_000_000_000n
 /** Gnosis and Chiado list withdrawals too, but pay them in the token GNO. */
 const PAID_IN_TOKENS: ReadonlySet<number | null> = new Set([100, 10_200])
 
-/** Ethereum, Sepolia, Holesky and Hoodi. */
-const ETHEREUM: ReadonlySet<number | null> = new Set([1, 11_155_111, 17_000, 560_048])
+/** Ethereum, Sepolia, Holesky and Hoodi, and the chains of development nodes. */
+const ETHEREUM: ReadonlySet<number | null> = new Set([1, 11_155_111, 17_000, 560_048, 1337, 31_337])
 
 /** The OP Stack pays its fees to this address, and begins each block with a transaction of this type. */
 const OP_STACK = { miner: "0x4200000000000000000000000000000000000011", type: 0x7e } as const

@@ -52,6 +52,11 @@ describe("a node that omits", () => {
       }),
     )
   }
+
+  live(
+    "withdrawals as an empty list is replaced on a development chain too",
+    Effect.flatMap(follow(payingChain(2, 31_337), [noWithdrawals([])], []), ({ findsAll }) => findsAll),
+  )
 })
 
 describe("a root that is not empty is accepted", () => {

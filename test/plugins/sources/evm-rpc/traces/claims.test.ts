@@ -194,6 +194,15 @@ describe("system calls", () => {
     )
 
   live(
+    "of ZKsync are no transfers under the transaction's own call either",
+    Effect.gen(function* () {
+      const fee = { type: "Call", from: SENDER, to: addressOf(0x8001), value: "0x7" }
+      const root = { ...fee, to: DEPOSIT, value: "0x5", calls: [fee] }
+      yield* finds(read(TRANSFERS, [yield* answering(blockOf([pay(5)]), () => [root])]), [5])
+    }),
+  )
+
+  live(
     "of other chains hide no payment to their addresses",
     Effect.gen(function* () {
       const addresses = [0x8001, 0x8009, 0xfd, 0x64, 0x6e, 0x71, 0]
