@@ -1,4 +1,12 @@
-import { optionalAddress, optionalInteger, optionalQuantity, readHash, readObject, toQuantity, ZERO_ADDRESS } from "./values.ts"
+import {
+  optionalAddress,
+  optionalInteger,
+  optionalQuantity,
+  readHash,
+  readObject,
+  toQuantity,
+  ZERO_ADDRESS,
+} from "./values.ts"
 
 /** A movement of the chain's own coin. */
 export interface LoggedPayment {

@@ -50,6 +50,8 @@ export class Learned {
   lacksCalls = false
   /** The kinds of read that it has answered for a block hash. */
   readonly takesHashes = new Set<StateRequest["kind"]>()
+  /** How often the other kinds have failed. */
+  hashFailures = 0
   /** How often it answered for a block's number after it failed for the hash. Negative: how often it failed alike. */
   numbersHelp = 0
   /** By selector: the contracts at which a creation gave what a plain call gave. Null if one gave something else. */

@@ -22,7 +22,7 @@ type Output = Result.Result<SharedOutput, RpcFailure>
 
 const HEAD: Call = { method: "eth_blockNumber", params: [] }
 
-/** How often numbers must help, or not help. Once may be a node that was down or late. */
+/** How often hashes must fail, and numbers help or not help. Once may be a node that was down or late. */
 const CONVINCING = 2
 
 /** Reads from one node: in one request, or in as many as its limits need. */
@@ -55,15 +55,16 @@ const retryByNumber = Effect.fnUntraced(function* (
   requests: Requests,
   answers: NodeAnswers,
 ) {
+  for (const { key, kind } of requests) if (Result.isSuccess(answers.get(key)!)) learned.takesHashes.add(kind)
   const refused = new Map<StateRequest, RpcFailure>()
   for (const request of requests) {
     const answer = answers.get(request.key)!
     const isOpen = !learned.takesHashes.has(request.kind) && learned.numbersHelp > -CONVINCING
-    if (Result.isSuccess(answer)) learned.takesHashes.add(request.kind)
-    else if (refusesHashes(answer.failure) || (isOpen && mayRefuseHashes(answer.failure)))
+    if (Result.isFailure(answer) && (refusesHashes(answer.failure) || (isOpen && mayRefuseHashes(answer.failure))))
       refused.set(request, answer.failure)
   }
-  if (refused.size === 0) return null
+  const isClear = refused.values().every(refusesHashes)
+  if (refused.size === 0 || (!isClear && ++learned.hashFailures < CONVINCING)) return null
   const attempt = new Attempt(node, block, learned, { ...learned.traits, byHash: false })
   yield* attempt.run([...refused.keys()])
   let isSame = true
@@ -75,7 +76,7 @@ const retryByNumber = Effect.fnUntraced(function* (
   if (isSame) learned.numbersHelp--
   if (!attempt.answers.values().every(Result.isSuccess)) return null
   learned.numbersHelp = Math.max(0, learned.numbersHelp) + 1
-  return learned.numbersHelp >= CONVINCING || refused.values().every(refusesHashes) ? attempt.traits : null
+  return learned.numbersHelp >= CONVINCING || isClear ? attempt.traits : null
 })
 
 class Attempt {

@@ -24,8 +24,7 @@ export const lacksState = (failure: RpcFailure): boolean =>
 
 /** Whether the node answers with an error that it might not give for a block's number. */
 export const mayRefuseHashes = (failure: RpcFailure): boolean =>
-  failure.kind !== "quota" &&
-  (failure.kind !== "unreachable" || failure.status === 400) &&
+  (!isTransient(failure) || failure.status === 400 || /internal (?:server )?error/i.test(messageOf(failure))) &&
   ![NO_STATE, OVER_LIMIT].some((words) => words.test(messageOf(failure)))
 
 /** Whether the error is how most nodes say that they accept only numbers for blocks. */

@@ -33,7 +33,8 @@ const setUp = Effect.gen(function* () {
   const breakReads = (fault: Fault | undefined, at: (block: number, input: string) => boolean = () => true) => {
     node.fault = (method, [call, block]: RpcCall["params"]) => {
       if (method !== "eth_call" || !JSON.stringify(call).includes(BROKEN.slice(2))) return undefined
-      if (fault === undefined || !at(chain.byHash(block.blockHash)!.number, call.data)) return undefined
+      if (fault === undefined || !at(chain.byHash(block.blockHash)?.number ?? Number(block), call.data))
+        return undefined
       failed.push(call.data)
       return fault
     }

@@ -74,7 +74,8 @@ describe("a read", () => {
           const node = yield* simulatedNode(chain)
           node.fault = (method, params) =>
             methods.test(method) && params.some((one) => one.blockHash) ? refusal : undefined
-          const { answers } = yield* readState(yield* nodesOf(node), chain.at(2)!, requests)
+          const read = readState(yield* nodesOf(node), chain.at(2)!, requests)
+          const { answers } = yield* Effect.andThen(read, read)
           assert.deepStrictEqual([...answers.values()].map(Number), all(1002), JSON.stringify(refusal))
         }
     }),
