@@ -64,3 +64,12 @@ export const writerErrors = {
 /** The code of a driver's or the system's error, such as `SQLITE_FULL` or `ENOSPC`, or an empty string. */
 export const codeOf = (cause: unknown): string =>
   typeof cause === "object" && cause !== null && "code" in cause && typeof cause.code === "string" ? cause.code : ""
+
+export const hasCode = (cause: unknown, prefixes: ReadonlyArray<string>): boolean =>
+  prefixes.some((prefix) => codeOf(cause).startsWith(prefix))
+
+/** Whether another connection holds SQLite's lock. */
+export const isLock = (cause: unknown): boolean => hasCode(cause, ["SQLITE_BUSY", "SQLITE_LOCKED"])
+
+/** SQLite's errors that may clear by themselves: a full, failing or missing disk, or no memory. */
+export const SQLITE_TRANSIENT = ["SQLITE_FULL", "SQLITE_IOERR", "SQLITE_READONLY", "SQLITE_CANTOPEN", "SQLITE_NOMEM"]

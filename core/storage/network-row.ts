@@ -79,42 +79,21 @@ export class NetworkRow {
   invalidations: number
 
   constructor(id: string, tuple: NetworkTuple) {
-    const [epoch, deleted, leaseOwner, leaseUntil, mintedPrimary, mintedSecondary] = tuple
-    const [, , , , , , checkpointPrimary, checkpointSecondary, checkpointAt, feedPosition] = tuple
-    const [
-      ,
-      ,
-      ,
-      ,
-      ,
-      ,
-      ,
-      ,
-      ,
-      ,
-      startPrimary,
-      startSecondary,
-      highPrimary,
-      sweptPrimary,
-      prunedPrimary,
-      paused,
-      invalidations,
-    ] = tuple
     this.id = id
-    this.epoch = epoch
-    this.deleted = deleted === 1
-    this.leaseOwner = leaseOwner
-    this.leaseUntil = leaseUntil
-    this.minted = cursorOf(mintedPrimary, mintedSecondary)
-    this.checkpoint = cursorOf(checkpointPrimary, checkpointSecondary)
-    this.checkpointAt = checkpointAt
-    this.feedPosition = feedPosition
-    this.start = cursorOf(startPrimary, startSecondary)
-    this.highPrimary = highPrimary
-    this.sweptPrimary = sweptPrimary
-    this.prunedPrimary = prunedPrimary
-    this.paused = paused === 1
-    this.invalidations = invalidations
+    this.epoch = tuple[0]
+    this.deleted = tuple[1] === 1
+    this.leaseOwner = tuple[2]
+    this.leaseUntil = tuple[3]
+    this.minted = cursorOf(tuple[4], tuple[5])
+    this.checkpoint = cursorOf(tuple[6], tuple[7])
+    this.checkpointAt = tuple[8]
+    this.feedPosition = tuple[9]
+    this.start = cursorOf(tuple[10], tuple[11])
+    this.highPrimary = tuple[12]
+    this.sweptPrimary = tuple[13]
+    this.prunedPrimary = tuple[14]
+    this.paused = tuple[15] === 1
+    this.invalidations = tuple[16]
   }
 
   /** A network that has never been claimed. */

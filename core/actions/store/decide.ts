@@ -6,27 +6,16 @@ const AGAIN = `update blockwatcher_action_deliveries
 
 const CANCEL = "update blockwatcher_action_deliveries set state = 'cancelled', settled_at = ?"
 
+const changeOne =
+  (update: string) =>
+  async (session: Session, pk: number, from: ReadonlyArray<DeliveryState>, now: number): Promise<boolean> =>
+    (await session.run(`${update} where pk = ? and state in ${places(1, from.length)}`, [now, pk, ...from])) > 0
+
 /** Requeues a delivery with a fresh attempt count. Returns false if its state is not in `from`. */
-export const startAgain = async (
-  session: Session,
-  pk: number,
-  from: ReadonlyArray<DeliveryState>,
-  now: number,
-): Promise<boolean> => {
-  const changed = await session.run(`${AGAIN} where pk = ? and state in ${places(1, from.length)}`, [now, pk, ...from])
-  return changed > 0
-}
+export const startAgain = changeOne(AGAIN)
 
 /** Returns false if the delivery's state is not in `from`. */
-export const cancelDelivery = async (
-  session: Session,
-  pk: number,
-  from: ReadonlyArray<DeliveryState>,
-  now: number,
-): Promise<boolean> => {
-  const changed = await session.run(`${CANCEL} where pk = ? and state in ${places(1, from.length)}`, [now, pk, ...from])
-  return changed > 0
-}
+export const cancelDelivery = changeOne(CANCEL)
 
 const changeMany =
   (update: string, condition: string) =>

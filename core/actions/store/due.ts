@@ -1,6 +1,6 @@
 import type { Claimed } from "./claim.ts"
 import type { Subscriber } from "./known.ts"
-import { type Database, places, type Session } from "./session.ts"
+import { type Database, numberOf, places, type Session } from "./session.ts"
 
 /** A delivery that could be claimed. */
 export interface Due extends Claimed {
@@ -71,8 +71,6 @@ const dueSql = (database: Database, { subscribers, withKeys, withMatches }: DueQ
       ${lookUp(database, "blockwatcher_events", "e", "seq", "d.event_seq")}
       ${withMatches ? "left join matches m on m.pk = e.match_pk" : ""}`
 }
-
-const numberOf = (value: unknown): number | null => (value == null ? null : Number(value))
 
 /** Reads the deliveries of each action that have been due longest, the oldest first. */
 export const readDue = async (session: Session, query: DueQuery): Promise<ReadonlyArray<Due>> => {

@@ -1,7 +1,7 @@
 import { OptimisticLockError } from "@mikro-orm/core"
 import { Schema } from "effect"
 import { errorText } from "../../base/error-text.ts"
-import { codeOf } from "../../storage/error.ts"
+import { codeOf, hasCode, isLock, SQLITE_TRANSIENT } from "../../storage/error.ts"
 
 /**
  * Why a transaction failed.
@@ -33,31 +33,17 @@ const conflicts = new Set([
   "SQLITE_CONSTRAINT_UNIQUE",
   "SQLITE_CONSTRAINT_PRIMARYKEY",
 ])
-const locks = ["SQLITE_BUSY", "SQLITE_LOCKED"]
-// A full or failing disk, or a server that is unavailable, shutting down or out of connections.
-const transient = [
-  "SQLITE_FULL",
-  "SQLITE_IOERR",
-  "SQLITE_READONLY",
-  "SQLITE_CANTOPEN",
-  "SQLITE_NOMEM",
-  "53",
-  "57",
-  "58",
-]
+// The numbers are those of a PostgreSQL server that is unavailable, shutting down or out of connections.
+const transient = [...SQLITE_TRANSIENT, "53", "57", "58"]
 const lost = ["08", "25P03", "25P04", "ECONN", "EPIPE", "ETIMEDOUT", "EHOSTUNREACH", "ENETUNREACH", "ENOTFOUND", "EAI_"]
 // The driver has no codes for these.
 const lostMessage = /^(Connection terminated|Client (has encountered|was closed)|timeout expired|Cannot use a pool)/
 
-const beginsWith = (code: string, starts: ReadonlyArray<string>): boolean =>
-  starts.some((start) => code.startsWith(start))
-
 const failureOf = (cause: unknown): Failure => {
   if (cause instanceof OptimisticLockError) return "conflict"
-  const code = codeOf(cause)
-  if (conflicts.has(code)) return "conflict"
-  if (beginsWith(code, locks)) return "locked"
-  if (beginsWith(code, transient) || beginsWith(code, lost)) return "away"
+  if (conflicts.has(codeOf(cause))) return "conflict"
+  if (isLock(cause)) return "locked"
+  if (hasCode(cause, transient) || hasCode(cause, lost)) return "away"
   return cause instanceof Error && lostMessage.test(cause.message) ? "away" : "refused"
 }
 

@@ -1,3 +1,4 @@
+import { Iterable } from "effect"
 import { ENCODING } from "../../storage/events.ts"
 import { places, type Session } from "./session.ts"
 
@@ -18,12 +19,9 @@ export interface NewEvent {
 /** Rows per statement. Databases allow a few tens of thousands of parameters. */
 const ROWS = 1_000
 
-const inPieces = <A>(items: ReadonlyArray<A>): ReadonlyArray<ReadonlyArray<A>> =>
-  Array.from({ length: Math.ceil(items.length / ROWS) }, (_, i) => items.slice(i * ROWS, (i + 1) * ROWS))
-
 /** Writes events, each with a delivery for every action that gets it. */
 export const writeEvents = async (session: Session, events: ReadonlyArray<NewEvent>, now: number): Promise<void> => {
-  for (const piece of inPieces(events)) await writePiece(session, piece, now)
+  for (const piece of Iterable.chunksOf(events, ROWS)) await writePiece(session, piece, now)
 }
 
 const writePiece = async (session: Session, events: ReadonlyArray<NewEvent>, now: number): Promise<void> => {
@@ -44,7 +42,7 @@ const writePiece = async (session: Session, events: ReadonlyArray<NewEvent>, now
   )
   const seqs = new Map(rows.map(({ seq, id }) => [id, Number(seq)]))
   const deliveries = events.flatMap(({ id, actions }) => actions.map((action) => [seqs.get(id)!, action, now, now]))
-  for (const piece of inPieces(deliveries)) {
+  for (const piece of Iterable.chunksOf(deliveries, ROWS)) {
     await session.run(
       `insert into blockwatcher_action_deliveries (event_seq, action, due, created_at, state, attempts)
         values ${piece.map(() => "(?, ?, ?, ?, 'waiting', 0)").join(", ")}`,

@@ -127,3 +127,6 @@ export const LIST = { sqlite: "json_each(?)", postgres: "unnest(cast(? as text[]
 /** Placeholders for rows of values: `(?, ?), (?, ?)`. */
 export const places = (rows: number, columns: number): string =>
   `, (${", ?".repeat(columns).slice(2)})`.repeat(rows).slice(2)
+
+/** PostgreSQL's driver returns a `bigint` column as text. */
+export const numberOf = (value: unknown): number | null => (value == null ? null : Number(value))

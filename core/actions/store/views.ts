@@ -1,5 +1,6 @@
 import { setImmediate } from "node:timers/promises"
-import { type Session, type Value } from "./session.ts"
+import { Iterable } from "effect"
+import { numberOf, type Session, type Value } from "./session.ts"
 
 export const deliveryStates = ["waiting", "running", "succeeded", "failed", "parked", "cancelled"] as const
 export type DeliveryState = (typeof deliveryStates)[number]
@@ -43,8 +44,6 @@ export interface DeliveryFilter {
 
 type Row = { readonly [column: string]: unknown }
 
-const numberOf = (value: unknown): number | null => (value == null ? null : Number(value))
-
 const COLUMNS = `d.pk, d.action, d.state, d.attempts, d.due, d.code, d.reason, d.created_at, d.settled_at,
   e.id as event, e.type, e.version, e.tenant, e.match_id, e.life, e.kind, e.network, e.created_at as emitted_at
   from blockwatcher_action_deliveries d join blockwatcher_events e on e.seq = d.event_seq`
@@ -77,9 +76,6 @@ const OF_PAIR = `select pk from (select pk from blockwatcher_action_deliveries
 /** Action-state pairs per statement. SQLite allows 500 selects in a union, and each count blocks it for up to 5 ms. */
 const PAIRS = { read: 250, counted: 6 }
 
-const inChunks = <A>(all: ReadonlyArray<A>, size: number): ReadonlyArray<ReadonlyArray<A>> =>
-  Array.from({ length: Math.ceil(all.length / size) }, (_, i) => all.slice(i * size, (i + 1) * size))
-
 const pairsOf = ({ states = deliveryStates, actions = [] }: DeliveryFilter) =>
   actions.flatMap((action) => states.map((state) => [action, state] as const))
 
@@ -95,7 +91,7 @@ export const readDeliveries = async (
     return rows.map(rowOf)
   }
   const found: Array<DeliveryRow> = []
-  for (const pairs of inChunks(pairsOf(filter), PAIRS.read)) {
+  for (const pairs of Iterable.chunksOf(pairsOf(filter), PAIRS.read)) {
     const values: ReadonlyArray<Value> = pairs.flatMap((pair) => [...pair, after, limit])
     const rows = await session.all<Row>(
       `select ${COLUMNS} where d.pk in (${pairs.map(() => OF_PAIR).join(" union all ")}) order by d.pk limit ?`,
@@ -145,7 +141,7 @@ export const countDeliveries = async (
   const one = `select count(*) as deliveries, min(pk) as pk from (select pk from blockwatcher_action_deliveries
     where action = ? and state = ? order by pk limit ?) counted`
   const found: Array<DeliveryCount> = []
-  for (const pairs of inChunks(pairsOf(filter), PAIRS.counted)) {
+  for (const pairs of Iterable.chunksOf(pairsOf(filter), PAIRS.counted)) {
     const selects = pairs.map((_, place) => `select ${place} as place, pair${place}.* from (${one}) pair${place}`)
     const rows = await session.all<Row>(
       `select c.place, c.deliveries, d.created_at from (${selects.join(" union all ")}) c

@@ -2,7 +2,7 @@ import { Effect, Schedule, Schema } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import { errorText } from "../../base/error-text.ts"
 import { Shutdown } from "../../base/shutdown.ts"
-import { codeOf, StorageError } from "../error.ts"
+import { codeOf, hasCode, isLock, SQLITE_TRANSIENT, StorageError } from "../error.ts"
 
 /** Another connection holds the lock at this moment. */
 export class Locked extends Schema.TaggedError<Locked>()("Locked", { reason: Schema.String, cause: Schema.Defect() }) {}
@@ -13,25 +13,12 @@ export const reasonOf = (cause: unknown): string => {
   return code === "" ? text : `${text} (${code})`
 }
 
-// Errors that may clear by themselves: a full, failing or missing disk, or no memory.
-const transient = [
-  "SQLITE_FULL",
-  "SQLITE_IOERR",
-  "SQLITE_READONLY",
-  "SQLITE_CANTOPEN",
-  "SQLITE_NOMEM",
-  "SQLITE_INTERRUPT",
-]
-const locks = ["SQLITE_BUSY", "SQLITE_LOCKED"]
-
-const isOneOf = (code: string, prefixes: ReadonlyArray<string>): boolean => prefixes.some((p) => code.startsWith(p))
-
-export const isLock = (cause: unknown): boolean => isOneOf(codeOf(cause), locks)
+const transient = [...SQLITE_TRANSIENT, "SQLITE_INTERRUPT"]
 
 export const classify = (operation: string, cause: unknown): StorageError | Locked =>
   isLock(cause)
     ? new Locked({ reason: reasonOf(cause), cause })
-    : new StorageError({ operation, reason: reasonOf(cause), retryable: isOneOf(codeOf(cause), transient), cause })
+    : new StorageError({ operation, reason: reasonOf(cause), retryable: hasCode(cause, transient), cause })
 
 const backoff = backoffSchedule(1, 40).pipe(
   Schedule.jittered,

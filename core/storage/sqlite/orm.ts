@@ -1,10 +1,10 @@
 import type { MikroORM } from "@mikro-orm/core"
 import { MikroORM as DatabaseOrm, NodeSqliteDialect } from "@mikro-orm/sqlite"
 import { Effect, type Scope, Semaphore } from "effect"
-import { StorageError } from "../error.ts"
+import { isLock, StorageError } from "../error.ts"
 import type { OrmOptions } from "../orm.ts"
 import type { Connection } from "./connection.ts"
-import { isLock, reasonOf, whileLockHeld } from "./error.ts"
+import { reasonOf, whileLockHeld } from "./error.ts"
 import type { Native, Statement, Value } from "./native.ts"
 
 type Driver = ReturnType<NodeSqliteDialect["createDriver"]>
