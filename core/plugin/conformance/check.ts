@@ -2,7 +2,9 @@ import { Effect, Fiber, Layer, Result, Schema, type Scope } from "effect"
 import type { Problem } from "../../model/problem.ts"
 import { decodeConfig } from "../decode-config.ts"
 import { Egress, HttpFailure } from "../egress.ts"
+import type { PluginRefused } from "../error.ts"
 import { Secrets, SecretUnavailable } from "../secrets.ts"
+import type { Plugin } from "../sink.ts"
 
 /** A plugin breaks its contract; `reason` says how. */
 export class ConformanceFailure extends Schema.TaggedError<ConformanceFailure>()("ConformanceFailure", {
@@ -104,6 +106,19 @@ export const problemsWith =
   ): ((json: unknown) => Effect.Effect<ReadonlyArray<Problem>, never, R>) =>
   (json) =>
     Result.match(decodeConfig(schema, json), { onFailure: (problems) => Effect.succeed(problems), onSuccess: next })
+
+/** The check that sinks and sources share. */
+export const refusesConfigs = (
+  plugin: Plugin,
+  environment: ConformanceEnvironment,
+  configs: ReadonlyArray<unknown>,
+): ConformanceCheck => {
+  const problemsOf = problemsWith(plugin.config, (config) => {
+    const made: Effect.Effect<unknown, PluginRefused, Scope.Scope | Egress | Secrets> = plugin.make(config)
+    return Effect.match(made, { onSuccess: () => [], onFailure: ({ message }) => [{ path: "", message }] })
+  })
+  return check("refuses wrong configs and says why", environment, refused("a config", configs, problemsOf))
+}
 
 export const list = (problems: ReadonlyArray<Problem>): string =>
   problems.map(({ path, message }) => (path === "" ? message : `${path} ${message}`)).join("; ")

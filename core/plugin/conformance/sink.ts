@@ -13,13 +13,12 @@ import {
   check,
   type ConformanceCheck,
   type ConformanceEnvironment,
+  denyAll,
   describe,
   interruptPromptly,
   must,
-  denyAll,
-  problemsWith,
   promptly,
-  refused,
+  refusesConfigs,
 } from "./check.ts"
 import { Egress } from "../egress.ts"
 import type { DeliveryError } from "../error.ts"
@@ -67,20 +66,7 @@ export const sinkConformance = (options: SinkConformance): ReadonlyArray<Conform
     )
 
   return [
-    check(
-      "refuses wrong configs and says why",
-      environment,
-      refused(
-        "a config",
-        refusedConfigs,
-        problemsWith(plugin.config, (value) =>
-          plugin.make(value).pipe(
-            Effect.as([]),
-            Effect.catch((error) => Effect.succeed([{ path: "", message: error.message }])),
-          ),
-        ),
-      ),
-    ),
+    refusesConfigs(plugin, environment, refusedConfigs),
     check(
       "sends nothing while it is built, and states the longest time of an attempt",
       environment,

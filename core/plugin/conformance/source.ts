@@ -6,11 +6,12 @@ import {
   check,
   type ConformanceCheck,
   type ConformanceEnvironment,
-  must,
   denyAll,
+  must,
   problemsWith,
   promptly,
   refused,
+  refusesConfigs,
 } from "./check.ts"
 import { eventsOf, sameEvents, see, type SeenEvent, type Shapes, shapesOf } from "./feed.ts"
 import { record, type Recorded, type Resumed, waitsWhileFull } from "./run.ts"
@@ -54,20 +55,7 @@ export const sourceConformance = (options: SourceConformance): ReadonlyArray<Con
   })
 
   return [
-    check(
-      "refuses wrong configs and says why",
-      environment,
-      refused(
-        "a config",
-        refusedConfigs,
-        problemsWith(plugin.config, (value) =>
-          plugin.make(value).pipe(
-            Effect.as([]),
-            Effect.catch((error) => Effect.succeed([{ path: "", message: error.message }])),
-          ),
-        ),
-      ),
-    ),
+    refusesConfigs(plugin, environment, refusedConfigs),
     check(
       "refuses wrong selectors and says why",
       environment,
