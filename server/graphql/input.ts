@@ -35,10 +35,7 @@ export const DISCARD = {
 export const toPutOptions = (input: {
   readonly ifRevision?: string | null | undefined
   readonly validateOnly?: boolean | null | undefined
-}): PutOptions => ({
-  ...(input.ifRevision == null ? {} : { ifRevision: input.ifRevision }),
-  ...(input.validateOnly == null ? {} : { validateOnly: input.validateOnly }),
-})
+}): PutOptions => defined({ ifRevision: input.ifRevision, validateOnly: input.validateOnly })
 
 export const MAX_PAGE = 1000
 /** The same for the values of a list. */

@@ -1,4 +1,5 @@
 import { Config, Effect, Redacted, Result } from "effect"
+import { HEADER_NAME, isHeaderValue } from "../../core/plugin/egress/headers.ts"
 import { type Parsed, readVariable, type Variable } from "../environment/reader.ts"
 import { parseInteger } from "../environment/values.ts"
 
@@ -56,13 +57,10 @@ const decoded = (text: string): string | null => {
   }
 }
 
-const NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
-const VALUE = /^[\t\x20-\x7e\x80-\xff]*$/
-
 /** The result is redacted because headers may contain credentials. */
 const parseHeaders = (text: string): Parsed<Redacted.Redacted<Readonly<Record<string, string>>>> => {
   const pairs = parsePairs(text)
-  const areHeaders = pairs?.entries().every(([name, value]) => NAME.test(name) && VALUE.test(value)) ?? false
+  const areHeaders = pairs?.entries().every(([name, value]) => HEADER_NAME.test(name) && isHeaderValue(value)) ?? false
   return pairs === null || !areHeaders
     ? Result.fail(
         "expected HTTP headers as comma-separated NAME=VALUE pairs; percent-encode special characters, as in %20",

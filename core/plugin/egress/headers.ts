@@ -15,7 +15,7 @@ const FRAMING = [
   "upgrade",
 ]
 
-const NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
+export const HEADER_NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
 const VALUE = /^[\t\x20-\x7e\x80-\xff]*$/
 
 /** True for what HTTP allows as a header's value. */
@@ -23,7 +23,7 @@ export const isHeaderValue = (value: string): boolean => VALUE.test(value)
 
 /** Why a header of a config is refused, or null. */
 const headerProblem = (name: string, value: string, reserved: ReadonlyArray<string>): string | null => {
-  if (!NAME.test(name)) return "this is not a valid header name; use letters, digits and '-'"
+  if (!HEADER_NAME.test(name)) return "this is not a valid header name; use letters, digits and '-'"
   if ([...FRAMING, ...reserved].includes(name.toLowerCase())) return "blockwatcher sets this header itself; remove it"
   if (isBrokenReference(value)) return "this is not a valid reference; write env:NAME or file:PATH"
   return isHeaderValue(value) ? null : "the value holds characters that HTTP does not allow, such as a line break"

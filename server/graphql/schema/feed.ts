@@ -76,6 +76,11 @@ const subscribeToFeed = async <A extends SharedEvent>(
   open: Parameters<typeof subscribe<A>>[1],
 ): Promise<AsyncIterable<A>> => (context.subscription.items = await subscribe(context, open))
 
+const openFeed = (
+  { network, monitor, after }: { readonly [Name in "network" | "monitor" | "after"]?: string | null | undefined },
+  kinds: ReadonlyArray<FeedItem["_tag"]>,
+) => Feed.use((feed) => feed.open({ ...defined({ network, monitor }), kinds, after: after ?? null }))
+
 builder.subscriptionFields((t) => {
   const filter = {
     network: t.arg.id({ required: false, description: "Only items of this network." }),
@@ -87,26 +92,16 @@ builder.subscriptionFields((t) => {
       type: MatchEmittedType,
       description: "Each match, as it is found.",
       args: filter,
-      subscribe: (_, { network, monitor, after }, context) =>
-        subscribeToFeed(
-          context,
-          Feed.use((feed) =>
-            feed.open({ ...defined({ network, monitor }), kinds: ["MatchEmitted"], after: after ?? null }),
-          ).pipe(Effect.map(Stream.filter(isMatchEmitted))),
-        ),
+      subscribe: (_, args, context) =>
+        subscribeToFeed(context, Effect.map(openFeed(args, ["MatchEmitted"]), Stream.filter(isMatchEmitted))),
       resolve: (item) => item,
     }),
     retractions: t.field({
       type: MatchRetractedType,
       description: "Each retraction, as it happens.",
       args: filter,
-      subscribe: (_, { network, monitor, after }, context) =>
-        subscribeToFeed(
-          context,
-          Feed.use((feed) =>
-            feed.open({ ...defined({ network, monitor }), kinds: ["MatchRetracted"], after: after ?? null }),
-          ).pipe(Effect.map(Stream.filter(isMatchRetracted))),
-        ),
+      subscribe: (_, args, context) =>
+        subscribeToFeed(context, Effect.map(openFeed(args, ["MatchRetracted"]), Stream.filter(isMatchRetracted))),
       resolve: (item) => item,
     }),
     checkpoints: t.field({
@@ -124,17 +119,8 @@ builder.subscriptionFields((t) => {
       type: FeedItemType,
       description: "Matches, retractions and checkpoints in one ordered stream.",
       args: filter,
-      subscribe: (_, { network, monitor, after }, context) =>
-        subscribeToFeed(
-          context,
-          Feed.use((feed) =>
-            feed.open({
-              ...defined({ network, monitor }),
-              kinds: ["MatchEmitted", "MatchRetracted", "CheckpointAdvanced"],
-              after: after ?? null,
-            }),
-          ),
-        ),
+      subscribe: (_, args, context) =>
+        subscribeToFeed(context, openFeed(args, ["MatchEmitted", "MatchRetracted", "CheckpointAdvanced"])),
       resolve: (item) => item,
     }),
   }
