@@ -1,5 +1,5 @@
 import { Result, Schema } from "effect"
-import { under } from "../model/problem.ts"
+import { problemsText, under } from "../model/problem.ts"
 import { ENCODING } from "../storage/events.ts"
 import type { Subscription } from "./action.ts"
 import { InvalidPayload } from "./error.ts"
@@ -54,7 +54,7 @@ export const readerOf = (subscription: Subscription): Reader => {
     const value = subscription.kind === "match" ? (json.success as { readonly event?: unknown }).event : json.success
     return Result.mapError(decode(value, { errors: "all" }), ({ issue }) => {
       const problems = under(subscription.kind === "match" ? "event" : "payload", payloadProblems(issue))
-      return { reason: problems.map(({ path, message }) => `${path}: ${message}`).join("; "), reader: version }
+      return { reason: problemsText(problems), reader: version }
     })
   }
 }

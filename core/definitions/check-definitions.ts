@@ -1,8 +1,8 @@
-import { Effect, Result, Schema } from "effect"
+import { Effect, Predicate, Result, Schema } from "effect"
 import { actionsProblems } from "../actions/sink.ts"
 import { MonitorLists } from "../lists/monitor-lists.ts"
 import { revisionOf } from "../model/canonical.ts"
-import { firstProblems, type Problem } from "../model/problem.ts"
+import { firstProblems, type Problem, problemsText } from "../model/problem.ts"
 import { MonitorDefinition, NetworkDefinition, ResourceId, SinkDefinition } from "../model/resource.ts"
 import type { Egress } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
@@ -117,9 +117,7 @@ const checkSink = Effect.fnUntraced(function* (context: CheckContext, input: unk
 })
 
 const fieldOf = (value: unknown, name: string): unknown =>
-  typeof value === "object" && value !== null && Object.hasOwn(value, name)
-    ? (value as { readonly [name: string]: unknown })[name]
-    : undefined
+  Predicate.hasProperty(value, name) ? value[name] : undefined
 
 /** The parts of a monitor that can be compiled even if other fields are invalid. */
 const partsOf = (input: unknown, { selector, predicate = null }: Partial<MonitorDefinition>): MonitorParts => {
@@ -190,8 +188,8 @@ const checkMonitor = (
 
 /**
  * Validates a set of definitions against the stored ones and each other, so a monitor may use a network or sink of the
- * same set. Returns the first problems of each. A strict check, which is that of the API, also refuses tolerated problems, unless they
- * are in a sink's config or a monitor's selector, predicate and gate as they are stored.
+ * same set. Returns the first problems of each. The API's check is strict: it also refuses tolerated problems, except
+ * in a sink's config, or a monitor's selector, predicate and gate, that have not changed.
  */
 export const checkDefinitions = Effect.fnUntraced(function* (
   { catalog, sinks: registry }: CurrentDefinitions,
@@ -214,7 +212,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
     const checked = yield* checkNetwork(context, input)
     if (Result.isSuccess(checked)) networks.push(checked.success)
     else {
-      brokenNetworks.set(idOf(input), sourceOf(context, input))
+      brokenNetworks.set(fieldOf(input, "id"), sourceOf(context, input))
       refused.push({ kind: "network", index, problems: checked.failure })
     }
   }
@@ -222,7 +220,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
     const checked = yield* checkSink(context, input)
     if (Result.isSuccess(checked)) sinks.push(checked.success)
     else {
-      brokenSinks.add(idOf(input))
+      brokenSinks.add(fieldOf(input, "id"))
       refused.push({ kind: "sink", index, problems: checked.failure })
     }
   }
@@ -236,13 +234,13 @@ export const checkDefinitions = Effect.fnUntraced(function* (
     if (Result.isSuccess(checked)) monitors.push(checked.success)
     else refused.push({ kind: "monitor", index, problems: checked.failure })
   }
-  const ids = new Map(set.monitors.map((input, index) => [idOf(input), index]))
+  const ids = new Map(set.monitors.map((input, index) => [fieldOf(input, "id"), index]))
   const lists = yield* checkLists(context, set.lists ?? [], monitors, set.listLocators ?? [])
   for (const [index, problems] of lists.ofLists) refused.push({ kind: "list", index, problems })
   for (const [id, problems] of lists.ofMonitors) refused.push({ kind: "monitor", index: ids.get(id)!, problems })
   for (const [index, input] of set.networks.entries()) {
     const module = sourceOf(context, input)
-    const id = idOf(input)
+    const id = fieldOf(input, "id")
     if (module === null || typeof id !== "string") continue
     const { fitting, problems } = recompileMonitors(context, { id, module }, ids)
     monitors.push(...fitting)
@@ -255,21 +253,14 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   return Result.succeed({ networks, monitors, sinks, lists: lists.changes })
 })
 
-const idOf = (input: unknown): unknown =>
-  typeof input === "object" && input !== null && "id" in input ? input.id : undefined
-
 const storedModuleOf = ({ catalog }: CheckContext, id: string): string | undefined =>
   catalog.deleting.has(id) ? undefined : catalog.networks.get(id)?.definition.module
 
 /** A network's module, if that plugin exists and can therefore validate the network's monitors. */
-const sourceOf = ({ plugins }: CheckContext, input: unknown): string | null =>
-  typeof input === "object" &&
-  input !== null &&
-  "module" in input &&
-  typeof input.module === "string" &&
-  plugins.source(input.module) !== undefined
-    ? input.module
-    : null
+const sourceOf = ({ plugins }: CheckContext, input: unknown): string | null => {
+  const module = fieldOf(input, "module")
+  return typeof module === "string" && plugins.source(module) !== undefined ? module : null
+}
 
 /**
  * Recompiles a network's stored monitors, except those in `put`. All must fit if the module changes. Otherwise only
@@ -291,7 +282,7 @@ const recompileMonitors = (
     const active = compileMonitor(plugin!, definition, new MonitorLists(catalog.lists, network.id))
     if (Result.isSuccess(active)) fitting.push({ ...entry, active })
     else {
-      const reasons = active.failure.map(({ path, message }) => `${path}: ${message}`).join("; ")
+      const reasons = problemsText(active.failure)
       problems.push({ path: "module", message: `monitor "${definition.id}" does not fit it: ${reasons}` })
     }
   }

@@ -4,7 +4,7 @@ import { List } from "../lists/list.ts"
 import { misfitProblem } from "../lists/monitor-lists.ts"
 import type { AddressFormat } from "../model/fields.ts"
 import type { ListUse } from "../model/lists.ts"
-import { type Problem, refusalsOf, under } from "../model/problem.ts"
+import { type Problem, problemText, refusalsOf, under } from "../model/problem.ts"
 import { ListDefinition } from "../model/resource.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { ListChange } from "../storage/operations/lists.ts"
@@ -19,8 +19,8 @@ const usesOf = ({ stored, active }: MonitorEntry): ReadonlyArray<MonitorUse> =>
     : []
 
 /**
- * Finds the monitors that use a list, after one pass over them. One that does not compile here may in another process, so
- * it counts if it has the id.
+ * Indexes monitors by the lists that they use. One that does not compile here may compile in another process, so it
+ * counts if its definition contains the list's id.
  */
 export const usersAmong = (monitors: Iterable<MonitorEntry>) => {
   const all = [...monitors]
@@ -61,8 +61,8 @@ export interface ListContext {
 }
 
 /**
- * Checks a list against the monitors that use it, and returns the change to store. Unless the
- * check is strict, the list is a seed, and its tolerated problems are logged: their case is lost once they are stored.
+ * Checks a list against the monitors that use it, and returns the change to store. Unless the check is strict, the list
+ * is a seed. Its tolerated problems are logged now, because a wrong checksum no longer shows in the stored value.
  */
 export const checkList = Effect.fnUntraced(function* (
   { catalog, plugins, isStrict }: ListContext,
@@ -78,8 +78,7 @@ export const checkList = Effect.fnUntraced(function* (
   const found = [...wrong, ...(yield* checkValues("values", values, rules))]
   const problems = refusalsOf(found, isStrict)
   if (problems.length > 0) return Result.fail(problems)
-  for (const { path, message } of locate?.(found) ?? under(`list ${id}`, found))
-    yield* Effect.logWarning(`${path}: ${message}`)
+  for (const problem of locate?.(found) ?? under(`list ${id}`, found)) yield* Effect.logWarning(problemText(problem))
   const isSeed = !isStrict
   const changed = yield* difference(list ?? new List(), values, isSeed)
   return Result.succeed({ id, ...changed, networks: list === undefined ? [] : networks, isNew: !list, isSeed })

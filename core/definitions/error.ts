@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { firstFew } from "../base/text.ts"
 import { Problem, problemsText } from "../model/problem.ts"
 
 /** A resource was refused; nothing was changed. Holds the first 20 problems, and a count of the rest. */
@@ -29,9 +30,8 @@ export class NotFound extends Schema.TaggedError<NotFound>()("NotFound", {
   override get message() {
     const fact = `${this.resource} does not exist`
     if (this.known === undefined) return fact
-    const shown = this.known.slice(0, MAX_NAMES).map((name) => `"${name}"`)
-    const rest = this.known.length > MAX_NAMES ? ` and ${this.known.length - MAX_NAMES} more` : ""
-    return this.known.length === 0 ? `${fact}; there is none` : `${fact}; there are ${shown.join(", ")}${rest}`
+    if (this.known.length === 0) return `${fact}; there is none`
+    return `${fact}; there are ${firstFew(this.known, MAX_NAMES, (name) => `"${name}"`)}`
   }
 }
 

@@ -1,4 +1,5 @@
 import { Result } from "effect"
+import { problemText } from "../model/problem.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 
 /** Joins distinct texts; null if there are none. */
@@ -7,7 +8,7 @@ export const joined = (texts: ReadonlyArray<string | null | undefined>): string 
 
 /** Why a monitor misses events that it should see. A normal wait is not among them. */
 export const faultsOf = ({ active, error }: MonitorEntry): ReadonlyArray<string> => {
-  if (Result.isFailure(active)) return active.failure.map(({ path, message }) => `${path}: ${message}`)
+  if (Result.isFailure(active)) return active.failure.map(problemText)
   const { findings, skipped, lists } = active.success.compiled
   return [error, ...findings.problems("error"), skipped.error, ...(lists?.errors.values() ?? [])].filter(
     (text) => text !== null,

@@ -1,4 +1,5 @@
 import { Clock, Effect, Exit, Latch, Result, Scope } from "effect"
+import { problemsText, under } from "../model/problem.ts"
 import type { SinkDefinition } from "../model/resource.ts"
 import { makeSinkMetrics } from "../sinks/sink-metrics.ts"
 import { SinkSecret } from "../sinks/sink-secret.ts"
@@ -51,7 +52,7 @@ const buildRuntime = Effect.fnUntraced(function* (
   if (plugin === undefined) return { runtime: null, error: `no sink plugin is named "${definition.module}"` }
   const config = decodeConfig(plugin.config, definition.config, plugin.sensitive)
   if (Result.isFailure(config)) {
-    return { runtime: null, error: config.failure.map(({ path, message }) => `config.${path}: ${message}`).join("; ") }
+    return { runtime: null, error: problemsText(under("config", config.failure)) }
   }
   const { retry, throttle, aggregate, concurrency } = definition
   const built = yield* Effect.result(makeSink(plugin, config.success, definition.config))
@@ -119,7 +120,7 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return
     const { definition } = stored
     const entry = entries.get(definition.id)
     if (entry === undefined) {
-      const handle = missingHandles.get(definition.id) ?? new SinkHandle(null, null)
+      const handle = missingHandles.get(definition.id) ?? new SinkHandle()
       missingHandles.delete(definition.id)
       entries.set(definition.id, { stored, handle, scope, files })
       handle.replace(runtime, error, definition.buffer === "DURABLE")

@@ -1,4 +1,5 @@
 import { Effect, Result } from "effect"
+import { problemText } from "../model/problem.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { Plugins } from "../plugin/registry.ts"
@@ -17,7 +18,7 @@ export interface Surroundings {
 
 const sinkWarnings = (sinks: SinkRegistry, id: string): ReadonlyArray<string> => {
   const { problems = [], warnings = [] } = sinks.handle(id).runtime?.sink ?? {}
-  return [...problems.map(({ path, message }) => `${path}: ${message}`), ...warnings]
+  return [...problems.map(problemText), ...warnings]
 }
 
 const makesDigests = ({ gate, enabled }: MonitorDefinition): boolean => enabled && gate?.type === "threshold"
@@ -58,7 +59,7 @@ const monitorWarnings = (around: Surroundings, { stored, active }: MonitorEntry)
   if (Result.isFailure(active)) return []
   const { predicate, gate, lists, tolerated = [] } = active.success.compiled
   return [
-    ...[...tolerated, ...(lists?.misfits() ?? [])].map(({ path, message }) => `${path}: ${message}`),
+    ...[...tolerated, ...(lists?.misfits() ?? [])].map(problemText),
     ...selectorWarnings(around, stored.definition.network, active.success.selector),
     ...(predicate?.warnings ?? []).map((text) => `predicate: ${text}`),
     ...(gate?.warnings ?? []),

@@ -1,4 +1,4 @@
-import type { Tracer } from "effect"
+import { Array as Arr, type Tracer } from "effect"
 import { digestId } from "../model/sink-event.ts"
 import type { Digest } from "../storage/storage.ts"
 import type { Draining } from "./draining.ts"
@@ -86,16 +86,11 @@ export const offersOf = (
     if (write === "digest") digests.push({ digest: idOf(items), seqs: items.map(({ row }) => row.seq) })
   }
   return [
-    ...piecesOf(offered).map((piece) => ({ offered: piece, digests: [] })),
+    ...Arr.chunksOf(offered, OFFER).map((piece) => ({ offered: piece, digests: [] })),
     ...digests.flatMap(({ digest, seqs }) =>
-      piecesOf(seqs).map((piece) => ({ offered: [], digests: [{ digest, seqs: piece }] })),
+      Arr.chunksOf(seqs, OFFER).map((piece) => ({ offered: [], digests: [{ digest, seqs: piece }] })),
     ),
   ]
-}
-
-const piecesOf = (seqs: ReadonlyArray<number>): ReadonlyArray<ReadonlyArray<number>> => {
-  if (seqs.length <= OFFER) return seqs.length === 0 ? [] : [seqs]
-  return Array.from({ length: Math.ceil(seqs.length / OFFER) }, (_, i) => seqs.slice(i * OFFER, (i + 1) * OFFER))
 }
 
 const idOf = (items: ReadonlyArray<WorkItem>): string => digestId(items.map(({ row }) => row))

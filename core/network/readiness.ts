@@ -1,5 +1,6 @@
 import type { Catalog } from "../definitions/catalog.ts"
 import type { SinkRegistry } from "../definitions/sink-registry.ts"
+import { problemsText } from "../model/problem.ts"
 
 /** Whether a network's source may run. `Broken` shows as FAILED, and `Waiting` as STARTING. */
 export type Readiness =
@@ -15,9 +16,7 @@ export type Readiness =
 export const readinessOf = (catalog: Catalog, sinks: SinkRegistry, network: string): Readiness => {
   const monitors = catalog.enabledMonitorsOf(network)
   const broken = monitors.flatMap(({ stored, active }) =>
-    active._tag === "Success"
-      ? []
-      : [`monitor ${stored.definition.id}: ${active.failure.map((p) => `${p.path}: ${p.message}`).join("; ")}`],
+    active._tag === "Success" ? [] : [`monitor ${stored.definition.id}: ${problemsText(active.failure)}`],
   )
   if (broken.length > 0) return { _tag: "Broken", reason: broken.join("; ") }
   if (monitors.length === 0) return { _tag: "Waiting", reason: "waits for an enabled monitor", idle: true }

@@ -3,6 +3,7 @@ import { backoffSchedule } from "../base/backoff.ts"
 import { repeatForever } from "../base/repeat-forever.ts"
 import { CHECK_SECRETS_EVERY, trackSecretFiles } from "../definitions/secret-files.ts"
 import { compareCursors, type Cursor, isAfter, nextOf, startOf } from "../model/cursor.ts"
+import { problemsText, under } from "../model/problem.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { NetworkStatus } from "../ownership/status.ts"
@@ -38,7 +39,7 @@ export const buildSource = Effect.fnUntraced(function* (definition: NetworkDefin
   }
   const config = decodeConfig(plugin.config, definition.config, plugin.sensitive)
   if (Result.isFailure(config)) {
-    const reason = config.failure.map(({ path, message }) => `config.${path}: ${message}`).join("; ")
+    const reason = problemsText(under("config", config.failure))
     return yield* new PluginRefused({ reason })
   }
   return yield* makeSource(plugin, config.success, definition.config)

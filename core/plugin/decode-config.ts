@@ -1,4 +1,5 @@
-import { Result, Schema, type SchemaAST, type SchemaIssue } from "effect"
+import { Predicate, Result, Schema, type SchemaAST, type SchemaIssue } from "effect"
+import { shortened } from "../base/text.ts"
 import { firstProblems, MAX_PROBLEMS, moreProblems, type Problem } from "../model/problem.ts"
 import { alternatives, discriminator, expected } from "./decode-expected.ts"
 import { isSensitive, maskString } from "./mask.ts"
@@ -67,7 +68,7 @@ const editDistance = (a: string, b: string): number => {
 
 const explainEmpty = (place: Place): ReadonlyArray<Found> => {
   const { input, ast } = place
-  return typeof input === "object" && input !== null && !Array.isArray(input)
+  return Predicate.isObject(input)
     ? Object.keys(input).map((key) => ({ path: [key], message: unknownKey(key, ast) }))
     : [{ path: [], message: mustBe(place) }]
 }
@@ -151,7 +152,7 @@ const explainUnion = (issue: SchemaIssue.AnyOf, place: Place): ReadonlyArray<Fou
   if (meant !== undefined) return meant
   const tag = discriminator(issue.ast)
   const value = valueAt(place)
-  if (tag === undefined || typeof value !== "object" || value === null || Array.isArray(value))
+  if (tag === undefined || !Predicate.isObject(value))
     return [tried.flat().find(({ own }) => own === true) ?? { path, message: mustBe(place) }]
   const at = { ...place, path: [...path, tag.key] }
   const accepted = alternatives(tag.values)
@@ -187,14 +188,14 @@ const found = (place: Place): string => {
   const value = valueAt(place)
   if (Array.isArray(value)) return value.length === 0 ? "an empty list" : "a list"
   if (value === undefined) return "missing"
-  if (typeof value === "object" && value !== null) return "an object"
+  if (Predicate.isObject(value)) return "an object"
   if (place.hidden || isSecret(place.ast) || isSensitive(place.path, place.sensitive))
     return typeof value === "string" ? "this string (hidden)" : `this ${typeof value} (hidden)`
   if (typeof value !== "string") return String(value)
   // This may be a whole config that was sent as text.
   if (/^\s*[{[]\s*["'{]/.test(value) || place.path.at(-1) === "config") return "this string (hidden)"
   const shown = value.includes("://") ? maskString(value) : value
-  return JSON.stringify(shown.length > LONGEST ? `${shown.slice(0, LONGEST)}…` : shown)
+  return JSON.stringify(shortened(shown, LONGEST))
 }
 
 const LONGEST = 60

@@ -1,4 +1,5 @@
 import { type ASTNode, Environment, ParseError } from "@marcbachmann/cel-js"
+import { shortened } from "../base/text.ts"
 import type { Problem } from "../model/problem.ts"
 import { MAX_LIST, MAX_NESTING, MAX_NODES, MAX_SOURCE } from "./limits.ts"
 import type { Purpose } from "./types.ts"
@@ -47,10 +48,8 @@ export const problemAt = (source: string, offset: number, message: string): Prob
 const EXCERPT = 60
 
 /** The part of the source that a node was parsed from, shortened. */
-export const excerpt = (node: Node): string => {
-  const text = node.input.slice(node.start, node.end).replaceAll(/\s+/g, " ")
-  return text.length > EXCERPT ? `${text.slice(0, EXCERPT)}…` : text
-}
+export const excerpt = (node: Node): string =>
+  shortened(node.input.slice(node.start, node.end).replaceAll(/\s+/g, " "), EXCERPT)
 
 const STRINGS_AND_COMMENTS = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|\/\/.*/g
 

@@ -132,10 +132,6 @@ class Skipped {
     this.count += letters
     this.reasons.add(reason)
   }
-
-  gone(): void {
-    this.add("a dead letter was already replayed or discarded")
-  }
 }
 
 export interface BulkOutcome {
@@ -180,7 +176,7 @@ export const replayAll = Effect.fnUntraced(function* (
             firstLeft = Math.min(firstLeft ?? letter.died, letter.died)
           }
           // `countSkipped` counts those that were retracted in the meantime.
-          else if (replayed.why === "NOT_FOUND") skipped.gone()
+          else if (replayed.why === "NOT_FOUND") skipped.add("a dead letter was already replayed or discarded")
         }),
       { discard: true },
     )

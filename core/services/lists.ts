@@ -1,4 +1,5 @@
 import { Effect, Predicate, Result, Schema } from "effect"
+import { firstFew } from "../base/text.ts"
 import { addressFormatsOf, checkList, usersAmong } from "../definitions/check-lists.ts"
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
 import { checkValues, readValue } from "../lists/changes.ts"
@@ -116,8 +117,7 @@ export const makeListCommands = Effect.fnUntraced(function* (): Effect.fn.Return
     const [added, removed] = [new Set(add.map(readValue)), new Set(remove.map(readValue))]
     const both = [...removed].filter((value) => added.has(value))
     if (both.length > 0) {
-      const rest = both.length > MAX_PROBLEMS ? ` and ${both.length - MAX_PROBLEMS} more` : ""
-      const message = `'${both.slice(0, MAX_PROBLEMS).join("', '")}'${rest} cannot be both added and removed`
+      const message = `${firstFew(both, MAX_PROBLEMS, (value) => `'${value}'`)} cannot be both added and removed`
       return yield* new Refused({ resource, problems: [{ path: "remove", message }] })
     }
     const isMember = (value: string) => list.isMember(list.values.indexOf(value))

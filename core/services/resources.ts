@@ -1,4 +1,4 @@
-import { Context, Effect, Layer, Result } from "effect"
+import { Context, Effect, Layer, Predicate, Result } from "effect"
 import { isBuiltInSink, undeletable, unpausable } from "../actions/sink.ts"
 import { checkConflicts } from "../definitions/check-conflicts.ts"
 import { checkDefinitions, type CheckedSet, type DefinitionSet } from "../definitions/check-definitions.ts"
@@ -295,6 +295,4 @@ const setOf = (kind: ResourceKind, input: unknown): DefinitionSet => ({
 })
 
 const labelOf = (kind: ResourceKind, input: unknown): string =>
-  typeof input === "object" && input !== null && "id" in input && typeof input.id === "string"
-    ? `${kind} "${input.id}"`
-    : `the ${kind}`
+  Predicate.hasProperty(input, "id") && typeof input.id === "string" ? `${kind} "${input.id}"` : `the ${kind}`

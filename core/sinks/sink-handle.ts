@@ -23,24 +23,18 @@ export interface SinkRuntime {
  * once, even during a backoff or an attempt. They wait while there is no runtime.
  */
 export class SinkHandle {
-  #runtime: SinkRuntime | null
-  #error: string | null
-  #isMissing: boolean
+  #runtime: SinkRuntime | null = null
+  #error: string | null = null
+  #isMissing = false
   #isDurable = false
   #paused: string | null = null
   readonly #changed = new Signal()
 
   /** A handle of a sink that does not exist (yet). */
   static missing(sink: string): SinkHandle {
-    const handle = new SinkHandle(null, null)
+    const handle = new SinkHandle()
     handle.remove(sink)
     return handle
-  }
-
-  constructor(runtime: SinkRuntime | null, error: string | null) {
-    this.#runtime = runtime
-    this.#error = error
-    this.#isMissing = false
   }
 
   get runtime(): SinkRuntime | null {

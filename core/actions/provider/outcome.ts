@@ -3,6 +3,7 @@
  * a process of an older version cannot mistake it for a result.
  */
 import { Cause, Effect, Result, Schema } from "effect"
+import { problemsText } from "../../model/problem.ts"
 import { payloadProblems } from "../payload-problems.ts"
 import type { RecordedCall } from "../store/calls.ts"
 import { NothingDone } from "./error.ts"
@@ -32,11 +33,9 @@ export const encodeValue = (
 ): Effect.Effect<unknown> => {
   const json = Schema.encodeUnknownResult(Schema.toCodecJson(operation[schema]))(value)
   if (Result.isSuccess(json)) return Effect.succeed(json.success)
-  const problems = payloadProblems(json.failure.issue).map(({ path, message }) => `${path}: ${message}`)
+  const problems = problemsText(payloadProblems(json.failure.issue))
   const what = schema === "input" ? "input" : "result"
-  return Effect.die(
-    new Error(`the ${what} of ${operation.name} does not fit its ${schema} schema: ${problems.join("; ")}`),
-  )
+  return Effect.die(new Error(`the ${what} of ${operation.name} does not fit its ${schema} schema: ${problems}`))
 }
 
 export const encodeFailure = (operation: Operation, cause: Cause.Cause<unknown>): string =>

@@ -1,5 +1,5 @@
 import { Effect, Predicate, Redacted, Result, Schema } from "effect"
-import { type Problem, under } from "../../model/problem.ts"
+import { type Problem, problemsText, under } from "../../model/problem.ts"
 import { maskSecrets } from "../../plugin/secrets-excerpt.ts"
 import { secretsOf } from "../../plugin/secrets-sent.ts"
 import { refuseInvalid } from "../error.ts"
@@ -159,8 +159,8 @@ export const post = <In = Schema.Json, Out = Schema.Json>({
     })
     if (!ok) return yield* errorOf({ status, body: parseBody(text) })
     return yield* Effect.mapError(decode(parseBody(text), { errors: "all" }), ({ issue }) => {
-      const problems = under("body", payloadProblems(issue)).map(({ path, message }) => `${path}: ${message}`)
-      return failed(`the response (HTTP ${status}) does not fit the output schema: ${problems.join("; ")}`)
+      const problems = problemsText(under("body", payloadProblems(issue)))
+      return failed(`the response (HTTP ${status}) does not fit the output schema: ${problems}`)
     })
   })
 

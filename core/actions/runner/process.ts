@@ -1,4 +1,5 @@
 import { Cause, Clock, Effect, Exit, Random, Result } from "effect"
+import { shortened } from "../../base/text.ts"
 import { retryDelayMs } from "../../model/policy.ts"
 import { restoredAt } from "../../storage/generation.ts"
 import type { Action } from "../action.ts"
@@ -27,7 +28,7 @@ const RERUN_MS = { least: 5, most: 500 }
 const EXTEND_LEASE_AFTER_MS = 5_000
 
 /** The maximum length of a stored failure reason. */
-const REASON = 1_000
+const MAX_REASON = 1_000
 
 /** The dependencies for processing a delivery. */
 export interface Running extends Environment {
@@ -48,10 +49,10 @@ export interface InRunner extends Running {
   readonly withoutSlot: <A, E>(action: string, commit: Effect.Effect<A, E>) => Effect.Effect<A, E>
 }
 
-const shortened = (text: string): string => (text.length > REASON ? `${text.slice(0, REASON)}…` : text)
-
 const reasonOf = (cause: Cause.Cause<unknown>): string =>
-  Cause.hasInterruptsOnly(cause) ? "the action interrupted itself" : shortened(describeError(Cause.squash(cause)))
+  Cause.hasInterruptsOnly(cause)
+    ? "the action interrupted itself"
+    : shortened(describeError(Cause.squash(cause)), MAX_REASON)
 
 /** A run either has an outcome, or must be repeated because its commit failed after `ms`. */
 type RunResult = { readonly over: RunOutcome } | { readonly again: StoreFailed; readonly ms: number }
@@ -229,7 +230,7 @@ const runOnce = Effect.fnUntraced(function* (
       case "overtaken":
         return { over: yield* giveBack(job, running, "overtaken") }
       case "retry":
-        return { over: yield* endRetried(job, action, running, shortened(verdict.reason)) }
+        return { over: yield* endRetried(job, action, running, shortened(verdict.reason, MAX_REASON)) }
     }
   }
   if (Exit.isFailure(exit)) return yield* failedRun(job, action, running, exit.cause)
@@ -317,7 +318,7 @@ const endFailed = Effect.fnUntraced(function* (
   attempts: number,
 ) {
   const now = yield* Clock.currentTimeMillis
-  const end = { code, reason: shortened(reason), attempts: Math.max(attempts, job.claimed.attempts) }
+  const end = { code, reason: shortened(reason, MAX_REASON), attempts: Math.max(attempts, job.claimed.attempts) }
   yield* Effect.logError(`a delivery to action ${job.claimed.action} failed: ${code}: ${end.reason}`)
   yield* settled(settleDelivery(job, "fail a delivery", (session) => fail(session, job.held, end, now)))
   yield* running.changed(job, "failed", code)
@@ -329,7 +330,7 @@ const endParked = Effect.fnUntraced(function* (
   running: Running,
   { code, reason, reader }: { readonly code: Code; readonly reason: string; readonly reader: number | null },
 ) {
-  const end = { code, reason: shortened(reason), reader }
+  const end = { code, reason: shortened(reason, MAX_REASON), reader }
   yield* Effect.logWarning(`a delivery to action ${job.claimed.action} is parked: ${code}: ${end.reason}`)
   yield* settled(settleDelivery(job, "park a delivery", (session) => park(session, job.held, end)))
   yield* running.changed(job, "parked", code)

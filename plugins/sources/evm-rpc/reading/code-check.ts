@@ -1,5 +1,5 @@
 import { Clock, Effect, Latch, Result } from "effect"
-import type { Interest, SourceRun } from "../../../../core/plugin/index.ts"
+import { firstFew, type Interest, type SourceRun } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { SOONEST_CHECK_MS, waitToCheckAgain } from "../rpc/backoff.ts"
 import type { Nodes } from "../rpc/nodes.ts"
@@ -19,7 +19,7 @@ const PER_SECOND = 10
 /** The shortest wait after a request that got no code. */
 const AFTER_FAILURE_MS = 60_000
 
-const SHOWN_ADDRESSES = 5
+const SHOWN = 5
 
 /** What a selector expects of some contracts. */
 interface Expectation {
@@ -65,10 +65,6 @@ const expectationOf = (interest: Interest<Selector>): Expectation | null => {
   const signatures = new Map(watched.functions.map(({ selector4, signature }) => [selector4, signature]))
   return expect(watched.addresses, { what: "function", signatures, isAbi })
 }
-
-const listed = (texts: ReadonlyArray<string>): string =>
-  texts.slice(0, SHOWN_ADDRESSES).join(", ") +
-  (texts.length > SHOWN_ADDRESSES ? ` and ${texts.length - SHOWN_ADDRESSES} more` : "")
 
 /**
  * Warns of monitors whose contracts have no code, or whose code lacks their events or functions. It runs next to the
@@ -194,13 +190,12 @@ export class CodeCheck {
   }
 
   #problemsOf({ addresses, what, signatures, isAbi }: Expectation) {
-    const contracts = addresses.map((address) => ({ address, ...this.#contracts.get(address)! }))
-    const { with: deployed = [], without: empty = [] } = Object.groupBy(contracts, ({ hasCode }) =>
-      hasCode ? "with" : "without",
-    )
-    const names = (some: typeof contracts) => listed(some.map(({ address }) => evmAddress.format(address)))
+    const contractAt = (address: string) => this.#contracts.get(address)!
+    const deployed = addresses.filter((address) => contractAt(address).hasCode)
+    const empty = addresses.filter((address) => !contractAt(address).hasCode)
+    const names = (some: ReadonlyArray<string>) => firstFew(some, SHOWN, evmAddress.format)
     const lacking = [...signatures].flatMap(([hash, signature]) =>
-      deployed.length > 0 && deployed.every((contract) => contract.lacking.has(hash)) ? [signature] : [],
+      deployed.length > 0 && deployed.every((address) => contractAt(address).lacking.has(hash)) ? [signature] : [],
     )
     const isWrong = lacking.length > 0 && (!isAbi || lacking.length === signatures.size)
     return {
@@ -209,7 +204,7 @@ export class CodeCheck {
           ? null
           : `there is no code at ${names(empty)} on chain ${this.#chainId}; check the address and the network, unless the contract is deployed later`,
       signatures: isWrong
-        ? `the code at ${names(deployed)} has no ${what} ${listed(lacking)}; check the name, the types and the address`
+        ? `the code at ${names(deployed)} has no ${what} ${firstFew(lacking, SHOWN)}; check the name, the types and the address`
         : null,
     }
   }

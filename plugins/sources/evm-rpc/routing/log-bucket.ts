@@ -103,11 +103,6 @@ export class Bucket {
     return this.#byTopic.length === 0 ? free : this.#withTopics(free, log)
   }
 
-  /** Whether a factory created the contract, so that its routes depend on the position of a log. */
-  isChild(address: string): boolean {
-    return this.#origins.has(address)
-  }
-
   #withChildren(here: Routes, origins: ReadonlyArray<Origin>, log: Log): Routes {
     const lists = [here]
     for (const origin of origins) {

@@ -1,5 +1,12 @@
 import { Clock, Effect, Predicate, Redacted, Result } from "effect"
-import { type Egress, excerpt, type HttpResponse, retryAfterMs, tooDeep } from "../../../../core/plugin/index.ts"
+import {
+  type Egress,
+  excerpt,
+  type HttpResponse,
+  retryAfterMs,
+  shortened,
+  tooDeep,
+} from "../../../../core/plugin/index.ts"
 import { type Endpoint, separateCredentials } from "../config.ts"
 import { Allowance } from "./allowance.ts"
 import { MAX_ANSWER_NESTING, parseBody, releaseBody, TOO_DEEP } from "./body.ts"
@@ -50,10 +57,8 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
   const { url, headers } = separateCredentials(Redacted.value(endpoint.url))
   let nextId = 1
 
-  const clean = (text: string): string => {
-    const out = excerpt(text, { secrets: endpoint.secrets, limit: MAX_REASON + 1, keep: "start" })
-    return out.length > MAX_REASON ? `${out.slice(0, MAX_REASON)}…` : out
-  }
+  const clean = (text: string): string =>
+    shortened(excerpt(text, { secrets: endpoint.secrets, limit: MAX_REASON + 1, keep: "start" }), MAX_REASON)
 
   const failure = (kind: RpcFailure["kind"], reason: string) =>
     new RpcFailure({ kind, reason: `${label}: ${clean(reason)}` })

@@ -1,4 +1,4 @@
-import type { Finding } from "../../../../../core/plugin/index.ts"
+import { type Finding, firstFew } from "../../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../../shared/evm-address.ts"
 import type { Read } from "../../selectors/reads/read.ts"
 
@@ -32,10 +32,9 @@ export const faultOf = (read: Read, answer: string | null): Fault | null => {
 }
 
 const listed = (names: ReadonlyArray<string>): string =>
-  names
-    .slice(0, SHOWN)
-    .map((name) => (evmAddress.parse(name) === name ? evmAddress.format(name) : name.slice(0, MAX_NAME)))
-    .join(", ") + (names.length > SHOWN ? ` and ${names.length - SHOWN} more` : "")
+  firstFew(names, SHOWN, (name) =>
+    evmAddress.parse(name) === name ? evmAddress.format(name) : name.slice(0, MAX_NAME),
+  )
 
 /**
  * @param faults by address or member

@@ -1,0 +1,9 @@
+/** Cuts a text for a message, and marks the cut. */
+export const shortened = (text: string, length: number): string =>
+  text.length > length ? `${text.slice(0, length)}…` : text
+
+/** Lists the first items for a message, and counts the rest: `a, b and 3 more`. */
+export const firstFew = (items: ReadonlyArray<string>, count: number, show = (item: string) => item): string => {
+  const shown = items.slice(0, count).map(show).join(", ")
+  return items.length > count ? `${shown} and ${items.length - count} more` : shown
+}
