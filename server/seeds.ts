@@ -42,7 +42,7 @@ const filesOf = Effect.fnUntraced(function* ({ files, problems }: SeedsDirectory
     Effect.as([]),
     Effect.catchTag("SeedsRefused", (refused) => Effect.succeed(refused.problems)),
   )
-  return yield* new SeedsRefused({ problems: firstProblems([...problems, ...others]) })
+  return yield* new SeedsRefused({ problems: [...firstProblems(problems), ...others] })
 })
 
 /** Reads the directory, and logs the ignored files that are not `known` yet. */

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { AddressFormat } from "../model/fields.ts"
 import { type ListUse, normalValue } from "../model/lists.ts"
-import { MAX_PROBLEMS, type Problem } from "../model/problem.ts"
+import { MAX_PROBLEMS, moreProblems, type Problem } from "../model/problem.ts"
 import type { List } from "./list.ts"
 
 const MAX_LENGTH = 256
@@ -85,7 +85,7 @@ export const checkValues = Effect.fnUntraced(function* (
     if (message !== null && ++found.count <= MAX_PROBLEMS) found.problems.push({ path: `${path}.${i}`, message })
   })
   return [refused, tolerated].flatMap(({ problems, count, mark }): ReadonlyArray<Problem> => {
-    const more = count > MAX_PROBLEMS ? [{ path, message: `${count - MAX_PROBLEMS} more values are wrong` }] : []
+    const more = count > MAX_PROBLEMS ? [{ ...moreProblems(count - MAX_PROBLEMS), path }] : []
     return [...problems, ...more].map((problem) => ({ ...problem, ...mark }))
   })
 })

@@ -11,6 +11,8 @@ export type Problem = typeof Problem.Type & {
    * `resources` and stored definitions it is only a warning.
    */
   readonly tolerated?: true
+  /** Set if it only stands for this many problems that are not shown. */
+  readonly omitted?: number
 }
 
 export const problemText = ({ path, message }: Problem): string => (path === "" ? message : `${path}: ${message}`)
@@ -24,7 +26,7 @@ export const under = (prefix: string, problems: ReadonlyArray<Problem>): Readonl
 
 /** The problems for which an input is refused. Only a strict check, which is that of the API, counts tolerated ones. */
 export const refusalsOf = (problems: ReadonlyArray<Problem>, isStrict: boolean): ReadonlyArray<Problem> =>
-  problems.flatMap(({ path, message, tolerated }) => (isStrict || tolerated !== true ? [{ path, message }] : []))
+  problems.flatMap(({ tolerated, ...problem }) => (isStrict || tolerated !== true ? [problem] : []))
 
 /** How many problems of one input are shown. A wrong file can have a million. */
 export const MAX_PROBLEMS = 20
@@ -33,24 +35,18 @@ export const MAX_PROBLEMS = 20
 export const moreProblems = (count: number): Problem => ({
   path: "",
   message: `${count} more ${count === 1 ? "problem is" : "problems are"} not shown`,
+  omitted: count,
 })
-
-/** How many problems a message stands for, if it is such a count. */
-const countIn = ({ message }: Problem): number | null => {
-  const digits = /^(\d+) more \w+ (?:is|are) /.exec(message)?.[1]
-  return digits === undefined ? null : Number(digits)
-}
 
 /** The first problems and a count of the rest. The parts of an input may have been shortened already. */
 export const firstProblems = (problems: ReadonlyArray<Problem>): ReadonlyArray<Problem> => {
   if (problems.length <= MAX_PROBLEMS) return problems
-  if (problems.length === MAX_PROBLEMS + 1 && countIn(problems.at(-1)!) !== null) return problems
+  if (problems.length === MAX_PROBLEMS + 1 && problems.at(-1)!.omitted !== undefined) return problems
   const shown: Array<Problem> = []
   let rest = 0
   for (const problem of problems) {
-    const count = countIn(problem)
-    if (count === null && shown.length < MAX_PROBLEMS) shown.push(problem)
-    else rest += count ?? 1
+    if (problem.omitted === undefined && shown.length < MAX_PROBLEMS) shown.push(problem)
+    else rest += problem.omitted ?? 1
   }
   return [...shown, moreProblems(rest)]
 }

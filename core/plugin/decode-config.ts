@@ -84,9 +84,8 @@ interface Place {
   readonly hidden: boolean
 }
 
-interface Found {
+interface Found extends Pick<Problem, "message" | "omitted"> {
   readonly path: ReadonlyArray<string>
-  readonly message: string
   /** The message is the schema's own. */
   readonly own?: boolean
 }
@@ -235,6 +234,9 @@ const withoutValueInKey = (problem: Found, sensitive: ReadonlyArray<string>): Fo
 const distinct = (problems: ReadonlyArray<Found>): ReadonlyArray<Problem> =>
   firstProblems([
     ...new Map(
-      problems.map(({ path, message }) => [`${path.join("\0")}\0${message}`, { path: path.join("."), message }]),
+      problems.map(({ path, message, omitted }) => [
+        `${path.join("\0")}\0${message}`,
+        { path: path.join("."), message, ...(omitted && { omitted }) },
+      ]),
     ).values(),
   ])

@@ -66,14 +66,14 @@ const WORDS = new Map(
 const seedWords = (message: string): string => message.replaceAll(/\w+/g, (word) => WORDS.get(word) ?? word)
 
 /** Rewrites a problem to use the snake_case keys of seed files. */
-export const seedProblem = (kind: string, { path, message }: Problem): Problem => {
+export const seedProblem = (kind: string, { path, message, ...rest }: Problem): Problem => {
   const [field = ""] = path.split(".", 1)
   // In other fields and in expressions, such words are the user's and must not be rewritten.
   const isOurs = Object.hasOwn(NAMES, field)
     ? !/^gate\.(by|of|opens|resolves)$/.test(path)
     : // An unknown key is answered with the known ones, and only a network has one that seeds write differently.
       kind === "network" && !Object.hasOwn(NetworkDefinition.fields, field)
-  return { path: seedPath(path), message: isOurs ? seedWords(message) : message }
+  return { ...rest, path: seedPath(path), message: isOurs ? seedWords(message) : message }
 }
 
 const seedPath = (path: string): string => {

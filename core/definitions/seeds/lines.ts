@@ -6,10 +6,10 @@ export interface ParsedLines {
   readonly values: ReadonlyArray<string>
   /** The line of each value, counted from 1. */
   readonly lines: ReadonlyArray<number>
-  readonly errors: ReadonlyArray<string>
+  readonly errors: ReadonlyArray<Problem>
   readonly warnings: ReadonlyArray<string>
   /** Why the file is refused, given the values that it would remove. A failed export must not end their watch. */
-  readonly removalErrors: (removed: ReadonlyArray<string>) => ReadonlyArray<string>
+  readonly removalErrors: (removed: ReadonlyArray<string>) => ReadonlyArray<Problem>
 }
 
 /** Zero-width and direction marks come with text from web pages and chats, and Ctrl-Z ends files from DOS. */
@@ -66,12 +66,14 @@ const readLine = (line: string): string | Pick<Problem, "message"> => {
 /** Words that are not a mistyped value either. */
 const isHeading = (value: string): boolean => /^\p{L}/u.test(value) && !/[0-9a-f]{8}|\.\w|^.\d+$/i.test(value)
 
+const inLine = (line: number, text: string): Problem => ({ path: "", message: `${text} (line ${line})` })
+
 /** Parses a text file with one value per line, as people type it and as spreadsheets save one column. */
 export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.Return<ParsedLines> {
   const values: Array<string> = []
   const lines: Array<number> = []
-  const errors: Array<string> = []
-  const gaps: Array<string> = []
+  const errors: Array<Problem> = []
+  const gaps: Array<Problem> = []
   let [words, errorCount, gapCount] = [0, 0, 0]
   let hasComment = false
   yield* inTurns(text.matchAll(LINE), ([, line = ""], i) => {
@@ -81,17 +83,17 @@ export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.
     if (!isPlain && typeof read === "string") {
       const gap = gapOf(row, read)
       if (gap === null) hasComment ||= COMMENT.test(row)
-      else if (++gapCount <= MAX_PROBLEMS) gaps.push(`${gap}; export the file again, or delete the row (line ${i + 1})`)
+      else if (++gapCount <= MAX_PROBLEMS) gaps.push(inLine(i + 1, `${gap}; export the file again, or delete the row`))
     }
     if (read === "") return
     if (typeof read === "string") {
       values.push(read)
       lines.push(i + 1)
       if (!isPlain && !NUMBER.test(read)) words++
-    } else if (++errorCount <= MAX_PROBLEMS) errors.push(`${read.message} (line ${i + 1})`)
+    } else if (++errorCount <= MAX_PROBLEMS) errors.push(inLine(i + 1, read.message))
   })
-  if (errorCount > MAX_PROBLEMS) errors.push(moreProblems(errorCount - MAX_PROBLEMS).message)
-  if (gapCount > MAX_PROBLEMS) gaps.push(moreProblems(gapCount - MAX_PROBLEMS).message)
+  if (errorCount > MAX_PROBLEMS) errors.push(moreProblems(errorCount - MAX_PROBLEMS))
+  if (gapCount > MAX_PROBLEMS) gaps.push(moreProblems(gapCount - MAX_PROBLEMS))
   // A name can consist of digits, so appending one must not turn the names above it into headings.
   const areNumbers = 2 * words <= values.length || /^0x/i.test(values[words] ?? "")
   const headings = areNumbers && values.slice(0, words).every(isHeading) ? words : 0
@@ -103,9 +105,9 @@ export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.
   const removalErrors = (removed: ReadonlyArray<string>) => {
     if (gaps.length > 0 && (isEmpty || removed.length > 0)) return gaps
     if (removed.length === 0) return []
-    if (isEmpty) return hasComment ? [] : [`is empty; ${EMPTIED}`]
+    if (isEmpty) return hasComment ? [] : [{ path: "", message: `is empty; ${EMPTIED}` }]
     const isHeadingOnly = isColumnName || (isWordsOnly && removed.every((value) => NUMBER.test(value)))
-    return isHeadingOnly ? [`has only a heading; ${EMPTIED} (line ${firstLine})`] : []
+    return isHeadingOnly ? [inLine(firstLine!, `has only a heading; ${EMPTIED}`)] : []
   }
-  return { values, lines, errors, warnings: [...warnings, ...gaps], removalErrors }
+  return { values, lines, errors, warnings: [...warnings, ...gaps.map(({ message }) => message)], removalErrors }
 })

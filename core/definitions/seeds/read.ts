@@ -85,15 +85,15 @@ const readLines = Effect.fnUntraced(function* ({ kind, path, text }: SeedFile): 
   const digest = createHash("sha256")
   yield* inTurns(text.matchAll(/.{1,4096}/gsu), ([part]) => digest.update(part))
   const locate: Seed["locate"] = (found) =>
-    found.map(({ path: field, message }) => {
+    found.map(({ path: field, message, ...rest }) => {
       if (field === "id") return { path, message: `the file's name is the id of its list: ${message}` }
       const line = lines[Number(field.split(".")[1])]
-      return { path, message: line === undefined ? message : `${message} (line ${line})` }
+      return { ...rest, path, message: line === undefined ? message : `${message} (line ${line})` }
     })
-  const checkRemoval: Seed["checkRemoval"] = (removed) => removalErrors(removed).map((message) => ({ path, message }))
+  const checkRemoval: Seed["checkRemoval"] = (removed) => under(path, removalErrors(removed))
   return {
     seeds: [{ kind, path, hash: digest.digest("hex"), input: { id: idOfFile(path), values }, locate, checkRemoval }],
-    problems: errors.map((message) => ({ path, message })),
+    problems: under(path, errors),
     warnings: warnings.map((warning) => `${path}: ${warning}`),
   }
 })
@@ -125,9 +125,9 @@ const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<
         path,
         isWholeJsonFile
           ? found
-          : found.map(({ path, message }) => ({
-              path,
-              message: withPosition({ offset: nearestOffset(item, path), message }),
+          : found.map((problem) => ({
+              ...problem,
+              message: withPosition({ offset: nearestOffset(item, problem.path), message: problem.message }),
             })),
       )
     if (!Predicate.isObject(item.value)) {

@@ -114,7 +114,12 @@ describe("a text file of values", () => {
     ["1.23457E+18", "rounded"],
     ["Z\uFFFDrich", "not UTF-8"],
   ])("is refused for the line %s", (line, why) => {
-    assert.match(parse(`${A}\n${line}`).errors.join(), new RegExp(`${why}.*\\(line 2\\)`))
+    assert.match(
+      parse(`${A}\n${line}`)
+        .errors.map(({ message }) => message)
+        .join(),
+      new RegExp(`${why}.*\\(line 2\\)`),
+    )
   })
 
   it("skips a heading above integers, with a warning", () => {

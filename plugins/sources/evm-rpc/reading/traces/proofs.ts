@@ -3,7 +3,7 @@ import type { TraceRouting } from "../../routing/trace-routing.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import { inOrderOfHealth } from "../../rpc/health.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
-import { type BlockTrace, isComplete, isWanted, merged, type TracedTransaction } from "../../traces/block-trace.ts"
+import { type BlockTrace, isComplete, isWanted, type TracedTransaction } from "../../traces/block-trace.ts"
 import { type BalanceChange, decided, isDoubtfulPayment } from "../../traces/doubts.ts"
 import { isBusy } from "../../traces/refusals.ts"
 import { DIFF_METHODS, readBalance } from "../../traces/state-diffs.ts"
@@ -12,7 +12,6 @@ import { readTransactions } from "../../wire/transactions.ts"
 import { toQuantity } from "../../wire/values.ts"
 import { readWithdrawals } from "../../wire/withdrawals.ts"
 import { fullBlockOf, transactionHashes } from "../block-reads.ts"
-import type { Chain } from "../chain.ts"
 import { requestTrace } from "./requests.ts"
 import type { ListedHeader } from "./shared-blocks.ts"
 
@@ -100,9 +99,9 @@ const prove = Effect.fnUntraced(function* (
 export const hasWantedDoubts = (routing: TraceRouting, { number }: Header, { transactions }: BlockTrace): boolean =>
   transactions.some((one) => isWanted(routing, number, one, ({ isDoubtful }) => isDoubtful === true))
 
-/** Decides the doubtful frames that an interest wants: by balances, or else by a trace that has no such frames. */
-export const withDoubtsResolved = Effect.fnUntraced(function* (
-  { nodes, tracer }: Chain,
+/** Decides the doubtful payments that an interest wants, where balances allow it. */
+export const withProofs = Effect.fnUntraced(function* (
+  nodes: Nodes,
   header: ListedHeader,
   routing: TraceRouting,
   trace: BlockTrace,
@@ -115,10 +114,5 @@ export const withDoubtsResolved = Effect.fnUntraced(function* (
         : Effect.succeed(one),
     { concurrency: AT_ONCE },
   )
-  const proven = { ...trace, transactions }
-  if (!hasWantedDoubts(routing, header, proven)) return proven
-  const isEnough = (other: BlockTrace) => !hasWantedDoubts(routing, header, merged(proven, other))
-  const request = { header, functions: new Set(trace.functions), routing, isEnough }
-  const other = yield* Effect.orElseSucceed(tracer.trace(request), () => null)
-  return other === null || typeof other === "string" ? proven : merged(proven, other)
+  return { ...trace, transactions }
 })

@@ -8,7 +8,7 @@ import { BlockTrace, checkedLater, isComplete, merged } from "../../traces/block
 import type { Header } from "../../wire/header.ts"
 import type { Chain } from "../chain.ts"
 import { isBlock } from "../gaps.ts"
-import { hasWantedDoubts, withDoubtsResolved } from "./proofs.ts"
+import { hasWantedDoubts, withProofs } from "./proofs.ts"
 import type { ListedHeader } from "./shared-blocks.ts"
 import type { Lost } from "./tracer.ts"
 
@@ -125,6 +125,21 @@ export const untilLateTrace = Effect.fnUntraced(function* (
   if (late === undefined) return all
   const last = all.findLastIndex((header) => isBlock(header) && header.number < late.number)
   return last === -1 ? yield* late.failure : all.slice(0, last + 1)
+})
+
+/** Decides the doubtful frames that an interest wants: by balances, or else by a trace that has no such frames. */
+const withDoubtsResolved = Effect.fnUntraced(function* (
+  { nodes, tracer }: Chain,
+  header: ListedHeader,
+  routing: TraceRouting,
+  trace: BlockTrace,
+): Effect.fn.Return<BlockTrace> {
+  const proven = yield* withProofs(nodes, header, routing, trace)
+  if (!hasWantedDoubts(routing, header, proven)) return proven
+  const isEnough = (other: BlockTrace) => !hasWantedDoubts(routing, header, merged(proven, other))
+  const request = { header, functions: new Set(trace.functions), routing, isEnough }
+  const other = yield* Effect.orElseSucceed(tracer.trace(request), () => null)
+  return other === null || typeof other === "string" ? proven : merged(proven, other)
 })
 
 /** The traces of consecutive blocks, stored or from a node, and what is skipped for lack of one. Null if all are empty. */
