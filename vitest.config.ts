@@ -1,4 +1,3 @@
-import { tmpdir } from "node:os"
 import { defineConfig, type TestUserConfig } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
 
@@ -41,9 +40,6 @@ const NO_SHORTCUTS: typeof SHORTCUTS = { globalSetup: [], setupFiles: [] }
 
 const SKIP_MISSING = "test/support/skip-missing-programs.ts"
 
-/** Read before the shortcuts replace it. */
-const DISK = tmpdir()
-
 /** Tests leave no state in their process, so they share workers and load the sources once. */
 const sharing = (name: string, test: TestUserConfig) => ({
   extends: true as const,
@@ -55,8 +51,7 @@ const short = (...exclude: ReadonlyArray<string>) =>
 
 const long = sharing("long", { include: [SLOW, SCALED], env: { BLOCKWATCHER_TEST_LONG: "1" } })
 
-/** The installs write gigabytes, so they use the disk. */
-const apart = { extends: true as const, test: { name: "apart", include: [INSTALLS, MUTANTS], env: { TMPDIR: DISK } } }
+const apart = (...include: Array<string>) => ({ extends: true as const, test: { name: "apart", include } })
 
 const suite = (
   projects: NonNullable<TestUserConfig["projects"]>,
@@ -78,16 +73,20 @@ const suite = (
 const SUITES: Readonly<Record<string, TestUserConfig>> = {
   quick: { include: QUICK, exclude: [SLOW], isolate: false, maxWorkers: 3 },
   main: suite([short(SLOW)]),
-  slow: suite([apart, long]),
+  slow: suite([apart(MUTANTS), long]),
   // postgres-tests.ts names the files.
   postgres: suite([short()]),
+  // They start dozens of programs at once, which would time out next to other tests.
   installs: { include: [INSTALLS], setupFiles: [SKIP_MISSING] },
   mutants: { include: [MUTANTS] },
-  soak: { ...suite([apart, short()], NO_SHORTCUTS), env: { BLOCKWATCHER_TEST_SOAK: "1" } },
+  soak: { ...suite([apart(INSTALLS, MUTANTS), short()], NO_SHORTCUTS), env: { BLOCKWATCHER_TEST_SOAK: "1" } },
 }
 
 /** `npx vitest run FILE` runs any file, and a scaled one at its small size. */
-const ANY_FILE = suite([apart, short(SLOW), sharing("long", { ...long.test, include: [SLOW] })], NO_SHORTCUTS)
+const ANY_FILE = suite(
+  [apart(INSTALLS, MUTANTS), short(SLOW), sharing("long", { ...long.test, include: [SLOW] })],
+  NO_SHORTCUTS,
+)
 
 export default defineConfig(({ mode }) => ({
   test: {

@@ -104,7 +104,7 @@ describe("the package", () => {
   })
 
   it.concurrent("exports every built-in plugin", async () => {
-    const names = globSync("plugins/*/*/index.ts", { cwd: root }).map((path) => path.split("/")[2]!)
+    const names = globSync("plugins/{sources,sinks}/*/index.ts", { cwd: root }).map((path) => path.split("/")[2]!)
     assert.include(names, "evm-mempool")
     const script = names.map((name) => `console.log((await import("blockwatcher/plugins/${name}")).default.name)`)
     assert.strictEqual(await tarball.run(["node", "-e", script.join("\n")]), `${names.join("\n")}\n`)
@@ -165,7 +165,8 @@ describe("the documented program", () => {
     const readyText = code.includes("runMain") ? `${AMOUNT}` : code.includes(".listen(") ? "listening" : null
     if (readyText === null) return assert.strictEqual(await program.exit, 0, program.output())
     await program.until(new RegExp(readyText))
-    assert.oneOf(await program.stop(), [0, 130, 143])
+    // A plain HTTP server has no handler for the signal, and so no exit code.
+    assert.oneOf(await program.stop(), code.includes("runMain") ? [0, 130, 143] : [0, 130, 143, null])
   })
 })
 

@@ -136,7 +136,7 @@ describe(".ci/run", () => {
     const { status } = spawnSync(join(import.meta.dirname, "../../.ci/run"), { env })
     return { status, runs: [...(readFileSync(log, "utf8").match(/^.* run test.*$/gm) ?? [])] }
   }
-  const PARTS = ["test", "test:slow", "test:postgres-15", "test:postgres-18"] as const
+  const PARTS = ["test", "test:installs", "test:slow", "test:postgres-15", "test:postgres-18"] as const
 
   it("runs npm test as a newcomer does, and then the rest of test:all", () => {
     assert.deepStrictEqual(runCi(), { status: 0, runs: PARTS.map((part) => `REQUIRE_PROGRAMS=1 run ${part}`) })
