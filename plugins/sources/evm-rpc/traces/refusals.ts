@@ -17,6 +17,9 @@ const PRUNED =
 const NOT_OFFERED =
   /not (?:supported|whitelisted|allowed|permitted|enabled|implemented)|unsupported|only supports|disabled|restricted|unknown (?:method|tracer)|tracer (?:not found|is not defined)|\b(?:plans?|(?:free)?tier|paid)\b/i
 
+/** Like `NOT_OFFERED`, but about one transaction. */
+const UNKNOWN_TYPE = /(?<!tracer? )\btype (?:\w+ )?(?:is )?not supported|unsupported (?:transaction|tx) type/i
+
 /** What proxies answer for a method that they block. */
 const BLOCKED = new Set([401, 402, 403, 405, 501])
 
@@ -30,6 +33,7 @@ export const refusalOf = ({ client }: RpcNode, failure: RpcFailure): Refusal => 
   const isNotJsonRpc = kind === "malformed" && failure.status !== undefined
   if (kind === "quota" || isNotJsonRpc || /temporar/i.test(words)) return "outage"
   if (PRUNED.test(words)) return "pruned"
+  if (UNKNOWN_TYPE.test(words)) return "unclear"
   if (kind === "unsupported" || BLOCKED.has(failure.status ?? 0)) return "unsupported"
   if (isTransient(failure) && !exceedsLimit(failure)) return "outage"
   return !isTooLarge(failure) && NOT_OFFERED.test(words) ? "unsupported" : "unclear"

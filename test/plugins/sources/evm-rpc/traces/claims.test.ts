@@ -358,6 +358,15 @@ describe("one transaction never costs the others", () => {
   )
 
   live(
+    "and is named if it is alone in its block and its type is not supported",
+    Effect.gen(function* () {
+      const lone = blockOf([byWallet(pay(1))])
+      const failed = { txHash: transactionHash(lone.head, 0), error: "transaction type not supported" }
+      yield* finds(read(DEPOSITS, [yield* answering(lone, () => [failed])]), [], UNTRACED)
+    }),
+  )
+
+  live(
     "if its trace cannot be read",
     Effect.gen(function* () {
       const unreadable = { ...second, result: { type: "CALL", calls: [{ type: "CALL", value: "much" }] } }
