@@ -158,7 +158,7 @@ export const FAULT_KINDS: ReadonlyArray<FaultKind> = [
   found((random) => state.callSizeLimit(random.between(200, 400))),
   found(state.noRevertData),
   found(state.stateByNumberOnly),
-  found(state.stateOfHead),
+  found(() => state.stateOfHead()),
   found((random) => state.zeroForLateState(random.between(1, 4))),
   found((random) => state.noStateOverrides(random.pick(["refuses", "ignores"]))),
   found(state.onlyPlainCalls),

@@ -66,11 +66,11 @@ export const stateByNumberOnly = (): NodeFault => ({
 })
 
 /** Like HyperEVM's public endpoint. */
-export const stateOfHead = (): NodeFault => ({
+export const stateOfHead = (methods = STATE_METHODS): NodeFault => ({
   name: "state-of-head",
   says: "answers from its head, whatever block is named",
   answer: ({ method, params }, view, given) =>
-    STATE_METHODS.has(method) ? answerState(view.chain.at(headOf(view))!, method, params) : given(),
+    methods.has(method) ? answerState(view.chain.at(headOf(view))!, method, params) : given(),
 })
 
 /** Like Frontier. Its calls run in the newest block whose state it has. */

@@ -1,12 +1,12 @@
 import { Effect, Result } from "effect"
-import type { Call } from "../../rpc/client.ts"
+import type { Answer, Call } from "../../rpc/client.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import { isCall, type StateRequest } from "../../selectors/reads/request.ts"
 import type { Header } from "../../wire/header.ts"
-import { toQuantity, ZERO_ADDRESS } from "../../wire/values.ts"
+import { optionalQuantity, toQuantity, ZERO_ADDRESS } from "../../wire/values.ts"
 import { blockByNumber, headerAt, lacks } from "../block-reads.ts"
-import { type BlockParameter, evmRead, isNonZeroInEvm, isZero, sharedCall, singleCall, witnessCall } from "./calls.ts"
+import { type BlockParameter, evmRead, evmWord, HEAD, isZero, sharedCall, singleCall, witnessCall } from "./calls.ts"
 import type { Convention, Learned, OnUnknownBlock } from "./learned.ts"
 import { lacksState, servesOnlyHead } from "./refusals.ts"
 import { sharedOutput, type Witness } from "./shared-call.ts"
@@ -16,11 +16,13 @@ export type BlockId = Pick<Header, "number" | "hash"> & Partial<Pick<Header, "ti
 /** The answers of single reads. */
 export type Singles = ReadonlyMap<StateRequest, string | null>
 
+type Reads = ReadonlyArray<readonly [StateRequest, string | null]>
+
 /** How far back a block with an earlier timestamp is looked for. */
 const DISTANCES = [1, 8, 64, 512]
 
-/** A node that lacks a block gives zero for everything, so a few reads reveal it. */
-const CHECKED_ZEROS = 10
+/** A node that reads the wrong state does so for everything, so a few reads reveal it. */
+const SAMPLED = 10
 
 const NO_HASH = `0x${"bd".repeat(32)}`
 const NO_NUMBER = 2 ** 31
@@ -29,6 +31,12 @@ const OTHER_BLOCK =
   "it answers from another block than the one that is asked for; add a node that serves the state of earlier blocks to urls"
 const UNPROVEN_ZERO =
   "it answers zero also for blocks that it lacks, and runs no call that could tell; add another node to urls"
+const FALSE_ZERO = "it answers zero for a block whose state it lacks"
+
+const areZero = (reads: Reads): boolean => reads.every(([request, answer]) => isZero(request, answer))
+
+/** Some nodes give the caller a balance. */
+const isComparable = ([{ address }]: Reads[number]): boolean => address !== ZERO_ADDRESS
 
 const follows = ({ offset, hasTime }: Convention, witness: Witness, { number, timestamp }: BlockId): boolean =>
   (offset === null || witness.number === number + offset) && (!hasTime || witness.timestamp === timestamp)
@@ -65,16 +73,54 @@ export class BlockProof {
     return yield* this.#otherBlock
   })
 
-  /** Fails if all balances and slots are zero, but the EVM finds otherwise. A URL may lead to several machines. */
-  readonly checkZeros = Effect.fnUntraced(function* (this: BlockProof, singles: Singles) {
-    // Some nodes give the caller a balance.
-    const words = [...singles].filter(([request]) => !isCall(request) && request.address !== ZERO_ADDRESS)
-    if (!words.every(([request, answer]) => isZero(request, answer))) return
-    const calls = words.slice(0, CHECKED_ZEROS).map(([request]) => evmRead(request, this.at))
-    // A node that refuses these calls has still given its witness.
-    for (const answer of yield* Effect.orElseSucceed(this.#node.client.batch(calls), () => []))
-      if (Result.isFailure(answer) ? lacksState(answer.failure) : isNonZeroInEvm(answer.success))
-        return yield* this.#node.client.failure("missing", "it answers zero for a block whose state it lacks")
+  get answersFromHead(): boolean {
+    return this.#learned.onUnknownBlock.values().some((behaviour) => behaviour === "head")
+  }
+
+  /**
+   * The balances and slots that do not count although the witness is right, which speaks only for `eth_call`. If their
+   * method answers for unknown blocks, the EVM must confirm each. Otherwise it must not contradict a sample.
+   *
+   * @param head the node's head after the reads, if it was asked
+   */
+  readonly unconfirmed = Effect.fnUntraced(function* (this: BlockProof, singles: Singles, head?: number | null) {
+    const [{ client }, { number }, learned] = [this.#node, this.#block, this.#learned]
+    const words = [...singles].filter(([request]) => !isCall(request))
+    const allZero = areZero(words.filter(isComparable))
+    const plan = Effect.fnUntraced({ self: this }, function* ([method, reads]: readonly [string, Reads]) {
+      // A gateway may wait for an unknown block until the request times out.
+      const behaviour = yield* Effect.catchIf(
+        this.#behaviourOf(method, reads),
+        ({ timedOut }) => timedOut === true,
+        () => Effect.sync(() => void learned.onUnknownBlock.set(method, "error")),
+      )
+      const isDoubted =
+        behaviour === "head"
+          ? (head ?? optionalQuantity(yield* client.call(HEAD))) !== number
+          : behaviour === "zero" && areZero(reads)
+      // The oldest block is the one most likely to differ from the head.
+      const isSampled = allZero || number < (learned.comparedAt.get(method) ?? Number.POSITIVE_INFINITY)
+      const compared = isDoubted ? reads : reads.filter(isComparable).slice(0, isSampled ? SAMPLED : 0)
+      return { method, reads, behaviour, isDoubted, compared }
+    })
+    const plans = yield* Effect.forEach(this.#byMethod(words), plan, { concurrency: "unbounded" })
+    const asked = plans.flatMap(({ compared }) => compared.map(([request]) => request))
+    const answers = yield* this.#tryBatch(asked.map((request) => evmRead(request, this.at)))
+    const failures = new Map<StateRequest, RpcFailure>()
+    for (const { method, reads, behaviour, isDoubted, compared } of plans) {
+      const inEvm = answers.splice(0, compared.length)
+      if (isDoubted) {
+        for (const [i, [request, answer]] of reads.entries())
+          if (evmWord(Result.getOrNull(inEvm[i]!)) !== answer)
+            failures.set(request, behaviour === "head" ? this.#otherBlock : this.#unconfirmedZero(inEvm[i]!))
+        continue
+      }
+      const failure = yield* this.#contradiction(method, compared, inEvm)
+      if (failure !== null) for (const [request] of reads) failures.set(request, failure)
+      else if (compared.length > 0)
+        learned.comparedAt.set(method, Math.min(number, learned.comparedAt.get(method) ?? number))
+    }
+    return failures
   })
 
   /**
@@ -84,13 +130,8 @@ export class BlockProof {
    */
   readonly unproven = Effect.fnUntraced(function* (this: BlockProof, singles: Singles, isHead: boolean) {
     const failures = new Map<StateRequest, RpcFailure>()
-    for (const [method, reads] of Map.groupBy(singles, ([request]) => singleCall(request, this.at).method)) {
-      const nonZero = reads.find(([request, answer]) => !isZero(request, answer))
-      const [probe] = nonZero ?? reads[0]!
-      const behaviour =
-        this.#learned.onUnknownBlock.get(method) ?? (yield* this.#onUnknownBlock((at) => singleCall(probe, at)))
-      // If both are zero, the node may also have answered from its head.
-      if (behaviour !== "zero" || nonZero !== undefined) this.#learned.onUnknownBlock.set(method, behaviour)
+    for (const [method, reads] of this.#byMethod([...singles])) {
+      const behaviour = yield* this.#behaviourOf(method, reads)
       for (const [request, answer] of reads)
         if (behaviour === "head" && !isHead) failures.set(request, this.#otherBlock)
         else if (behaviour === "zero" && isZero(request, answer))
@@ -98,6 +139,65 @@ export class BlockProof {
     }
     return failures
   })
+
+  #byMethod(reads: Reads): ReadonlyMap<string, Reads> {
+    return Map.groupBy(reads, ([request]) => singleCall(request, this.at).method)
+  }
+
+  readonly #behaviourOf = Effect.fnUntraced(function* (this: BlockProof, method: string, reads: Reads) {
+    const { onUnknownBlock } = this.#learned
+    const known = onUnknownBlock.get(method)
+    if (known !== undefined) return known
+    const nonZero = reads.find(([request, answer]) => !isZero(request, answer))
+    const [probe] = nonZero ?? reads[0]!
+    const behaviour = yield* this.#onUnknownBlock((at) => singleCall(probe, at))
+    // If both are zero, the node may also have answered from its head.
+    if (!onUnknownBlock.has(method) && (behaviour !== "zero" || nonZero !== undefined))
+      onUnknownBlock.set(method, behaviour)
+    return onUnknownBlock.get(method) ?? behaviour
+  })
+
+  /** Why the EVM's answers show that these reads are wrong. A node that refuses the calls has still given its witness. */
+  readonly #contradiction = Effect.fnUntraced(function* (
+    this: BlockProof,
+    method: string,
+    reads: Reads,
+    inEvm: ReadonlyArray<Answer>,
+  ) {
+    const differing = reads.filter(([request, answer], i) =>
+      Result.match(inEvm[i]!, {
+        onSuccess: (result) => (evmWord(result) ?? answer) !== answer,
+        onFailure: (failure) => isZero(request, answer) && lacksState(failure),
+      }),
+    )
+    if (differing.length === 0) return null
+    if (differing.some(([request, answer]) => isZero(request, answer)))
+      return this.#node.client.failure("missing", FALSE_ZERO)
+    // On some chains, such as Hedera, the EVM counts balances in another unit. Then the two differ at the head too.
+    const [request, answer] = differing[0]!
+    const atHead = yield* this.#node.client.batch([singleCall(request, "latest"), evmRead(request, "latest")])
+    const [plain, evm] = atHead.map(Result.getOrNull)
+    const word = Number(evmWord(evm) ?? 0)
+    if (word === 0 || (word !== Number(answer) && word !== Number(plain))) return null
+    this.#learned.onUnknownBlock.set(method, "head")
+    return this.#otherBlock
+  })
+
+  /** If the whole batch fails, that is the answer of each call. */
+  #tryBatch(calls: ReadonlyArray<Call>): Effect.Effect<Array<Answer>> {
+    return Effect.match(this.#node.client.batch(calls), {
+      onSuccess: (answers) => [...answers],
+      onFailure: (failure) => calls.map(() => Result.fail(failure)),
+    })
+  }
+
+  #unconfirmedZero(inEvm: Answer): RpcFailure {
+    const { client } = this.#node
+    if (Result.isFailure(inEvm) && (lacksState(inEvm.failure) || inEvm.failure.kind === "quota")) return inEvm.failure
+    return evmWord(Result.getOrNull(inEvm)) === undefined
+      ? client.failure("refused", UNPROVEN_ZERO)
+      : client.failure("missing", FALSE_ZERO)
+  }
 
   get #otherBlock(): RpcFailure {
     return this.#node.client.failure("missing", OTHER_BLOCK)
@@ -153,8 +253,10 @@ export class BlockProof {
     const { client } = this.#node
     const call = callAt(this.#parameterOf({ hash: NO_HASH, number: this.#block.number + NO_NUMBER }))
     const unknown = yield* Effect.result(client.call(call))
-    if (Result.isSuccess(unknown))
+    if (Result.isSuccess(unknown)) {
+      if (unknown.success === null) return "error"
       return call.method !== "eth_call" && /^0x0*$/.test(String(unknown.success)) ? "zero" : "head"
+    }
     if (unknown.failure.kind === "quota" || unknown.failure.kind === "unreachable") return yield* unknown.failure
     if (!this.#byHash) return "error"
     const numbered = yield* Effect.result(client.call(callAt(toQuantity(this.#block.number))))

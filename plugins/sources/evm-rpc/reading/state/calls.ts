@@ -67,9 +67,11 @@ export const evmRead = ({ kind, address, data }: StateRequest, block: BlockParam
       : [{ to: address, data: "0x" }, block, { [address]: { code: `0x7f${data.slice(2)}54${RETURN_WORD}` } }],
 })
 
-/** Whether `evmRead` ran, and found something other than zero. */
-export const isNonZeroInEvm = (result: unknown): boolean =>
-  typeof result === "string" && /^0x(?!0{64})[0-9a-f]{64}0{60}6277$/i.test(result)
+/** The word that `evmRead` found; undefined if it did not run. */
+export const evmWord = (result: unknown): string | undefined =>
+  typeof result === "string" ? /^(0x[0-9a-f]{64})0{60}6277$/.exec(result.toLowerCase())?.[1] : undefined
+
+export const HEAD: Call = { method: "eth_blockNumber", params: [] }
 
 export const singleCall = ({ kind, address, data }: StateRequest, block: BlockParameter): Call => {
   if (kind === "balance") return { method: "eth_getBalance", params: [address, block] }

@@ -44,6 +44,8 @@ export class Learned {
   convention: Convention | null = null
   /** By method. */
   readonly onUnknownBlock = new Map<string, OnUnknownBlock>()
+  /** By method: the oldest block at which its answers were compared with the EVM's. */
+  readonly comparedAt = new Map<string, number>()
   /** Whether a shared call or witness has failed as in an outage, and no read has succeeded since. */
   hasFailed = false
   /** Whether it does not even have a plain `eth_call`. */

@@ -6,7 +6,7 @@ import { isCall, type StateRequest } from "../../selectors/reads/request.ts"
 import { optionalQuantity } from "../../wire/values.ts"
 import { blockByNumber, headerAt, lacks } from "../block-reads.ts"
 import { type BlockId, BlockProof, type Singles } from "./block-proof.ts"
-import { OUT_OF_GAS, sharedCall, singleAnswer, singleCall, witnessCall } from "./calls.ts"
+import { HEAD, OUT_OF_GAS, sharedCall, singleAnswer, singleCall, witnessCall } from "./calls.ts"
 import { type Learned, learnedOf, type Traits } from "./learned.ts"
 import { exceedsLimit, mayConcernCall, mayRefuseHashes, mayRefuseSharing, refusesHashes } from "./refusals.ts"
 import { canShare, sharedGroups, type SharedOutput, sharedOutput, TOO_COSTLY } from "./shared-call.ts"
@@ -19,8 +19,6 @@ export type ReadBlock = BlockId & { readonly orLater?: boolean }
 
 type Requests = ReadonlyArray<StateRequest>
 type Output = Result.Result<SharedOutput, RpcFailure>
-
-const HEAD: Call = { method: "eth_blockNumber", params: [] }
 
 /** How often hashes must fail, and numbers help or not help. Once may be a node that was down or late. */
 const CONVINCING = 2
@@ -120,13 +118,15 @@ class Attempt {
     const singles = open.filter((request) => !shares(request))
     // Single reads do not tell their block. The calls around them do, also if the node advances meanwhile.
     const around = singles.length === 0 ? [] : [this.#hasWitness ? witnessCall(at) : HEAD]
+    const needsHead = singles.length > 0 && this.#hasWitness && this.#proof.answersFromHead
     const compared = overrides ? [] : this.#learned.toCompare(groups.flat())
     const alone = [...singles, ...compared].map((one) => singleCall(one, at))
     const [before, inner, after] = yield* this.#send(
       around,
       [...groups.map((group) => sharedCall(group, at, overrides)), ...alone],
-      around,
+      needsHead ? [...around, HEAD] : around,
     )
+    const ofHead = needsHead ? [after.pop()!] : this.#hasWitness ? [] : [...before, ...after]
     const outputs = groups.map((_, i) => this.#outputOf(inner[i]!))
     const witnesses = this.#hasWitness ? [...before, ...after].map((answer) => this.#outputOf(answer)) : []
     const read = yield* Effect.forEach(singles, (one, i) =>
@@ -145,7 +145,7 @@ class Attempt {
     for (const [i, one] of read.entries())
       if (Result.isFailure(one) && !isRefused) this.#fail([singles[i]!], one.failure)
     if (answered.size > 0 && ofWitness === null) {
-      const heads = [...before, ...after].map((answer) => optionalQuantity(Result.getOrNull(answer)))
+      const heads = ofHead.map((answer) => optionalQuantity(Result.getOrNull(answer)))
       const kept = yield* Effect.result(this.#keepSingles(answered, witnesses, heads))
       if (Result.isFailure(kept)) this.#fail([...answered.keys()], kept.failure)
     }
@@ -257,7 +257,7 @@ class Attempt {
   ) {
     if (witnesses.length > 0) {
       for (const output of witnesses) yield* this.#proof.checkWitness((yield* Effect.fromResult(output)).witness)
-      yield* this.#proof.checkZeros(singles)
+      for (const [request, failure] of yield* this.#proof.unconfirmed(singles, heads[0])) this.#fail([request], failure)
     } else if (this.#block.orLater !== true) {
       this.#learned.hasWitness = false
       const isHead = heads.every((head) => head === this.#block.number)

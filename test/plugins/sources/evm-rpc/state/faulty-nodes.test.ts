@@ -1,6 +1,6 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import { Egress } from "../../../../../core/plugin/egress.ts"
+import { Egress, HttpFailure } from "../../../../../core/plugin/egress.ts"
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 import { resolveEndpoints } from "../../../../../plugins/sources/evm-rpc/config.ts"
 import { readState } from "../../../../../plugins/sources/evm-rpc/reading/state/reader.ts"
@@ -21,6 +21,8 @@ import { live } from "../live.ts"
 import { assetsOf, countingChain, countStateRequests, monitorOf, Receiver, stateOf, watch } from "./watch.ts"
 
 const KINDS = ["view", "call", "balance", "storage"] as const
+const WORDS = ["balance", "storage"] as const
+const WORD_METHODS = ["eth_getBalance", "eth_getStorageAt"]
 const DATA = { view: "0x12345678", call: "0x12345678", balance: "", storage: `0x${"0".repeat(64)}` }
 
 const nodesOf = Effect.fnUntraced(function* (...list: ReadonlyArray<SimulatedNode>) {
@@ -103,6 +105,92 @@ describe("a read", () => {
   )
 
   live(
+    "takes no balance or slot from the head of a node whose calls are right",
+    Effect.gen(function* () {
+      const chain = fastChain().mine(23)
+      const honest = yield* simulatedNode(chain)
+      for (const more of [[], [faults.noStateOverrides("refuses")], [faults.noStateOverrides("ignores"), noBatches()]])
+        for (const [method, expected] of [
+          ["eth_getBalance", [1022, 1022, "unknown", 1022]],
+          ["eth_getStorageAt", [1022, 1022, 1022, "unknown"]],
+        ] as const) {
+          const node = yield* nodeWith(chain, faults.stateOfHead(new Set([method])), ...more)
+          const read = yield* reader(node)
+          assert.deepStrictEqual([yield* read(23), yield* read(22)], [all(1023), [...expected]], method)
+          assert.deepStrictEqual(yield* (yield* reader(node, honest))(22), all(1022), method)
+        }
+    }),
+  )
+
+  live(
+    "takes no balance or slot from the head of a node that refuses unknown blocks",
+    Effect.gen(function* () {
+      const chain = countingChain().mine(5)
+      const node = yield* nodeWith(chain, faults.stateOfHead(new Set(WORD_METHODS)))
+      node.fault = (_, params) =>
+        params.some((one) => one.blockHash && !chain.byHash(one.blockHash))
+          ? { error: { code: -32000, message: "header not found" } }
+          : undefined
+      const read = yield* reader(node)
+      assert.deepStrictEqual(yield* read(5), all(1005))
+      for (const block of [2, 4]) assert.deepStrictEqual(yield* read(block, WORDS), ["unknown", "unknown"])
+    }),
+  )
+
+  live(
+    "takes a balance that the EVM counts in another unit, and a slot of a node that answers null for unknown blocks",
+    Effect.gen(function* () {
+      const chain = countingChain().mine(5)
+      const node = yield* nodeWith(chain, faults.noStateOverrides("refuses"))
+      node.fault = (method, params) => {
+        if (!WORD_METHODS.includes(method)) return undefined
+        const at = params.at(-1)
+        const block = at.blockHash ? chain.byHash(at.blockHash) : chain.head
+        if (block === undefined) return { result: null }
+        return method === "eth_getBalance" ? { result: `0x${(10 * (1000 + block.number)).toString(16)}` } : undefined
+      }
+      assert.deepStrictEqual(yield* (yield* reader(node))(3, WORDS), [10_030, 1003])
+    }),
+  )
+
+  live(
+    "takes a balance from a node that never answers for an unknown block",
+    Effect.gen(function* () {
+      const node = yield* simulatedNode(countingChain().mine(2))
+      const egress = yield* Egress
+      let timeouts = 0
+      const request: typeof egress.request = (sent) => {
+        const hash = /"blockHash":"(\w+)"/.exec(String(sent.body))?.[1]
+        if (hash === undefined || node.chain.byHash(hash)) return egress.request(sent)
+        timeouts++
+        return Effect.fail(new HttpFailure({ kind: "timeout", reason: "no answer" }))
+      }
+      const read = yield* Effect.provideService(reader(node), Egress, { ...egress, request })
+      assert.deepStrictEqual([yield* read(1, ["balance"]), timeouts], [[1001], 1])
+    }),
+  )
+
+  live(
+    "takes a zero from a node that also answers zero for unknown blocks only if the EVM confirms it",
+    Effect.gen(function* () {
+      const chain = new SimulatedChain({ state: (_, { number }) => BigInt(number - 1) }).mine(2)
+      for (const [more, ofZero] of [
+        [[], 0],
+        [[faults.noStateOverrides("refuses")], "unknown"],
+        [[faults.noStateOverrides("ignores")], "unknown"],
+      ] as const) {
+        const node = yield* nodeWith(chain, ...more)
+        node.fault = (method) => (method === "eth_getStorageAt" ? { result: "0x0" } : undefined)
+        const read = yield* reader(node)
+        assert.deepStrictEqual([...(yield* read(2)), ...(yield* read(1))], [1, 1, 1, "unknown", 0, 0, 0, ofZero])
+        // A balance that is not zero says nothing about the slot.
+        const both = WORDS.map((kind) => stateRequest(kind, addressOf(1), DATA[kind]))
+        assert.hasAllKeys((yield* readState(yield* nodesOf(node), chain.head, both)).unread, [both[1]!.key])
+      }
+    }),
+  )
+
+  live(
     "takes no value from a node that has the block, runs only plain calls and says that it serves only its head",
     Effect.gen(function* () {
       const chain = countingChain().mine(5)
@@ -159,11 +247,10 @@ describe("a read", () => {
     "takes no zero from a node that lacks the state",
     Effect.gen(function* () {
       const chain = fastChain().mine(23)
-      const words = ["balance", "storage"] as const
       for (const more of [[], [faults.onlyPlainCalls()]]) {
         const read = yield* reader(yield* nodeWith(chain, faults.zeroForLateState(2), ...more))
-        for (const block of [23, 22]) assert.deepStrictEqual(yield* read(block, words), ["unknown", "unknown"])
-        assert.deepStrictEqual(yield* read(21, words), [1021, 1021])
+        for (const block of [23, 22]) assert.deepStrictEqual(yield* read(block, WORDS), ["unknown", "unknown"])
+        assert.deepStrictEqual(yield* read(21, WORDS), [1021, 1021])
       }
       // Its calls reach another machine, which has the state.
       const split = yield* simulatedNode(chain)
@@ -282,12 +369,16 @@ describe("a read", () => {
   )
 
   live(
-    "costs a healthy node one request per block, whatever its kind",
+    "costs a healthy node one request per block after the first, whatever its kind",
     Effect.gen(function* () {
-      const node = yield* simulatedNode(fastChain().mine(8))
+      const node = yield* simulatedNode(fastChain().mine(9))
+      const nodes = yield* nodesOf(node)
+      const requests = KINDS.map((kind) => stateRequest(kind, addressOf(1), DATA[kind]))
       const counter = countStateRequests(node)
-      yield* scan(yield* makeSource({ ...quick, url: node.url }), 1, 8, watching(stateOf({ reads })))
-      assert.deepStrictEqual([counter.requests, node.count("eth_call")], [8, 4 * 8])
+      yield* readState(nodes, node.chain.at(1)!, requests)
+      assert.deepStrictEqual([counter.requests, node.count("eth_call")], [6, 6])
+      for (let block = 2; block <= 9; block++) yield* readState(nodes, node.chain.at(block)!, requests)
+      assert.deepStrictEqual([counter.requests, node.count("eth_call")], [6 + 8, 6 + 4 * 8])
     }),
   )
 })

@@ -18,6 +18,8 @@ describe("state monitors in a runtime", () => {
       const chain = countingChain().mine(20)
       const node = yield* simulatedNode(chain)
       const counter = countStateRequests(node)
+      const blocksRead = new Set<string>()
+      node.fault = (method, [, at]) => void (method === "eth_call" && blocksRead.add(at.blockHash))
       const monitors = Array.from({ length: 20 }, (_, i) => {
         const at = (n: number) => addressOf(5 * i + n)
         const reads = {
@@ -34,8 +36,17 @@ describe("state monitors in a runtime", () => {
       yield* reached(18)
       chain.mine(2)
       yield* reached(20)
-      assert.strictEqual(counter.requests, 3)
+      assert.hasAllKeys(
+        blocksRead,
+        [10, 15, 20].map((number) => chain.at(number)!.hash),
+      )
       assert.strictEqual(receiver.held.size, 60)
+      // The first reads also test the node.
+      const before = counter.requests
+      chain.mine(10)
+      yield* reached(30)
+      assert.strictEqual(counter.requests - before, 2)
+      assert.strictEqual(receiver.held.size, 100)
     }),
   )
 
