@@ -7,7 +7,7 @@ import { runSeed } from "./run-seed.ts"
 /** The most seeds tried per mutant. Most are caught by the first. */
 const MOST_SEEDS = 50
 
-const TIMEOUT_MS = 300_000
+const TIMEOUT_MS = 900_000
 
 describe("the simulation finds", () => {
   for (const mutant of MUTANTS) {

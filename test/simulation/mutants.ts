@@ -4,6 +4,7 @@ import type { DeliveryError, Delivery, SinkEvent, Storage } from "../../core/ind
 import type { SourceRecord } from "../../core/plugin/source.ts"
 import type { DeliveryRow, NewMatch, Owner } from "../../core/storage/storage.ts"
 import type { Life } from "./life.ts"
+import { firstNodeDown, omittedPast, orphanedCreation } from "./provider-scripts.ts"
 import { RULE_MUTANTS } from "./rules/mutants.ts"
 import type { Options } from "./run-seed.ts"
 import type { Event } from "./schedule.ts"
@@ -231,7 +232,7 @@ const neverResent: Mutant = {
 
 const lateDropped: Mutant = {
   name: "a late find is dropped",
-  firstSeed: 101,
+  script: omittedPast,
   shows: /lost: .*, which a node left out/,
   needsProviders: true,
   storage: ({ mintLate }) => ({ mintLate: (owner, input) => mintLate(owner, { ...input, matches: [] }) }),
@@ -242,7 +243,7 @@ const everRecorded = perWorld(() => new Map<string, SourceRecord>())
 const childrenStay: Mutant = {
   name: "contracts of a factory are not taken back",
   about: new Set(["Chain"]),
-  firstSeed: 22,
+  script: orphanedCreation,
   shows: /not canonical:.*, children/,
   needsProviders: true,
   storage: ({ mint, records }, _, world) => {
@@ -263,6 +264,7 @@ const childrenStay: Mutant = {
 
 const leftOutBelieved: Mutant = {
   name: "what a node leaves out is believed not to be",
+  script: omittedPast,
   shows: lateDropped.shows,
   needsProviders: true,
   nodes: ({ urls, ...rest }) => {
@@ -273,6 +275,7 @@ const leftOutBelieved: Mutant = {
 
 const oneNode: Mutant = {
   name: "no other node is asked when one fails",
+  script: firstNodeDown,
   shows: /is not current although a node is well|although that never left the chain/,
   needsProviders: true,
   nodes: ({ urls, ...rest }) => ({ urls: urls.slice(0, 1), ...rest }),

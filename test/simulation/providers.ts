@@ -88,6 +88,11 @@ export class Providers {
     for (const { fault } of this.#mischief.heal()) this.#endContest(fault)
   }
 
+  /** For scripts: begins a fault, and returns the function that ends it. */
+  misbehave(node: SimulatedNode, fault: NodeFault): () => void {
+    return node.misbehave(this.#watched(fault))
+  }
+
   /** A node that may lag for a while. Prefers one that is already faulty. */
   get staleNode(): SimulatedNode {
     return this.#mischief.active[0]?.node ?? this.nodes[0]!
