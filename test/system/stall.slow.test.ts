@@ -25,10 +25,11 @@ const transfers = (to: number, count: number) => Array.from({ length: count }, (
 const FILLING = { blocks: 12, logs: 100 }
 
 /**
- * What the chain goes on with, few of which match: first until everything that holds a batch holds one, then in earnest.
+ * What the chain goes on with, few of which match: first until everything that holds a batch holds one and the heap
+ * has its final size, then in earnest.
  * After each step the quick network catches up, which keeps batches small on a machine of any speed.
  */
-const FLOOD = { warmUp: 60, blocks: 240, step: 5, logs: 400 }
+const FLOOD = { warmUp: 180, blocks: 240, step: 5, logs: 400 }
 
 /** With a small heap garbage is collected early, so that what is kept can be told from it. */
 const HEAP_MB = 200
