@@ -1,4 +1,4 @@
-// The entry of the thread that copies the write-ahead log into the database. It answers each request when it is done.
+// The entry of the thread that copies the write-ahead log into the database. It answers each copy when it is done.
 import { createRequire } from "node:module"
 import { parentPort, workerData } from "node:worker_threads"
 import type { Native } from "./native.ts"
@@ -8,7 +8,8 @@ const Database = createRequire(import.meta.resolve("@mikro-orm/sqlite"))("better
 const native: Native = new Database(workerData, { fileMustExist: true })
 native.pragma("synchronous = FULL")
 
-parentPort?.on("message", () => {
+parentPort?.on("message", (request: "copy" | "close") => {
+  if (request === "close") return parentPort?.close()
   try {
     native.pragma("wal_checkpoint(PASSIVE)")
   } catch {

@@ -29,7 +29,13 @@ export const makeWalThread = Effect.fnUntraced(function* (
   let isCopying = false
   /** The length of the log when the current measurement began. */
   let before = { pages: Infinity, at: 0 }
-  yield* Effect.addFinalizer(() => Effect.promise(async () => worker?.terminate()))
+  // It is asked to end: terminating a thread while it loads the driver aborts the whole process.
+  yield* Effect.addFinalizer(() =>
+    Effect.callback<void>((resume) => {
+      if (worker === null || worker.threadId === -1) return resume(Effect.void)
+      worker.once("exit", () => resume(Effect.void)).postMessage("close", [])
+    }),
+  )
 
   const report = (error: unknown) =>
     fork(Effect.logWarning("the thread that copies SQLite's write-ahead log failed; commits do it instead", error))
@@ -54,7 +60,7 @@ export const makeWalThread = Effect.fnUntraced(function* (
     if (worker === null ? !isBusy(pages) : pages < THREAD_PAGES) return
     isCopying = true
     worker ??= start()
-    worker.postMessage(null, [])
+    worker.postMessage("copy", [])
   }
 
   // The commit has succeeded, whatever happens here.

@@ -1,7 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
+import { once } from "node:events"
 import { existsSync, statSync } from "node:fs"
+import type { Worker } from "node:worker_threads"
 import { layerSqlite } from "../../../../core/storage/sqlite/layer.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { waitUntil } from "../../../support/wait.ts"
@@ -39,6 +41,20 @@ describe("the write-ahead log", () => {
         yield* TestClock.withLive(waitUntil("the log is copied", () => statSync(path).size > 2 * MB))
       }).pipe(Effect.provide(layerSqlite({ path })))
       assert.isFalse(existsSync(`${path}-wal`))
+    }),
+  )
+
+  it.effect("thread is never terminated, which aborts the process while the thread loads the driver", () =>
+    Effect.gen(function* () {
+      const started = new Promise<Worker>((resolve) => process.once("worker", resolve))
+      const exit = started.then((worker) => new Promise((resolve) => worker.once("exit", resolve)))
+      const online = started.then((worker) => once(worker, "online"))
+      const untilOnline = Effect.andThen(
+        write(0),
+        Effect.promise(() => online),
+      )
+      yield* Effect.provide(untilOnline, layerSqlite({ path: file("short-lived.db") }))
+      assert.strictEqual(yield* Effect.promise(() => exit), 0)
     }),
   )
 
