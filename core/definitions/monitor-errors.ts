@@ -7,7 +7,7 @@ export const joined = (texts: ReadonlyArray<string | null | undefined>): string 
   [...new Set(texts)].filter((text) => text != null).join("; ") || null
 
 /** Why a monitor misses events that it should see. A normal wait is not among them. */
-export const faultsOf = ({ active, error }: MonitorEntry): ReadonlyArray<string> => {
+export const errorsWithoutWaits = ({ active, error }: MonitorEntry): ReadonlyArray<string> => {
   if (Result.isFailure(active)) return active.failure.map(problemText)
   const { findings, skipped, lists } = active.success.compiled
   return [error, ...findings.problems("error"), skipped.error, ...(lists?.errors.values() ?? [])].filter(
@@ -15,22 +15,24 @@ export const faultsOf = ({ active, error }: MonitorEntry): ReadonlyArray<string>
   )
 }
 
-/** A monitor's `error`: its faults, and what it waits for. */
+/** A monitor's `error`: why it misses events, and what it waits for. */
 export const errorOf = (entry: MonitorEntry): string | null =>
-  joined([entry.waitsFor, ...faultsOf(entry), Result.getOrUndefined(entry.active)?.compiled.lists?.searching])
+  joined([entry.waitsFor, ...errorsWithoutWaits(entry), Result.getOrUndefined(entry.active)?.compiled.lists?.searching])
 
-export interface MonitorFault {
+export interface MonitorError {
   readonly monitor: string
   readonly error: string
 }
 
-/** The enabled monitors that have a fault, by network. */
-export const monitorFaults = (catalog: Catalog): ReadonlyMap<string, ReadonlyArray<MonitorFault>> => {
-  const faults = [...catalog.monitors.values()].flatMap((entry) => {
+/** The enabled monitors that miss events. */
+export const errorsByNetwork = (catalog: Catalog): ReadonlyMap<string, ReadonlyArray<MonitorError>> => {
+  const byNetwork = new Map<string, Array<MonitorError>>()
+  for (const entry of catalog.monitors.values()) {
     const { id: monitor, network, enabled } = entry.stored.definition
-    const error = enabled ? joined(faultsOf(entry)) : null
-    return error === null ? [] : [{ network, fault: { monitor, error } }]
-  })
-  const byNetwork = Map.groupBy(faults, ({ network }) => network)
-  return new Map([...byNetwork].map(([network, some]) => [network, some.map(({ fault }) => fault)]))
+    const error = enabled ? joined(errorsWithoutWaits(entry)) : null
+    if (error === null) continue
+    if (!byNetwork.has(network)) byNetwork.set(network, [])
+    byNetwork.get(network)!.push({ monitor, error })
+  }
+  return byNetwork
 }

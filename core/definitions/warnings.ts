@@ -6,7 +6,7 @@ import type { Plugins } from "../plugin/registry.ts"
 import type { SourcePlugin } from "../plugin/source.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import type { CheckedSet } from "./check-definitions.ts"
-import { faultsOf, joined } from "./monitor-errors.ts"
+import { errorsWithoutWaits, joined } from "./monitor-errors.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 
 /** What a definition is judged against. */
@@ -91,7 +91,8 @@ export const logWarnings = Effect.fnUntraced(function* (
   for (const entry of set.monitors) {
     const { id } = entry.stored.definition
     for (const text of monitorWarnings(around, entry)) yield* Effect.logWarning(`monitor ${id}: ${text}`)
-    if (Result.isFailure(entry.active)) yield* Effect.logError(`monitor ${id} does not run: ${joined(faultsOf(entry))}`)
+    if (Result.isFailure(entry.active))
+      yield* Effect.logError(`monitor ${id} does not run: ${joined(errorsWithoutWaits(entry))}`)
   }
   const monitors = () => [...catalog.monitors.values()].map(({ stored }) => stored.definition)
   for (const id of new Set([...ids, ...set.monitors.flatMap(({ stored }) => stored.definition.sinks)])) {

@@ -1,5 +1,5 @@
 import { Clock, Context, Effect, Result } from "effect"
-import { type MonitorFault, monitorFaults } from "../definitions/monitor-errors.ts"
+import { type MonitorError, errorsByNetwork } from "../definitions/monitor-errors.ts"
 import type { NetworkState, SinkState } from "../definitions/views.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
 import type { Orphans } from "../network/orphans.ts"
@@ -18,7 +18,7 @@ export interface Health {
     /** Sinks whose receivers may hold orphaned matches, as of a few seconds ago; absent if there are none. */
     readonly orphans?: ReadonlyArray<Orphans>
     /** Enabled monitors that miss events; absent if there are none. Normal waits do not count. */
-    readonly monitorErrors?: ReadonlyArray<MonitorFault>
+    readonly monitorErrors?: ReadonlyArray<MonitorError>
   }>
   readonly sinks: ReadonlyArray<{ readonly id: string; readonly state: SinkState; readonly error: string | null }>
   /** Why the database is unavailable, or null. */
@@ -31,7 +31,7 @@ export const isNetworkReady = ({ state, error }: Health["networks"][number]): bo
 export const networkHealth = (
   id: string,
   activity: NetworkActivity | undefined,
-  monitorErrors: ReadonlyArray<MonitorFault> | undefined,
+  monitorErrors: ReadonlyArray<MonitorError> | undefined,
   now: number,
 ): Health["networks"][number] => {
   // A network that waits for its first monitor is no reason to take the program out of service.
@@ -60,11 +60,11 @@ export const health: Effect.Effect<Health, never, Engine | Storage> = Effect.gen
     .pipeline("")
     .pipe(Effect.timeoutOrElse({ duration: HEALTH_WAIT, orElse: () => Effect.fail(noAnswer) }), Effect.result)
   const now = yield* Clock.currentTimeMillis
-  const faults = monitorFaults(engine.catalog)
+  const errors = errorsByNetwork(engine.catalog)
   return {
     sinks: engine.sinks.all().map(({ definition: { id } }) => ({ id, ...sinkActivity(engine.sinks.handle(id)) })),
     networks: [...engine.catalog.networks.keys()].map((id) =>
-      networkHealth(id, engine.activity(id), faults.get(id), now),
+      networkHealth(id, engine.activity(id), errors.get(id), now),
     ),
     storage: Result.isFailure(answer) ? answer.failure.message : null,
   }

@@ -1,6 +1,6 @@
 import { Clock, Context, Effect } from "effect"
 import type { Server } from "../../cluster/cluster.ts"
-import { monitorFaults } from "../../definitions/monitor-errors.ts"
+import { errorsByNetwork } from "../../definitions/monitor-errors.ts"
 import type { MonitorView, NetworkView, SinkView } from "../../definitions/views.ts"
 import { Engine } from "../engine.ts"
 import { type Health, networkHealth, ThisProcessOnly } from "../health.ts"
@@ -58,13 +58,13 @@ export const makeStatus = Effect.gen(function* () {
     report,
     Effect.fnUntraced(function* ({ networks: ids, withMonitors }) {
       const monitors = Map.groupBy(withMonitors ? catalog.monitors.values() : [], (m) => m.stored.definition.network)
-      const faults = monitorFaults(catalog)
+      const errors = errorsByNetwork(catalog)
       const networks: Array<typeof NetworkReport.Type> = []
       for (const id of ids) {
         const activity = engine.activity(id)
         if (activity === undefined || activity.state === "STANDBY") continue
         const views = monitors.get(id)?.map((entry) => monitorView(engine, entry)) ?? []
-        const monitorErrors = faults.get(id)
+        const monitorErrors = errors.get(id)
         networks.push({
           id,
           epoch: yield* epochOf(id),
