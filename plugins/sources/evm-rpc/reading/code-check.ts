@@ -79,7 +79,7 @@ export class CodeCheck {
   readonly #expectations = new WeakMap<object, Expectation | null>()
   #contracts = new Map<string, Contract>()
   /** The contracts that are not known to be right. */
-  #open = new Map<string, Contract>()
+  #inQuestion = new Map<string, Contract>()
   /** Expectations whose contracts have news. */
   readonly #unreported = new Set<Expectation>()
 
@@ -96,9 +96,9 @@ export class CodeCheck {
 
   /** A log outweighs the code: a chain's own contracts emit logs that no code of theirs makes. */
   noteLogs(logs: ReadonlyArray<Log>): void {
-    if (this.#open.size === 0) return
+    if (this.#inQuestion.size === 0) return
     for (const { address, topics } of logs) {
-      const contract = this.#open.get(address)
+      const contract = this.#inQuestion.get(address)
       if (contract === undefined) continue
       const topic = topics[0]?.toLowerCase() ?? ""
       if (contract.hasCode && contract.checked.has(topic) && !contract.lacking.has(topic)) continue
@@ -116,7 +116,7 @@ export class CodeCheck {
       this.#due.closeUnsafe()
       this.#expect((yield* interests).interests)
       const now = yield* Clock.currentTimeMillis
-      const due = this.#open
+      const due = this.#inQuestion
         .entries()
         .filter(([, { dueAt }]) => dueAt <= now)
         .take(Math.ceil(this.#perSecond))
@@ -139,7 +139,7 @@ export class CodeCheck {
     const before = this.#contracts
     for (const contract of before.values()) contract.expectedBy = []
     this.#contracts = new Map()
-    this.#open = new Map()
+    this.#inQuestion = new Map()
     for (const interest of interests) {
       if (!this.#expectations.has(interest.selector)) this.#expectations.set(interest.selector, expectationOf(interest))
       const known = this.#expectations.get(interest.selector) ?? null
@@ -151,19 +151,22 @@ export class CodeCheck {
         this.#contracts.set(address, contract)
         contract.expectedBy.push(expectation)
         if (contract.dueAt === Infinity && !contract.checked.isSupersetOf(expectation.signatures)) contract.dueAt = 0
-        if (contract.dueAt < Infinity || contract.lacking.size > 0) this.#open.set(address, contract)
+        if (contract.dueAt < Infinity || contract.lacking.size > 0) this.#inQuestion.set(address, contract)
       }
     }
   }
 
   readonly #read = Effect.fnUntraced(function* (this: CodeCheck, due: ReadonlyArray<[string, Contract]>, now: number) {
     const codes: Array<string | undefined> = []
+    const calls = due.map(([address]) => codeAt(address))
     // Up to the first node that answers.
     for (const { client } of this.#nodes.ready({})) {
-      const calls = due.map(([address]) => codeAt(address))
-      const answers = yield* Effect.orElseSucceed(client.batch(calls), () => [])
-      for (const [i, answer] of answers.entries())
-        if (Result.isSuccess(answer) && isCode(answer.success)) codes[i] = answer.success
+      const answers = Result.getOrElse(yield* Effect.result(client.batch(calls)), (failure) => [Result.fail(failure)])
+      for (const [i, answer] of answers.entries()) {
+        if (Result.isFailure(answer))
+          yield* Effect.logDebug(`could not read a contract's code: ${answer.failure.reason}`)
+        else if (isCode(answer.success)) codes[i] = answer.success
+      }
       if (codes.length > 0) break
     }
     for (const [i, [address, contract]] of due.entries()) {
@@ -185,7 +188,7 @@ export class CodeCheck {
     const { hasCode, checked, lacking, expectedBy } = contract
     // Code that lacks a hash will not gain it.
     if (hasCode && expectedBy.every(({ signatures }) => checked.isSupersetOf(signatures))) contract.dueAt = Infinity
-    if (contract.dueAt === Infinity && lacking.size === 0) this.#open.delete(address)
+    if (contract.dueAt === Infinity && lacking.size === 0) this.#inQuestion.delete(address)
     for (const expectation of expectedBy) this.#unreported.add(expectation)
   }
 
