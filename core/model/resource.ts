@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { Severity } from "./message.ts"
 import { Aggregate, between, Gate, MAX_CONCURRENCY, orElse, positiveInt, Retry, Throttle } from "./policy.ts"
 
 export const ResourceId = Schema.String.check(
@@ -24,6 +25,9 @@ export const NetworkDefinition = Schema.Struct({
   config: PluginJson,
   /** How many primaries (blocks) before the checkpoint the journal covers; null uses the runtime's setting. */
   journalDepth: Schema.NullOr(positiveInt).pipe(orElse<number | null>(null)),
+  /** What messages call addresses. Like `explorer`, it has no default, which would change every stored revision. */
+  names: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
+  explorer: Schema.optionalKey(Schema.String),
 })
 export type NetworkDefinition = typeof NetworkDefinition.Type
 
@@ -35,8 +39,16 @@ export const MonitorDefinition = Schema.Struct({
   gate: Schema.NullOr(Gate).pipe(orElse<typeof Gate.Encoded | null>(null)),
   sinks: Schema.Array(ResourceId),
   enabled: Schema.Boolean.pipe(orElse(true)),
+  /** This and the next keys only change messages. They have no defaults, which would change every stored revision. */
+  title: Schema.optionalKey(Schema.String),
+  severity: Schema.optionalKey(Severity),
+  labels: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
+  message: Schema.optionalKey(Schema.String),
 })
 export type MonitorDefinition = typeof MonitorDefinition.Type
+
+export const severityOf = (monitor: Pick<MonitorDefinition, "severity"> | undefined): Severity =>
+  monitor?.severity ?? "warning"
 
 export const SinkDefinition = Schema.Struct({
   id: ResourceId,

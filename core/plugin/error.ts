@@ -43,7 +43,11 @@ export class SourceRefused extends Schema.TaggedError<SourceRefused>()("SourceRe
 export type SourceError = SourceUnavailable | SourceRefused
 
 /** A delivery failed, but a retry may succeed: a timeout, a lost connection, a 5xx response. */
-export class Transient extends Schema.TaggedError<Transient>()("Transient", { reason: Schema.String }) {
+export class Transient extends Schema.TaggedError<Transient>()("Transient", {
+  reason: Schema.String,
+  /** Every delivery fails until somebody acts, as with a wrong token. The sink's `error` shows the reason meanwhile. */
+  blocked: Schema.optionalKey(Schema.Boolean),
+}) {
   override get message() {
     return this.reason
   }

@@ -31,7 +31,18 @@ export { excerpt } from "./secrets-excerpt.ts"
 export { fieldProblems, resolveField, type ResolvedField } from "./secrets-field.ts"
 export { secretsOf, type Sent } from "./secrets-sent.ts"
 export { isBrokenReference, isSecretReference, SecretReference, Secrets, SecretUnavailable } from "./secrets.ts"
-export { type Delivery, type Plugin, type Sink, SinkPlugin } from "./sink.ts"
+export {
+  type Delivery,
+  type DeliveryItem,
+  MAX_RECEIPT_BYTES,
+  type Plugin,
+  type Receipts,
+  ServerCount,
+  type Sink,
+  type SinkCheck,
+  SinkPlugin,
+  type Waiting,
+} from "./sink.ts"
 export {
   type Anchor,
   type ConfiguredStart,
@@ -86,6 +97,7 @@ export type {
 } from "../model/fields.ts"
 export { FORM, UNREAD, unreadOf } from "../model/fields.ts"
 export { jsonSize } from "../model/json-size.ts"
+export { type Labels, type Message, type MessageField, type MessageLink, Severity } from "../model/message.ts"
 export { isTextTooDeep, isTooDeep, tooDeep } from "../model/nesting.ts"
 export { firstProblems, MAX_PROBLEMS, Problem, under } from "../model/problem.ts"
 export { tooLarge } from "../model/resource.ts"

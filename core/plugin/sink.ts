@@ -1,4 +1,6 @@
-import type { Effect, Schema, Scope } from "effect"
+import { Context, type Effect, type Schema, type Scope } from "effect"
+import type { Json } from "../model/fields.ts"
+import type { Message } from "../model/message.ts"
 import type { Problem } from "../model/problem.ts"
 import type { Match, ResetEvent, SinkEvent } from "../model/sink-event.ts"
 import { type Builder, makeOf } from "./builder.ts"
@@ -6,8 +8,33 @@ import type { Egress } from "./egress.ts"
 import type { DeliveryError, PluginRefused } from "./error.ts"
 import type { Secrets } from "./secrets.ts"
 
-/** The metadata and wire body of the event being delivered. */
-export interface Delivery {
+/** The most bytes of a receipt as JSON. A larger one is not stored, and the log says so. */
+export const MAX_RECEIPT_BYTES = 16_384
+
+/** A receipt is a small value that a sink needs to correct what it sent, such as the id of a chat message. */
+export interface Receipts {
+  /** For a retraction or a resolution: what was last kept for its match or alert. It can be missing after a crash. */
+  readonly receipt?: Json | undefined
+  /** Stores a receipt for the match or its alert, in place of an earlier one. It takes effect if the delivery succeeds. */
+  readonly keep: (receipt: Json) => Effect.Effect<void>
+}
+
+/** One thing that a delivery tells a person. */
+export interface DeliveryItem extends Receipts {
+  /** The id of the alert, or else of the (last) match. A retraction or resolution of that has the same key. */
+  readonly key: string
+  /** One match, or those of a gate's digest. For a retraction, the match that it undoes. */
+  readonly matches: ReadonlyArray<Match>
+  readonly message: Message
+  /** The message of `Delivery.reopens`. */
+  readonly reopens?: Message | undefined
+}
+
+/**
+ * The metadata and wire body of the event being delivered. The runtime always sets `keep` and `items`. For a digest, `keep`
+ * applies to all its matches, and only its items have a `receipt`.
+ */
+export interface Delivery extends Partial<Receipts> {
   /** The stable id of this delivery, the same on every attempt; receivers deduplicate on it. */
   readonly id: string
   /** The event as canonical JSON: the same bytes on every attempt. */
@@ -18,11 +45,47 @@ export interface Delivery {
   readonly nonce: string | null
   /** For the retraction of a resolving match: the firing match of its alert, if that alert is now firing again. */
   readonly reopens?: Match | undefined
+  /** Renders the delivery for people: one item, except that a digest of `aggregate` has one for each match. */
+  readonly items?: Effect.Effect<ReadonlyArray<DeliveryItem>, DeliveryError>
 }
+
+/** A delivery that waits in a sink's backlog. */
+export interface Waiting {
+  readonly event: SinkEvent
+  readonly delivery: Delivery
+}
+
+/** Whether a service accepts a sink's credentials. `UNKNOWN` if it cannot be asked, or gives no clear answer. */
+export interface SinkCheck {
+  readonly result: "GOOD" | "REFUSED" | "UNKNOWN"
+  /** What happened and what to do. */
+  readonly reason: string | null
+}
+
+/** Returns how many servers send to each sink now. A sink divides the rate of its service by it. */
+export const ServerCount = Context.Reference<() => number>("blockwatcher/ServerCount", { defaultValue: () => () => 1 })
 
 export interface Sink {
   /** Makes one attempt, and classifies a failure by its error type. Core handles retries, dead letters and metrics. */
   readonly deliver: (event: SinkEvent, delivery: Delivery) => Effect.Effect<void, DeliveryError>
+  /**
+   * Makes one attempt for the start of one network's backlog, if more than one delivery waits. Returns how many of the
+   * first were delivered, at least one; the others come again, in order. Fail only if the first was not delivered. After
+   * `Permanent` or `TooLarge`, core uses `deliver` or fewer deliveries to find the one at fault.
+   */
+  readonly deliverMany?: (backlog: ReadonlyArray<Waiting>) => Effect.Effect<number, DeliveryError>
+  /**
+   * Completes when the service's rate allows an attempt. If it is set, all networks take turns: one at a time waits for
+   * this, then collects its backlog and makes one attempt. The wait does not count towards `timeoutMs`.
+   */
+  readonly ready?: Effect.Effect<void>
+  /**
+   * For a receiver that forgets open alerts. Called about once a minute per network, between deliveries, with receipts of
+   * the alerts that are firing as far as this sink has been told.
+   */
+  readonly refresh?: (receipts: ReadonlyArray<Json>) => Effect.Effect<void, DeliveryError>
+  /** Verifies the credentials without posting anything. */
+  readonly check?: Effect.Effect<SinkCheck>
   /** Like `deliver`, for the reset after a restore. Without it, a definition with `resets` is rejected. */
   readonly reset?: (event: ResetEvent, delivery: Delivery) => Effect.Effect<void, DeliveryError>
   /** The timeout of one attempt. Core then interrupts it and counts it as `Transient`. */
@@ -43,6 +106,8 @@ export interface SinkPlugin<Config = any> {
   readonly sensitive: ReadonlyArray<string>
   /** Set this if the plugin masks all external text itself, with `excerpt`. The runtime then shows its errors as they are. */
   readonly masksSecrets?: boolean
+  /** Set this if its receivers are people. Its default buffer is then `DURABLE`, and silences and `testSink` apply to it. */
+  readonly destination?: boolean
   /** Builds the sink. Validate as much as possible here, but send nothing. */
   readonly make: (config: Config) => Effect.Effect<Sink, PluginRefused, Scope.Scope | Egress | Secrets>
 }
@@ -52,7 +117,7 @@ export const SinkPlugin = {
   make: <Config>(
     definition: Pick<SinkPlugin<Config>, "name" | "config"> &
       Builder<Config, Sink> &
-      Partial<Pick<SinkPlugin<Config>, "sensitive" | "masksSecrets">>,
+      Partial<Pick<SinkPlugin<Config>, "sensitive" | "masksSecrets" | "destination">>,
   ): SinkPlugin<Config> => ({ kind: "sink", sensitive: [], ...definition, make: makeOf(definition, (sink) => sink) }),
 }
 

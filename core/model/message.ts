@@ -1,0 +1,44 @@
+import { Schema } from "effect"
+
+/** From the least to the most severe. */
+export const Severity = Schema.Literals(["info", "warning", "critical"])
+export type Severity = typeof Severity.Type
+
+export type Labels = Readonly<Record<string, string>>
+
+export interface MessageField {
+  readonly name: string
+  readonly value: string
+  /** The value's page in the network's explorer. */
+  readonly url: string | null
+}
+
+export interface MessageLink {
+  readonly name: string
+  readonly url: string
+}
+
+/**
+ * What a person is told about a match. Every text is one line of plain text, without control characters or changes of
+ * direction. It may hold any other character, so whoever shows it in a markup language must escape it.
+ */
+export interface Message {
+  readonly title: string
+  readonly severity: Severity
+  /** One sentence. It says so itself if the alert is resolved or the match retracted. */
+  readonly text: string
+  /** The most important first. */
+  readonly fields: ReadonlyArray<MessageField>
+  /** The most important first. */
+  readonly links: ReadonlyArray<MessageLink>
+  /** The event's time in ms since 1970, if it has one. */
+  readonly time: number | null
+  /** `match` unless it fires or resolves an alert. */
+  readonly status: "match" | "firing" | "resolved"
+  readonly retracted: boolean
+  /** Whether `testSink` made it up. Its title and text say so too. */
+  readonly test: boolean
+  readonly monitor: string
+  readonly network: string
+  readonly labels: Labels
+}
