@@ -29,6 +29,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
     [
       "lists",
       "sinks",
+      "message",
       "ownership",
       "delivery",
       "pipeline",

@@ -70,6 +70,7 @@ export { makeTrouble, type SetTrouble, type TroubleCause } from "./trouble.ts"
 
 export { backoff, backoffSchedule } from "../base/backoff.ts"
 export { errorText } from "../base/error-text.ts"
+export { harmless, oneLine } from "../base/harmless.ts"
 export { firstFew, shortened } from "../base/text.ts"
 export {
   compareCursors,
