@@ -1,11 +1,13 @@
+import type { Socket } from "node:net"
 import { Context, Effect, Layer, Schema, type Scope } from "effect"
 import { addressFilter, isCidr } from "./egress/address.ts"
 import { guardedConnector } from "./egress/dial.ts"
 import { HttpFailure, type HttpRequest, type HttpResponse } from "./egress/http.ts"
 import { type OpenSocket, socketOpener, type SocketRequest } from "./egress/socket.ts"
+import { tcpOpener, type TcpRequest } from "./egress/tcp.ts"
 import { undiciTransport } from "./egress/undici.ts"
 
-export { HttpFailure, type HttpRequest, type HttpResponse, type OpenSocket, type SocketRequest }
+export { HttpFailure, type HttpRequest, type HttpResponse, type OpenSocket, type SocketRequest, type TcpRequest }
 
 /** The addresses that the runtime may connect to. Public addresses are always allowed. */
 export interface EgressPolicy {
@@ -25,7 +27,7 @@ export class EgressPolicyInvalid extends Schema.TaggedError<EgressPolicyInvalid>
 }
 
 /**
- * All outgoing traffic: HTTP with keep-alive, and WebSockets. Every address is checked against the egress policy.
+ * All outgoing traffic: HTTP with keep-alive, WebSockets and TCP. Every address is checked against the egress policy.
  * Redirects are not followed, and failures show only the URL's origin.
  */
 export class Egress extends Context.Service<
@@ -33,8 +35,23 @@ export class Egress extends Context.Service<
   {
     readonly request: (request: HttpRequest) => Effect.Effect<HttpResponse, HttpFailure>
     readonly openSocket: (request: SocketRequest) => Effect.Effect<OpenSocket, HttpFailure, Scope.Scope>
+    /** A program's own service may lack it, so call `Egress.connect`. */
+    readonly connect?: (request: TcpRequest) => Effect.Effect<Socket, HttpFailure, Scope.Scope>
   }
 >()("blockwatcher/Egress") {
+  /** Opens a TCP connection, which ends with the scope. The caller starts TLS on it, if its protocol needs that. */
+  static readonly connect = (request: TcpRequest): Effect.Effect<Socket, HttpFailure, Egress | Scope.Scope> =>
+    Egress.use(
+      (egress) =>
+        egress.connect?.(request) ??
+        Effect.fail(
+          new HttpFailure({
+            kind: "denied",
+            reason: `${request.host}:${request.port}: this program's Egress service opens no TCP connections; give it a connect method`,
+          }),
+        ),
+    )
+
   static readonly layer = (policy: EgressPolicy): Layer.Layer<Egress, EgressPolicyInvalid> =>
     Layer.effect(
       Egress,
@@ -53,6 +70,7 @@ export class Egress extends Context.Service<
             hasScheme(request.url, "ws:", "wss:")
               ? openSocket(request)
               : denied(request.url, "only ws and wss are allowed"),
+          connect: tcpOpener(connect),
         })
       }),
     )

@@ -13,6 +13,7 @@ export {
   type HttpResponse,
   type OpenSocket,
   type SocketRequest,
+  type TcpRequest,
 } from "./egress.ts"
 export { headersSchema, isHeaderValue, retryAfterMs } from "./egress/headers.ts"
 export { parseHttpUrl } from "./egress/http.ts"

@@ -15,7 +15,7 @@ export class HttpFailure extends Schema.TaggedError<HttpFailure>()("HttpFailure"
 
 /** A request, with limits for its response. */
 export interface HttpRequest {
-  readonly method: "GET" | "POST"
+  readonly method: "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE" | "OPTIONS"
   readonly url: URL
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string | Uint8Array

@@ -50,6 +50,18 @@ describe("Egress", () => {
     }).pipe(Effect.provide(local)),
   )
 
+  it.live("sends every method", () =>
+    Effect.gen(function* () {
+      const receiver = yield* startReceiver()
+      const methods = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] as const
+      for (const method of methods) yield* send(receiver.origin, { method })
+      assert.deepStrictEqual(
+        receiver.requests.map(({ method }) => method),
+        [...methods],
+      )
+    }).pipe(Effect.provide(local)),
+  )
+
   it.live("uses one connection for requests in turn, and several for requests at a time", () =>
     Effect.gen(function* () {
       const receiver = yield* startReceiver()
