@@ -344,6 +344,7 @@ export const makeLifecycle = Effect.gen(function* () {
         status,
         metrics,
         sinkHandle: sinks.handle,
+        messages: supervised.messages,
         onGone: supervised.onGone,
         onShown: (position) => hub.shown(network, position),
       }),

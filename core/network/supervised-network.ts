@@ -2,6 +2,7 @@ import { Context, type Effect } from "effect"
 import type { Catalog } from "../definitions/catalog.ts"
 import type { Conflict } from "../definitions/error.ts"
 import type { SinkRegistry } from "../definitions/sink-registry.ts"
+import type { Messages } from "../message/messages.ts"
 import type { NetworkMetrics } from "../ownership/metrics.ts"
 import type { InterestVersions } from "../pipeline/interest-versions.ts"
 import type { StorageError } from "../storage/error.ts"
@@ -15,6 +16,7 @@ export interface SupervisorOptions {
   readonly holder: string
   readonly catalog: Catalog
   readonly sinks: SinkRegistry
+  readonly messages: Messages
   readonly drainTimeoutMs: number
   readonly journalDepth: () => number
   /** What pruning must keep; null while nothing may be pruned. */

@@ -1,4 +1,5 @@
 import { Context, type Effect } from "effect"
+import type { Messages } from "../message/messages.ts"
 import type { SinkHandle } from "../sinks/sink-handle.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import type { Owner } from "../storage/storage.ts"
@@ -22,6 +23,7 @@ export class OwnedNetwork extends Context.Service<
     readonly status: NetworkStatus
     readonly metrics: NetworkMetrics
     readonly sinkHandle: (sink: string) => SinkHandle
+    readonly messages: Messages
     /** Pauses a sink whose receiver reports that it is permanently gone. */
     readonly onGone: (sink: string, reason: string) => Effect.Effect<void>
     /** Notifies subscribers that the feed is stored up to this position. */

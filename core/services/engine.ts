@@ -13,6 +13,8 @@ import { logWarnings } from "../definitions/warnings.ts"
 import { followPlugins } from "./plugin-reload.ts"
 import { Conflict } from "../definitions/error.ts"
 import type { FeedHub } from "../feed/hub.ts"
+import type { Messages } from "../message/messages.ts"
+import { catalogMessages } from "../definitions/catalog-messages.ts"
 import { makeHolder } from "../storage/holder.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
 import { repeatForever } from "../base/repeat-forever.ts"
@@ -35,6 +37,7 @@ export class Engine extends Context.Service<
     readonly catalog: Catalog
     readonly sinks: SinkRegistry
     readonly plugins: Plugins["Service"]
+    readonly messages: Messages
     /** Closes after the networks have drained. */
     readonly scope: Scope.Scope
     readonly activity: (network: string) => NetworkActivity | undefined
@@ -107,6 +110,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const writer = yield* Semaphore.make(1)
   const catalog = new Catalog()
   const sinks = yield* makeSinkRegistry().pipe(Scope.provide(scope))
+  const messages = catalogMessages(catalog, plugins)
   const holder = makeHolder()
 
   const syncLists = Effect.provideService(catalog.lists.sync, Storage, storage)
@@ -157,6 +161,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       holder,
       catalog,
       sinks,
+      messages,
       drainTimeoutMs: settings.drainTimeoutMs,
       journalDepth: () => journalDepthOf(network),
       reloadMonitors: loadMonitorProgress((id) => id === network),
@@ -365,6 +370,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     catalog,
     sinks,
     plugins,
+    messages,
     scope,
     activity: (network) => supervisors.get(network)?.activity(),
     journalDepth: journalDepthOf,

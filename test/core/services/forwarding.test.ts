@@ -53,6 +53,7 @@ const setUp = Effect.gen(function* () {
       catalog: new Catalog(),
       sinks: { all: () => [] } as unknown as SinkRegistry,
       plugins: {} as Engine["Service"]["plugins"],
+      messages: {} as Engine["Service"]["messages"],
       scope: yield* Effect.scope,
       journalDepth: () => 0,
       sync: Effect.void,
