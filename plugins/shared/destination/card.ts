@@ -1,0 +1,147 @@
+/* What a destination shows, and how it is made to fit. Its texts are not escaped yet. */
+import { Schema } from "effect"
+import { type Message, Severity } from "../../../core/plugin/index.ts"
+
+export const Card = Schema.Struct({
+  title: Schema.String,
+  severity: Severity,
+  state: Schema.Literals(["active", "resolved", "retracted"]),
+  text: Schema.String,
+  /** Only in an edit: what became of the message. If it is `retracted`, its text is to be struck out. */
+  note: Schema.NullOr(Schema.String),
+  fields: Schema.Array(Schema.Struct({ name: Schema.String, value: Schema.String, url: Schema.NullOr(Schema.String) })),
+  /** The number of fields that were left out. */
+  omitted: Schema.Int,
+  links: Schema.Array(Schema.Struct({ name: Schema.String, url: Schema.String })),
+  /** The network, time and labels. */
+  context: Schema.String,
+})
+export type Card = typeof Card.Type
+
+/** The label of a field's link. Text from a chain is never one, so that it cannot pose as a link. */
+export const VIEW = "view"
+
+const timeText = (ms: number | null): string => {
+  const date = new Date(ms ?? Number.NaN)
+  return Number.isNaN(date.getTime())
+    ? ""
+    : date
+        .toISOString()
+        .replace("T", " ")
+        .replace(/\.\d+Z$/, " UTC")
+}
+
+export const stateOf = ({ retracted, status }: Message): Card["state"] =>
+  retracted ? "retracted" : status === "resolved" ? "resolved" : "active"
+
+export const cardOf = (message: Message): Card => {
+  const { title, severity, text, fields, links, network, time, labels } = message
+  const context = [network, timeText(time), ...Object.entries(labels).map(([name, value]) => `${name}: ${value}`)]
+  const state = stateOf(message)
+  return {
+    title,
+    severity,
+    state,
+    text,
+    note: null,
+    fields,
+    omitted: 0,
+    links,
+    context: context.filter(Boolean).join(" · "),
+  }
+}
+
+const MARKS = { info: "🔵", warning: "🟠", critical: "🔴", resolved: "✅", retracted: "↩️" }
+
+/** The title, after a sign of the state or else the severity. */
+export const headingOf = ({ title, state, severity }: Pick<Card, "title" | "state" | "severity">): string =>
+  `${MARKS[state === "active" ? severity : state]} ${title}`
+
+export const isStruck = ({ state, note }: Card): boolean => state === "retracted" && note !== null
+
+export const countText = (count: number): string => count.toLocaleString("en-US")
+
+/** The last line. It names the severity, for those who cannot tell the signs apart. */
+export const footerOf = ({ omitted, severity, context }: Card): string =>
+  [omitted === 0 ? "" : `${countText(omitted)} more not shown`, severity, context].filter(Boolean).join(" · ")
+
+/** A number, or an address or hash. Longer hex is data, and may be cut. */
+const WHOLE = /0x[\da-f]+|\d+(?:[.,]\d+)*/gi
+const HASH_LENGTH = 66
+
+/** Cuts a text to at most `limit` UTF-16 units and marks the cut. It never cuts through a character or a number. */
+export const shorten = (text: string, limit: number): string => {
+  if (text.length <= limit) return text
+  let end = limit - 1
+  for (const { 0: whole, index } of text.slice(0, limit + HASH_LENGTH).matchAll(WHOLE)) {
+    const isData = /^0x/i.test(whole) && whole.length > HASH_LENGTH
+    if (index < end && index + whole.length > end && !isData) end = index
+  }
+  return `${text.slice(0, end).replace(/[\ud800-\udbff]$/, "")}…`
+}
+
+const MAX_FIELDS = 20
+const MAX_LINKS = 4
+const MAX_URL_LENGTH = 400
+
+/** Encodes what would end a link in some markup. Null if it is not a web address, or too long. */
+const safeUrl = (text: string | null): string | null => {
+  const url = text === null ? null : URL.parse(text)
+  if (url === null || !/^https?:$/.test(url.protocol)) return null
+  const href = url.href.replace(/[()<>|\\`*"' ]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`)
+  return href.length <= MAX_URL_LENGTH ? href : null
+}
+
+/** Each `divisor` leaves less of every text. */
+const shortenCard = (card: Card, divisor: number): Card => {
+  const cut = (text: string, limit: number) => shorten(text, Math.floor(limit / divisor)).toWellFormed()
+  const shown = card.fields.slice(0, MAX_FIELDS)
+  return {
+    ...card,
+    title: cut(card.title, 140),
+    text: cut(card.text, 1_000),
+    note: card.note === null ? null : cut(card.note, 400),
+    fields: shown.map(({ name, value, url }) => ({ name: cut(name, 140), value: cut(value, 400), url: safeUrl(url) })),
+    omitted: card.omitted + card.fields.length - shown.length,
+    links: card.links.slice(0, Math.floor(MAX_LINKS / divisor)).flatMap((link) => {
+      const url = safeUrl(link.url)
+      return url === null ? [] : [{ name: cut(link.name, 40), url }]
+    }),
+    context: cut(card.context, 300),
+  }
+}
+
+const MAX_DIVISOR = 16
+
+/**
+ * Formats as much of a card as `fits` accepts. Texts are shortened before `format` escapes them, and the last fields
+ * are left out first. `format` gets at most 20 fields and 4 links, whose URLs are safe in any markup.
+ */
+export const fitted = <Body>(card: Card, format: (card: Card) => Body, fits: (body: Body) => boolean): Body => {
+  for (let divisor = 1; ; divisor *= 2) {
+    const { fields, omitted, ...rest } = shortenCard(card, divisor)
+    const withFields = (count: number) =>
+      format({ ...rest, fields: fields.slice(0, count), omitted: omitted + fields.length - count })
+    // The first field of a combined message is its most severe match, so shorter texts are better than losing it.
+    for (let count = fields.length; count >= Math.min(1, fields.length); count--) {
+      const body = withFields(count)
+      if (fits(body)) return body
+    }
+    if (divisor === MAX_DIVISOR) return withFields(0)
+  }
+}
+
+/** Breaks up what clients turn into a link, mention or command even in plain text: `evil[.]com`, `[@]everyone`. */
+export const defanged = (text: string): string =>
+  text
+    .replace(/\b\d{1,3}(?:\.\d{1,3}){3}\b/g, (address) => address.replaceAll(".", "[.]"))
+    .replace(/:(?=\/\/)|(?<=\S)[.。](?=\p{L})|[@#](?=[\p{L}\d_])|(?<!\S)\/(?=\w)/gu, "[$&]")
+
+/** A card without markup, except its heading. `escape` is applied to every text, but not to the URLs. */
+export const plainLines = (card: Card, escape: (text: string) => string = defanged): ReadonlyArray<string> => [
+  ...(card.note === null ? [] : [escape(card.note)]),
+  escape(card.text),
+  ...card.fields.map(({ name, value, url }) => `${escape(`${name}: ${value}`)}${url === null ? "" : ` ${url}`}`),
+  ...card.links.map(({ name, url }) => `${escape(name)}: ${url}`),
+  escape(footerOf(card)),
+]

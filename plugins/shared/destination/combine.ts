@@ -1,0 +1,126 @@
+/* Tells many items in one message. */
+import { Array, Order } from "effect"
+import { type DeliveryItem, Severity } from "../../../core/plugin/index.ts"
+import { type Card, cardOf, countText, headingOf, shorten, stateOf } from "./card.ts"
+
+/** The items of a backlog that are about the same match or alert, in order. */
+export type Story = Array.NonEmptyReadonlyArray<DeliveryItem>
+
+/** Whether an item is a retraction or a resolution. */
+export const isCorrection = ({ message }: DeliveryItem): boolean => stateOf(message) !== "active"
+
+/** Joins each correction to the item before it with the same key. A digest stays alone, as one retraction undoes only a part. */
+export const storiesOf = (items: ReadonlyArray<DeliveryItem>): ReadonlyArray<Story> => {
+  const stories: Array<Array.NonEmptyArray<DeliveryItem>> = []
+  const latest = new Map<string, Array<DeliveryItem>>()
+  for (const item of items) {
+    const earlier = isCorrection(item) ? latest.get(item.key) : undefined
+    if (earlier === undefined) stories.push([item])
+    else earlier.push(item)
+    if (earlier === undefined && item.matches.length <= 1) latest.set(item.key, stories.at(-1)!)
+  }
+  return stories
+}
+
+const FIRING_AGAIN = "Firing again, because a reorganisation removed the resolution"
+
+/** Whether an item retracts the resolution of an alert that does not fire again. The alert's own retraction says more. */
+const isAside = ({ message, reopens }: DeliveryItem): boolean =>
+  message.retracted && message.status === "resolved" && reopens === undefined
+
+/** The item that says how a story ends. */
+const endOf = (story: Story): DeliveryItem => story.findLast((item) => !isAside(item)) ?? Array.lastNonEmpty(story)
+
+/** Tells a story as a new message. */
+export const cardOfStory = (story: Story): Card => {
+  const [first] = story
+  const { message, reopens } = endOf(story)
+  if (reopens !== undefined) return { ...cardOf(reopens), text: `${FIRING_AGAIN}: ${reopens.text}` }
+  const card = cardOf(message)
+  // Nobody has seen this alert fire, and a resolution need not say what it was about.
+  if (card.state !== "resolved" || isCorrection(first)) return card
+  return { ...card, text: `${shorten(first.message.text, 250)} → ${card.text}` }
+}
+
+/** What the original message of a story should show now. Null if it stays as it is. */
+export const corrected = (original: Card, story: Story): Card | null => {
+  const end = endOf(story)
+  if (isAside(end)) return null
+  if (end.reopens !== undefined) return { ...original, state: "active", note: FIRING_AGAIN }
+  if (end.message.retracted) return { ...original, state: "retracted", note: "Removed by a reorganisation" }
+  return { ...original, state: "resolved", note: end.message.text }
+}
+
+interface Entry {
+  readonly card: Card
+  readonly monitor: string
+  readonly network: string
+  readonly matches: number
+}
+
+const STATES = ["active", "retracted", "resolved"] as const
+
+/** The most severe first, and then what still holds. */
+const byUrgency = Order.combine(
+  Order.mapInput(Order.Number, ({ card }: Entry) => -Severity.literals.indexOf(card.severity)),
+  Order.mapInput(Order.Number, ({ card }: Entry) => STATES.indexOf(card.state)),
+)
+
+/** Such as "3 matches, 1 resolved". */
+const tally = (entries: ReadonlyArray<Entry>): string =>
+  STATES.flatMap((state) => {
+    const count = entries.reduce((sum, entry) => sum + (entry.card.state === state ? entry.matches : 0), 0)
+    const matches = count === 1 ? "match" : "matches"
+    const words = { active: matches, retracted: `${matches} removed by a reorganisation`, resolved: "resolved" }
+    return count === 0 ? [] : [`${countText(count)} ${words[state]}`]
+  }).join(", ")
+
+/** Leaves room for the count of the other monitors, within the length at which a card's text is cut. */
+const COUNTS_LENGTH = 800
+
+const countsOf = (monitors: ReadonlyArray<Array.NonEmptyArray<Entry>>): string => {
+  const counts: Array<string> = []
+  for (const entries of monitors) {
+    const count = `${shorten(entries[0].card.title, 60)}: ${tally(entries)}`
+    if ([...counts, count].join("; ").length > COUNTS_LENGTH) break
+    counts.push(count)
+  }
+  const others = monitors.slice(counts.length)
+  const rest = `${countText(others.length)} more ${others.length === 1 ? "monitor" : "monitors"}: ${tally(others.flat())}`
+  return [...counts, ...(others.length === 0 ? [] : [rest])].join("; ")
+}
+
+const SHOWN = 10
+
+/** One card for several stories. It counts them by monitor, and has the most urgent ones as fields. */
+export const combined = (stories: ReadonlyArray<Story>): Card => {
+  const entries = Array.sort(
+    stories.map((story): Entry => {
+      const [{ message, matches }] = story
+      const { monitor, network } = message
+      return { card: cardOfStory(story), monitor, network, matches: Math.max(1, matches.length) }
+    }),
+    byUrgency,
+  )
+  const monitors = [...Map.groupBy(entries, ({ monitor }) => monitor).values()].filter(Array.isArrayNonEmpty)
+  // Within a severity the monitors take turns, so that a noisy one does not hide the others.
+  const shown = monitors
+    .flatMap((own) => own.slice(0, SHOWN).map((entry, turn) => ({ entry, turn })))
+    .toSorted((a, b) => byUrgency(a.entry, b.entry) || a.turn - b.turn)
+    .slice(0, SHOWN)
+  return {
+    title: tally(entries),
+    severity: entries[0]!.card.severity,
+    state: STATES.find((state) => entries.some(({ card }) => card.state === state))!,
+    text: countsOf(monitors),
+    note: null,
+    fields: shown.map(({ entry: { card } }) => ({
+      name: headingOf(card),
+      value: card.text,
+      url: card.links[0]?.url ?? null,
+    })),
+    omitted: entries.length - shown.length,
+    links: [],
+    context: Array.dedupe(monitors.map(([{ network }]) => network)).join(", "),
+  }
+}

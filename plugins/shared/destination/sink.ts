@@ -1,0 +1,169 @@
+/* Makes a sink of a service's calls: decides what is posted, edited, replied to and combined. */
+import { Array, Clock, Effect, type Schema } from "effect"
+import type { Delivery, DeliveryError, DeliveryItem, Json, Sink, SinkCheck } from "../../../core/plugin/index.ts"
+import { Permanent } from "../../../core/plugin/index.ts"
+import { type Card, cardOf } from "./card.ts"
+import { cardOfStory, combined, corrected, isCorrection, storiesOf, type Story } from "./combine.ts"
+import { MAX_WAIT_MS, type Rate } from "./rate.ts"
+import { type Original, receiptsOf } from "./receipt.ts"
+
+export interface Post<Id> {
+  readonly card: Card
+  /** Set after the service has refused the formatted card. */
+  readonly plain: boolean
+  /** The message that this one corrects, to be replied to. */
+  readonly parent: Id | null
+}
+
+/** A service's calls. Each runs within `rate.spend`, and fails with `Permanent` or `TooLarge` if that message is refused. */
+export interface Channel<Id extends Json> {
+  readonly rate: Rate
+  /** Where messages go. After it changes, earlier messages are no longer edited or replied to. */
+  readonly address: string
+  /** What identifies a posted message. */
+  readonly id: Schema.Decoder<Id>
+  /** Returns null if the service gives no id. */
+  readonly post: (post: Post<Id>) => Effect.Effect<Id | null, DeliveryError>
+  readonly edit?: (id: Id, card: Card, plain: boolean) => Effect.Effect<void, DeliveryError>
+  readonly check: Effect.Effect<SinkCheck>
+}
+
+/** A backlog goes out one by one if the rate allows that within this time. */
+const SOON_MS = 5_000
+/** How long corrections may take for their edits and separate replies. */
+const CORRECTING_MS = MAX_WAIT_MS
+/** Lets the rest of a block join the next message. */
+const AFTER_COMBINED_MS = 1_000
+const TIMEOUT_MS = CORRECTING_MS + 25_000
+
+/** The items of a delivery. Only a caller other than the runtime can leave them out. */
+export const itemsOf = ({ items }: Delivery): Effect.Effect<ReadonlyArray<DeliveryItem>, DeliveryError> =>
+  items ?? Effect.fail(new Permanent({ reason: "the delivery has no items, and a destination sends nothing else" }))
+
+const isRefusal = (failure: DeliveryError): boolean =>
+  failure._tag === "TooLarge" || (failure._tag === "Permanent" && failure.gone !== true)
+
+export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
+  const { rate } = channel
+  const receipts = receiptsOf(channel.address, channel.id)
+  const originalOf = (item: DeliveryItem) => (isCorrection(item) ? receipts.read(item.receipt) : null)
+  const isEditable = (original: Original<Id> | null) => original?.card !== undefined && channel.edit !== undefined
+  /** The notes of the edits since the last post, by message. A retry goes on where the failed attempt stopped. */
+  const edited = new Map<string, string | null>()
+
+  /** Returns false if the service refuses, as for a message that is deleted or too old. */
+  const edit = (id: Id, card: Card) =>
+    channel.edit!(id, card, false).pipe(
+      Effect.catchIf(
+        (failure) => failure._tag === "TooLarge",
+        () => channel.edit!(id, card, true),
+      ),
+      Effect.map(() => edited.set(JSON.stringify(id), card.note)),
+      Effect.as(true),
+      Effect.catchIf(isRefusal, ({ reason }) =>
+        Effect.as(Effect.logInfo(`a message was not edited: ${reason}`), false),
+      ),
+    )
+
+  /** Edits as many originals as leave time for a post, the critical ones first. Returns those that are up to date. */
+  const editAll = Effect.fnUntraced(function* (told: ReadonlyArray<Told<Id>>, withinMs: number) {
+    const deadline = (yield* Clock.currentTimeMillis) + withinMs
+    const done = new Set<Id>()
+    const isCritical = ({ original }: Told<Id>) => Number(original?.card?.severity === "critical")
+    for (const { story, original } of told.toSorted((a, b) => isCritical(b) - isCritical(a))) {
+      if (original === null || !isEditable(original)) continue
+      const card = corrected(original.card!, story)
+      if (card === null || edited.get(JSON.stringify(original.id)) === card.note) done.add(original.id)
+      else if ((yield* Clock.currentTimeMillis) + rate.waitFor(2) > deadline) break
+      else if (yield* edit(original.id, card)) done.add(original.id)
+    }
+    return done
+  })
+
+  const post = (card: Card, parent: Id | null) =>
+    channel.post({ card, plain: false, parent }).pipe(
+      Effect.catchIf(isRefusal, ({ reason }) =>
+        Effect.andThen(
+          Effect.logWarning(`a message is sent as plain text: ${reason}`),
+          channel.post({ card, plain: true, parent: null }),
+        ),
+      ),
+      Effect.tap(() => Effect.sync(() => edited.clear())),
+    )
+
+  /** Posts exactly one message, and does so last. Edits can be repeated, so a failure leaves nothing half done. */
+  const send = Effect.fnUntraced(function* (items: ReadonlyArray<DeliveryItem>, editingMs: number) {
+    const stories = storiesOf(items)
+    if (stories.length === 0) return
+    const told = stories.map((story): Told<Id> => ({ story, original: originalOf(story[0]) }))
+    const upToDate = yield* editAll(told, editingMs)
+    // An original that could not be edited may be gone.
+    const parents = told.map(({ original }) =>
+      original !== null && (!isEditable(original) || upToDate.has(original.id)) ? original.id : null,
+    )
+    const parent = new Set(parents.map((id) => JSON.stringify(id))).size === 1 ? parents[0]! : null
+    const isSingle = stories.length === 1
+    const card = isSingle ? cardOfStory(stories[0]!) : combined(stories)
+    const isShort = isSingle && parent !== null && upToDate.has(parent)
+    const id = yield* post(isShort ? { ...card, fields: [] } : card, parent)
+    if (!isSingle) rate.pause(AFTER_COMBINED_MS)
+    if (id === null) return
+    for (const [i, story] of stories.entries()) {
+      const [first] = story
+      const last = Array.lastNonEmpty(story)
+      // Later corrections go to this message, unless an earlier one is still there for them.
+      if (isCorrection(first) && (last.reopens === undefined || parents[i] !== null)) continue
+      const isOwn = isSingle && first.matches.length <= 1
+      yield* last.keep(receipts.write(isOwn ? { id, card: cardOf(last.reopens ?? first.message) } : { id }))
+    }
+  })
+
+  /** Deliveries of one kind can share a message without losing their place in a thread. */
+  const kindOf = (original: Original<Id> | null): string =>
+    original === null ? "new" : isEditable(original) ? "edit" : JSON.stringify(original.id)
+
+  const deliverMany: Sink["deliverMany"] = Effect.fnUntraced(function* (backlog) {
+    const deliveries: Array<ReadonlyArray<DeliveryItem>> = []
+    for (const { delivery } of backlog) {
+      const items = yield* deliveries.length === 0
+        ? itemsOf(delivery)
+        : Effect.orElseSucceed(itemsOf(delivery), () => null)
+      if (items === null) break
+      deliveries.push(items)
+    }
+    const kinds = deliveries.map(([item]) => kindOf(item === undefined ? null : originalOf(item)))
+    const isUrgent = deliveries.flat().some((item) => !isCorrection(item) && item.message.severity === "critical")
+    const withinMs = isUrgent && kinds.length > 1 ? SOON_MS : CORRECTING_MS
+    const count = shareOf(kinds, rate, withinMs)
+    yield* send(deliveries.slice(0, count).flat(), count === 1 ? CORRECTING_MS : withinMs)
+    return count
+  })
+
+  return {
+    timeoutMs: TIMEOUT_MS,
+    ready: rate.ready,
+    check: channel.check,
+    deliver: (_, delivery) => Effect.flatMap(itemsOf(delivery), (items) => send(items, CORRECTING_MS)),
+    deliverMany,
+  }
+}
+
+interface Told<Id> {
+  readonly story: Story
+  readonly original: Original<Id> | null
+}
+
+const isReply = (kind: string) => kind !== "new" && kind !== "edit"
+
+/** How many deliveries the next message takes: one, the first run of a kind, or all, as the rate allows. */
+const shareOf = (kinds: ReadonlyArray<string>, rate: Rate, withinMs: number): number => {
+  const edits = kinds.filter((kind) => kind === "edit").length
+  const runs = kinds.filter((kind, i) => kind !== kinds[i - 1])
+  const replies = runs.filter(isReply)
+  // Separate runs would give a combined message several replies.
+  if (new Set(replies).size < replies.length) return kinds.length
+  const posts = replies.length + kinds.filter((kind) => !isReply(kind)).length
+  if (!isReply(kinds[0]!) && rate.waitFor(posts + edits) <= SOON_MS) return 1
+  const next = kinds.findIndex((kind) => kind !== kinds[0])
+  return next !== -1 && rate.waitFor(runs.length + edits) <= withinMs ? next : kinds.length
+}
