@@ -2,9 +2,12 @@ import type { Result } from "effect"
 import { Lists } from "../lists/lists.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { Problem } from "../model/problem.ts"
-import type { NetworkDefinition } from "../model/resource.ts"
+import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
+import { endOf, type SilenceDefinition } from "../model/routing.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import type { Stored, StoredMonitor } from "../storage/stored.ts"
+import { MatchIndex } from "./match-index.ts"
+import { makeRoutes, makeSilences, type Rule, type Silence } from "./routing.ts"
 
 /** A monitor with its compiled form, or why it does not compile with the plugins of this process. */
 export interface MonitorEntry {
@@ -18,18 +21,28 @@ export interface MonitorEntry {
   error: string | null
 }
 
+const NONE: ReadonlyArray<string> = []
+
 /**
- * This process's copy of the stored networks and monitors. One writer at a time updates it, after storing the change.
+ * This process's copy of the stored resources. One writer at a time updates it, after storing the change.
  * Pipelines read it for every batch. Sinks are in the sink registry.
  */
 export class Catalog {
   readonly networks = new Map<string, Stored<NetworkDefinition>>()
   readonly monitors = new Map<string, MonitorEntry>()
   readonly lists = new Lists()
+  readonly routes = makeRoutes()
+  readonly silences = makeSilences()
   /** Networks that drain before they are removed. */
   readonly deleting = new Set<string>()
   /** Networks that are being rechecked. Pruning skips them, because their rows show what was delivered. */
   readonly rechecking = new Set<string>()
+  /** Asked each time, because a sink's module or its plugin may change. */
+  readonly isDestination: (sink: string) => boolean
+
+  constructor(isDestination: (sink: string) => boolean) {
+    this.isDestination = isDestination
+  }
 
   monitorsOf(network: string): ReadonlyArray<MonitorEntry> {
     return [...this.monitors.values()].filter(({ stored }) => stored.definition.network === network)
@@ -39,16 +52,59 @@ export class Catalog {
     return this.monitorsOf(network).filter(({ stored }) => stored.definition.enabled)
   }
 
-  /** The networks whose monitors name a sink. */
+  /** The networks whose monitors reach a sink. */
   networksOfSink(sink: string): ReadonlyArray<string> {
     return [...this.monitors.values()]
-      .filter(({ stored: { definition } }) => definition.sinks.includes(sink))
+      .filter(({ stored: { definition } }) => this.effectiveSinks(definition).includes(sink))
       .map(({ stored: { definition } }) => definition.network)
+  }
+
+  /** The networks of the monitors that any of these routes or silences selects. */
+  networksOfRules(rules: ReadonlyArray<Rule>): ReadonlyArray<string> {
+    if (rules.length === 0) return []
+    const index = new MatchIndex(rules, () => true)
+    const networks = new Set<string>()
+    for (const { stored } of this.monitors.values()) {
+      const { network } = stored.definition
+      if (!networks.has(network) && index.selecting(stored.definition).length > 0) networks.add(network)
+    }
+    return [...networks]
+  }
+
+  /** A monitor's own sinks and those of its routes, each once. It is the same array until it or a route changes. */
+  effectiveSinks(monitor: MonitorDefinition): ReadonlyArray<string> {
+    return this.routes.all.size === 0 ? (monitor.sinks ?? NONE) : this.routes.of(monitor)
   }
 
   /** The sinks that a monitor's matches go to now; null if it is gone, disabled or moved to another network. */
   sinksOf(network: string, monitor: string): ReadonlyArray<string> | null {
     const definition = this.monitors.get(monitor)?.stored.definition
-    return definition === undefined || !definition.enabled || definition.network !== network ? null : definition.sinks
+    const isLive = definition !== undefined && definition.enabled && definition.network === network
+    return isLive ? this.effectiveSinks(definition) : null
+  }
+
+  /** Of the silences that hold for a monitor and a sink at a time in ms, the one that ends last. */
+  silenceOf(monitor: MonitorDefinition, sink: string, now: number): Silence | undefined {
+    if (this.silences.all.size === 0) return undefined
+    const silence = this.silences.of(monitor).find(({ sinks }) => sinks?.has(sink) ?? true)
+    return silence !== undefined && silence.end > now && this.isDestination(sink) ? silence : undefined
+  }
+
+  /** Those of a monitor's sinks that are silenced at a time in ms. */
+  silencedSinks(monitor: string, now: number): ReadonlyArray<string> {
+    const definition = this.silences.all.size === 0 ? undefined : this.monitors.get(monitor)?.stored.definition
+    if (definition === undefined) return NONE
+    return this.effectiveSinks(definition).filter((sink) => this.silenceOf(definition, sink, now) !== undefined)
+  }
+
+  /** The silences that have not expired at a time in ms. */
+  silencesAt(now: number): ReadonlyArray<Stored<SilenceDefinition>> {
+    return [...this.silences.all.values()].filter(({ definition }) => endOf(definition) > now)
+  }
+
+  /** The first time after `now` at which a silence ends, in ms; null if there is none. */
+  nextSilenceEnd(now: number): number | null {
+    const ends = this.silencesAt(now).map(({ definition }) => endOf(definition))
+    return ends.length === 0 ? null : ends.reduce((a, b) => Math.min(a, b))
   }
 }

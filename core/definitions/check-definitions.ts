@@ -1,29 +1,27 @@
-import { Effect, Predicate, Result, Schema } from "effect"
+import { Clock, Effect, Predicate, Result } from "effect"
 import { actionsProblems } from "../actions/sink.ts"
 import { MonitorLists } from "../lists/monitor-lists.ts"
 import { revisionOf } from "../model/canonical.ts"
 import { firstProblems, type Problem, problemsText } from "../model/problem.ts"
-import { MonitorDefinition, NetworkDefinition, ResourceId, SinkDefinition } from "../model/resource.ts"
+import { MonitorDefinition, NetworkDefinition, type ResourceKind, SinkDefinition } from "../model/resource.ts"
+import type { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import type { Egress } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { ListChange } from "../storage/operations/lists.ts"
 import type { Storage } from "../storage/storage.ts"
-import type { ResourceKind, Stored, StoredMonitor } from "../storage/stored.ts"
+import type { Stored, StoredMonitor } from "../storage/stored.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import { checkConfig } from "./check-config.ts"
 import { checkLists, type Locate } from "./check-lists.ts"
+import { checkRoute, checkSilence, type FutureSinks, namedSinkProblems } from "./check-rules.ts"
 import { compileMonitor, matchRevisionOf, type MonitorParts, monitorProblems } from "./compile-monitor.ts"
 import { decodeDefinition } from "./decode-definition.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 
 /** Definitions as they were written: JSON in camelCase. */
-export interface DefinitionSet {
-  readonly networks: ReadonlyArray<unknown>
-  readonly monitors: ReadonlyArray<unknown>
-  readonly sinks: ReadonlyArray<unknown>
-  readonly lists?: ReadonlyArray<unknown>
+export interface DefinitionSet extends Partial<Readonly<Record<`${ResourceKind}s`, ReadonlyArray<unknown>>>> {
   /** For the warnings about each of `lists`. */
   readonly listLocators?: ReadonlyArray<Locate>
 }
@@ -34,6 +32,9 @@ export interface CheckedSet {
   readonly monitors: ReadonlyArray<MonitorEntry>
   readonly sinks: ReadonlyArray<Stored<SinkDefinition>>
   readonly lists: ReadonlyArray<ListChange>
+  readonly routes: ReadonlyArray<Stored<RouteDefinition>>
+  /** Unless the check was strict, some may have expired. */
+  readonly silences: ReadonlyArray<Stored<SilenceDefinition>>
 }
 
 /** Why one definition was refused. */
@@ -125,31 +126,15 @@ const partsOf = (input: unknown, { selector, predicate = null }: Partial<Monitor
   return { selector: selector ?? null, predicate, gate: typeof gate === "object" && gate !== null ? { ...gate } : null }
 }
 
-const isId = Schema.is(ResourceId)
-
-/** The sinks that a monitor lists, including invalid ids. */
-const sinksNamed = (input: unknown, fields: Partial<MonitorDefinition>): ReadonlyArray<unknown> => {
-  const written = fields.sinks ?? fieldOf(input, "sinks")
-  return Array.isArray(written) ? written : []
-}
-
 /** Checks a monitor against the networks and sinks as they will be. */
 const checkMonitor = (
   { catalog, plugins, isStrict }: CheckContext,
   moduleOf: (network: string) => string | null | undefined,
-  hasSink: (sink: string) => boolean,
+  sinks: FutureSinks,
   input: unknown,
 ): Result.Result<MonitorEntry, ReadonlyArray<Problem>> => {
   const { definition, fields, problems: wrong } = decodeDefinition(MonitorDefinition, input)
-  const problems: Array<Problem> = [...wrong]
-  const named = new Set<string>()
-  sinksNamed(input, fields).forEach((sink, i) => {
-    const path = `sinks.${i}`
-    if (!isId(sink)) return
-    if (!hasSink(sink)) problems.push({ path, message: `there is no sink "${sink}"` })
-    if (named.has(sink)) problems.push({ path, message: `"${sink}" is named twice` })
-    named.add(sink)
-  })
+  const problems: Array<Problem> = [...wrong, ...namedSinkProblems(input, sinks)]
   const { network } = fields
   const module = network === undefined ? null : moduleOf(network)
   const plugin = typeof module === "string" ? plugins.source(module) : undefined
@@ -193,18 +178,18 @@ const checkMonitor = (
  */
 export const checkDefinitions = Effect.fnUntraced(function* (
   { catalog, sinks: registry }: CurrentDefinitions,
-  set: DefinitionSet,
+  given: DefinitionSet,
   { isStrict }: { readonly isStrict: boolean },
 ): Effect.fn.Return<
   Result.Result<CheckedSet, ReadonlyArray<DefinitionProblems>>,
   StorageError,
   Storage | Plugins | Egress | Secrets
 > {
+  const set = { networks: [], monitors: [], sinks: [], lists: [], routes: [], silences: [], listLocators: [], ...given }
   const context: CheckContext = { catalog, sinks: registry, plugins: yield* Plugins, isStrict }
   const refused: Array<DefinitionProblems> = []
   const networks: Array<Stored<NetworkDefinition>> = []
   const sinks: Array<Stored<SinkDefinition>> = []
-  const monitors: Array<MonitorEntry> = []
   /** The ids of refused definitions. A monitor that refers to one gets no additional problem. */
   const brokenNetworks = new Map<unknown, string | null>()
   const brokenSinks = new Set<unknown>()
@@ -225,17 +210,30 @@ export const checkDefinitions = Effect.fnUntraced(function* (
     }
   }
   const modules = new Map(networks.map(({ definition }) => [definition.id, definition.module]))
-  const sinkIds = new Set(sinks.map(({ definition }) => definition.id))
+  const sinkModules = new Map(sinks.map(({ definition }) => [definition.id, definition.module]))
   const moduleOf = (id: string) =>
     modules.get(id) ?? (brokenNetworks.has(id) ? brokenNetworks.get(id) : storedModuleOf(context, id))
-  const hasSink = (id: string) => sinkIds.has(id) || context.sinks.get(id) !== undefined || brokenSinks.has(id)
-  for (const [index, input] of set.monitors.entries()) {
-    const checked = checkMonitor(context, moduleOf, hasSink, input)
-    if (Result.isSuccess(checked)) monitors.push(checked.success)
-    else refused.push({ kind: "monitor", index, problems: checked.failure })
+  const futureSinks: FutureSinks = {
+    has: (id) => sinkModules.has(id) || registry.get(id) !== undefined || brokenSinks.has(id),
+    isDestination: (id) => {
+      const module = sinkModules.get(id)
+      if (module === undefined) return brokenSinks.has(id) || catalog.isDestination(id)
+      return context.plugins.sink(module)?.destination === true
+    },
   }
+  const checkEach = <A>(kind: ResourceKind, check: (input: unknown) => Result.Result<A, ReadonlyArray<Problem>>) =>
+    set[`${kind}s`].flatMap((input, index) => {
+      const checked = check(input)
+      if (Result.isSuccess(checked)) return [checked.success]
+      refused.push({ kind, index, problems: checked.failure })
+      return []
+    })
+  const now = yield* Clock.currentTimeMillis
+  const monitors = checkEach("monitor", (input) => checkMonitor(context, moduleOf, futureSinks, input))
+  const routes = checkEach("route", (input) => checkRoute(input, futureSinks))
+  const silences = checkEach("silence", (input) => checkSilence(input, futureSinks, { now, isStrict }))
   const ids = new Map(set.monitors.map((input, index) => [fieldOf(input, "id"), index]))
-  const lists = yield* checkLists(context, set.lists ?? [], monitors, set.listLocators ?? [])
+  const lists = yield* checkLists(context, set.lists, monitors, set.listLocators)
   for (const [index, problems] of lists.ofLists) refused.push({ kind: "list", index, problems })
   for (const [id, problems] of lists.ofMonitors) refused.push({ kind: "monitor", index: ids.get(id)!, problems })
   for (const [index, input] of set.networks.entries()) {
@@ -250,7 +248,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
     refused.push({ kind: "network", index, problems: [...before, ...problems] })
   }
   if (refused.length > 0) return Result.fail(refused.map((one) => ({ ...one, problems: firstProblems(one.problems) })))
-  return Result.succeed({ networks, monitors, sinks, lists: lists.changes })
+  return Result.succeed({ networks, monitors, sinks, lists: lists.changes, routes, silences })
 })
 
 const storedModuleOf = ({ catalog }: CheckContext, id: string): string | undefined =>

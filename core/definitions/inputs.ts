@@ -1,5 +1,6 @@
 import type { Effect } from "effect"
 import type { ListDefinition, MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
+import type { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import type { HostSink } from "./host-sink.ts"
 
 /**
@@ -34,6 +35,9 @@ type Inferring<S> = S extends never ? ReadonlyArray<S> : never
 export interface ResourceInputs<S = never> {
   readonly networks?: ReadonlyArray<Widened<typeof NetworkDefinition.Encoded> | Untyped>
   readonly monitors?: ReadonlyArray<Widened<typeof MonitorDefinition.Encoded> | Untyped>
+  readonly routes?: ReadonlyArray<Widened<typeof RouteDefinition.Encoded> | Untyped>
+  /** One that has expired is ignored. */
+  readonly silences?: ReadonlyArray<Widened<typeof SilenceDefinition.Encoded> | Untyped>
   /** Applied like seeds: only values that differ from the last start are added or removed. */
   readonly lists?: ReadonlyArray<ListDefinition>
   readonly sinks?: ReadonlyArray<PluginSink | FunctionSink<NoInfer<SinkServices<S>>> | Untyped> | Inferring<S>

@@ -62,12 +62,12 @@ export const syncResources = Effect.fnUntraced(function* (
     if (sinks.handle(id).paused !== sink.paused) otherSinks.add(id)
     pauses.sync(id, sink.paused)
   }
+  const rules = [...catalog.routes.replace(stored.routes), ...catalog.silences.replace(stored.silences)]
   const left = new Map(catalog.monitors)
   for (const monitor of stored.monitors) {
-    const { id, network, sinks: named } = monitor.definition
+    const { id, network } = monitor.definition
     const before = left.get(id)
     left.delete(id)
-    if (named.some((sink) => otherSinks.has(sink))) concerned.add(network)
     if (before?.stored.revision === monitor.revision && !otherModule.has(network)) continue
     const entry = monitorEntry(catalog, plugins, monitor)
     // Keep the compiled monitor if it matches the same events, because batches in flight use it.
@@ -88,6 +88,11 @@ export const syncResources = Effect.fnUntraced(function* (
     catalog.monitors.delete(id)
     concerned.add(monitor.definition.network)
   }
+  for (const { stored: monitor } of otherSinks.size === 0 ? [] : catalog.monitors.values()) {
+    const { definition } = monitor
+    if (catalog.effectiveSinks(definition).some((sink) => otherSinks.has(sink))) concerned.add(definition.network)
+  }
+  for (const network of catalog.networksOfRules(rules)) concerned.add(network)
   const kept = {
     sinks: new Set(stored.sinks.map(({ definition }) => definition.id)),
     networks: new Set(stored.networks.map(({ definition }) => definition.id)),

@@ -1,6 +1,7 @@
 import type { Cursor } from "../model/cursor.ts"
 import type { JsonObject } from "../model/fields.ts"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
+import type { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import type { Match } from "../model/sink-event.ts"
 
 export type NetworkState = "STARTING" | "RUNNING" | "DRAINING" | "INVALIDATING" | "PAUSED" | "FAILED" | "STANDBY"
@@ -33,6 +34,10 @@ export interface CheckpointView {
 
 export interface MonitorView extends MonitorDefinition {
   readonly selector: JsonObject
+  /** Its own. Empty if the definition has none. */
+  readonly sinks: ReadonlyArray<string>
+  /** Its own and those of its routes. */
+  readonly effectiveSinks: ReadonlyArray<string>
   readonly revision: string
   readonly effectiveFrom: Cursor | null
   readonly error: string | null
@@ -46,6 +51,16 @@ export interface SinkView extends SinkDefinition {
   readonly state: SinkState
   readonly error: string | null
 }
+
+/** What a route or a silence shows besides its definition. */
+export interface RuleStatus {
+  readonly revision: string
+  /** Why it may not do what was meant. */
+  readonly warning: string | null
+}
+
+export interface RouteView extends RouteDefinition, RuleStatus {}
+export interface SilenceView extends SilenceDefinition, RuleStatus {}
 
 /** A match with its cursor and time, as returned by queries and `testMonitor`. */
 export interface MatchView extends Match {

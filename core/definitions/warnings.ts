@@ -1,12 +1,14 @@
-import { Effect, Result } from "effect"
+import { Clock, Effect, Result } from "effect"
 import { problemText } from "../model/problem.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
+import { endOf } from "../model/routing.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { SourcePlugin } from "../plugin/source.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import type { CheckedSet } from "./check-definitions.ts"
 import { errorsWithoutWaits, joined } from "./monitor-errors.ts"
+import { ruleWarnings, silenceWarnings, unroutedWarning } from "./rule-warnings.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 
 /** What a definition is judged against. */
@@ -24,11 +26,15 @@ const sinkWarnings = (sinks: SinkRegistry, id: string): ReadonlyArray<string> =>
 const makesDigests = ({ gate, enabled }: MonitorDefinition): boolean => enabled && gate?.type === "threshold"
 
 /** For a sink that cannot send digests correctly, but will get them from its `aggregate` or from these monitors. */
-const digestWarning = (sinks: SinkRegistry, id: string, monitors: () => ReadonlyArray<MonitorDefinition>) => {
+const digestWarning = (
+  { catalog, sinks }: Surroundings,
+  id: string,
+  monitors: () => ReadonlyArray<MonitorDefinition>,
+) => {
   const sink = sinks.get(id)?.definition
   const problem = sink && sinks.handle(id).runtime?.sink.noDigests
   if (sink === undefined || problem === undefined) return []
-  const gated = monitors().filter((monitor) => makesDigests(monitor) && monitor.sinks.includes(id))
+  const gated = monitors().filter((monitor) => makesDigests(monitor) && catalog.effectiveSinks(monitor).includes(id))
   const causes = [
     ...(sink.aggregate === null ? [] : ["it aggregates"]),
     ...gated.map((monitor) => `monitor ${monitor.id} has a gate`),
@@ -63,26 +69,30 @@ const monitorWarnings = (around: Surroundings, { stored, active }: MonitorEntry)
     ...selectorWarnings(around, stored.definition.network, active.success.selector),
     ...(predicate?.warnings ?? []).map((text) => `predicate: ${text}`),
     ...(gate?.warnings ?? []),
+    ...unroutedWarning(around.catalog, stored.definition),
   ]
 }
 
 /** A monitor's `warning`. */
-export const warningOf = (around: Surroundings, entry: MonitorEntry): string | null => {
+export const warningOf = (around: Surroundings, entry: MonitorEntry, now: number): string | null => {
   const { definition } = entry.stored
-  const withDigests = makesDigests(definition) ? definition.sinks : []
+  const withDigests = makesDigests(definition) ? around.catalog.effectiveSinks(definition) : []
   return joined([
+    ...silenceWarnings(around.catalog, definition, now),
     ...(Result.getOrUndefined(entry.active)?.compiled.findings.problems("warning") ?? []),
     ...monitorWarnings(around, entry),
-    ...withDigests.flatMap((id) => digestWarning(around.sinks, id, () => [definition])),
+    ...withDigests.flatMap((id) => digestWarning(around, id, () => [definition])),
   ])
 }
 
 /** Logs the probable mistakes in a set of definitions that was just saved, or else in all definitions. */
 export const logWarnings = Effect.fnUntraced(function* (
   around: Surroundings,
-  set: Pick<CheckedSet, "sinks" | "monitors"> = {
+  set: Pick<CheckedSet, "sinks" | "monitors"> & Partial<Pick<CheckedSet, "routes" | "silences">> = {
     sinks: around.sinks.all(),
     monitors: [...around.catalog.monitors.values()],
+    routes: [...around.catalog.routes.all.values()],
+    silences: [...around.catalog.silences.all.values()],
   },
 ) {
   const { catalog, sinks } = around
@@ -94,8 +104,17 @@ export const logWarnings = Effect.fnUntraced(function* (
     if (Result.isFailure(entry.active))
       yield* Effect.logError(`monitor ${id} does not run: ${joined(errorsWithoutWaits(entry))}`)
   }
+  const now = yield* Clock.currentTimeMillis
+  const routes = (set.routes ?? []).map(({ definition }) => definition)
+  const silences = (set.silences ?? []).map(({ definition }) => definition).filter((silence) => endOf(silence) > now)
+  const rules = [...routes, ...silences]
+  for (const [i, texts] of ruleWarnings(catalog, rules).entries()) {
+    const kind = i < routes.length ? "route" : "silence"
+    for (const text of texts) yield* Effect.logWarning(`${kind} ${rules[i]!.id}: ${text}`)
+  }
   const monitors = () => [...catalog.monitors.values()].map(({ stored }) => stored.definition)
-  for (const id of new Set([...ids, ...set.monitors.flatMap(({ stored }) => stored.definition.sinks)])) {
-    for (const text of digestWarning(sinks, id, monitors)) yield* Effect.logWarning(text)
+  const reached = set.monitors.flatMap(({ stored }) => catalog.effectiveSinks(stored.definition))
+  for (const id of new Set([...ids, ...reached, ...routes.flatMap((route) => route.sinks)])) {
+    for (const text of digestWarning(around, id, monitors)) yield* Effect.logWarning(text)
   }
 })

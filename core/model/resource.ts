@@ -8,6 +8,10 @@ export const ResourceId = Schema.String.check(
   }),
 )
 
+/** Every kind of resource. Its plural names its seed folder, and its key in a set of definitions. */
+export const RESOURCE_KINDS = ["network", "monitor", "sink", "list", "route", "silence"] as const
+export type ResourceKind = (typeof RESOURCE_KINDS)[number]
+
 /** The most bytes of a definition as JSON, and of a seed file. */
 export const MAX_DEFINITION_BYTES = 64 * 2 ** 20
 /** The same for lists. A million addresses take 43 MB. */
@@ -37,7 +41,8 @@ export const MonitorDefinition = Schema.Struct({
   selector: PluginJson,
   predicate: Schema.NullOr(Schema.String).pipe(orElse<string | null>(null)),
   gate: Schema.NullOr(Gate).pipe(orElse<typeof Gate.Encoded | null>(null)),
-  sinks: Schema.Array(ResourceId),
+  /** Routes add to them. An empty list also says that the monitor needs none. */
+  sinks: Schema.optionalKey(Schema.Array(ResourceId)),
   enabled: Schema.Boolean.pipe(orElse(true)),
   /** This and the next keys only change messages. They have no defaults, which would change every stored revision. */
   title: Schema.optionalKey(Schema.String),

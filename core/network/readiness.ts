@@ -21,7 +21,7 @@ export const readinessOf = (catalog: Catalog, sinks: SinkRegistry, network: stri
   if (broken.length > 0) return { _tag: "Broken", reason: broken.join("; ") }
   if (monitors.length === 0) return { _tag: "Waiting", reason: "waits for an enabled monitor", idle: true }
   const without: Array<string> = []
-  for (const sink of new Set(monitors.flatMap(({ stored }) => stored.definition.sinks))) {
+  for (const sink of new Set(monitors.flatMap(({ stored }) => catalog.effectiveSinks(stored.definition)))) {
     const { error, paused, isDurable } = sinks.handle(sink)
     if (error === null) continue
     if (paused === null && !isDurable) {

@@ -190,11 +190,11 @@ const start = Effect.fnUntraced(function* <S>(
 ) {
   const engine = yield* Engine
   const storage = yield* Storage
-  const { networks = [], monitors = [], sinks = [], lists = [] } = options.resources ?? {}
+  const { networks = [], monitors = [], sinks = [], lists = [], routes = [], silences = [] } = options.resources ?? {}
   const subscribed = subscriptions(options.actions ?? [])
   const builtIn = subscribed === undefined ? [] : [actionsDefinition]
   const described = sinks.map((sink) => (isHostSink(sink) ? hostDefinition(sink) : sink))
-  const set = { networks, lists, monitors, sinks: [...described, ...builtIn] }
+  const set = { networks, lists, monitors, routes, silences, sinks: [...described, ...builtIn] }
   yield* engine.exclusively(
     Effect.gen(function* () {
       const conflicts = builtIn.flatMap(({ id }) => idConflicts(engine.sinks.get(id)?.definition))
@@ -215,7 +215,10 @@ const start = Effect.fnUntraced(function* <S>(
   )
   if (options.seeds !== undefined) yield* (yield* Seeds).apply(options.seeds)
   if (subscribed !== undefined) {
-    yield* warnOfUnreachableActions(subscribed, (id) => engine.catalog.monitors.get(id)?.stored.definition.sinks)
+    yield* warnOfUnreachableActions(subscribed, (id) => {
+      const monitor = engine.catalog.monitors.get(id)?.stored.definition
+      return monitor && engine.catalog.effectiveSinks(monitor)
+    })
   }
   yield* options.startAfter === undefined
     ? engine.exclusively(engine.start)

@@ -10,6 +10,8 @@ import type { Stopped, Supervisors } from "../network/supervisors.ts"
 
 type Fault = Conflict | NotOwner | StaleResources | StorageError
 
+export type RuleIds = Pick<ResourceChanges, "deleteRoutes" | "deleteSilences">
+
 /** The preconditions for deleting a network. */
 export interface NetworkCheck {
   readonly exists: Effect.Effect<unknown, NotFound>
@@ -23,6 +25,8 @@ export interface Deletions {
   readonly deleteMonitor: (id: string, discard: boolean) => Effect.Effect<void, Fault>
   /** Call it within `exclusively`. */
   readonly deleteSink: (id: string, discard: boolean) => Effect.Effect<void, Fault>
+  /** Deletes routes or silences. Call it within `exclusively`. */
+  readonly deleteRules: (ids: RuleIds) => Effect.Effect<void, StaleResources | StorageError>
   /** Drains the network and deletes it with all its rows. Do not call it within `exclusively`. */
   readonly deleteNetwork: (
     id: string,
@@ -138,6 +142,12 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
     yield* sinks.remove(id)
   })
 
+  const deleteRules = Effect.fnUntraced(function* (ids: RuleIds) {
+    yield* change(ids)
+    const rules = [...catalog.routes.change([], ids.deleteRoutes), ...catalog.silences.change([], ids.deleteSilences)]
+    yield* refresh(catalog.networksOfRules(rules))
+  })
+
   /** The checkpoint with its hash, if one is stored, in the form that a source's `start` takes. */
   const lastCheckpoint = Effect.fnUntraced(function* (network: string) {
     const cursor = (yield* storage.pipeline(network))?.checkpoint ?? null
@@ -183,5 +193,5 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
     )
   }
 
-  return { deleteMonitor, deleteSink, deleteNetwork }
+  return { deleteMonitor, deleteSink, deleteRules, deleteNetwork }
 })

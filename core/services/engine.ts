@@ -1,11 +1,12 @@
-import { Context, Effect, Fiber, Layer, Scope, Semaphore } from "effect"
-import type { SinkDefinition } from "../model/resource.ts"
+import { Clock, Context, Effect, Fiber, Layer, Scope, Semaphore } from "effect"
+import type { ResourceKind, SinkDefinition } from "../model/resource.ts"
+import { endOf } from "../model/routing.ts"
 import type { Egress } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import { type NotOwner, StaleResources, type StorageError } from "../storage/error.ts"
 import { type NewInvalidation, Storage } from "../storage/storage.ts"
-import type { ResourceChanges, ResourceKind, SeedRecord, Stored } from "../storage/stored.ts"
+import type { ResourceChanges, SeedRecord, Stored } from "../storage/stored.ts"
 import { Catalog } from "../definitions/catalog.ts"
 import type { CheckedSet } from "../definitions/check-definitions.ts"
 import { type Deletions, makeDeletions } from "./deletions.ts"
@@ -63,6 +64,7 @@ export class Engine extends Context.Service<
     /** Restarts a FAILED resource with its current definition. */
     readonly retry: (kind: ResourceKind, id: string) => Effect.Effect<void>
     readonly deleteMonitor: Deletions["deleteMonitor"]
+    readonly deleteRules: Deletions["deleteRules"]
     readonly deleteSink: Deletions["deleteSink"]
     readonly deleteNetwork: Deletions["deleteNetwork"]
     /** Stores why a sink is paused, or null to resume it. Call it within `exclusively`. */
@@ -108,7 +110,10 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     }),
   )
   const writer = yield* Semaphore.make(1)
-  const catalog = new Catalog()
+  const catalog: Catalog = new Catalog((id) => {
+    const module = sinks.get(id)?.definition.module
+    return module !== undefined && plugins.sink(module)?.destination === true
+  })
   const sinks = yield* makeSinkRegistry().pipe(Scope.provide(scope))
   const messages = catalogMessages(catalog, plugins)
   const holder = makeHolder()
@@ -124,6 +129,8 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   for (const monitor of stored.monitors) {
     catalog.monitors.set(monitor.definition.id, monitorEntry(catalog, plugins, monitor))
   }
+  catalog.routes.replace(stored.routes)
+  catalog.silences.replace(stored.silences)
   yield* logWarnings({ catalog, sinks, plugins })
   /** The version of the resources that the catalog and the sinks reflect. */
   let version = stored.version
@@ -195,7 +202,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   })
 
   const put = Effect.fnUntraced(function* (set: CheckedSet, seeds: ReadonlyArray<SeedRecord>) {
-    if (set.networks.length + set.sinks.length + set.monitors.length + set.lists.length + seeds.length === 0) return
+    if ([...Object.values(set), seeds].every(({ length }) => length === 0)) return
     const reopened = yield* Effect.forEach(set.sinks, reopenedBy)
     /** The networks of disabled monitors. A batch that is still being minted must not set their new effectiveFrom. */
     const reenabled = set.monitors.flatMap(({ stored: { definition } }) =>
@@ -207,6 +214,8 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
         putSinks: set.sinks,
         lists: set.lists,
         putMonitors: set.monitors.map(({ stored: monitor }) => monitor),
+        putRoutes: set.routes,
+        putSilences: set.silences,
         seeds,
       })
       const concerned: Array<string> = []
@@ -220,6 +229,8 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
         yield* withoutPipeline(reopened[i]!, swapIn)
         concerned.push(...catalog.networksOfSink(sink.definition.id))
       }
+      // In the same step as the monitors, so that no batch sees a part of the set.
+      const rules = [...catalog.routes.change(set.routes), ...catalog.silences.change(set.silences)]
       for (const monitor of set.monitors) {
         const { id, network } = monitor.stored.definition
         const before = catalog.monitors.get(id)
@@ -231,7 +242,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
         )
         concerned.push(network)
       }
-      return concerned
+      return [...concerned, ...catalog.networksOfRules(rules)]
     })
     const concerned = yield* [...new Set(reenabled)].reduce(
       (inner, network) => supervisors.get(network)?.reenableMonitors(inner) ?? inner,
@@ -351,16 +362,30 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     const elsewhere = new Set<string>()
     for (const { stored: monitor } of catalog.monitors.values()) {
       const used = isHeldByOther(monitor.definition.network) ? elsewhere : here
-      for (const id of monitor.definition.sinks) used.add(id)
+      for (const id of catalog.effectiveSinks(monitor.definition)) used.add(id)
     }
     for (const id of elsewhere.difference(here)) sinks.handle(id).runtime?.metrics.clearTrouble()
   }
+
+  const expiredSilences = Effect.map(Clock.currentTimeMillis, (now) =>
+    [...catalog.silences.all].flatMap(([id, { definition }]) => (endOf(definition) <= now ? [id] : [])),
+  )
+
+  const deleteExpiredSilences = Effect.gen(function* () {
+    const ids = yield* expiredSilences
+    if (ids.length === 0) return
+    yield* deletions.deleteRules({ deleteSilences: ids })
+    for (const id of ids) yield* Effect.logInfo(`silence ${id} has expired`)
+  })
 
   const follow = Effect.sleep(SYNC_EVERY).pipe(
     Effect.andThen(sync),
     // The owner records effectiveFrom without changing the version, so standbys must poll it.
     Effect.flatMap(() => loadMonitorProgress(isHeldByOther)),
     Effect.map(clearTroubleOfMovedSinks),
+    Effect.andThen(expiredSilences),
+    // They are looked up again under the lock, because one may be extended first.
+    Effect.flatMap((ids) => (ids.length === 0 ? Effect.void : exclusively(deleteExpiredSilences))),
     repeatForever("apply the changes of other processes"),
   )
   yield* Effect.forkIn(follow, scope)

@@ -1,27 +1,29 @@
-import { Context, Effect, Layer, Predicate, Result } from "effect"
+import { Clock, Context, Effect, Layer, Predicate, Result } from "effect"
 import { isBuiltInSink, undeletable, unpausable } from "../actions/sink.ts"
+import { firstFew } from "../base/text.ts"
 import { checkConflicts } from "../definitions/check-conflicts.ts"
 import { checkDefinitions, type CheckedSet, type DefinitionSet } from "../definitions/check-definitions.ts"
 import { compileMonitor } from "../definitions/compile-monitor.ts"
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
-import type { MatchView, MonitorView, NetworkView, SinkView } from "../definitions/views.ts"
+import type { MatchView, MonitorView, NetworkView, RouteView, SilenceView, SinkView } from "../definitions/views.ts"
 import { MonitorLists } from "../lists/monitor-lists.ts"
 import type { Cursor } from "../model/cursor.ts"
-import type { NetworkDefinition, SinkDefinition } from "../model/resource.ts"
+import type { NetworkDefinition, ResourceKind, SinkDefinition } from "../model/resource.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { SourceError } from "../plugin/error.ts"
 import { type PluginReport, Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
-import type { ResourceKind, Stored } from "../storage/stored.ts"
+import type { Stored } from "../storage/stored.ts"
+import type { RuleIds } from "./deletions.ts"
 import { Engine } from "./engine.ts"
 import { type ListCommands, makeListCommands } from "./lists.ts"
 import { makeRecheck, type RecheckRange } from "./recheck/recheck.ts"
 import type { RecheckReport } from "./recheck/report.ts"
 import { makeRewind, type RewindOptions } from "./rewind.ts"
 import { testMonitor } from "./test-monitor.ts"
-import { monitorView, networkView, sinkView } from "./views-of.ts"
+import { monitorView, networkView, ruleViews, sinkView } from "./views-of.ts"
 
 export type * from "../definitions/views.ts"
 
@@ -37,7 +39,7 @@ type Change<A> = Effect.Effect<A, Conflict | NotFound | NotOwner | StorageError>
 type Delete = Effect.Effect<void, Conflict | NotFound | StorageError | NotOwner>
 
 /**
- * Reads and changes networks, monitors, sinks and lists. Inputs are untyped JSON in camelCase, and their problems are
+ * Reads and changes resources of every kind. Inputs are untyped JSON in camelCase, and their problems are
  * reported at once. A call returns once its change is stored and queued; watch `state` to see it take effect.
  */
 export class Resources extends Context.Service<
@@ -46,10 +48,18 @@ export class Resources extends Context.Service<
     readonly networks: Effect.Effect<ReadonlyArray<NetworkView>, StorageError>
     readonly monitors: Effect.Effect<ReadonlyArray<MonitorView>, StorageError>
     readonly sinks: Effect.Effect<ReadonlyArray<SinkView>, StorageError>
+    readonly routes: Effect.Effect<ReadonlyArray<RouteView>, StorageError>
+    /** Those that have not expired. */
+    readonly silences: Effect.Effect<ReadonlyArray<SilenceView>, StorageError>
     readonly plugins: Effect.Effect<ReadonlyArray<PluginReport>>
     readonly putNetwork: (input: unknown, options?: PutOptions) => Put<NetworkView>
     readonly putMonitor: (input: unknown, options?: PutOptions) => Put<MonitorView>
     readonly putSink: (input: unknown, options?: PutOptions) => Put<SinkView>
+    readonly putRoute: (input: unknown, options?: PutOptions) => Put<RouteView>
+    readonly putSilence: (input: unknown, options?: PutOptions) => Put<SilenceView>
+    readonly deleteRoute: (id: string) => Delete
+    /** Ends a silence early. */
+    readonly deleteSilence: (id: string) => Delete
     readonly deleteNetwork: (id: string, options?: { readonly discard?: boolean }) => Delete
     readonly deleteMonitor: (id: string, options?: { readonly discard?: boolean }) => Delete
     readonly deleteSink: (id: string, options?: { readonly discard?: boolean }) => Delete
@@ -90,6 +100,8 @@ export class Resources extends Context.Service<
 
 /** A source failed during an on-demand read. */
 export type SourceFailure = SourceError
+
+const MAX_NAMES = 100
 
 const makeResources = Effect.fnUntraced(function* () {
   const engine = yield* Engine
@@ -172,10 +184,42 @@ const makeResources = Effect.fnUntraced(function* () {
     )
   })
 
+  const silences = Effect.map(Clock.currentTimeMillis, (now) => catalog.silencesAt(now))
+
+  /** Fails while a monitor, route or silence names the sink. */
+  const requireUnnamed = Effect.fnUntraced(function* (sink: string) {
+    const all = {
+      monitors: [...catalog.monitors.values()].map(({ stored }) => stored),
+      routes: [...catalog.routes.all.values()],
+      silences: yield* silences,
+    }
+    const users = Object.entries(all).flatMap(([kind, stored]) => {
+      const ids = stored.flatMap(({ definition }) => (definition.sinks?.includes(sink) ? [definition.id] : []))
+      return ids.length === 0 ? [] : [`the ${kind} ${firstFew(ids, MAX_NAMES)}`]
+    })
+    if (users.length === 0) return
+    return yield* new Conflict({
+      reason: `sink "${sink}" is used by ${users.join(" and ")}; remove it from them first`,
+    })
+  })
+
+  const deleteRule = (kind: "route" | "silence", id: string, ids: RuleIds) =>
+    engine.exclusively(
+      Effect.gen(function* () {
+        if (!catalog[`${kind}s`].all.has(id)) return yield* new NotFound({ resource: `${kind} "${id}"` })
+        yield* engine.deleteRules(ids)
+        yield* logDeletion(kind, id, false)
+      }),
+    )
+
   return Resources.of({
     ...(yield* makeListCommands()),
     networks: Effect.suspend(() => Effect.forEach(catalog.networks.values(), networkOf)),
-    monitors: Effect.sync(() => [...catalog.monitors.values()].map((entry) => monitorView(engine, entry))),
+    monitors: Effect.map(Clock.currentTimeMillis, (now) =>
+      [...catalog.monitors.values()].map((entry) => monitorView(engine, entry, now)),
+    ),
+    routes: Effect.sync(() => ruleViews(catalog, [...catalog.routes.all.values()])),
+    silences: Effect.map(silences, (stored) => ruleViews(catalog, stored)),
     sinks: Effect.sync(() => sinks.all().map(sinkOf)),
     plugins: Effect.sync(() => plugins.reports),
     putNetwork: Effect.fn("Resources.putNetwork")(function* (input, options = {}) {
@@ -198,7 +242,7 @@ const makeResources = Effect.fnUntraced(function* () {
         ({ monitors: [monitor] }) =>
           monitor && { id: monitor.stored.definition.id, revision: monitor.stored.revision, view: monitor },
       )
-      return monitorView(engine, entry)
+      return monitorView(engine, entry, yield* Clock.currentTimeMillis)
     }),
     putSink: Effect.fn("Resources.putSink")(function* (input, options = {}) {
       const stored = yield* put(
@@ -210,6 +254,31 @@ const makeResources = Effect.fnUntraced(function* () {
       )
       return sinkOf(stored)
     }),
+    putRoute: Effect.fn("Resources.putRoute")(function* (input, options = {}) {
+      const stored = yield* put(
+        "route",
+        input,
+        options,
+        (id) => catalog.routes.all.get(id)?.revision,
+        ({ routes: [route] }) => route && { id: route.definition.id, revision: route.revision, view: route },
+      )
+      return ruleViews(catalog, [stored])[0]!
+    }),
+    putSilence: Effect.fn("Resources.putSilence")(function* (input, options = {}) {
+      const stored = yield* put(
+        "silence",
+        input,
+        options,
+        (id) => catalog.silences.all.get(id)?.revision,
+        ({ silences: [silence] }) =>
+          silence && { id: silence.definition.id, revision: silence.revision, view: silence },
+      )
+      return ruleViews(catalog, [stored])[0]!
+    }),
+    deleteRoute: Effect.fn("Resources.deleteRoute")((id: string) => deleteRule("route", id, { deleteRoutes: [id] })),
+    deleteSilence: Effect.fn("Resources.deleteSilence")((id: string) =>
+      deleteRule("silence", id, { deleteSilences: [id] }),
+    ),
     deleteNetwork: Effect.fn("Resources.deleteNetwork")(function* (id, { discard = false } = {}) {
       const unused = Effect.gen(function* () {
         const monitors = catalog.monitorsOf(id).map(({ stored }) => stored.definition.id)
@@ -234,13 +303,7 @@ const makeResources = Effect.fnUntraced(function* () {
         Effect.gen(function* () {
           if (sinks.get(id) === undefined) return yield* new NotFound({ resource: `sink "${id}"` })
           if (isBuiltInSink(plugins, id)) return yield* new Conflict({ reason: undeletable })
-          const monitors = [...catalog.monitors.values()]
-            .filter(({ stored }) => stored.definition.sinks.includes(id))
-            .map(({ stored }) => stored.definition.id)
-          if (monitors.length > 0) {
-            const reason = `sink "${id}" is used by the monitors ${monitors.join(", ")}; remove it from them first`
-            return yield* new Conflict({ reason })
-          }
+          yield* requireUnnamed(id)
           yield* engine.deleteSink(id, discard)
           yield* logDeletion("sink", id, discard)
         }),
@@ -288,11 +351,7 @@ const makeResources = Effect.fnUntraced(function* () {
 const logDeletion = (kind: ResourceKind, id: string, discard: boolean) =>
   Effect.logInfo(`${kind} ${id} is deleted on request${discard ? ", with its backlog and dead letters" : ""}`)
 
-const setOf = (kind: ResourceKind, input: unknown): DefinitionSet => ({
-  networks: kind === "network" ? [input] : [],
-  monitors: kind === "monitor" ? [input] : [],
-  sinks: kind === "sink" ? [input] : [],
-})
+const setOf = (kind: ResourceKind, input: unknown): DefinitionSet => ({ [`${kind}s`]: [input] })
 
 const labelOf = (kind: ResourceKind, input: unknown): string =>
   Predicate.hasProperty(input, "id") && typeof input.id === "string" ? `${kind} "${input.id}"` : `the ${kind}`

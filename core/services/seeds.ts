@@ -6,12 +6,12 @@ import { seedProblem } from "../definitions/seeds/keys.ts"
 import { readSeedFiles, type Seed, type SeedFile } from "../definitions/seeds/read.ts"
 import { revisionOf } from "../model/canonical.ts"
 import { firstProblems, type Problem } from "../model/problem.ts"
+import { RESOURCE_KINDS, type ResourceKind } from "../model/resource.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
-import type { ResourceKind } from "../storage/stored.ts"
 import { Engine } from "./engine.ts"
 
 export type { SeedFile } from "../definitions/seeds/read.ts"
@@ -45,8 +45,11 @@ const makeSeeds = Effect.fnUntraced(function* () {
   const { catalog, sinks } = engine
 
   const storedDefinition = (kind: ResourceKind, id: string): object | undefined => {
-    if (kind === "network") return catalog.networks.get(id)?.definition
-    return kind === "sink" ? sinks.get(id)?.definition : catalog.monitors.get(id)?.stored.definition
+    if (kind === "list") return undefined
+    if (kind === "monitor") return catalog.monitors.get(id)?.stored.definition
+    return { network: catalog.networks, sink: sinks, route: catalog.routes.all, silence: catalog.silences.all }[
+      kind
+    ].get(id)?.definition
   }
 
   /** Logs which fields a file changes. Values are omitted because they may be secret. */
@@ -54,8 +57,9 @@ const makeSeeds = Effect.fnUntraced(function* () {
     const id = String(seed.input["id"])
     const before = storedDefinition(seed.kind, id)
     if (before === undefined) return Effect.logInfo(`${seed.path}: puts the new ${seed.kind} ${id}`)
-    const fields = Object.entries(definition).flatMap(([field, value]) =>
-      revisionOf([value]) === revisionOf([before[field as keyof typeof before]]) ? [] : [field],
+    const [was, is] = [new Map(Object.entries(before)), new Map(Object.entries(definition))]
+    const fields = [...new Set([...is.keys(), ...was.keys()])].filter(
+      (field) => revisionOf([is.get(field)]) !== revisionOf([was.get(field)]),
     )
     return fields.length === 0
       ? Effect.void
@@ -72,30 +76,22 @@ const makeSeeds = Effect.fnUntraced(function* () {
     const readable = problems.length === 0
     const applied = new Map((yield* storage.seeds).map(({ kind, id, hash }) => [`${kind} ${id}`, hash]))
     const changed = seeds.filter(({ kind, input, hash }) => applied.get(`${kind} ${String(input["id"])}`) !== hash)
-    const ofKind = (kind: ResourceKind) => changed.filter((seed) => seed.kind === kind)
-    const byKind = {
-      network: ofKind("network"),
-      monitor: ofKind("monitor"),
-      sink: ofKind("sink"),
-      list: ofKind("list"),
-    }
+    const byKind = Map.groupBy(changed, ({ kind }) => kind)
+    const ofKind = (kind: ResourceKind) => byKind.get(kind) ?? []
+    const inputs = Object.fromEntries(
+      RESOURCE_KINDS.map((kind) => [`${kind}s`, ofKind(kind).map(({ input }) => input)]),
+    )
     const checked = yield* Effect.provideContext(
       checkDefinitions(
         engine,
-        {
-          networks: byKind.network.map(({ input }) => input),
-          monitors: byKind.monitor.map(({ input }) => input),
-          sinks: byKind.sink.map(({ input }) => input),
-          lists: byKind.list.map(({ input }) => input),
-          listLocators: byKind.list.map(({ locate }) => locate),
-        },
+        { ...inputs, listLocators: ofKind("list").map(({ locate }) => locate) },
         { isStrict: false },
       ),
       context,
     )
     if (Result.isFailure(checked)) {
       for (const refused of checked.failure) {
-        const { locate } = byKind[refused.kind][refused.index]!
+        const { locate } = ofKind(refused.kind)[refused.index]!
         problems.push(...locate(refused.problems.map((problem) => seedProblem(refused.kind, problem))))
       }
       return yield* refuse(problems)
@@ -103,21 +99,17 @@ const makeSeeds = Effect.fnUntraced(function* () {
     if (!readable) return yield* refuse(problems)
     if (changed.length === 0) return 0
     const set = checked.success
-    const losses = byKind.list.flatMap(({ checkRemoval }, i) => checkRemoval?.(set.lists[i]!.remove) ?? [])
+    const losses = ofKind("list").flatMap(({ checkRemoval }, i) => checkRemoval?.(set.lists[i]!.remove) ?? [])
     if (losses.length > 0) return yield* refuse(losses)
     yield* Effect.provideContext(checkConflicts(engine, set), context)
     if (!store) return changed.length
-    const definitions = {
-      network: set.networks.map(({ definition }) => definition),
-      monitor: set.monitors.map(({ stored }) => stored.definition),
-      sink: set.sinks.map(({ definition }) => definition),
-    }
-    for (const kind of ["network", "sink", "monitor"] as const) {
-      for (const [i, seed] of byKind[kind].entries()) yield* logDifference(seed, definitions[kind][i]!)
+    const stored = { ...set, monitors: set.monitors.map((monitor) => monitor.stored) }
+    for (const kind of ["network", "sink", "monitor", "route", "silence"] as const) {
+      for (const [i, seed] of ofKind(kind).entries()) yield* logDifference(seed, stored[`${kind}s`][i]!.definition)
     }
     for (const [i, { id, add, remove }] of set.lists.entries()) {
       yield* Effect.logInfo(
-        `${byKind.list[i]!.path}: adds ${add.length} and removes ${remove.length} values of the list ${id}`,
+        `${ofKind("list")[i]!.path}: adds ${add.length} and removes ${remove.length} values of the list ${id}`,
       )
     }
     yield* engine.put(

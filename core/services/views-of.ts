@@ -3,12 +3,14 @@ import type { NetworkDefinition, SinkDefinition } from "../model/resource.ts"
 import { maskConfig } from "../plugin/mask.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Stored } from "../storage/stored.ts"
-import type { MonitorEntry } from "../definitions/catalog.ts"
-import { errorOf } from "../definitions/monitor-errors.ts"
+import type { Catalog, MonitorEntry } from "../definitions/catalog.ts"
+import { errorOf, joined } from "../definitions/monitor-errors.ts"
+import type { Rule } from "../definitions/routing.ts"
+import { ruleWarnings } from "../definitions/rule-warnings.ts"
 import { type Surroundings, warningOf } from "../definitions/warnings.ts"
 import type { SinkHandle } from "../sinks/sink-handle.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
-import type { MonitorView, NetworkView, SinkView } from "../definitions/views.ts"
+import type { MonitorView, NetworkView, RuleStatus, SinkView } from "../definitions/views.ts"
 
 /** Without the plugin the sensitive fields are unknown, so every top-level field is masked. */
 const shown = (config: Readonly<Record<string, unknown>>, sensitive: ReadonlyArray<string> | undefined): JsonObject =>
@@ -47,14 +49,27 @@ export const networkView = (
   deadLetterCount,
 })
 
-export const monitorView = (around: Surroundings, entry: MonitorEntry): MonitorView => ({
+export const monitorView = (around: Surroundings, entry: MonitorEntry, now: number): MonitorView => ({
   ...entry.stored.definition,
   selector: entry.stored.definition.selector as JsonObject,
+  sinks: entry.stored.definition.sinks ?? [],
+  effectiveSinks: around.catalog.effectiveSinks(entry.stored.definition),
   revision: entry.stored.revision,
   effectiveFrom: entry.effectiveFrom,
   error: errorOf(entry),
-  warning: warningOf(around, entry),
+  warning: warningOf(around, entry, now),
 })
+
+export const ruleViews = <D extends Rule>(
+  catalog: Catalog,
+  rules: ReadonlyArray<Stored<D>>,
+): ReadonlyArray<D & RuleStatus> => {
+  const warnings = ruleWarnings(
+    catalog,
+    rules.map(({ definition }) => definition),
+  )
+  return rules.map(({ definition, revision }, i) => ({ ...definition, revision, warning: joined(warnings[i]!) }))
+}
 
 export const sinkView = (
   plugins: Plugins["Service"],

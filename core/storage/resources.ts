@@ -2,16 +2,24 @@ import type { EntityManager, LockMode } from "@mikro-orm/core"
 import { Clock, Effect, Result, type Schema } from "effect"
 import { errorText } from "../base/error-text.ts"
 import { type Problem, under } from "../model/problem.ts"
-import { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
+import { MonitorDefinition, NetworkDefinition, type ResourceKind, SinkDefinition } from "../model/resource.ts"
+import { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import { endSeries } from "./operations/alerts.ts"
-import { MonitorEntity, NetworkEntity, SeedEntity, SinkEntity } from "./entities/resources.ts"
+import {
+  MonitorEntity,
+  NetworkEntity,
+  RouteEntity,
+  SeedEntity,
+  SilenceEntity,
+  SinkEntity,
+} from "./entities/resources.ts"
 import { CounterEntity } from "./entities/rows.ts"
 import { StaleResources, StorageError } from "./error.ts"
 import { dropHits, removeHits } from "./gate-rows.ts"
 import { changeLists, changesOnlyValues, hasStaleList, removeListMarks } from "./lists.ts"
 import { progressOf, type ResourceOperations, RESOURCES } from "./operations/resources.ts"
-import type { ResourceChanges, ResourceKind, SeedRecord, Stored, StoredResources } from "./stored.ts"
+import type { ResourceChanges, SeedRecord, Stored, StoredResources } from "./stored.ts"
 
 export interface Transactions<Manager extends EntityManager> {
   /** Reads from a consistent snapshot. */
@@ -69,6 +77,12 @@ export const versionIn = async (em: EntityManager, options: { readonly lockMode?
 
 const isEnabled = (definition: string): boolean => (JSON.parse(definition) as MonitorDefinition).enabled
 
+const rowOf = ({ definition, revision }: Stored<{ readonly id: string }>): ResourceRow => ({
+  id: definition.id,
+  definition: JSON.stringify(definition),
+  revision,
+})
+
 /** Writes a set of changes in the current transaction. */
 const apply = async <Manager extends EntityManager>(
   em: Manager,
@@ -88,12 +102,12 @@ const apply = async <Manager extends EntityManager>(
     await removeListMarks(em, id)
     await em.nativeDelete(NetworkEntity, { id })
   }
-  for (const { definition, revision } of changes.putNetworks ?? []) {
-    await em.upsert(NetworkEntity, { id: definition.id, definition: JSON.stringify(definition), revision })
-  }
-  for (const { definition, revision } of changes.putSinks ?? []) {
-    await em.upsert(SinkEntity, { id: definition.id, definition: JSON.stringify(definition), revision })
-  }
+  for (const id of changes.deleteRoutes ?? []) await em.nativeDelete(RouteEntity, { id })
+  for (const id of changes.deleteSilences ?? []) await em.nativeDelete(SilenceEntity, { id })
+  for (const network of changes.putNetworks ?? []) await em.upsert(NetworkEntity, rowOf(network))
+  for (const sink of changes.putSinks ?? []) await em.upsert(SinkEntity, rowOf(sink))
+  for (const route of changes.putRoutes ?? []) await em.upsert(RouteEntity, rowOf(route))
+  for (const silence of changes.putSilences ?? []) await em.upsert(SilenceEntity, rowOf(silence))
   for (const { id, paused } of changes.pauseSinks ?? []) await em.nativeUpdate(SinkEntity, { id }, { paused })
   for (const { definition, revision, matchRevision, effectiveFrom } of changes.putMonitors ?? []) {
     const before = await em.findOne(MonitorEntity, { id: definition.id })
@@ -131,6 +145,8 @@ export const makeResources = <Manager extends EntityManager>(
       networks: await em.find(NetworkEntity, {}, { orderBy: { id: "asc" } }),
       monitors: await em.find(MonitorEntity, {}, { orderBy: { id: "asc" } }),
       sinks: await em.find(SinkEntity, {}, { orderBy: { id: "asc" } }),
+      routes: await em.find(RouteEntity, {}, { orderBy: { id: "asc" } }),
+      silences: await em.find(SilenceEntity, {}, { orderBy: { id: "asc" } }),
       version: await versionIn(em),
     }))
     const problems: Array<Problem> = []
@@ -143,6 +159,8 @@ export const makeResources = <Manager extends EntityManager>(
       sinks: stored.sinks.flatMap((row) =>
         decode("sink", SinkDefinition, row, problems).map((sink) => ({ ...sink, paused: row.paused ?? null })),
       ),
+      routes: stored.routes.flatMap((row) => decode("route", RouteDefinition, row, problems)),
+      silences: stored.silences.flatMap((row) => decode("silence", SilenceDefinition, row, problems)),
     }
     return problems.length === 0 ? resources : yield* invalid(problems)
   })

@@ -1,5 +1,6 @@
 import type { Cursor } from "../model/cursor.ts"
-import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
+import type { MonitorDefinition, NetworkDefinition, ResourceKind, SinkDefinition } from "../model/resource.ts"
+import type { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import type { Skipped } from "../plugin/source.ts"
 import type { ListChange } from "./operations/lists.ts"
 
@@ -38,11 +39,12 @@ export interface StoredResources {
   readonly networks: ReadonlyArray<Stored<NetworkDefinition>>
   readonly monitors: ReadonlyArray<StoredMonitor>
   readonly sinks: ReadonlyArray<StoredSink>
+  readonly routes: ReadonlyArray<Stored<RouteDefinition>>
+  /** Some may have expired. */
+  readonly silences: ReadonlyArray<Stored<SilenceDefinition>>
   /** Increases with every change of any resource. */
   readonly version: number
 }
-
-export type ResourceKind = "network" | "monitor" | "sink" | "list"
 
 /** The hash of the seed file that was last applied to a resource. */
 export interface SeedRecord {
@@ -62,10 +64,14 @@ export interface ResourceChanges {
   readonly putNetworks?: ReadonlyArray<Stored<NetworkDefinition>>
   readonly putMonitors?: ReadonlyArray<StoredMonitor>
   readonly putSinks?: ReadonlyArray<Stored<SinkDefinition>>
+  readonly putRoutes?: ReadonlyArray<Stored<RouteDefinition>>
+  readonly putSilences?: ReadonlyArray<Stored<SilenceDefinition>>
   /** Pauses sinks with a reason, or resumes them with null. */
   readonly pauseSinks?: ReadonlyArray<{ readonly id: string; readonly paused: string | null }>
   readonly deleteMonitors?: ReadonlyArray<string>
   readonly deleteSinks?: ReadonlyArray<string>
+  readonly deleteRoutes?: ReadonlyArray<string>
+  readonly deleteSilences?: ReadonlyArray<string>
   /** Removes the networks and all their rows. Feed positions continue if a network is created again. */
   readonly deleteNetworks?: ReadonlyArray<string>
   readonly lists?: ReadonlyArray<ListChange>

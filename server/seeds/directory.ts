@@ -1,8 +1,8 @@
 import { Effect, FileSystem, Path } from "effect"
 import { isJsonSeed, isLinesSeed, type SeedFile, sizeProblem } from "../../core/definitions/seeds/read.ts"
 import type { Problem } from "../../core/model/problem.ts"
+import type { ResourceKind } from "../../core/model/resource.ts"
 import { stampOf } from "../../core/plugin/loader/stamp.ts"
-import type { ResourceKind } from "../../core/storage/stored.ts"
 import { decodeText } from "../decode-text.ts"
 
 const FOLDERS = new Map<string, ResourceKind>([

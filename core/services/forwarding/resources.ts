@@ -59,6 +59,8 @@ export const forwardResources = Effect.gen(function* () {
     networks: Effect.flatMap(local.networks, status.networks),
     monitors: Effect.flatMap(local.monitors, status.monitors),
     sinks: Effect.flatMap(local.sinks, status.sinks),
+    routes: local.routes,
+    silences: local.silences,
     plugins: local.plugins,
     lists: local.lists,
     // It reads with a source of its own, so it needs no owner.
@@ -71,6 +73,10 @@ export const forwardResources = Effect.gen(function* () {
       Effect.flatMap(put(local.putMonitor(input, options), options), completeOne(status.monitors)),
     putSink: (input, options) =>
       completeSink(put(local.putSink(input, options), options, ({ id }) => ({ kind: "sink", id }))),
+    putRoute: (input, options) => put(local.putRoute(input, options), options),
+    putSilence: (input, options) => put(local.putSilence(input, options), options),
+    deleteRoute: (id) => change(local.deleteRoute(id)),
+    deleteSilence: (id) => change(local.deleteSilence(id)),
     pauseSink: (id) => completeSink(change(local.pauseSink(id))),
     resumeSink: (id) => completeSink(change(local.resumeSink(id))),
     putList: (input, options) => change(local.putList(input, options)),

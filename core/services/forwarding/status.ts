@@ -58,12 +58,13 @@ export const makeStatus = Effect.gen(function* () {
     report,
     Effect.fnUntraced(function* ({ networks: ids, withMonitors }) {
       const monitors = Map.groupBy(withMonitors ? catalog.monitors.values() : [], (m) => m.stored.definition.network)
+      const now = yield* Clock.currentTimeMillis
       const errors = errorsByNetwork(catalog)
       const networks: Array<typeof NetworkReport.Type> = []
       for (const id of ids) {
         const activity = engine.activity(id)
         if (activity === undefined || activity.state === "STANDBY") continue
-        const views = monitors.get(id)?.map((entry) => monitorView(engine, entry)) ?? []
+        const views = monitors.get(id)?.map((entry) => monitorView(engine, entry, now)) ?? []
         const monitorErrors = errors.get(id)
         networks.push({
           id,

@@ -15,7 +15,7 @@ export const NETWORK_TABLES = [
   "blockwatcher_events",
 ]
 
-export const RESOURCE_TABLES = ["networks", "monitors", "sinks"]
+export const RESOURCE_TABLES = ["networks", "monitors", "sinks", "routes", "silences"]
 
 /** What actions have done, and which of them the processes have. */
 export const ACTION_RECORD_TABLES = [

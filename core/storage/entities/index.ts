@@ -2,7 +2,7 @@ import { AppliedMatchEntity, KnownActionEntity } from "./actions.ts"
 import { SourceAnswerEntity } from "./answers.ts"
 import { ActionDeliveryEntity, EventEntity, HandledDeliveryEntity, ProviderCallEntity, RunEntity } from "./events.ts"
 import { ListEntryEntity, ListMarkEntity } from "./lists.ts"
-import { MonitorEntity, NetworkEntity, SeedEntity, SinkEntity } from "./resources.ts"
+import { MonitorEntity, NetworkEntity, RouteEntity, SeedEntity, SilenceEntity, SinkEntity } from "./resources.ts"
 import {
   AnchorEntity,
   CounterEntity,
@@ -21,6 +21,8 @@ export const entities = [
   NetworkEntity,
   MonitorEntity,
   SinkEntity,
+  RouteEntity,
+  SilenceEntity,
   SeedEntity,
   ListEntryEntity,
   ListMarkEntity,

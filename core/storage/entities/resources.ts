@@ -30,6 +30,18 @@ export const SinkEntity = defineEntity({
   properties: { id: p.text().primary(), definition: p.text(), revision: p.text(), paused: p.text().nullable() },
 })
 
+export const RouteEntity = defineEntity({
+  name: "Route",
+  tableName: "routes",
+  properties: { id: p.text().primary(), definition: p.text(), revision: p.text() },
+})
+
+export const SilenceEntity = defineEntity({
+  name: "Silence",
+  tableName: "silences",
+  properties: { id: p.text().primary(), definition: p.text(), revision: p.text() },
+})
+
 /** The seed file that was last applied to a resource; stays when the resource is deleted. */
 export const SeedEntity = defineEntity({
   name: "Seed",

@@ -7,6 +7,7 @@ import { LetterKinds } from "./0005-letter-kinds.ts"
 import { Events } from "./0006-events.ts"
 import { Rules } from "./0007-rules/index.ts"
 import { Causes } from "./0008-causes.ts"
+import { Routes } from "./0010-routes.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -18,6 +19,7 @@ export const migrations = [
   { name: "0006-events", class: Events },
   { name: "0007-rules", class: Rules },
   { name: "0008-causes", class: Causes },
+  { name: "0010-routes", class: Routes },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */

@@ -123,7 +123,11 @@ describe("a server of another release", () => {
         handle: (topic, handler) => Effect.sync(() => void handlers.set(topic, handler)),
       })
       const supervisor = { tenure: Effect.void, isMoving: () => false } as unknown as Supervisor
-      const engine = { catalog: new Catalog(), sync: Effect.void, supervisor: () => Effect.succeed(supervisor) }
+      const engine = {
+        catalog: new Catalog(() => false),
+        sync: Effect.void,
+        supervisor: () => Effect.succeed(supervisor),
+      }
       const owners = yield* Effect.provide(makeOwners, [
         Layer.succeed(Engine, engine as unknown as Engine["Service"]),
         Layer.succeed(Forwarder, forwarder),

@@ -99,7 +99,7 @@ describe.concurrent("changes of two processes at once", () => {
         assert.strictEqual(succeeded(exits), 1, `round ${round}`)
         const { monitors, sinks } = yield* agreed(owner, other)
         const known = sinks.map(({ definition }) => definition.id)
-        for (const { definition } of monitors) assert.includeMembers(known, [...definition.sinks])
+        for (const { definition } of monitors) assert.includeMembers(known, [...definition.sinks!])
         if (exits[0]._tag === "Success") {
           yield* owner.resources.putSink({ id: "spare", module: "host:spare", config: {} })
         } else yield* owner.resources.deleteMonitor("naming")

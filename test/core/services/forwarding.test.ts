@@ -50,7 +50,7 @@ const setUp = Effect.gen(function* () {
       state.owner === address ? Effect.succeed({ owner: { epoch: 1 } }) : new NotOwner({ network: "n0" }),
     )
     const engine = Layer.mock(Engine, {
-      catalog: new Catalog(),
+      catalog: new Catalog(() => false),
       sinks: { all: () => [] } as unknown as SinkRegistry,
       plugins: {} as Engine["Service"]["plugins"],
       messages: {} as Engine["Service"]["messages"],

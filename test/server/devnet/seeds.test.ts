@@ -43,7 +43,7 @@ describe.each(["seeds", "server/devnet/simulated/seeds"])("the files in %s", (se
         network,
         id,
       )
-      for (const target of targets) {
+      for (const target of targets!) {
         assert.include(
           sinks.map((sink) => sink.id),
           target,

@@ -37,7 +37,7 @@ const tablesIn = (path: string) =>
 /** All rows, without the numbers that a move raises. */
 const contents = (path: string) => ({
   ...Object.fromEntries(
-    TABLES.filter((table) => table !== "counters").map((table) => [
+    TABLES.filter((table) => table !== "counters" && tablesIn(path).includes(table)).map((table) => [
       table,
       sql(path, `SELECT * FROM ${table} ORDER BY 1, 2`)
         .map((row) => JSON.stringify({ ...row, epoch: 0 }))

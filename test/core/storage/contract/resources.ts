@@ -39,6 +39,8 @@ export const resources = (test: Test): void => {
         networks: changes.putNetworks,
         monitors: changes.putMonitors,
         sinks: changes.putSinks,
+        routes: [],
+        silences: [],
         version: yield* storage.resourcesVersion,
       })
       const replaced = { ...network("net", { chain_id: 2 }), revision: "net-2" }
@@ -68,7 +70,14 @@ export const resources = (test: Test): void => {
         storage.change({ deleteSinks: ["log"], putNetworks: [network("net")], putMonitors: [broken] }),
       )
       assert.instanceOf(error, StorageError)
-      assert.deepStrictEqual(yield* storage.resources, { networks: [], monitors: [], sinks: [sink("log")], version })
+      assert.deepStrictEqual(yield* storage.resources, {
+        networks: [],
+        monitors: [],
+        sinks: [sink("log")],
+        routes: [],
+        silences: [],
+        version,
+      })
     }))
 
   test("every change answers a version above all before it, which is what is read", () =>

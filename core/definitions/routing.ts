@@ -1,0 +1,89 @@
+import type { MonitorDefinition } from "../model/resource.ts"
+import { endOf, type RouteDefinition, type SilenceDefinition } from "../model/routing.ts"
+import type { Stored } from "../storage/stored.ts"
+import { MatchIndex } from "./match-index.ts"
+
+export type Rule = RouteDefinition | SilenceDefinition
+
+/** The routes, or the silences, and what they mean for each monitor. */
+class Rules<D extends Rule, Merged, Resolved> {
+  readonly #stored = new Map<string, Stored<D>>()
+  readonly #merge: (same: ReadonlyArray<D>) => Merged
+  readonly #resolve: (selecting: ReadonlyArray<Merged>, monitor: MonitorDefinition) => Resolved
+  #index: MatchIndex<D, Merged> | null = null
+  /** By definition, so that an edited monitor is resolved again. */
+  #resolved = new WeakMap<MonitorDefinition, Resolved>()
+
+  constructor(
+    merge: (same: ReadonlyArray<D>) => Merged,
+    resolve: (selecting: ReadonlyArray<Merged>, monitor: MonitorDefinition) => Resolved,
+  ) {
+    this.#merge = merge
+    this.#resolve = resolve
+  }
+
+  get all(): ReadonlyMap<string, Stored<D>> {
+    return this.#stored
+  }
+
+  /** Returns the definitions that came or went. */
+  change(put: ReadonlyArray<Stored<D>>, deleted: ReadonlyArray<string> = []): ReadonlyArray<D> {
+    const fresh = put.filter(({ definition, revision }) => this.#stored.get(definition.id)?.revision !== revision)
+    const old = [...fresh.map(({ definition }) => definition.id), ...deleted].flatMap(
+      (id) => this.#stored.get(id) ?? [],
+    )
+    if (fresh.length + old.length === 0) return []
+    for (const id of deleted) this.#stored.delete(id)
+    for (const rule of fresh) this.#stored.set(rule.definition.id, rule)
+    this.#index = null
+    this.#resolved = new WeakMap()
+    return [...old, ...fresh].map(({ definition }) => definition)
+  }
+
+  /** Like `change`, for a complete set. */
+  replace(rules: ReadonlyArray<Stored<D>>): ReadonlyArray<D> {
+    const kept = new Set(rules.map(({ definition }) => definition.id))
+    return this.change(rules, [...new Set(this.#stored.keys()).difference(kept)])
+  }
+
+  of(monitor: MonitorDefinition): Resolved {
+    const known = this.#resolved.get(monitor)
+    if (known !== undefined) return known
+    this.#index ??= new MatchIndex(
+      this.#stored.values().map(({ definition }) => definition),
+      this.#merge,
+    )
+    const resolved = this.#resolve(this.#index.selecting(monitor), monitor)
+    this.#resolved.set(monitor, resolved)
+    return resolved
+  }
+}
+
+/** `of` gives a monitor's own sinks, then those of its routes by name. The order is the same in every process. */
+export const makeRoutes = () =>
+  new Rules(
+    (same: ReadonlyArray<RouteDefinition>) => [...new Set(same.flatMap(({ sinks }) => sinks))],
+    (routed, { sinks = [] }): ReadonlyArray<string> =>
+      routed.length === 0 ? sinks : [...new Set([...sinks, ...[...new Set(routed.flat())].toSorted()])],
+  )
+
+export interface Silence {
+  readonly id: string
+  /** In ms since 1970. */
+  readonly end: number
+  /** Null for every destination. */
+  readonly sinks: ReadonlySet<string> | null
+}
+
+const silenceOf = (definition: SilenceDefinition): Silence => ({
+  id: definition.id,
+  end: endOf(definition),
+  sinks: definition.sinks === undefined ? null : new Set(definition.sinks),
+})
+
+/** `of` gives the silences that select a monitor, the one that ends last first. Some may have expired. */
+export const makeSilences = () =>
+  new Rules(
+    (same: ReadonlyArray<SilenceDefinition>) => same.map(silenceOf),
+    (selecting): ReadonlyArray<Silence> => selecting.flat().toSorted((a, b) => b.end - a.end),
+  )

@@ -1,0 +1,59 @@
+import { firstFew } from "../base/text.ts"
+import type { MonitorDefinition } from "../model/resource.ts"
+import type { Catalog } from "./catalog.ts"
+import { MatchIndex } from "./match-index.ts"
+import type { Rule } from "./routing.ts"
+
+const MAX_NAMES = 5
+
+const quoted = (ids: ReadonlyArray<string>): string => firstFew(ids, MAX_NAMES, (id) => `"${id}"`)
+
+const unknown = (key: string, kind: string, ids: ReadonlyArray<string>): ReadonlyArray<string> =>
+  ids.length === 0 ? [] : [`match.${key}: there is no ${kind} ${quoted(ids)}`]
+
+/** For each of these routes or silences, why it may not do what was meant. It takes one pass over the monitors. */
+export const ruleWarnings = (catalog: Catalog, rules: ReadonlyArray<Rule>): ReadonlyArray<ReadonlyArray<string>> => {
+  if (rules.length === 0) return []
+  const index = new MatchIndex(rules, (same) => same)
+  const groups = new Set(catalog.monitors.values().flatMap(({ stored }) => index.selecting(stored.definition)))
+  const selecting = new Set([...groups].flat())
+  return rules.map((rule) => {
+    const { monitors = [], networks = [] } = rule.match
+    const silenced = "until" in rule ? (rule.sinks ?? []) : []
+    return [
+      ...unknown(
+        "monitors",
+        "monitor",
+        monitors.filter((id) => !catalog.monitors.has(id)),
+      ),
+      ...unknown(
+        "networks",
+        "network",
+        networks.filter((id) => !catalog.networks.has(id)),
+      ),
+      ...(selecting.has(rule) ? [] : ["it selects no monitor"]),
+      ...silenced.flatMap((id) =>
+        catalog.isDestination(id) ? [] : [`sink "${id}" is no longer a destination, so it is not silenced`],
+      ),
+    ]
+  })
+}
+
+/** For a monitor that names no sinks and that no route selects. */
+export const unroutedWarning = (catalog: Catalog, monitor: MonitorDefinition): ReadonlyArray<string> =>
+  monitor.sinks === undefined && catalog.effectiveSinks(monitor).length === 0
+    ? [
+        "it reaches no sink, so its matches are only in the feed; give it sinks or a route, or write sinks: [] if that is meant",
+      ]
+    : []
+
+/** Says until when which of a monitor's sinks are silenced. */
+export const silenceWarnings = (catalog: Catalog, monitor: MonitorDefinition, now: number): ReadonlyArray<string> => {
+  if (catalog.silences.all.size === 0) return []
+  const bySilence = Map.groupBy(catalog.effectiveSinks(monitor), (sink) => catalog.silenceOf(monitor, sink, now))
+  return [...bySilence].flatMap(([silence, sinks]) =>
+    silence === undefined
+      ? []
+      : [`it is silenced for ${quoted(sinks)} until ${new Date(silence.end).toISOString()} by silence "${silence.id}"`],
+  )
+}
