@@ -69,7 +69,7 @@ const expressionOf = (compiler: Compiler, node: Node, scope: Scope, expected: Ce
   }
 }
 
-const HIDDEN = "this comment holds a condition, which is ignored; if it should count, move it to a new line"
+const HIDDEN = "this comment holds a condition, which is ignored; move the condition to a new line, or delete it"
 
 /** Type-checks a tree against an event's fields. Returns the code, or all problems in source order. */
 export const compileTree = (
@@ -79,11 +79,14 @@ export const compileTree = (
 ): Program | { readonly problems: ReadonlyArray<Problem> } => {
   const found: Array<{ readonly offset: number; readonly message: string }> = []
   const tolerated: Array<Problem> = []
-  const warnings = new Set(
-    commentsOf(root.input)
-      .filter(({ text }) => hidesCondition(text))
-      .map(({ offset }) => problemAt(root.input, offset, HIDDEN).message),
-  )
+  const warnings = new Set<string>()
+  for (const { offset, text } of commentsOf(root.input)) {
+    if (!hidesCondition(text)) continue
+    const problem = problemAt(root.input, offset, HIDDEN)
+    // If more lines follow, line breaks were kept, so the comment may be meant as it is.
+    if (offset + text.length < root.input.trimEnd().length) warnings.add(problem.message)
+    else tolerated.push(problem)
+  }
   let nodes = 0
   let depth = 0
   let tooDeep = false

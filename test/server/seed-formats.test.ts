@@ -222,4 +222,17 @@ describe("a // comment in a YAML expression", () => {
       assert.include(warnings, "monitor m: predicate: line 1, column 16: this comment holds a condition"),
     ),
   )
+
+  it.live("is refused by the API, which gets the lines already joined", () =>
+    Effect.gen(function* () {
+      const networks = [{ id: "n", module: "scripted", config: {} }]
+      const runtime = yield* startRuntime({ plugins: [scriptedSource(new ScriptedFeed())], resources: { networks } })
+      const predicate = "args.value > 1 // large && args.value < 9\n"
+      const monitor = { id: "m", network: "n", selector: { name: "Transfer" }, predicate, sinks: [] }
+      const refused = yield* Effect.flip(resourcesOf(runtime).putMonitor(monitor))
+      assert.include(refused.message, "this comment holds a condition")
+      const kept = { ...monitor, predicate: `${predicate}&& args.value < 8` }
+      assert.include((yield* resourcesOf(runtime).putMonitor(kept)).warning, "this comment holds a condition")
+    }),
+  )
 })
