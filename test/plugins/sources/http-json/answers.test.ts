@@ -172,18 +172,30 @@ describe("the next page", () => {
     }),
   )
 
-  it.effect("is read from a relative link in the body", () =>
+  it.effect.each([
+    { key: "next", path: "next" },
+    { key: "odata.next", path: ["odata.next"] },
+  ])("is read from a relative link in the body, at $key", ({ key, path }) =>
     Effect.gen(function* () {
-      const page = (id: number, next: string) => ({ body: { list: [{ id }], "odata.next": next } })
+      const page = (id: number, next: string) => ({ body: { list: [{ id }], [key]: next } })
       const polls = yield* serving(
-        { url: "http://127.0.0.1/v1/page-1.json", items: "list", id: "id", next: ["odata.next"] },
+        { url: "http://127.0.0.1/v1/page-1.json", items: "list", id: "id", next: path },
         { "/v1/page-1.json": page(1, "page-2.json"), "/v1/page-2.json": page(2, "3"), "/v1/3": page(3, "") },
       )
-      assert.lengthOf(yield* polls.run(), 3)
+      const events = yield* polls.run()
       assert.isNull(polls.error)
+      assert.lengthOf(events, 3)
     }),
   )
 })
+
+it.effect("a field that is nested thousands of levels deep is refused, naming the limit", () =>
+  Effect.gen(function* () {
+    const polls = yield* makePolls(LIST, { v: "string" })
+    assert.isEmpty(yield* polls.poll(`[{"id":1,"v":${"[".repeat(50_000)}${"]".repeat(50_000)}}]`))
+    assert.include(polls.error, "nested more than 256 levels")
+  }),
+)
 
 describe("a compressed answer", () => {
   const read = Effect.fnUntraced(function* (encoding: string, body: Buffer) {

@@ -290,12 +290,20 @@ describe("a read", () => {
         [faults.noStateOverrides("ignores"), faults.noRevertData()],
         [faults.onlyPlainCalls()],
         [faults.onlyPlainCalls(), faults.stateByNumberOnly()],
-        [faults.shortSlots()],
       ]) {
         const read = yield* reader(yield* nodeWith(chain, ...some))
         const says = some.map(({ name }) => name).join()
         for (const block of [20, 21, 23]) assert.deepStrictEqual(yield* read(block), all(block % 20), says)
       }
+    }),
+  )
+
+  live(
+    "of a slot needs no leading zeros, and is zero if the node answers 0x",
+    Effect.gen(function* () {
+      const chain = new SimulatedChain({ state: (_, { number }) => BigInt(number - 1) }).mine(2)
+      const read = yield* reader(yield* nodeWith(chain, faults.shortSlots()))
+      assert.deepStrictEqual([yield* read(1), yield* read(2)], [all(0), all(1)])
     }),
   )
 

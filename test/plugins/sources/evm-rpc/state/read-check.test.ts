@@ -71,7 +71,7 @@ describe("a monitor names its reads that have no value", () => {
       } as const
       const withdrawals = { kind: "event", event: "event Withdrawn(address indexed owner, uint256 assets)" }
       const selectorsOf = (x: ReturnType<typeof price>) => ({
-        state: stateOf({ every: 1000, reads: { x } }),
+        state: stateOf({ every: "1d", reads: { x } }),
         fixed: { ...withdrawals, reads: { x } },
         bound: {
           ...withdrawals,
@@ -89,9 +89,9 @@ describe("a monitor names its reads that have no value", () => {
       yield* watched.reached(1)
       for (const { id, selector } of monitors) yield* watched.resources.putMonitor(monitorOf(id, selector))
       const narrow = { x: price("convertToAssets(uint256)", "uint8"), y: { ...price("name()"), args: [] } }
-      yield* watched.resources.putMonitor(monitorOf("narrow", stateOf({ every: "1d", reads: narrow })))
-      yield* shows(watched, "narrow", "warning", /reads\.x may have a wrong value.*reads\.y may have a wrong value/s)
+      yield* watched.resources.putMonitor(monitorOf("narrow", stateOf({ every: 1000, reads: narrow })))
       for (const { id, expected } of monitors.toReversed()) yield* shows(watched, id, "error", expected)
+      yield* shows(watched, "narrow", "warning", /reads\.x may have a wrong value.*reads\.y may have a wrong value/s)
 
       yield* install(LATER)
       for (const kind of ["state", "fixed", "bound"]) yield* shows(watched, `address-${kind}`, "error", null)

@@ -141,6 +141,21 @@ describe("reads and include", () => {
   )
 
   live(
+    "give a token's bytes32 symbol from an answer that is padded to 4,096 bytes",
+    Effect.gen(function* () {
+      const padded = `0x${Buffer.from("MKR")
+        .toString("hex")
+        .padEnd(2 * 4_096, "0")}`
+      const node = yield* simulatedNode(new SimulatedChain({ state: () => padded }).mine(1, one))
+      const { reach, events } = yield* watch({ url: node.url }, [
+        monitor("token", { ...transfers, include: ["token"] }),
+      ])
+      yield* reach(1)
+      assert.strictEqual(events("token")[0].token.symbol, "MKR")
+    }),
+  )
+
+  live(
     "are read before the block is final, also for old and new contracts of a factory",
     Effect.gen(function* () {
       const { chain, node, readBlocks } = yield* setUp
