@@ -5,7 +5,7 @@ import { assert, describe } from "vitest"
 import { launchBrowser } from "../support/browser.ts"
 import { waitUntilAsync } from "../support/wait.ts"
 import { serveFake } from "./serve-fake.ts"
-import { emitted } from "./fake-engine.ts"
+import { emitted, monitor } from "./fake-engine.ts"
 
 const serve = (options: Parameters<typeof serveFake>[0] = {}) =>
   Effect.acquireRelease(
@@ -50,9 +50,11 @@ describe("GraphiQL in a browser", () => {
         page.on("websocket", (socket) => sockets.push(socket.url()))
         await page.goto(server.url)
 
+        server.engine.monitors = [monitor({ error: "cannot see" })]
         await openTab(page, "Overview")
         await execute(page)
         await shows(page, `"state": "RUNNING"`)
+        await shows(page, `"error": "cannot see"`)
 
         await openTab(page, "Matches")
         await execute(page)
