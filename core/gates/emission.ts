@@ -16,6 +16,8 @@ export interface NewMatch {
   /** The payload's event. It is passed on to the deliveries, so that they need not parse the payload. */
   readonly event?: JsonObject
   readonly sinks: ReadonlyArray<string>
+  /** Further sinks, which a silence keeps it from. Their deliveries are stored with that outcome. */
+  readonly silenced?: ReadonlyArray<string> | undefined
   /**
    * Set when the predicate failed on this event: the rows are minted dead with this reason and the match is not shown
    * in the feed.
@@ -27,12 +29,16 @@ export interface NewMatch {
   readonly series?: number
   /** Set to start a new life, and so to deliver it again, even if the match is canonical. */
   readonly isRepeat?: boolean
+  /** Set for a firing match that was minted before, and now goes to sinks whose silence has ended. It adds no feed item. */
+  readonly isUnsilenced?: boolean
 }
 
-/** A match that starts a new life. */
+/** A match that starts a new life, unless it is unsilenced. */
 export interface OpenedMatch {
   readonly match: NewMatch
   readonly life: number
+  /** Its row, if it has one already. */
+  readonly pk?: number
 }
 
 /** The unit that is minted, delivered and retracted: one match, or the members of a gate's emission. */

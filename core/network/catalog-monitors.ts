@@ -3,6 +3,7 @@ import type { SinkRegistry } from "../definitions/sink-registry.ts"
 import type { InterestVersions } from "../pipeline/interest-versions.ts"
 import type { CompiledMonitor } from "../pipeline/matcher.ts"
 import { NetworkMonitors } from "../pipeline/monitors.ts"
+import type { Silences } from "../pipeline/silences.ts"
 
 /** Connects a network's pipeline to its monitors in the catalog. */
 export const catalogMonitors = (
@@ -16,6 +17,12 @@ export const catalogMonitors = (
     const entry = catalog.monitors.get(monitor.id)
     return entry?.active._tag === "Success" && entry.active.success.compiled === monitor ? entry : undefined
   }
+  const silencedAt =
+    (now: number): Silences =>
+    (monitor, among) => {
+      const definition = catalog.monitors.get(monitor)?.stored.definition
+      return definition === undefined ? [] : among.filter((sink) => catalog.silenceOf(definition, sink, now))
+    }
   return NetworkMonitors.of({
     interests,
     currentOf: (monitor) => {
@@ -23,6 +30,12 @@ export const catalogMonitors = (
       return active?._tag === "Success" ? active.success.compiled : undefined
     },
     sinksOf: (monitor) => catalog.sinksOf(network, monitor),
+    plainSinksOf: (monitor) => {
+      const isLive = catalog.sinksOf(network, monitor) !== null
+      const listed = isLive ? (catalog.monitors.get(monitor)!.stored.definition.sinks ?? []) : []
+      return listed.filter((sink) => !catalog.isDestination(sink))
+    },
+    silencesAt: (now) => (catalog.silences.all.size === 0 ? null : silencedAt(now)),
     hasSink: (sink) => sinks.get(sink) !== undefined,
     isEffective: (monitor) => entryOf(monitor)?.effectiveFrom !== null,
     effectiveFrom: (monitor) => entryOf(monitor)?.effectiveFrom ?? null,

@@ -1,6 +1,6 @@
 import { Context, Effect, Metric, Record } from "effect"
 import { exposeGauge } from "../base/gauge.ts"
-import type { DeliveryRow, NewMatch, Outcome } from "../storage/storage.ts"
+import type { DeliveryRow, Minted, NewMatch, Outcome } from "../storage/storage.ts"
 
 /** Histogram boundaries in seconds. They cover both following the head and backfilling. */
 const AGES = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600, 86_400]
@@ -112,14 +112,19 @@ export class NetworkMetrics {
     }
   }
 
+  /** Counts the deliveries that a mint stored as silenced. */
+  silenced({ silenced }: Minted): void {
+    for (const { sink } of silenced) this.count("deliveries", 1, { sink, kind: "match", outcome: "silenced" })
+  }
+
   /** Counts minted matches and gate hits by monitor. */
-  minted(matches: ReadonlyArray<NewMatch>, rows: ReadonlyArray<DeliveryRow>, now: number): void {
+  minted(matches: ReadonlyArray<NewMatch>, { rows, silenced }: Minted, now: number): void {
     const counts = { matches: new Map<string, number>(), gateHits: new Map<string, number>() }
     const count = (name: keyof typeof counts, monitor: string) =>
       counts[name].set(monitor, (counts[name].get(monitor) ?? 0) + 1)
     for (const { monitor, gate } of matches) count(gate === undefined ? "matches" : "gateHits", monitor)
     if (counts.gateHits.size > 0) {
-      const emitted = new Map(rows.map((row) => [`${row.matchId} ${row.life}`, row.monitor]))
+      const emitted = new Map([...rows, ...silenced].map((row) => [`${row.matchId} ${row.life}`, row.monitor]))
       for (const monitor of emitted.values()) if (counts.gateHits.has(monitor)) count("matches", monitor)
     }
     for (const name of ["matches", "gateHits"] as const) {

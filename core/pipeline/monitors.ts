@@ -2,6 +2,7 @@ import { Context } from "effect"
 import type { Cursor } from "../model/cursor.ts"
 import type { InterestVersions } from "./interest-versions.ts"
 import type { CompiledMonitor, SinksOf } from "./matcher.ts"
+import type { Silences } from "./silences.ts"
 
 /** What a pipeline reads and reports about the monitors of its network. */
 export class NetworkMonitors extends Context.Service<
@@ -11,6 +12,10 @@ export class NetworkMonitors extends Context.Service<
     /** The newest revision of an enabled monitor, which may not be among the interests yet. */
     readonly currentOf: (monitor: string) => CompiledMonitor | undefined
     readonly sinksOf: SinksOf
+    /** The sinks that a monitor lists itself and that are no destinations. */
+    readonly plainSinksOf: (monitor: string) => ReadonlyArray<string>
+    /** The silences that hold at a time in ms; null if there are none. */
+    readonly silencesAt: (now: number) => Silences | null
     readonly hasSink: (sink: string) => boolean
     /** False while a monitor waits for its first batch. A revision that was edited or deleted waits for none. */
     readonly isEffective: (monitor: CompiledMonitor) => boolean

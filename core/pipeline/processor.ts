@@ -17,6 +17,7 @@ import { limitToEffective, withoutDuplicates } from "./late-events.ts"
 import { type CompiledMonitor, emptyReport, matchEvents } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { checkRecords, type Effective, isAmong, type Progress, splitAt } from "./progress.ts"
+import { withSilences } from "./silences.ts"
 import { makeSkippedReporter } from "./skipped.ts"
 
 /** Matches what the source emits, mints it, and enqueues the rows for the sink workers. */
@@ -67,6 +68,9 @@ const QUIET_MS = 250
 /** With this many anchors and records, they are written without waiting. */
 const QUIET_ROWS = 512
 
+/** How often to look for the end of a silence while an alert waits for it. A timer would miss changes of the clock. */
+const SILENCE_MS = 500
+
 /** The unwritten progress of batches without matches. */
 interface Pending extends Progress {
   readonly since: number
@@ -83,7 +87,9 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
 }): Effect.fn.Return<Processor, never, Storage | OwnedNetwork | NetworkMonitors> {
   const { tracker, checkpoints } = options
   const { network, owner, metrics, storage, status, sinkHandle, onShown } = yield* OwnedNetwork
-  const { interests, currentOf, sinksOf, isEffective, effectiveFrom, onEffective, onWaiting } = yield* NetworkMonitors
+  const { interests, currentOf, sinksOf, silencesAt, isEffective, effectiveFrom, onEffective, onWaiting } =
+    yield* NetworkMonitors
+  const clock = yield* Clock.Clock
   const report = yield* makeFailureReporter
   const skipped = yield* makeSkippedReporter
   const queue = yield* Queue.bounded<Message, Cause.Done>(CAPACITY)
@@ -111,9 +117,10 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
 
   const write = Effect.fnUntraced(function* (
     { upTo, anchors, records, forget, effective: seen }: Progress,
-    { matches, states }: Changes,
+    { matches: found, states }: Changes,
     span: Tracer.Span | null,
   ) {
+    const matches = withSilences(silencesAt(clock.currentTimeMillisUnsafe()), found)
     // The matches of a monitor share one array of sinks.
     const sinkLists = new Set(matches.map((match) => match.sinks))
     const sinks = [...new Set([...sinkLists].flat())].filter(isSent)
@@ -137,7 +144,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       effective: effective.map(({ monitor: { id, matchRevision }, from }) => ({ monitor: id, matchRevision, from })),
     })
     options.onMinted(upTo)
-    if (matches.length > 0) metrics.minted(matches, minted.rows, yield* Clock.currentTimeMillis)
+    if (matches.length > 0) metrics.minted(matches, minted, yield* Clock.currentTimeMillis)
+    metrics.silenced(minted)
     for (const { monitor, from } of effective) onEffective(monitor, from)
     if (minted.shown > 0) yield* onShown(minted.feedPosition)
     const items = toWorkItems(minted.rows, tracker, span)
@@ -167,7 +175,9 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       "mint",
       () => minting(input.alerts?.matches ?? input.matches),
       Effect.fnUntraced(function* (span) {
-        const late = yield* storage.mintLate(owner, { ...input, traceparent: traceparentOf(span) })
+        const matches = withSilences(silencesAt(clock.currentTimeMillisUnsafe()), input.matches)
+        const late = yield* storage.mintLate(owner, { ...input, matches, traceparent: traceparentOf(span) })
+        metrics.silenced(late)
         onFound?.(late.shown)
         if (late.shown > 0) yield* onShown(late.feedPosition)
         return late.rows.map((row): WorkItem => ({ row, slot: null, span }))
@@ -317,10 +327,10 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   })
 
   const next = Effect.suspend(() => {
-    if (pending === null) return Effect.asSome(Queue.take(queue))
+    if (pending === null && !alerts.isAnySilenced()) return Effect.asSome(Queue.take(queue))
     const waiting = pending
     return Effect.flatMap(Clock.currentTimeMillis, (now) => {
-      const rest = waiting.since + QUIET_MS - now
+      const rest = waiting === null ? SILENCE_MS : waiting.since + QUIET_MS - now
       if (rest <= 0) return Effect.succeedNone
       // Take a waiting batch without yielding. Otherwise the source queues more, which the garbage collector must copy.
       if (Queue.sizeUnsafe(queue) > 0) return Effect.asSome(Queue.take(queue))
@@ -350,7 +360,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
         : processLate(message.batch, message.onFound)
     return inSpan("match", () => matching(message), process)
   }
-  const step = Effect.flatMap(next, Option.match({ onNone: () => flush, onSome: handle }))
+  const idle = Effect.andThen(flush, () => (alerts.hasSilenceEnded() ? alerts.resolveEnded : Effect.void))
+  const step = Effect.flatMap(next, Option.match({ onNone: () => idle, onSome: handle }))
   const accept = (message: Message) => Effect.asVoid(Queue.offer(queue, message))
   const emit = Effect.fnUntraced(function* (batch: SourceBatch) {
     const matched = Latch.makeUnsafe(false)

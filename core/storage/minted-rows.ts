@@ -1,8 +1,8 @@
 import type { Types } from "effect"
-import type { Emission, OpenedMatch } from "../gates/emission.ts"
+import type { Emission, NewMatch, OpenedMatch } from "../gates/emission.ts"
 import { type EventTerms, goesToOutbox, type NewEvent } from "./events.ts"
 import type { Cursor } from "../model/cursor.ts"
-import type { DeliveryRow } from "./storage.ts"
+import type { DeliveryRow, Minted } from "./storage.ts"
 
 export interface MintedMatch extends OpenedMatch {
   readonly pk: number
@@ -18,7 +18,7 @@ export interface NewDelivery {
   readonly pk: number
   readonly cursor: Cursor
   /** Only deliveries to the outbox sink start as delivered. */
-  readonly state: "pending" | "offered" | "delivered" | "dead"
+  readonly state: "pending" | "offered" | "delivered" | "dead" | "silenced"
   readonly slot: boolean
   readonly digest: string | null
   /** Set for a dead letter: its sequence number, the match's monitor, and the reason. */
@@ -34,13 +34,16 @@ export interface RowCounts {
   readonly shown: number
 }
 
+const isShown = ({ failure, isUnsilenced }: NewMatch): boolean => failure === undefined && isUnsilenced !== true
+
 export const countRows = (emissions: ReadonlyArray<Emission>): RowCounts => {
   let [match, delivery, died, shown] = [0, 0, 0, 0]
   for (const { members, sinks } of emissions) {
-    match += members.length
-    delivery += members.length * sinks.length
-    if (members[0]!.match.failure === undefined) shown += members.length
-    else died += sinks.length
+    const first = members[0]!
+    if (first.pk === undefined) match += members.length
+    delivery += members.length * (sinks.length + (first.match.silenced?.length ?? 0))
+    if (isShown(first.match)) shown += members.length
+    if (first.match.failure !== undefined) died += sinks.length
   }
   return { match, delivery, died, shown }
 }
@@ -53,6 +56,7 @@ export interface MintedRows {
   readonly matches: ReadonlyArray<MintedMatch>
   readonly deliveries: ReadonlyArray<NewDelivery>
   readonly undelivered: ReadonlyArray<DeliveryRow>
+  readonly silenced: Minted["silenced"]
   readonly events: ReadonlyArray<NewEvent>
 }
 
@@ -62,6 +66,8 @@ export interface RowTerms extends Partial<EventTerms> {
   /** The sinks whose deliveries the checkpoint does not wait for. */
   readonly durable: ReadonlySet<string>
 }
+
+const NONE: ReadonlyArray<string> = []
 
 /**
  * Builds the rows for emissions. The deliveries of an emission are ordered by sink, then by member. A delivery to the
@@ -76,20 +82,30 @@ export const rowsOf = (
   const matches: Array<MintedMatch> = []
   const deliveries: Array<NewDelivery> = []
   const undelivered: Array<DeliveryRow> = []
+  const silenced: Array<Minted["silenced"][number]> = []
   const events: Array<NewEvent> = []
   const offers = new Map(terms.offer)
   for (const { members, sinks, emission, kept, slot } of emissions) {
     const first = matches.length
-    for (const { match, life } of members) {
-      const position = match.failure === undefined ? next.shown() : null
+    for (const { match, life, pk } of members) {
+      if (pk !== undefined) continue
+      const position = isShown(match) ? next.shown() : null
       matches.push({ match, life, pk: next.match(), position, emission, kept })
+    }
+    for (const sink of members[0]!.match.silenced ?? NONE) {
+      for (const { match, life, pk } of matches.slice(first)) {
+        const cursor = kept ?? match.cursor
+        const seq = next.delivery()
+        deliveries.push({ seq, sink, pk, cursor, state: "silenced", slot: false, digest: emission, dead: null })
+        silenced.push({ sink, monitor: match.monitor, matchId: match.id, life })
+      }
     }
     for (const sink of sinks) {
       const isOutbox = goesToOutbox(sink, terms)
       const holds = slot && !terms.durable.has(sink)
       for (let i = 0; i < members.length; i++) {
         const { match, life } = members[i]!
-        const { pk } = matches[first + i]!
+        const pk = members[i]!.pk ?? matches[first + i]!.pk
         const seq = next.delivery()
         const cursor = kept ?? match.cursor
         if (match.failure !== undefined) {
@@ -127,5 +143,5 @@ export const rowsOf = (
       }
     }
   }
-  return { matches, deliveries, undelivered, events }
+  return { matches, deliveries, undelivered, silenced, events }
 }

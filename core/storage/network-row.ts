@@ -134,7 +134,12 @@ export class NetworkRow {
   /** The life of a match that has no row. In a journal gap, it is higher than any life that may have been pruned. */
   firstLife({ primary }: Cursor): number {
     const isInGap = this.prunedPrimary !== null && primary <= this.prunedPrimary
-    return this.lifeAfter(0) + (isInGap ? this.invalidations : 0)
+    return isInGap ? this.highestLife : this.lifeAfter(0)
+  }
+
+  /** Higher than any life that a rollback has retracted, because each rollback ends at most one life of a match. */
+  get highestLife(): number {
+    return this.lifeAfter(0) + this.invalidations
   }
 
   /** The life that follows a retracted one. After a restore, it is higher than any life that may have been lost. */

@@ -41,6 +41,8 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   activeKeys: [],
   firingKeys: [],
   unsentKeys: [],
+  silencedSinks: [],
+  silencedKeys: [],
   settle: ["offer", "settle"],
   checkpoint: ["checkpoint"],
   pause: ["pause"],

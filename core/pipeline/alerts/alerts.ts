@@ -1,4 +1,4 @@
-import { Context, Effect, Iterable } from "effect"
+import { Clock, Context, Effect, Iterable } from "effect"
 import { compareCursors, type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
 import { expectsKeys, isAlertGate } from "../../model/gate.ts"
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
@@ -16,6 +16,7 @@ import { type Changes, Fold, type OpenSeries } from "./fold.ts"
 import { keyListsOf } from "./key-lists.ts"
 import { applyListsBeforeBatch, removeKeysBetweenBatches, removeKeysDuringFold, startClocks } from "./keys.ts"
 import { isHit, isObservation, pieces } from "./pieces.ts"
+import { mayHaveEnded, sendUnsilenced } from "./silenced.ts"
 
 type Monitors = ReadonlyMap<string, CompiledMonitor>
 
@@ -64,7 +65,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
   const { network, owner, storage, metrics } = yield* OwnedNetwork
   const monitors = yield* NetworkMonitors
   const services = Context.pick(OwnedNetwork)(yield* Effect.context<OwnedNetwork>())
-  const fold = new Fold(network, monitors)
+  const fold = new Fold(network, monitors, yield* Clock.Clock)
   const started = new WeakSet<OpenSeries>()
   const sent = new WeakSet<OpenSeries>()
   const gated = new WeakMap<Monitors, ReadonlyArray<CompiledMonitor>>()
@@ -105,14 +106,18 @@ export const makeAlerts = Effect.fnUntraced(function* (
         isUsed = true
         series = yield* storage.startSeries(owner, { monitor, revision, expectsKeys: expectsKeys(gate.gate) })
       }
-      if (series?.revision === revision)
-        next.set(monitor, { ...series, gate, keyLists: keyListsOf(compiled), testedVersion: 0, oldestSince: -Infinity })
+      if (series?.revision !== revision) continue
+      const keyLists = keyListsOf(compiled)
+      next.set(monitor, { ...series, gate, keyLists, testedVersion: 0, oldestSince: -Infinity, silenced: null })
     }
     open = next
   })
 
-  /** Sends the alerts that a restore left unsent. Call it after unlisted keys are removed, and before any observation. */
-  const sendRestored = Effect.gen(function* () {
+  /**
+   * Sends the alerts that a restore left unsent, and those whose silence has ended. Call it after unlisted keys are removed,
+   * and before any observation.
+   */
+  const sendWithheld = Effect.gen(function* () {
     for (const series of open.values()) {
       while (!sent.has(series)) {
         const unsent = yield* storage.unsentKeys(network, series.id, MINT)
@@ -120,12 +125,13 @@ export const makeAlerts = Effect.fnUntraced(function* (
         if (unsent.length > 0) yield* mintLate({ anchors: [], matches: [], alerts: fold.take() })
         if (unsent.length < MINT) sent.add(series)
       }
+      if (mayHaveEnded(fold, series)) yield* sendUnsilenced(fold, series, mintLate)
     }
   })
 
   const updateKeys = Effect.gen(function* () {
     for (const series of open.values()) if (yield* removeKeysBetweenBatches(series)) yield* resolveEnded
-    yield* sendRestored
+    yield* sendWithheld
   })
 
   /** Keeps the observations whose block has the stored hash, as a late mint does with matches. */
@@ -146,7 +152,12 @@ export const makeAlerts = Effect.fnUntraced(function* (
     /** Whether there is work for `resolveEnded`, or for `batch` with these monitors. */
     isUsed: (all?: Monitors): boolean => isUsed || (all !== undefined && gatedOf(all).length > 0),
 
-    /** Resolves the alerts of changed monitors and removed keys between batches. */
+    /** Whether an alert may be waiting for the end of a silence. */
+    isAnySilenced: (): boolean => open.values().some(({ silenced }) => silenced !== null && silenced.size > 0),
+
+    hasSilenceEnded: (): boolean => open.values().some((series) => mayHaveEnded(fold, series)),
+
+    /** Between batches, resolves the alerts of changed monitors and removed keys, and sends those whose silence has ended. */
     resolveEnded: Effect.gen(function* () {
       yield* openSeries(monitors.interests.peek(monitors.interests.current.version), () => false)
       yield* updateKeys
@@ -183,7 +194,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
         if (series.expectsKeys && !started.has(series)) yield* startClocks(pass, series)
         started.add(series)
       }
-      yield* sendRestored
+      yield* sendWithheld
       for (const [monitor, hits] of Map.groupBy(matched.observations.filter(isHit), (hit) => hit.monitor)) {
         metrics.count("gateHits", hits.length, { monitor })
       }

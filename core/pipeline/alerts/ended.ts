@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import type { LateMintInput } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
@@ -27,7 +27,7 @@ export const resolveEndedSeries = Effect.fnUntraced(function* (
 /** The same for a network without a pipeline. It only stores the matches. */
 export const resolveWithoutPipeline = Effect.fnUntraced(function* (monitors: NetworkMonitors["Service"]) {
   const { network, owner, storage, onShown } = yield* OwnedNetwork
-  yield* resolveEndedSeries(new Fold(network, monitors), (input) =>
+  yield* resolveEndedSeries(new Fold(network, monitors, yield* Clock.Clock), (input) =>
     Effect.flatMap(storage.mintLate(owner, input), ({ shown, feedPosition }) =>
       shown > 0 ? onShown(feedPosition) : Effect.void,
     ),

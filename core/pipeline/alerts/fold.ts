@@ -1,4 +1,5 @@
 import { hash } from "node:crypto"
+import type { Clock } from "effect"
 import type { BlockTime } from "../../model/block-time.ts"
 import { compareCursors, type Cursor, endOf, formatCursor, isAfter } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
@@ -7,6 +8,7 @@ import { nameOfKey } from "../../storage/operations/alerts.ts"
 import type { Firing, KeyState, NewMatch, Series, StateChanges } from "../../storage/storage.ts"
 import type { CompiledGate, Observation } from "../matcher.ts"
 import type { NetworkMonitors } from "../monitors.ts"
+import { divideSinks } from "../silences.ts"
 import type { KeyLists } from "./key-lists.ts"
 
 /** A series that has not ended, with its gate. */
@@ -18,6 +20,8 @@ export interface OpenSeries extends Series {
   testedVersion: number
   /** No waiting key has an earlier `since`. It saves asking the database for every block. */
   oldestSince: number
+  /** No firing key waits for the silence of another sink to end; null until that is read. It also saves asking. */
+  silenced: Set<string> | null
 }
 
 /** What one transaction stores. */
@@ -25,6 +29,8 @@ export interface Changes {
   readonly matches: ReadonlyArray<NewMatch>
   readonly states?: StateChanges | undefined
 }
+
+type Sinks = Pick<NetworkMonitors["Service"], "sinksOf" | "plainSinksOf" | "silencesAt" | "hasSink">
 
 type Shown = { readonly id: string; readonly event: JsonObject }
 
@@ -37,7 +43,8 @@ const rowName = (state: KeyState): string => `${formatCursor(state.cursor)} ${na
 /** The rules of `edge` and `absence`. It turns observations into rows and matches, which the caller stores. */
 export class Fold {
   readonly #network: string
-  readonly #sinks: Pick<NetworkMonitors["Service"], "sinksOf" | "hasSink">
+  readonly #sinks: Sinks
+  readonly #clock: Clock.Clock
   #stored: ReadonlyMap<string, KeyState> = new Map()
   /** The newest rows of the keys that `load` was called for. */
   #current = new Map<string, KeyState>()
@@ -47,9 +54,10 @@ export class Fold {
   readonly #remove: Array<KeyState> = []
   readonly #matches: Array<NewMatch> = []
 
-  constructor(network: string, sinks: Pick<NetworkMonitors["Service"], "sinksOf" | "hasSink">) {
+  constructor(network: string, sinks: Sinks, clock: Clock.Clock) {
     this.#network = network
     this.#sinks = sinks
+    this.#clock = clock
   }
 
   /** Sets the stored states of the keys that are observed next, and for late observations the matches around them. */
@@ -137,13 +145,28 @@ export class Fold {
   }
 
   /** Adds the firing match of an alert that a restore left unsent. The records of actions were restored with it. */
-  send(series: Series, state: KeyState, outbox: string | undefined): void {
+  send(series: OpenSeries, state: KeyState, outbox: string | undefined): void {
     const { unsent, ...stored } = state.firing!
     const isRepeat = unsent === "repeat"
-    const firing = isRepeat ? stored : { ...stored, sinks: this.#sinksOf(series) }
+    const firing = isRepeat ? stored : { ...stored, ...this.#sinksOf(series) }
     const sinks = firing.sinks.filter((sink) => this.#sinks.hasSink(sink) && !(isRepeat && sink === outbox))
     this.#matches.push({ ...this.#match(series, firing.alert.id, state.cursor, { ...firing, sinks }), isRepeat })
     this.#put.set(rowName(state), { ...state, firing })
+  }
+
+  /** Whether no silence covers one of the sinks any more. */
+  isAnyFree(series: Series, sinks: ReadonlyArray<string>): boolean {
+    return this.#divide(series, sinks).sinks.length > 0
+  }
+
+  /** Adds the firing match of an alert for the sinks that missed it and whose silence has ended. */
+  unsilence(series: Series, state: KeyState): void {
+    const { silenced: missed, ...firing } = state.firing!
+    const { sinks: free, silenced } = this.#divide(series, missed!)
+    const sinks = free.filter(this.#sinks.hasSink)
+    const match = this.#match(series, firing.alert.id, state.cursor, { ...firing, sinks })
+    if (sinks.length > 0) this.#matches.push({ ...match, isUnsilenced: true })
+    this.#put.set(rowName(state), { ...state, firing: { ...firing, sinks: [...firing.sinks, ...sinks], silenced } })
   }
 
   /** Returns what an observation changes in a state, and adds its match. */
@@ -159,8 +182,8 @@ export class Fold {
       const shown = observation.show()
       if (shown === null) return {}
       const { alert, sinks: told } = last.firing
-      // A sink that the monitor no longer lists must not be left with an open alert.
-      const sinks = [...new Set([...this.#sinksOf(series), ...told.filter(this.#sinks.hasSink)])]
+      // Whoever was told must not be left with an open alert. People and routed sinks hear of no other's end.
+      const sinks = [...new Set([...this.#sinks.plainSinksOf(series.monitor), ...told.filter(this.#sinks.hasSink)])]
       const [id, cursor] = isAfter(last.cursor, observation.cursor)
         ? [idOf("resolved", alert.id), last.cursor]
         : [this.#usableId(shown.id), observation.cursor]
@@ -181,22 +204,30 @@ export class Fold {
     { id, event }: Shown,
   ): Firing {
     const alert: Alert = { status: "firing", key: series.gate.formatKey(at.key), since: seconds(since), id }
-    const firing = { alert, event, time: at.time, sinks: this.#sinksOf(series) }
+    const firing = { alert, event, time: at.time, ...this.#sinksOf(series) }
     this.#emit(series, id, at.cursor, firing)
     return firing
   }
 
-  #sinksOf({ monitor }: Series): ReadonlyArray<string> {
-    return this.#sinks.sinksOf(monitor) ?? []
+  /** Decides the sinks of a new alert. */
+  #sinksOf(series: OpenSeries): Pick<Firing, "sinks" | "silenced"> {
+    const divided = this.#divide(series, this.#sinks.sinksOf(series.monitor) ?? [])
+    for (const sink of divided.silenced ?? []) series.silenced?.add(sink)
+    return divided
+  }
+
+  #divide({ monitor }: Series, sinks: ReadonlyArray<string>): Pick<Firing, "sinks" | "silenced"> {
+    return divideSinks(this.#sinks.silencesAt(this.#clock.currentTimeMillisUnsafe()), monitor, sinks)
   }
 
   #emit(series: Series, id: string, cursor: Cursor, firing: Firing): void {
     this.#matches.push(this.#match(series, id, cursor, firing))
   }
 
-  #match({ id: series, monitor, revision }: Series, id: string, cursor: Cursor, { alert, event, time, sinks }: Firing) {
+  #match({ id: series, monitor, revision }: Series, id: string, cursor: Cursor, firing: Firing) {
+    const { alert, event, time, sinks, silenced } = firing
     const payload = encodePayload({ id, monitor, network: this.#network, event, alert })
-    return { id, monitor, revision, cursor, time, payload, sinks, series } satisfies NewMatch
+    return { id, monitor, revision, cursor, time, payload, sinks, silenced, series } satisfies NewMatch
   }
 
   #write(series: OpenSeries, state: KeyState): void {

@@ -8,6 +8,7 @@ import { Events } from "./0006-events.ts"
 import { Rules } from "./0007-rules/index.ts"
 import { Causes } from "./0008-causes.ts"
 import { Routes } from "./0010-routes.ts"
+import { Silenced } from "./0011-silenced.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -20,6 +21,7 @@ export const migrations = [
   { name: "0007-rules", class: Rules },
   { name: "0008-causes", class: Causes },
   { name: "0010-routes", class: Routes },
+  { name: "0011-silenced", class: Silenced },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */

@@ -7,7 +7,7 @@ import type { Alert } from "../../model/sink-event.ts"
 import type { NetworkRow, Owner } from "../network-row.ts"
 import { execute } from "../orm.ts"
 import { all, type Database, type Queries, type Read, run, type Write } from "../queries.ts"
-import { among, ROW_ID, type Sql, sql } from "../sql.ts"
+import { among, indexedBy, ROW_ID, type Sql, sql } from "../sql.ts"
 
 export interface NewSeries {
   readonly monitor: string
@@ -38,7 +38,10 @@ export interface Firing {
   readonly alert: Alert
   readonly event: JsonObject
   readonly time: number
+  /** The sinks that have a delivery of the firing match, and so must get the resolution. */
   readonly sinks: ReadonlyArray<string>
+  /** The sinks that get the firing match when their silence ends. Never empty. It has a column, outside the JSON. */
+  readonly silenced?: ReadonlyArray<string> | undefined
 }
 
 /** The `since` of an expected key whose rows were all rolled back. Its clock starts again with the next batch. */
@@ -91,13 +94,22 @@ export interface AlertOperations {
   readonly firingKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
   /** Those of them whose alert is `unsent`. */
   readonly unsentKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
+  /** The distinct values of `silenced` among the firing keys. An ended series has none. */
+  readonly silencedSinks: (network: string, series: number) => Read<ReadonlyArray<ReadonlyArray<string>>>
+  /** The firing keys with one of those values, in cursor order. */
+  readonly silencedKeys: (
+    network: string,
+    series: number,
+    silenced: ReadonlyArray<string>,
+    limit: number,
+  ) => Read<ReadonlyArray<KeyState>>
 }
 
 const KEY = ["series", "gate_key"]
 const ROW = [...KEY, "primary_pos", "secondary_pos"]
-const STATE = [...ROW, "seen_primary", "seen_secondary", "since", "opened", "firing"]
+const STATE = [...ROW, "seen_primary", "seen_secondary", "since", "opened", "firing", "silenced"]
 const ALL = [...STATE, "status", "last_primary", "last_secondary", "expires"]
-const TEXTS = new Set(["gate_key", "opened", "firing", "status"])
+const TEXTS = new Set(["gate_key", "opened", "firing", "silenced", "status"])
 
 const JSON_ROWS: Sql = { sqlite: "jsonb_each($2)", postgres: "jsonb_array_elements($2::jsonb)" }
 
@@ -114,6 +126,7 @@ const oneEach = (order: "ASC" | "DESC", columns = KEY, where = "") =>
 // An equality would leave nothing to order by.
 const atCursor = "AND s.primary_pos = u.primary_pos AND s.secondary_pos BETWEEN u.secondary_pos AND u.secondary_pos"
 const states = `SELECT ${STATE.join()} FROM alert_states`
+const IS_OPEN = "EXISTS (SELECT 1 FROM alert_series a WHERE a.network = $1 AND a.series = $2 AND a.end_reason IS NULL)"
 
 /**
  * The statements for alerts. `$1` is always the network, and lists of rows are passed as JSON. Each `ORDER BY` follows an
@@ -132,13 +145,18 @@ export const alertSql = {
   monitor: sql`SELECT definition FROM monitors WHERE network = $1 AND id = $2 AND match_revision = $3`,
 
   newest: sql`${states} WHERE ${oneEach("DESC")}`,
-  waiting: sql`${states} WHERE network = $1 AND series = $2 AND status = 'waiting'
-    AND EXISTS (SELECT 1 FROM alert_series a WHERE a.network = $1 AND a.series = $2 AND a.end_reason IS NULL)
+  waiting: sql`${states} WHERE network = $1 AND series = $2 AND status = 'waiting' AND ${IS_OPEN}
     ORDER BY since, gate_key LIMIT $3`,
   firing: sql`${states} WHERE network = $1 AND series = $2 AND status = 'firing'
     ORDER BY primary_pos, secondary_pos LIMIT $3`,
   unsent: sql`${states} WHERE network = $1 AND series = $2 AND status = 'firing' AND firing LIKE '{"unsent":%'
     ORDER BY primary_pos, secondary_pos LIMIT $3`,
+  nextSilenced: sql`SELECT silenced FROM alert_states ${indexedBy("alert_states_silenced")}
+    WHERE network = $1 AND series = $2 AND status = 'firing' AND silenced > $3 AND ${IS_OPEN} ORDER BY silenced LIMIT 1`,
+  // The range keeps `silenced` in the order, so that PostgreSQL does not pick the index of all firing keys.
+  silenced: sql`${states} ${indexedBy("alert_states_silenced")}
+    WHERE network = $1 AND series = $2 AND status = 'firing' AND silenced BETWEEN $3 AND $3
+    ORDER BY silenced, primary_pos, secondary_pos LIMIT $4`,
   active: sql`${states} WHERE network = $1 AND series = $2 AND gate_key >= $3 AND expires IS NULL
     ORDER BY gate_key, primary_pos, secondary_pos LIMIT $4`,
   after: sql`${states} WHERE network = $1 AND (last_primary, last_secondary) > ($2, $3)
@@ -224,7 +242,7 @@ export const endSeries = (
   )
 
 type RowId = readonly [series: number, key: string, primary: number, secondary: number]
-type StateTuple = readonly [...RowId, number, number, number | null, string | null, string | null]
+type StateTuple = readonly [...RowId, number, number, number | null, string | null, string | null, string | null]
 
 export const nameOfKey = ({ series, key }: SeriesKey): string => `${series} ${key}`
 
@@ -240,6 +258,7 @@ const decode = ([
   since,
   opened,
   firing,
+  silenced,
 ]: StateTuple): KeyState => ({
   series,
   key,
@@ -247,7 +266,8 @@ const decode = ([
   seen: { primary: seenPrimary, secondary: seenSecondary },
   since,
   opened: opened === null ? null : JSON.parse(opened),
-  firing: firing === null ? null : JSON.parse(firing),
+  firing:
+    firing === null ? null : { ...JSON.parse(firing), ...(silenced !== null && { silenced: JSON.parse(silenced) }) },
   until: null,
 })
 
@@ -261,7 +281,9 @@ const encode = (state: KeyState) => {
   const { cursor, seen, since, opened, firing, until } = state
   const status = statusOf(state)
   const last = isAfter(seen, cursor) ? seen : cursor
-  const json = [opened, firing].map((value) => (value === null ? null : JSON.stringify(value)))
+  const json = [opened, firing && { ...firing, silenced: undefined }, firing?.silenced ?? null].map((value) =>
+    value === null ? null : JSON.stringify(value),
+  )
   const expires = status === "empty" ? last.primary : until
   return [...idOf(state), seen.primary, seen.secondary, since, ...json, status, last.primary, last.secondary, expires]
 }
@@ -276,10 +298,20 @@ export function* newestStates(network: string, keys: ReadonlyArray<SeriesKey>): 
 }
 
 export function* statesByStatus(
-  status: "waiting" | "firing" | "unsent" | "active",
+  status: "waiting" | "firing" | "unsent" | "silenced" | "active",
   ...values: ReadonlyArray<string | number>
 ): Queries<ReadonlyArray<KeyState>> {
   return (yield* all<StateTuple>(alertSql[status], ...values)).map(decode)
+}
+
+/** One lookup for each value, however many keys have it. */
+function* silencedSinks(network: string, series: number): Queries<ReadonlyArray<ReadonlyArray<string>>> {
+  const found: Array<string> = []
+  while (true) {
+    const [next] = yield* all<[string]>(alertSql.nextSilenced, network, series, found.at(-1) ?? "")
+    if (next === undefined) return found.map((sinks) => JSON.parse(sinks))
+    found.push(next[0])
+  }
 }
 
 /** Stores the rows of a mint. Returns its matches, without those of a series that has ended in the meantime. */
@@ -351,4 +383,7 @@ export const alertOperations = ({ read, write }: Database): AlertOperations => (
   activeKeys: (...input) => read("activeKeys", () => statesByStatus("active", ...input)),
   firingKeys: (network, series, limit) => read("firingKeys", () => statesByStatus("firing", network, series, limit)),
   unsentKeys: (network, series, limit) => read("unsentKeys", () => statesByStatus("unsent", network, series, limit)),
+  silencedSinks: (network, series) => read("silencedSinks", () => silencedSinks(network, series)),
+  silencedKeys: (network, series, silenced, limit) =>
+    read("silencedKeys", () => statesByStatus("silenced", network, series, JSON.stringify(silenced), limit)),
 })

@@ -153,7 +153,7 @@ export const letterSql = {
   deadRetractions: sql`SELECT d.seq, d.died, m.id, m.life, d.reason, d.cause, ${SENT_PAYLOAD},
       (SELECT CASE WHEN EXISTS (SELECT 1 FROM deliveries l ${indexedBy("deliveries_journal")}
           WHERE l.network = later.network AND l.primary_pos = coalesce(later.kept_primary, later.primary_pos)
-          AND l.match_pk = later.pk AND l.sink = d.sink AND l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead') ${FENCE})
+          AND l.match_pk = later.pk AND l.sink = d.sink AND l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead', 'silenced') ${FENCE})
         THEN 'unsent' ELSE 'sent' END ${LATER_LIFE} LIMIT 1),
       CAST(EXISTS (SELECT 1 FROM feed_trims t WHERE t.network = m.network AND t.monitor = m.monitor AND t.kind = 'match'
         AND t.position > coalesce(m.ended_position, 0)) AS integer)

@@ -33,7 +33,7 @@ export interface LateMintInput extends Partial<EventTerms> {
   /** The anchors of the late matches. They are stored only for heights that have none. */
   readonly anchors: ReadonlyArray<Anchor>
   readonly matches: ReadonlyArray<NewMatch & { readonly hash: string }>
-  /** Matches and rows of alerts, which need no hash. */
+  /** Matches and rows of alerts, which need no hash. Only these matches may be unsilenced. */
   readonly alerts?: Pick<MintInput, "matches" | "states">
   /** Source records to store if their hash equals the stored anchor. */
   readonly records?: ReadonlyArray<SourceRecord & { readonly hash: string }>
@@ -42,6 +42,8 @@ export interface LateMintInput extends Partial<EventTerms> {
 export interface Minted {
   /** The new undelivered rows, in `seq` order. */
   readonly rows: ReadonlyArray<DeliveryRow>
+  /** The new deliveries with the outcome `silenced`. */
+  readonly silenced: ReadonlyArray<Pick<DeliveryRow, "sink" | "monitor" | "matchId" | "life">>
   /** The feed position after the mint. `shown` is the number of new feed items. */
   readonly feedPosition: number
   readonly shown: number

@@ -22,7 +22,7 @@ export interface PruneOperations {
 }
 
 export const pruneSql = {
-  sweep: sql`SELECT primary_pos, match_pk, seq, CAST(state IN ('delivered', 'cancelled', 'discarded') AS integer)
+  sweep: sql`SELECT primary_pos, match_pk, seq, CAST(state IN ('delivered', 'cancelled', 'discarded', 'silenced') AS integer)
     FROM deliveries WHERE network = $1 AND primary_pos < $2 AND (primary_pos, match_pk, seq) > ($3, $4, $5)
     ORDER BY primary_pos, match_pk, seq LIMIT $6`,
   deleteDeliveries: sql`DELETE FROM deliveries WHERE seq ${anyOf("$1")}`,

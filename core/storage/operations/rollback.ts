@@ -86,7 +86,9 @@ type CanonicalTuple = readonly [
   keptSecondary: number | null,
 ]
 
-type DeliveryTuple = readonly [pk: number, seq: number, sink: string, state: string]
+export type MatchDeliveryTuple = readonly [pk: number, seq: number, sink: string, state: string]
+
+const NEVER_SENT = new Set(["pending", "cancelled", "silenced"])
 
 export const rollbackSql = {
   invalidation: sql`SELECT from_primary, from_secondary, cause, retracted FROM invalidations WHERE network = $1`,
@@ -176,13 +178,13 @@ function* endMatches(
     ]),
   )
   const primaries = pks.map((pk) => cursors.get(pk)!.primary)
-  const deliveries = yield* all<DeliveryTuple>(rollbackSql.deliveriesOf, network.id, primaries, pks)
+  const deliveries = yield* all<MatchDeliveryTuple>(rollbackSql.deliveriesOf, network.id, primaries, pks)
   const seqsOf = (...states: ReadonlyArray<string>) =>
     deliveries.flatMap(([, seq, , state]) => (states.includes(state) ? [seq] : []))
   yield* run(rollbackSql.cancelOrDiscard, now, seqsOf("pending", "offered"))
   yield* run(rollbackSql.endLetters, seqsOf("dead"))
 
-  const attempted = deliveries.filter(([, , , state]) => state !== "pending" && state !== "cancelled")
+  const attempted = deliveries.filter(([, , , state]) => !NEVER_SENT.has(state))
   const retractions = attempted.map(([pk, , sink]): NewRetraction => ({
     sink,
     pk,

@@ -82,6 +82,8 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
       interests,
       currentOf: () => undefined,
       sinksOf: () => [],
+      plainSinksOf: () => [],
+      silencesAt: () => null,
       hasSink: () => true,
       isEffective: () => true,
       effectiveFrom: () => endOf(0),

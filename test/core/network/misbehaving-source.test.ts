@@ -100,7 +100,7 @@ describe("a source", () => {
         alertSeries: () => Effect.succeed([]),
         database: "sqlite",
         generation: 0,
-        mint: () => Effect.succeed({ rows: [], feedPosition: 0, shown: 0 }),
+        mint: () => Effect.succeed({ rows: [], silenced: [], feedPosition: 0, shown: 0 }),
       })
       const status = new NetworkStatus()
       const built = yield* Layer.build(minting)
@@ -121,6 +121,8 @@ describe("a source", () => {
           interests: new InterestVersions(),
           currentOf: () => undefined,
           sinksOf: () => [],
+          plainSinksOf: () => [],
+          silencesAt: () => null,
           hasSink: () => true,
           isEffective: () => true,
           effectiveFrom: () => null,

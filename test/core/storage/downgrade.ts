@@ -1,11 +1,13 @@
 import { statements as rules } from "../../../core/storage/migrations/0007-rules/index.ts"
 import { statements as causes } from "../../../core/storage/migrations/0008-causes.ts"
 import { statements as routes } from "../../../core/storage/migrations/0010-routes.ts"
+import { statements as silenced } from "../../../core/storage/migrations/0011-silenced.ts"
 import { type Dialect, dialects } from "../../../core/storage/migrations/dialect.ts"
 import { undo } from "../../../core/storage/migrations/undo.ts"
 
 /** The statements that turn a current database into one with the tables of the last release. */
 export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
+  ...undo(silenced(dialects[database])),
   ...undo(routes(dialects[database])),
   ...undo(causes(dialects[database])),
   "delete from mikro_orm_migrations where name > '0007-rules'",

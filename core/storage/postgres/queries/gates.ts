@@ -184,8 +184,8 @@ export const passGates = Effect.fnUntraced(function* (
   const payloads = yield* consume(group, consumed)
 
   /** Rebuilds a match from a stored hit, with the monitor's current sinks. */
-  const member = ({ pk, id, cursor, time }: GateHit, { monitor, revision, sinks }: NewMatch): NewMatch =>
-    arrived.get(pk)?.match ?? { id, monitor, revision, cursor, time, payload: payloads.get(pk)!, sinks }
+  const member = ({ pk, id, cursor, time }: GateHit, { monitor, revision, sinks, silenced }: NewMatch): NewMatch =>
+    arrived.get(pk)?.match ?? { id, monitor, revision, cursor, time, payload: payloads.get(pk)!, sinks, silenced }
 
   return emissions.flatMap(({ match, members }): ReadonlyArray<ReadonlyArray<NewMatch>> => {
     if (members === null) return [[match]]

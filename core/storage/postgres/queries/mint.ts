@@ -10,6 +10,7 @@ import { passGates } from "./gates.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
 import { storeStates } from "../../operations/alerts.ts"
+import { unsilence } from "../../operations/silenced.ts"
 import { runQueries } from "./runner.ts"
 
 /** Whether any match is stored in the range of these. If so, each must be looked up. */
@@ -79,13 +80,12 @@ const toMint = Effect.fnUntraced(function* (
 
 const insert = Effect.fnUntraced(function* (
   group: Group,
-  matches: ReadonlyArray<NewMatch>,
+  emissions: ReadonlyArray<Emission>,
   terms: Terms,
   now: number,
 ): Effect.fn.Return<Minted, QueryFailed> {
   const { session, network } = group
-  const emissions = yield* toMint(group, matches, terms)
-  if (emissions.length === 0) return { rows: [], feedPosition: network.feedPosition, shown: 0 }
+  if (emissions.length === 0) return { rows: [], silenced: [], feedPosition: network.feedPosition, shown: 0 }
   const counts = countRows(emissions)
   const take = (name: "match" | "delivery" | "died") =>
     Effect.map(group.take(name, counts[name]), (taken) => {
@@ -97,6 +97,7 @@ const insert = Effect.fnUntraced(function* (
     matches: minted,
     deliveries,
     undelivered,
+    silenced,
     events,
   } = rowsOf(network.id, emissions, terms, {
     match: yield* take("match"),
@@ -125,7 +126,7 @@ const insert = Effect.fnUntraced(function* (
     ...deliveryValues(deliveries),
   ])
   yield* insertsOf(group).addEvents(events, terms, now)
-  return { rows: undelivered, feedPosition: network.feedPosition, shown: counts.shown }
+  return { rows: undelivered, silenced, feedPosition: network.feedPosition, shown: counts.shown }
 })
 
 /** Mints a batch, with its anchors, its records and the monitors that take effect in it. */
@@ -156,7 +157,8 @@ export const mint = Effect.fnUntraced(function* (
   yield* runQueries(session, keepRecords(network.id, input))
   const mayExist = yield* anyStored(group, input.matches)
   const matches = yield* runQueries(session, storeStates(network.id, input))
-  const minted = yield* insert(group, matches, { ...input, late: false, mayExist }, now)
+  const terms = { ...input, late: false, mayExist }
+  const minted = yield* insert(group, yield* toMint(group, matches, terms), terms, now)
   network.advanceMinted(input.upTo)
   if (input.checkpoint !== null) network.advanceCheckpoint(input.checkpoint, now)
   return minted
@@ -186,5 +188,7 @@ export const mintLate = Effect.fnUntraced(function* (
   yield* runQueries(session, keepRecords(network.id, { records: records.filter(isProven) }))
   const terms = { ...input, late: true, offer: new Map(), durable: new Set<string>(), mayExist: true }
   const alerts = input.alerts === undefined ? [] : yield* runQueries(session, storeStates(network.id, input.alerts))
-  return yield* insert(group, [...matches.filter(isProven), ...alerts], terms, now)
+  const { others, unsilenced } = yield* runQueries(session, unsilence(network, alerts))
+  const emissions = yield* toMint(group, [...matches.filter(isProven), ...others], terms)
+  return yield* insert(group, [...unsilenced, ...emissions], terms, now)
 })

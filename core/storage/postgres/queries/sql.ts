@@ -16,7 +16,7 @@ const deliveriesFrom = (first: number): string => {
   const arrays = types.map((type, i) => `$${first + 1 + i}::${type}[]`)
   return `INSERT INTO deliveries (${deliveryColumns})
     SELECT u.seq, $1, u.sink, u.pk, $3, u.p, u.s, u.state, 0, u.slot, u.digest, $2,
-      CASE WHEN u.state IN ('dead', 'delivered') THEN $2::bigint END, u.died, u.dead_monitor,
+      CASE WHEN u.state IN ('dead', 'delivered', 'silenced') THEN $2::bigint END, u.died, u.dead_monitor,
       CASE u.state WHEN 'dead' THEN $3 END, u.reason, CASE u.state WHEN 'dead' THEN 'permanent' END
     FROM unnest(${arrays.join(", ")}) u(seq, sink, pk, p, s, state, slot, digest, died, dead_monitor, reason)`
 }

@@ -92,6 +92,7 @@ export const makeGates = (native: Native) => {
         time: hit.time,
         payload: payloadOf.get(hit.pk)![0],
         sinks: completing.sinks,
+        silenced: completing.silenced,
       }
 
     const fold = (match: GatedMatch): ReadonlyArray<NewMatch> => {

@@ -36,7 +36,7 @@ export const makeInserts = (native: Native) => {
           slot ? 1 : 0,
           digest,
           now,
-          state === "dead" || state === "delivered" ? now : null,
+          state === "pending" || state === "offered" ? null : now,
           dead === null ? null : dead.died,
           dead === null ? null : dead.monitor,
           dead === null ? null : kind,

@@ -11,6 +11,7 @@ import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
 import { matchColumns, sql } from "./sql.ts"
 import { storeStates } from "../../operations/alerts.ts"
+import { unsilence } from "../../operations/silenced.ts"
 import { makeRunner } from "./runner.ts"
 
 /** The checkpoint does not wait for late matches, and they are never minted as offered. */
@@ -69,11 +70,10 @@ export const makeMint = (native: Native) => {
   const insert = (
     group: Group,
     network: NetworkRow,
-    matches: ReadonlyArray<NewMatch>,
+    emissions: ReadonlyArray<Emission>,
     terms: Terms,
     now: number,
   ): Minted => {
-    const emissions = toMint(group, network, matches, terms)
     const counts = countRows(emissions)
     const take = (name: "match" | "delivery" | "died") => {
       const count = counts[name]
@@ -112,7 +112,12 @@ export const makeMint = (native: Native) => {
     const inserts = insertsOf(group, network.id)
     inserts.addDeliveries("match", minted.deliveries, now)
     inserts.addEvents(minted.events, terms, now)
-    return { rows: minted.undelivered, feedPosition: network.feedPosition, shown: counts.shown }
+    return {
+      rows: minted.undelivered,
+      silenced: minted.silenced,
+      feedPosition: network.feedPosition,
+      shown: counts.shown,
+    }
   }
 
   const isFresh = (network: string, matches: ReadonlyArray<NewMatch>): boolean => {
@@ -135,7 +140,8 @@ export const makeMint = (native: Native) => {
       }
       runQueries(keepRecords(network.id, input))
       const terms = { ...input, late: false, fresh: isFresh(network.id, input.matches) }
-      const minted = insert(group, network, runQueries(storeStates(network.id, input)), terms, now)
+      const matches = runQueries(storeStates(network.id, input))
+      const minted = insert(group, network, toMint(group, network, matches, terms), terms, now)
       network.advanceMinted(input.upTo)
       if (input.checkpoint !== null) network.advanceCheckpoint(input.checkpoint, now)
       return minted
@@ -154,7 +160,9 @@ export const makeMint = (native: Native) => {
       const proven = input.matches.filter(isProven)
       const terms = { ...input, late: true, offer: new Map(), durable: new Set<string>(), fresh: false }
       const alerts = input.alerts === undefined ? [] : runQueries(storeStates(network.id, input.alerts))
-      return insert(group, network, [...proven, ...alerts], terms, now)
+      const { others, unsilenced } = runQueries(unsilence(network, alerts))
+      const emissions = toMint(group, network, [...proven, ...others], terms)
+      return insert(group, network, [...unsilenced, ...emissions], terms, now)
     },
   }
 }

@@ -71,7 +71,7 @@ export const minting = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
       const minted = yield* storage.mint(owner, batch([match(at(1), { sinks: [] })]))
-      assert.deepStrictEqual(minted, { rows: [], shown: 1, feedPosition: 1 })
+      assert.deepStrictEqual(minted, { rows: [], silenced: [], shown: 1, feedPosition: 1 })
       assert.deepStrictEqual(yield* storage.owedSinks("net"), [])
       assert.lengthOf(yield* storage.feedPage({ network: "net", ...everything }), 1)
     }))
@@ -136,6 +136,6 @@ export const minting = (test: Test): void => {
         [true, true],
       )
       const again = yield* storage.mintLate(owner, late([{ ...match(at(5)), hash: "five" }]))
-      assert.deepInclude(again, { rows: [], shown: 0 })
+      assert.deepInclude(again, { rows: [], silenced: [], shown: 0 })
     }))
 }

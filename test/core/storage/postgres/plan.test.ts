@@ -101,6 +101,13 @@ describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables th
     ["series", "alert_states_firing", "network = $1) AND (series = a.series)"],
     ["waiting", "alert_states_waiting", "network = $1) AND (series = $2)"],
     ["firing", "alert_states_firing", "network = $1) AND (series = $2)"],
+    ["nextSilenced", "alert_states_silenced", "network = $1) AND (series = $2) AND (silenced > $3)"],
+    ["silenced", "alert_states_silenced", "network = $1) AND (series = $2) AND (silenced >= $3) AND (silenced <= $3)"],
+    [
+      "newestRows",
+      "matches_identity",
+      "network = $1) AND (primary_pos = u.p) AND (secondary_pos = u.s) AND (id = u.id)",
+    ],
     ["after", "alert_states_last", "network = $1) AND (ROW(last_primary, last_secondary) > ROW($2, $3))"],
     ["expired", "alert_states_expires", "network = $1) AND (expires < $2)"],
     ["owed", "deliveries_owed", "network = $1) AND (sink = $2) AND (seq > $3)"],

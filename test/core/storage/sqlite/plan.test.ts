@@ -55,6 +55,8 @@ describe("hot statements", () => {
     "sweepEvents",
     "matchState",
     "owedToActions",
+    "nextSilenced",
+    "silenced",
   ]
   for (const name of [...sorted, ...Object.keys(statements).filter((name) => /^deadLetters(Between)? /.test(name))]) {
     it(`${name} needs no sort`, () => {
@@ -107,6 +109,7 @@ describe("hot statements", () => {
         "COVERING INDEX deliveries_letters_sink (network=? AND sink=? AND dead_kind=? AND died>? AND died<?)",
       ],
     ]),
+    ["nextSilenced", "alert_states_silenced (network=? AND series=? AND silenced>?)"],
     ["endLetters", "INTEGER PRIMARY KEY (rowid=?)"],
     ["retractionOwed", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
     [
