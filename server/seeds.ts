@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { Effect, References, Schedule, Schema } from "effect"
 import type { Conflict, Refused } from "../core/definitions/error.ts"
+import { isJsonSeed, readSeedFiles } from "../core/definitions/seeds/read.ts"
 import { firstProblems, Problem, problemText } from "../core/model/problem.ts"
 import { changesOf } from "../core/plugin/loader/changes.ts"
 import { Resources } from "../core/services/resources.ts"
@@ -52,7 +53,7 @@ const read = Effect.fnUntraced(function* (directory: string, known: ReadonlyArra
   return content
 })
 
-/** Reads the seed files in `networks/`, `monitors/` and `sinks/`, sorted by name. */
+/** Reads the seed files of every kind, sorted by name. */
 export const readSeeds = (directory: string) => Effect.flatMap(read(directory, []), filesOf)
 
 /** Validates the seed files on a throwaway engine. It applies them, because some warnings need the built resources. */
@@ -73,6 +74,10 @@ const startWithJson = Effect.fnUntraced(function* (content: SeedsDirectory, refu
   const json = jsonPart(content)
   const hasOthers = json.files.length < content.files.length + content.problems.length
   if (!hasOthers || json.files.length === 0 || json.problems.length > 0) return yield* refused
+  // Without its routes, a monitor's matches would miss their sinks for good.
+  const omitted = yield* readSeedFiles(content.files.filter((file) => file.kind === "route" && !isJsonSeed(file)))
+  const hasUnread = content.problems.some(({ path }) => path.startsWith("routes/"))
+  if (hasUnread || omitted.seeds.length + omitted.problems.length > 0) return yield* refused
   yield* Effect.catchTag(apply(json.files), "SeedsRefused", () => refused)
   yield* Effect.logError(
     listed("only the .json seed files were applied; fix these problems to apply the others:", refused.problems),

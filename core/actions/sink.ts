@@ -90,11 +90,11 @@ export const idConflicts = (stored: SinkDefinition | undefined): ReadonlyArray<P
 /** The reasons for refusing to pause or delete the built-in sink. */
 export const unpausable =
   `sink "${OUTBOX_SINK}" cannot be paused: its deliveries commit with the match; ` +
-  `pause the networks with pauseNetwork, or remove it from the sinks of their monitors`
+  `pause the networks with pauseNetwork, or remove it from the sinks of their monitors and routes`
 
 export const undeletable = `sink "${OUTBOX_SINK}" is built in and cannot be deleted while the program has actions`
 
-/** Warns about subscriptions to a monitor that does not exist or does not list the built-in sink. */
+/** Warns about subscriptions to a monitor that does not exist or does not reach the built-in sink. */
 export const warnOfUnreachableActions = (
   subscribed: ReadonlyMap<string, ReadonlyArray<string>>,
   sinksOf: (monitor: string) => ReadonlyArray<string> | undefined,

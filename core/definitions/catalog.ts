@@ -2,11 +2,11 @@ import type { Result } from "effect"
 import { Lists } from "../lists/lists.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { Problem } from "../model/problem.ts"
+import { MatchIndex } from "../model/match-index.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
 import { endOf, type SilenceDefinition } from "../model/routing.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import type { Stored, StoredMonitor } from "../storage/stored.ts"
-import { MatchIndex } from "./match-index.ts"
 import { makeRoutes, makeSilences, type Rule, type Silence } from "./routing.ts"
 
 /** A monitor with its compiled form, or why it does not compile with the plugins of this process. */
@@ -59,16 +59,16 @@ export class Catalog {
       .map(({ stored: { definition } }) => definition.network)
   }
 
-  /** The networks of the monitors that any of these routes or silences selects. */
-  networksOfRules(rules: ReadonlyArray<Rule>): ReadonlyArray<string> {
+  /** The monitors that any of these routes or silences selects. */
+  monitorsOfRules(rules: ReadonlyArray<Rule>): ReadonlyArray<MonitorDefinition> {
     if (rules.length === 0) return []
     const index = new MatchIndex(rules, () => true)
-    const networks = new Set<string>()
-    for (const { stored } of this.monitors.values()) {
-      const { network } = stored.definition
-      if (!networks.has(network) && index.selecting(stored.definition).length > 0) networks.add(network)
-    }
-    return [...networks]
+    const monitors = [...this.monitors.values()].map(({ stored }) => stored.definition)
+    return monitors.filter((monitor) => index.selecting(monitor).length > 0)
+  }
+
+  networksOfRules(rules: ReadonlyArray<Rule>): ReadonlyArray<string> {
+    return [...new Set(this.monitorsOfRules(rules).map(({ network }) => network))]
   }
 
   /** A monitor's own sinks and those of its routes, each once. It is the same array until it or a route changes. */

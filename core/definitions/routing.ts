@@ -1,7 +1,7 @@
+import { MatchIndex } from "../model/match-index.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
-import { endOf, type RouteDefinition, type SilenceDefinition } from "../model/routing.ts"
+import { endOf, type RouteDefinition, type SilenceDefinition, withRoutedSinks } from "../model/routing.ts"
 import type { Stored } from "../storage/stored.ts"
-import { MatchIndex } from "./match-index.ts"
 
 export type Rule = RouteDefinition | SilenceDefinition
 
@@ -59,13 +59,9 @@ class Rules<D extends Rule, Merged, Resolved> {
   }
 }
 
-/** `of` gives a monitor's own sinks, then those of its routes by name. The order is the same in every process. */
+/** `of` gives the sinks that a monitor reaches. */
 export const makeRoutes = () =>
-  new Rules(
-    (same: ReadonlyArray<RouteDefinition>) => [...new Set(same.flatMap(({ sinks }) => sinks))],
-    (routed, { sinks = [] }): ReadonlyArray<string> =>
-      routed.length === 0 ? sinks : [...new Set([...sinks, ...[...new Set(routed.flat())].toSorted()])],
-  )
+  new Rules((same: ReadonlyArray<RouteDefinition>) => [...new Set(same.flatMap(({ sinks }) => sinks))], withRoutedSinks)
 
 export interface Silence {
   readonly id: string

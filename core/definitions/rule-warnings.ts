@@ -1,7 +1,8 @@
+import { Effect } from "effect"
 import { firstFew } from "../base/text.ts"
+import { MatchIndex } from "../model/match-index.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 import type { Catalog } from "./catalog.ts"
-import { MatchIndex } from "./match-index.ts"
 import type { Rule } from "./routing.ts"
 
 const MAX_NAMES = 5
@@ -39,13 +40,23 @@ export const ruleWarnings = (catalog: Catalog, rules: ReadonlyArray<Rule>): Read
   })
 }
 
-/** For a monitor that names no sinks and that no route selects. */
-export const unroutedWarning = (catalog: Catalog, monitor: MonitorDefinition): ReadonlyArray<string> =>
+const isUnrouted = (catalog: Catalog, monitor: MonitorDefinition): boolean =>
   monitor.sinks === undefined && catalog.effectiveSinks(monitor).length === 0
+
+export const unroutedWarning = (catalog: Catalog, monitor: MonitorDefinition): ReadonlyArray<string> =>
+  isUnrouted(catalog, monitor)
     ? [
         "it reaches no sink, so its matches are only in the feed; give it sinks or a route, or write sinks: [] if that is meant",
       ]
     : []
+
+/** Names the monitors that a change of these routes has left without a sink. */
+export const logLostSinks = (catalog: Catalog, routes: ReadonlyArray<Rule>): Effect.Effect<void> => {
+  const lost = catalog.monitorsOfRules(routes).flatMap((monitor) => (isUnrouted(catalog, monitor) ? [monitor.id] : []))
+  return lost.length === 0
+    ? Effect.void
+    : Effect.logWarning(`after a change of routes, these monitors reach no sink: ${quoted(lost)}`)
+}
 
 /** Says until when which of a monitor's sinks are silenced. */
 export const silenceWarnings = (catalog: Catalog, monitor: MonitorDefinition, now: number): ReadonlyArray<string> => {

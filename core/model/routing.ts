@@ -1,9 +1,10 @@
 import { Schema, SchemaTransformation } from "effect"
 import { Severity } from "./message.ts"
-import { ResourceId } from "./resource.ts"
+import { type MonitorDefinition, ResourceId } from "./resource.ts"
+import { parseTime } from "./time.ts"
 
 /** A list that is not empty. One value stands for a list of it. */
-const oneOrMore = <A extends string>(item: Schema.Codec<A, string>, ifEmpty: string) =>
+const oneOrMore = <A extends string>(item: Schema.Codec<A, string>, name: string, ifEmpty: string) =>
   Schema.Union([
     Schema.Array(item).check(Schema.isMinLength(1, { message: `is an empty list, ${ifEmpty}` })),
     item.pipe(
@@ -12,52 +13,52 @@ const oneOrMore = <A extends string>(item: Schema.Codec<A, string>, ifEmpty: str
         SchemaTransformation.transform<ReadonlyArray<A>, A>({ decode: (one) => [one], encode: ([one]) => one! }),
       ),
     ),
-  ])
+  ]).annotate({ expected: `${name}, or a list of them` })
 
-const anyOf = <A extends string>(item: Schema.Codec<A, string>) =>
-  Schema.optionalKey(oneOrMore(item, "which would select no monitor; name a value, or remove the key to allow any"))
+const anyOf = <A extends string>(item: Schema.Codec<A, string>, name: string) =>
+  Schema.optionalKey(
+    oneOrMore(item, name, "which would select no monitor; name a value, or remove the key to allow any"),
+  )
 
-const SeverityInAnyCase = Schema.String.annotate({ expected: '"info", "warning" or "critical"' }).pipe(
+const SEVERITIES = '"info", "warning" or "critical"'
+
+const SeverityInAnyCase = Schema.String.annotate({ expected: SEVERITIES }).pipe(
   Schema.decode(SchemaTransformation.toLowerCase()),
   Schema.decodeTo(Severity),
 )
 
 /** Selects the monitors for which all of its keys hold, so `{}` selects all. */
 export const MonitorMatch = Schema.Struct({
-  severity: anyOf(SeverityInAnyCase),
+  severity: anyOf(SeverityInAnyCase, SEVERITIES),
   labels: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
-  networks: anyOf(ResourceId),
-  monitors: anyOf(ResourceId),
+  networks: anyOf(ResourceId, "the id of a network"),
+  monitors: anyOf(ResourceId, "the id of a monitor"),
 })
 export type MonitorMatch = typeof MonitorMatch.Type
 
 export const RouteDefinition = Schema.Struct({
   id: ResourceId,
   match: MonitorMatch,
-  sinks: oneOrMore(ResourceId, "so the route would do nothing; name a sink"),
+  sinks: oneOrMore(ResourceId, "the id of a sink", "so the route would do nothing; name a sink"),
 })
 export type RouteDefinition = typeof RouteDefinition.Type
 
-const RFC_3339 = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|[+-]\d\d:?\d\d)$/
-
-/** In ms since 1970, or NaN. A time without a zone would depend on the server that reads it. */
-const parseTime = (text: string): number => {
-  const [, day = "", time, zone] = RFC_3339.exec(text.trim().toUpperCase()) ?? []
-  // `Date.parse` takes 30 February for a day in March.
-  const isDay = new Date(day).getUTCDate() === Number(day.slice(8))
-  const ms = Date.parse(`${day}T${time}${zone}`)
-  return isDay && ms >= 0 && new Date(ms).getUTCFullYear() <= 9999 ? ms : NaN
-}
+/** A monitor's own sinks, then those of its routes by name, so that every process has the same order. */
+export const withRoutedSinks = (
+  routed: ReadonlyArray<ReadonlyArray<string>>,
+  { sinks = [] }: MonitorDefinition,
+): ReadonlyArray<string> =>
+  routed.length === 0 ? sinks : [...new Set([...sinks, ...[...new Set(routed.flat())].toSorted()])]
 
 /** Kept in UTC, so that one time has one revision. */
 const Time = Schema.String.check(
-  Schema.makeFilter((text) => !Number.isNaN(parseTime(text)), {
+  Schema.makeFilter((text) => parseTime(text) !== null, {
     expected: 'a time with its zone, such as "2030-01-31T18:00:00Z" or "2030-01-31T19:00:00+01:00"',
   }),
 ).pipe(
   Schema.decode(
     SchemaTransformation.transform({
-      decode: (text) => new Date(parseTime(text)).toISOString(),
+      decode: (text) => parseTime(text)!.toISOString(),
       encode: (text) => text,
     }),
   ),
@@ -72,7 +73,11 @@ export const SilenceDefinition = Schema.Struct({
   comment: Schema.optionalKey(Schema.String.check(Schema.isMaxLength(MAX_COMMENT_LENGTH))),
   /** Without it, the silence holds for every destination. */
   sinks: Schema.optionalKey(
-    oneOrMore(ResourceId, "so the silence would do nothing; name a destination, or remove the key to silence all"),
+    oneOrMore(
+      ResourceId,
+      "the id of a destination",
+      "so the silence would do nothing; name a destination, or remove the key to silence all",
+    ),
   ),
 })
 export type SilenceDefinition = typeof SilenceDefinition.Type

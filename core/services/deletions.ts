@@ -5,6 +5,7 @@ import { Storage } from "../storage/storage.ts"
 import type { ResourceChanges } from "../storage/stored.ts"
 import type { Catalog } from "../definitions/catalog.ts"
 import { Conflict, type NotFound } from "../definitions/error.ts"
+import { logLostSinks } from "../definitions/rule-warnings.ts"
 import type { SinkRegistry } from "../definitions/sink-registry.ts"
 import type { Stopped, Supervisors } from "../network/supervisors.ts"
 
@@ -144,8 +145,10 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
 
   const deleteRules = Effect.fnUntraced(function* (ids: RuleIds) {
     yield* change(ids)
-    const rules = [...catalog.routes.change([], ids.deleteRoutes), ...catalog.silences.change([], ids.deleteSilences)]
-    yield* refresh(catalog.networksOfRules(rules))
+    const routes = catalog.routes.change([], ids.deleteRoutes)
+    const silences = catalog.silences.change([], ids.deleteSilences)
+    yield* logLostSinks(catalog, routes)
+    yield* refresh(catalog.networksOfRules([...routes, ...silences]))
   })
 
   /** The checkpoint with its hash, if one is stored, in the form that a source's `start` takes. */

@@ -20,6 +20,7 @@ import { makeHolder } from "../storage/holder.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
 import { repeatForever } from "../base/repeat-forever.ts"
 import { monitorEntry, syncResources } from "../definitions/resource-sync.ts"
+import { logLostSinks } from "../definitions/rule-warnings.ts"
 import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
 import { makeSinkPauses } from "../definitions/sink-pauses.ts"
 import { makeSinkRegistry, type SinkRegistry } from "../definitions/sink-registry.ts"
@@ -230,7 +231,8 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
         concerned.push(...catalog.networksOfSink(sink.definition.id))
       }
       // In the same step as the monitors, so that no batch sees a part of the set.
-      const rules = [...catalog.routes.change(set.routes), ...catalog.silences.change(set.silences)]
+      const routes = catalog.routes.change(set.routes)
+      const silences = catalog.silences.change(set.silences)
       for (const monitor of set.monitors) {
         const { id, network } = monitor.stored.definition
         const before = catalog.monitors.get(id)
@@ -242,7 +244,8 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
         )
         concerned.push(network)
       }
-      return [...concerned, ...catalog.networksOfRules(rules)]
+      yield* logLostSinks(catalog, routes)
+      return [...concerned, ...catalog.networksOfRules([...routes, ...silences])]
     })
     const concerned = yield* [...new Set(reenabled)].reduce(
       (inner, network) => supervisors.get(network)?.reenableMonitors(inner) ?? inner,
@@ -280,7 +283,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     version = reached
     // The change may have been a resumeSink, which leaves no trace on a sink that was not paused.
     for (const id of failed) yield* retry("sink", id)
-    yield* Effect.logInfo("applied another process's changes to networks, monitors or sinks")
+    yield* Effect.logInfo("applied another process's changes to the resources")
   })
 
   /** Reloads and retries a change if another process changed the resources first. */

@@ -1,4 +1,4 @@
-import { Context, Effect, Layer, Result } from "effect"
+import { Clock, Context, Effect, Layer, Result } from "effect"
 import { checkConflicts } from "../definitions/check-conflicts.ts"
 import { checkDefinitions } from "../definitions/check-definitions.ts"
 import { type Conflict, Refused } from "../definitions/error.ts"
@@ -7,6 +7,7 @@ import { readSeedFiles, type Seed, type SeedFile } from "../definitions/seeds/re
 import { revisionOf } from "../model/canonical.ts"
 import { firstProblems, type Problem } from "../model/problem.ts"
 import { RESOURCE_KINDS, type ResourceKind } from "../model/resource.ts"
+import { endOf } from "../model/routing.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
@@ -104,8 +105,14 @@ const makeSeeds = Effect.fnUntraced(function* () {
     yield* Effect.provideContext(checkConflicts(engine, set), context)
     if (!store) return changed.length
     const stored = { ...set, monitors: set.monitors.map((monitor) => monitor.stored) }
+    const now = yield* Clock.currentTimeMillis
     for (const kind of ["network", "sink", "monitor", "route", "silence"] as const) {
-      for (const [i, seed] of ofKind(kind).entries()) yield* logDifference(seed, stored[`${kind}s`][i]!.definition)
+      for (const [i, seed] of ofKind(kind).entries()) {
+        const { definition } = stored[`${kind}s`][i]!
+        yield* "until" in definition && endOf(definition) <= now
+          ? Effect.logWarning(`${seed.path}: the silence ${definition.id} expired at ${definition.until}; remove it`)
+          : logDifference(seed, definition)
+      }
     }
     for (const [i, { id, add, remove }] of set.lists.entries()) {
       yield* Effect.logInfo(

@@ -40,6 +40,8 @@ const KINDS: Readonly<Record<string, ViewKind>> = {
   Monitor: "monitors",
   Sink: "sinks",
   List: "lists",
+  Route: "routes",
+  Silence: "silences",
 }
 
 type Field = GraphQLField<unknown, unknown>

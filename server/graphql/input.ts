@@ -4,7 +4,7 @@ import { invalid } from "./errors.ts"
 type Input = { readonly [field: string]: unknown }
 
 /** Nested inputs in which null means absent. JSON values (`config`, `selector`) are passed on unchanged. */
-const NESTED = new Set(["gate", "retry", "throttle", "aggregate"])
+const NESTED = new Set(["gate", "retry", "throttle", "aggregate", "match"])
 
 const present = (input: Input): Input =>
   Object.fromEntries(Object.entries(input).filter(([, value]) => value !== null && value !== undefined))

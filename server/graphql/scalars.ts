@@ -1,5 +1,6 @@
 import { GraphQLError, Kind, type ValueNode } from "graphql"
 import type { Json } from "../../core/model/fields.ts"
+import { parseTime } from "../../core/model/time.ts"
 import { builder } from "./builder.ts"
 
 const INTEGER = /^[+-]?\d+$/
@@ -60,16 +61,12 @@ builder.scalarType("JSON", {
   parseLiteral: (node, variables) => literal(node, variables),
 })
 
-const RFC_3339 = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i
-
 builder.scalarType("DateTime", {
   description: "An RFC 3339 timestamp in UTC, with milliseconds: 2026-01-31T12:00:00.000Z. Inputs may have any offset.",
   serialize: (milliseconds) => new Date(milliseconds).toISOString(),
   parseValue: (value) => {
-    const [text = "", day = ""] = (typeof value === "string" && RFC_3339.exec(value)) || []
-    const date = new Date(text)
-    // JavaScript reads 30 February as a day in March.
-    if (!Number.isNaN(date.getTime()) && new Date(day).toISOString().startsWith(day)) return date
+    const date = typeof value === "string" ? parseTime(value) : null
+    if (date !== null) return date
     throw new GraphQLError("expected a time with its offset, such as 2026-01-31T12:00:00Z")
   },
 })

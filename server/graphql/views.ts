@@ -1,6 +1,13 @@
 import { type Context, Effect } from "effect"
 import type { ListSummary } from "../../core/services/lists.ts"
-import { type MonitorView, type NetworkView, Resources, type SinkView } from "../../core/services/resources.ts"
+import {
+  type MonitorView,
+  type NetworkView,
+  Resources,
+  type RouteView,
+  type SilenceView,
+  type SinkView,
+} from "../../core/services/resources.ts"
 import type { StorageError } from "../../core/storage/error.ts"
 import type { Services } from "./services.ts"
 import { run } from "./run.ts"
@@ -10,6 +17,8 @@ interface ViewOf {
   readonly monitors: MonitorView
   readonly sinks: SinkView
   readonly lists: ListSummary
+  readonly routes: RouteView
+  readonly silences: SilenceView
 }
 
 export type ViewKind = keyof ViewOf
@@ -49,6 +58,10 @@ export class Views {
       this.#byNetwork ??= Map.groupBy(monitors.values(), (monitor) => monitor.network)
       return this.#byNetwork.get(network) ?? []
     })
+  }
+
+  sinks(ids: ReadonlyArray<string>): ReadonlyArray<SinkView> | Promise<ReadonlyArray<SinkView>> {
+    return this.use("sinks", (sinks) => ids.flatMap((id) => sinks.get(id) ?? []))
   }
 
   /** Shows a resource as if it were stored, until `forget`. The cost of a mutation's result depends on it. */

@@ -1,16 +1,11 @@
 import { Effect, FileSystem, Path } from "effect"
-import { isJsonSeed, isLinesSeed, type SeedFile, sizeProblem } from "../../core/definitions/seeds/read.ts"
+import { isJsonSeed, isLinesSeed, isRuleKind, type SeedFile, sizeProblem } from "../../core/definitions/seeds/read.ts"
 import type { Problem } from "../../core/model/problem.ts"
-import type { ResourceKind } from "../../core/model/resource.ts"
+import { RESOURCE_KINDS, type ResourceKind } from "../../core/model/resource.ts"
 import { stampOf } from "../../core/plugin/loader/stamp.ts"
 import { decodeText } from "../decode-text.ts"
 
-const FOLDERS = new Map<string, ResourceKind>([
-  ["networks", "network"],
-  ["monitors", "monitor"],
-  ["sinks", "sink"],
-  ["lists", "list"],
-])
+const FOLDERS = new Map(RESOURCE_KINDS.map((kind): [string, ResourceKind] => [`${kind}s`, kind]))
 
 /** Hidden names are skipped silently, except `.json` files that are not from macOS (`._`), Kubernetes (`..`) or Emacs (`.#`). */
 const isHidden = (name: string): boolean => (isJsonSeed({ path: name }) ? /^\.[_.#]/.test(name) : name.startsWith("."))
@@ -26,7 +21,10 @@ const list = Effect.fnUntraced(function* (directory: string) {
   for (const [folder, kind] of FOLDERS) {
     const names = yield* fileSystem.readDirectory(join(directory, folder)).pipe(
       Effect.catchTag("PlatformError", (error) => {
-        if (error.reason._tag !== "NotFound")
+        // An earlier release did not read these names, so one may be any file.
+        if (isRuleKind(kind) && error.reason._tag === "BadResource")
+          ignored.push(`${folder} is ignored: it is not a folder`)
+        else if (error.reason._tag !== "NotFound")
           problems.push({ path: folder, message: `cannot be read: ${error.message}` })
         return Effect.succeed([])
       }),

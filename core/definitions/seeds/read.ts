@@ -42,6 +42,8 @@ export const isJsonSeed = ({ path }: Pick<SeedFile, "path">): boolean => path.en
 export const isLinesSeed = ({ kind, path }: Omit<SeedFile, "text">): boolean =>
   kind === "list" && /\.(txt|csv)$/i.test(path)
 
+export const isRuleKind = (kind: ResourceKind): boolean => kind === "route" || kind === "silence"
+
 /** The problem of a file that is too large to be read; null if it is not. */
 export const sizeProblem = ({ kind, path }: Omit<SeedFile, "text">, bytes: number): Problem | null => {
   const limit = kind === "list" ? MAX_LIST_BYTES : MAX_DEFINITION_BYTES
@@ -113,7 +115,10 @@ const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<
   const problems = errors.map(inFile)
   const items = documents.flatMap((document) => itemsOf(withListId(file, document)))
   const hasResources = isJsonSeed(file) ? items.length > 0 : items.some(({ value }) => resemblesResource(value))
-  if (problems.length === 0 && !hasResources) return ignored(file, `it defines no ${file.kind}`)
+  const isSeed = isRuleKind(file.kind)
+    ? definesRules(items, errors.length > 0 ? text : "")
+    : hasResources || errors.length > 0
+  if (!isSeed) return ignored(file, `it defines no ${file.kind}`)
 
   const seeds: Array<Seed> = []
   for (const [index, item] of items.entries()) {
@@ -155,6 +160,16 @@ const itemsOf = (document: SeedDocument): ReadonlyArray<SeedDocument> =>
 
 const resemblesResource = (value: unknown): boolean =>
   Predicate.isObject(value) && ["id", "module", "network", "monitors", "networks", "sinks"].some((key) => key in value)
+
+const RULE_KEYS = ["id", "match", "sinks", "until"]
+
+/**
+ * Earlier releases did not read `routes/` and `silences/`, so any file there may belong to another tool, even one that
+ * does not parse. It is ours if it has two of our keys.
+ */
+const definesRules = (items: ReadonlyArray<SeedDocument>, unparsed: string): boolean =>
+  items.some(({ value }) => RULE_KEYS.filter((key) => Predicate.hasProperty(value, key)).length >= 2) ||
+  RULE_KEYS.filter((key) => new RegExp(`\\b${key}["']?\\s*:`).test(unparsed)).length >= 2
 
 /** The offset of a field, or of its closest parent if it is missing. */
 const nearestOffset = ({ offsetOf }: SeedDocument, path: string): number => {

@@ -1,4 +1,8 @@
 import { Migration } from "@mikro-orm/migrations"
+import { revisionOf } from "../../model/canonical.ts"
+import { MatchIndex } from "../../model/match-index.ts"
+import type { MonitorDefinition } from "../../model/resource.ts"
+import { type RouteDefinition, withRoutedSinks } from "../../model/routing.ts"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 
@@ -14,7 +18,28 @@ export class Routes extends Migration {
     for (const statement of statements(dialectOf(this.driver))) this.addSql(statement)
   }
 
-  override down(): void {
+  /** Earlier releases require `sinks` and know no routes, so each monitor gets the sinks that it reaches now. */
+  override async down(): Promise<void> {
+    const routes = new MatchIndex(await this.#definitions<RouteDefinition>("routes"), (same) =>
+      same.flatMap(({ sinks }) => sinks),
+    )
+    for (const monitor of await this.#definitions<MonitorDefinition>("monitors")) {
+      const sinks = withRoutedSinks(routes.selecting(monitor), monitor)
+      if (sinks.length === monitor.sinks?.length) continue
+      const definition = { ...monitor, sinks }
+      await this.execute("update monitors set definition = ?, revision = ? where id = ?", [
+        JSON.stringify(definition),
+        revisionOf(definition),
+        monitor.id,
+      ])
+    }
+    // So that the files are applied again after the next upgrade.
+    this.addSql("delete from seeds where kind in ('route', 'silence')")
     for (const statement of undo(statements(dialectOf(this.driver)))) this.addSql(statement)
+  }
+
+  async #definitions<D>(table: string): Promise<ReadonlyArray<D>> {
+    const rows = await this.execute(`select definition from ${table}`)
+    return rows.map((row) => JSON.parse(row["definition"]))
   }
 }

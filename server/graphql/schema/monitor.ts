@@ -40,9 +40,14 @@ MonitorType.implement({
     }),
     sinks: t.field({
       type: [SinkType],
-      description: "Where matches are delivered. Without sinks, they appear only in `matches` and the feed.",
-      resolve: (monitor, _, { views }) =>
-        views.use("sinks", (sinks) => monitor.sinks.flatMap((id) => sinks.get(id) ?? [])),
+      description: "The sinks that its definition names. Routes may add more.",
+      resolve: (monitor, _, { views }) => views.sinks(monitor.sinks),
+    }),
+    effectiveSinks: t.field({
+      type: [SinkType],
+      description:
+        "Where matches are delivered: its own sinks and those of its routes. Without any, they appear only in `matches` and the feed.",
+      resolve: (monitor, _, { views }) => views.sinks(monitor.effectiveSinks),
     }),
     enabled: t.exposeBoolean("enabled", { description: "Whether the monitor is active." }),
     revision: t.exposeString("revision", { description: "Changes whenever the definition does; see `ifRevision`." }),
@@ -61,7 +66,8 @@ MonitorType.implement({
     warning: t.exposeString("warning", {
       nullable: true,
       description:
-        "A probable mistake, such as an address without code, or a predicate that may not do what was meant.",
+        "A probable mistake, such as an address without code, a predicate that may not do what was meant, or that it " +
+        "reaches no sink. Also until when it is silenced.",
     }),
   }),
 })
@@ -104,7 +110,10 @@ export const MonitorInput = builder.inputType("MonitorInput", {
       required: false,
       description: "Which of its hits become matches; all by default.",
     }),
-    sinks: t.idList({ description: "Ids of the sinks that matches are delivered to." }),
+    sinks: t.idList({
+      required: false,
+      description: "Ids of the sinks that matches are delivered to, besides those of routes.",
+    }),
     enabled: t.boolean({ required: false, defaultValue: true, description: "Whether the monitor is active." }),
     ifRevision: t.string({ required: false, description: "CONFLICT unless the stored monitor has this revision." }),
     validateOnly: t.boolean(VALIDATE_ONLY),

@@ -8,6 +8,7 @@ import { lockPresence, revokeIfAbsent } from "../../../core/storage/cluster/leas
 import { makeHolder } from "../../../core/storage/holder.ts"
 import { drawRounds, playRounds } from "../../simulation/cluster/rounds.ts"
 import { postgresServer } from "../../support/postgres-server.ts"
+import { FAR_FUTURE } from "../../support/routing.ts"
 import { startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { choices, isSoak, seed } from "../../support/seed.ts"
@@ -31,6 +32,25 @@ const lists = (server: TestServer, expected: ReadonlyArray<TestServer>) =>
   )
 
 describe.concurrent("a cluster", () => {
+  it.live("has a route or silence in effect on every server when its change returns", () =>
+    Effect.gen(function* () {
+      const { start, mine, spreadOver, delivered } = yield* makeHarness(postgres.server, 2)
+      const [a, b] = [yield* start(), yield* start()]
+      yield* spreadOver(a, b)
+      for (const id of ["net-0", "net-1"])
+        yield* a.resources.putMonitor({ id, network: id, selector: { name: "Transfer" } })
+      const route = yield* a.resources.putRoute({ id: "all", match: {}, sinks: ["receiver"] })
+      const silence = yield* b.resources.putSilence({ id: "quiet", match: {}, until: FAR_FUTURE })
+      assert.deepStrictEqual([yield* b.resources.routes, yield* a.resources.silences], [[route], [silence]])
+      mine(3)
+      yield* delivered
+      yield* b.resources.deleteRoute("all")
+      yield* a.resources.deleteSilence("quiet")
+      for (const { warning } of yield* a.resources.monitors) assert.include(warning, "it reaches no sink")
+      assert.isEmpty(yield* b.resources.silences)
+    }),
+  )
+
   it.live("spreads, moves and drains networks, and hands them over at a stop, without repeating a delivery", () =>
     Effect.gen(function* () {
       const { start, mine, spreadOver, delivered, violations, repeats, sql } = yield* makeHarness(postgres.server, 6)

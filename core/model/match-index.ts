@@ -1,6 +1,6 @@
-import { canonicalJson } from "../model/canonical.ts"
-import { type MonitorDefinition, severityOf } from "../model/resource.ts"
-import type { MonitorMatch } from "../model/routing.ts"
+import { canonicalJson } from "./canonical.ts"
+import { type MonitorDefinition, severityOf } from "./resource.ts"
+import type { MonitorMatch } from "./routing.ts"
 
 /** A fact about a monitor, such as its network or one label. */
 type Term = string

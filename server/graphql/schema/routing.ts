@@ -1,0 +1,144 @@
+import { Effect } from "effect"
+import { endOf, type MonitorMatch } from "../../../core/model/routing.ts"
+import { Resources, type RouteView, type SilenceView } from "../../../core/services/resources.ts"
+import { builder } from "../builder.ts"
+import { toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
+import { arg, mutation } from "../mutation.ts"
+import { SeverityType } from "./severity.ts"
+import { SinkType } from "./sink.ts"
+
+const ID_FORMAT = "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit."
+const REVISION = "Changes whenever the definition does; see `ifRevision`."
+const WARNING = "A probable mistake: it selects no monitor, or names a monitor or network that does not exist."
+
+const MATCH = {
+  type: "Selects the monitors for which all given fields hold, so `{}` selects all.",
+  severity: "The monitor has one of these severities.",
+  labels: 'The monitor has all of these labels, such as { team: "security" }.',
+  networks: "The monitor watches one of these networks.",
+  monitors: "The monitor has one of these ids.",
+}
+
+const MatcherType = builder.objectRef<MonitorMatch>("Matcher").implement({
+  description: MATCH.type,
+  fields: (t) => ({
+    severity: t.expose("severity", { type: [SeverityType], nullable: true, description: MATCH.severity }),
+    labels: t.expose("labels", { type: "JSON", nullable: true, description: MATCH.labels }),
+    networks: t.exposeIDList("networks", { nullable: true, description: MATCH.networks }),
+    monitors: t.exposeIDList("monitors", { nullable: true, description: MATCH.monitors }),
+  }),
+})
+
+const MatcherInput = builder.inputType("MatcherInput", {
+  description: MATCH.type,
+  fields: (t) => ({
+    severity: t.field({ type: [SeverityType], required: false, description: MATCH.severity }),
+    labels: t.field({ type: "JSON", required: false, description: MATCH.labels }),
+    networks: t.idList({ required: false, description: MATCH.networks }),
+    monitors: t.idList({ required: false, description: MATCH.monitors }),
+  }),
+})
+
+const RouteType = builder.objectRef<RouteView>("Route").implement({
+  description: "Adds sinks to every monitor that it selects. Routes have no order.",
+  fields: (t) => ({
+    id: t.exposeID("id", { description: "Its user-defined name." }),
+    match: t.expose("match", { type: MatcherType, description: "The monitors that it selects." }),
+    sinks: t.field({
+      type: [SinkType],
+      description: "The sinks that it adds.",
+      resolve: (route, _, { views }) => views.sinks(route.sinks),
+    }),
+    revision: t.exposeString("revision", { description: REVISION }),
+    warning: t.exposeString("warning", { nullable: true, description: WARNING }),
+  }),
+})
+
+const SilenceType = builder.objectRef<SilenceView>("Silence").implement({
+  description: "Keeps the matches of some monitors from destinations for a while. They are still in the feed.",
+  fields: (t) => ({
+    id: t.exposeID("id", { description: "Its user-defined name." }),
+    match: t.expose("match", { type: MatcherType, description: "The monitors that it selects." }),
+    until: t.field({ type: "DateTime", description: "When it ends.", resolve: endOf }),
+    comment: t.exposeString("comment", { nullable: true, description: "Why it exists." }),
+    sinks: t.field({
+      type: [SinkType],
+      nullable: true,
+      description: "The destinations for which it holds. Null: all of them.",
+      resolve: ({ sinks }, _, { views }) => (sinks === undefined ? null : views.sinks(sinks)),
+    }),
+    revision: t.exposeString("revision", { description: REVISION }),
+    warning: t.exposeString("warning", { nullable: true, description: WARNING }),
+  }),
+})
+
+builder.queryFields((t) => ({
+  routes: t.field({
+    type: [RouteType],
+    description: "All routes.",
+    resolve: (_, __, { views }) => views.use("routes", (routes) => [...routes.values()]),
+  }),
+  silences: t.field({
+    type: [SilenceType],
+    description: "The silences that have not expired.",
+    resolve: (_, __, { views }) => views.use("silences", (silences) => [...silences.values()]),
+  }),
+}))
+
+const RouteInput = builder.inputType("RouteInput", {
+  description: "The route's complete definition.",
+  fields: (t) => ({
+    id: t.id({ description: ID_FORMAT }),
+    match: t.field({ type: MatcherInput, description: "The monitors that it selects." }),
+    sinks: t.idList({ description: "Ids of the sinks that it adds." }),
+    ifRevision: t.string({ required: false, description: "CONFLICT unless the stored route has this revision." }),
+    validateOnly: t.boolean(VALIDATE_ONLY),
+  }),
+})
+
+const SilenceInput = builder.inputType("SilenceInput", {
+  description: "The silence's complete definition.",
+  fields: (t) => ({
+    id: t.id({ description: ID_FORMAT }),
+    match: t.field({ type: MatcherInput, description: "The monitors that it selects." }),
+    until: t.field({ type: "DateTime", description: "When it ends. It must be in the future." }),
+    comment: t.string({ required: false, description: "Why it exists." }),
+    sinks: t.idList({
+      required: false,
+      description: "Ids of the destinations for which it holds; all by default. Any other sink is refused.",
+    }),
+    ifRevision: t.string({ required: false, description: "CONFLICT unless the stored silence has this revision." }),
+    validateOnly: t.boolean(VALIDATE_ONLY),
+  }),
+})
+
+mutation("putRoute", {
+  type: RouteType,
+  description: "Creates or replaces a route. Invalid input returns INVALID with its problems.",
+  args: { input: arg({ type: RouteInput, description: "The route's complete definition." }) },
+  resolve: ({ input }) => Resources.use((resources) => resources.putRoute(toDefinition(input), toPutOptions(input))),
+})
+
+mutation("deleteRoute", {
+  type: "Boolean",
+  description: "Deletes a route. Matches that it has routed are still delivered.",
+  args: { id: arg.id({ description: "The route's id." }) },
+  resolve: ({ id }) => Resources.use((resources) => resources.deleteRoute(id)).pipe(Effect.as(true)),
+})
+
+mutation("putSilence", {
+  type: SilenceType,
+  description: "Creates or replaces a silence. Invalid input returns INVALID with its problems.",
+  args: { input: arg({ type: SilenceInput, description: "The silence's complete definition." }) },
+  resolve: ({ input }) =>
+    Resources.use((resources) =>
+      resources.putSilence(toDefinition({ ...input, until: input.until.toISOString() }), toPutOptions(input)),
+    ),
+})
+
+mutation("deleteSilence", {
+  type: "Boolean",
+  description: "Ends a silence now.",
+  args: { id: arg.id({ description: "The silence's id." }) },
+  resolve: ({ id }) => Resources.use((resources) => resources.deleteSilence(id)).pipe(Effect.as(true)),
+})

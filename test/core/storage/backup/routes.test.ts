@@ -1,0 +1,86 @@
+import { assert, it } from "@effect/vitest"
+import { Context, Effect, Layer } from "effect"
+import { describe } from "vitest"
+import { Blockwatcher, Resources, type SeedFile } from "../../../../core/index.ts"
+import { revisionOf } from "../../../../core/model/canonical.ts"
+import { restore } from "../../../../core/storage/backup/restore.ts"
+import { acceptingPlugin, FAR_FUTURE } from "../../../support/routing.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
+
+const seed = (kind: SeedFile["kind"], ...definitions: ReadonlyArray<object>): SeedFile => ({
+  kind,
+  path: `${kind}s/all.json`,
+  text: JSON.stringify(definitions),
+})
+
+const monitor = { network: "test", selector: { name: "Who's there?" } }
+
+const seeds = [
+  seed("network", { id: "test", module: "scripted", config: {} }),
+  seed("sink", ...["chat", "pager"].map((id) => ({ id, module: "chat", config: {} }))),
+  seed(
+    "monitor",
+    { ...monitor, id: "both", sinks: ["chat"], severity: "critical" },
+    { ...monitor, id: "own", sinks: ["chat"] },
+    { ...monitor, id: "routed", labels: { team: "a" } },
+    { ...monitor, id: "unrouted" },
+  ),
+  seed(
+    "route",
+    { id: "page", match: { severity: "critical" }, sinks: ["pager", "chat"] },
+    { id: "team", match: { labels: { team: "a" } }, sinks: ["pager"] },
+  ),
+  seed("silence", { id: "quiet", match: {}, until: FAR_FUTURE }),
+]
+
+const using = <A, E>({ storage }: TestDatabase, use: (resources: Resources["Service"]) => Effect.Effect<A, E>) =>
+  Layer.build(
+    Blockwatcher.layer({
+      storage,
+      seeds,
+      plugins: [scriptedSource(new ScriptedFeed()), acceptingPlugin("chat", true)],
+      startAfter: Effect.never,
+    }),
+  ).pipe(
+    Effect.flatMap((runtime) => use(Context.get(runtime, Resources))),
+    Effect.scoped,
+  )
+
+const rulesIn = (database: TestDatabase) =>
+  using(database, ({ routes, silences }) =>
+    Effect.map(Effect.all([routes, silences]), (rules) => rules.flat().map(({ id }) => id)),
+  )
+
+describe.each(DATABASES)("routes and silences on %s", (name) => {
+  const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
+
+  it.live("return with a restore, which keeps later ones", () =>
+    Effect.gen(function* () {
+      const database = yield* newDatabase
+      yield* rulesIn(database)
+      const file = yield* backUp(database)
+      yield* using(database, ({ deleteRoute, deleteSilence, putRoute }) =>
+        Effect.all([deleteRoute("page"), deleteSilence("quiet"), putRoute({ id: "later", match: {}, sinks: "chat" })]),
+      )
+      const { takenOver } = yield* restore(database, file, "auto")
+      assert.deepStrictEqual(takenOver?.added, ["routes/later"])
+      assert.deepStrictEqual(yield* rulesIn(database), ["later", "page", "team", "quiet"])
+    }),
+  )
+
+  it.live("leave their sinks in the monitors at a downgrade, and return from their seeds after an upgrade", () =>
+    Effect.gen(function* () {
+      const database = yield* newDatabase
+      yield* rulesIn(database)
+      yield* database.downgrade(yield* newPath)
+      const rows = sql(yield* backUp(database), "SELECT * FROM monitors ORDER BY id")
+      assert.deepStrictEqual(
+        rows.map(({ definition }) => JSON.parse(definition).sinks),
+        [["chat", "pager"], ["chat"], ["pager"], []],
+      )
+      for (const { definition, revision } of rows) assert.strictEqual(revision, revisionOf(JSON.parse(definition)))
+      assert.deepStrictEqual(yield* rulesIn(database), ["page", "team", "quiet"])
+    }),
+  )
+})
