@@ -3,6 +3,7 @@ import { repeatForever } from "../base/repeat-forever.ts"
 import { Signal } from "../base/signal.ts"
 import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
 import { isSecretReference, Secrets } from "../plugin/secrets.ts"
+import { ServerCount } from "../plugin/sink.ts"
 import { Storage } from "../storage/storage.ts"
 import { Placement } from "./advice.ts"
 import { Cluster } from "./cluster.ts"
@@ -14,7 +15,7 @@ import { keepRegistered } from "./membership.ts"
 import { GetReport } from "./messages.ts"
 import { exposeMetrics } from "./metrics.ts"
 import { answerMoves } from "./moves.ts"
-import { listServers, makeOperations } from "./operations.ts"
+import { listServers, liveServers, makeOperations } from "./operations.ts"
 import { checkSecret, type ClusterOptions, parseAddress, parseListen, refusedOption } from "./options.ts"
 import { makePeers } from "./peers.ts"
 import { makeTransport } from "./transport.ts"
@@ -87,5 +88,6 @@ export const join = Effect.fnUntraced(function* ({ address, listen = address, se
   yield* Effect.logInfo(`joined the cluster as ${address}`)
   return Context.make(Cluster, makeOperations(parts)).pipe(
     Context.add(Placement, { holder, presence: leases.presence, register: self.register }),
+    Context.add(ServerCount, () => liveServers(parts)),
   )
 })

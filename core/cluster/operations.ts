@@ -22,6 +22,10 @@ export const listServers = ({ self, peers, leases }: Parts["Service"]): Readonly
   return [server(self, self.isDraining(), true), ...others].toSorted((a, b) => (a.address < b.address ? -1 : 1))
 }
 
+/** How many servers may be sending. One that does not answer counts for as long as it owns a network. */
+export const liveServers = (parts: Parts["Service"]): number =>
+  listServers(parts).filter(({ reachable, networks }) => reachable || networks.length > 0).length
+
 const outside = (holder: string) =>
   `it is run by ${describeHolder(holder)}, which ${serverOf(holder) === null ? "is not in the cluster" : "has the same cluster address as this server"}`
 

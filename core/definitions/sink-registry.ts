@@ -4,6 +4,7 @@ import type { SinkDefinition } from "../model/resource.ts"
 import { makeSinkMetrics } from "../sinks/sink-metrics.ts"
 import { SinkSecret } from "../sinks/sink-secret.ts"
 import { SinkHandle, type SinkRuntime } from "../sinks/sink-handle.ts"
+import { Turns } from "../sinks/turns.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { Egress } from "../plugin/egress.ts"
 import { makeSink } from "../plugin/build.ts"
@@ -54,12 +55,14 @@ const buildRuntime = Effect.fnUntraced(function* (
   if (Result.isFailure(config)) {
     return { runtime: null, error: problemsText(under("config", config.failure)) }
   }
-  const { retry, throttle, aggregate, concurrency } = definition
+  const { retry, throttle, aggregate } = definition
   const built = yield* Effect.result(makeSink(plugin, config.success, definition.config))
   if (Result.isFailure(built)) return { runtime: null, error: built.failure.reason }
   const sink = built.success
   const metrics = yield* makeSinkMetrics(definition, sink.timeoutMs)
-  return { runtime: { sink, metrics, retry, throttle, aggregate, concurrency }, error: null }
+  // A backlog keeps its order, and a refresh must not overlap with a delivery.
+  const concurrency = sink.deliverMany || sink.ready || sink.refresh ? 1 : definition.concurrency
+  return { runtime: { sink, metrics, retry, throttle, aggregate, concurrency, turns: new Turns() }, error: null }
 })
 
 export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return<

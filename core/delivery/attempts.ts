@@ -3,7 +3,7 @@ import { errorText } from "../base/error-text.ts"
 import { type DeliveryError, Transient } from "../plugin/error.ts"
 import { inSpan, isTraced, type SpanOptions } from "../plugin/tracing.ts"
 import type { DeadCause } from "../storage/dead-letter.ts"
-import type { Outcome } from "../storage/storage.ts"
+import type { Outcome, Receipt } from "../storage/storage.ts"
 
 /** Why a row becomes a dead letter: the reason is for people, and the cause for decisions. */
 export interface Death {
@@ -18,17 +18,27 @@ export interface Dead extends Death {
   readonly failure: DeliveryError | null
 }
 
+/** A successful attempt. */
+export interface Delivered {
+  readonly _tag: "Delivered"
+  /** How many of the offered deliveries the sink has accepted. */
+  readonly count: number
+  /** What to store with their outcomes, by `seq`. */
+  readonly receipts: ReadonlyMap<number, Receipt> | null
+}
+
 /** How the attempts of one delivery ended. `GivenUp`: a drain began, so there is no outcome and the row stays as it is. */
-export type DeliveryResult = { readonly _tag: "Delivered" } | Dead | { readonly _tag: "GivenUp" }
+export type DeliveryResult = Delivered | Dead | { readonly _tag: "GivenUp" }
 
-export const DELIVERED: DeliveryResult = { _tag: "Delivered" }
-export const GIVEN_UP: DeliveryResult = { _tag: "GivenUp" }
+export const GIVEN_UP = { _tag: "GivenUp" } as const
 
-/** @param dead null if the row is delivered */
-export const outcomeOf = (seq: number, attempts: number, dead: Death | null): Outcome =>
-  dead === null
-    ? { seq, state: "delivered", attempts, reason: null }
-    : { seq, state: "dead", attempts, reason: dead.reason, cause: dead.cause }
+/** The outcome of a row. `end` is null if it is delivered without an attempt. */
+export const outcomeOf = (seq: number, attempts: number, end: Death | Delivered | null): Outcome => {
+  if (end !== null && "cause" in end) return { seq, state: "dead", attempts, reason: end.reason, cause: end.cause }
+  const receipt = end?.receipts?.get(seq)
+  const outcome = { seq, state: "delivered", attempts, reason: null } as const
+  return receipt === undefined ? outcome : { ...outcome, receipt }
+}
 
 /** The dead-letter reason for an error, prefixed with its class. After a downgrade, the older release decides by that prefix. */
 export const reasonOf = (error: DeliveryError): string => {

@@ -1,9 +1,12 @@
 import { Effect, Latch } from "effect"
+import { alertOf, isResolving } from "./envelope.ts"
+import { keyOf } from "./receipts.ts"
 import { isRetraction, type Unit } from "./unit.ts"
 
 /**
  * The units that a worker is delivering concurrently. Matches may overlap, and so may retractions of different matches.
- * A retraction never overlaps with a match: it waits for earlier matches, and later matches wait for it.
+ * A retraction never overlaps with a match: it waits for earlier matches, and later matches wait for it. A resolution
+ * and its retraction wait for the earlier deliveries of their alert, whose receipts they need.
  */
 export class InFlight {
   readonly #units = new Set<Unit>()
@@ -18,7 +21,14 @@ export class InFlight {
     const [other] = this.#units
     if (other === undefined) return true
     if (isRetraction(unit) !== isRetraction(other)) return false
+    if (this.#hasAlertOf(unit)) return false
     return !isRetraction(unit) || ![...this.#units].some((each) => isOfSameMatch(each, unit))
+  }
+
+  #hasAlertOf({ items }: Unit): boolean {
+    if (!items.some(({ row }) => isResolving(row))) return false
+    const alerts = new Set(items.map(({ row }) => alertOf(row)?.id))
+    return this.#units.values().some((other) => other.items.some(({ row }) => alerts.has(keyOf(row))))
   }
 
   /** Waits until the unit may start, then registers it. */

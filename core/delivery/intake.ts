@@ -1,6 +1,6 @@
 import { Effect, Latch } from "effect"
 import type { DeliveryRow } from "../storage/storage.ts"
-import { toUnits, type Unit } from "./unit.ts"
+import { MAX_BACKLOG, toUnits, type Unit } from "./unit.ts"
 import type { WorkItem } from "./work-item.ts"
 
 /** Rows per database read. */
@@ -8,6 +8,12 @@ const PAGE = 256
 
 /** Rows held in memory. Beyond this, `hand` waits. */
 const CAPACITY = 1024
+
+const bytesOf = ({ items }: Unit): number => {
+  let bytes = 0
+  for (const { row } of items) bytes += row.payload.length
+  return bytes
+}
 
 /** Reads the undelivered rows after a `seq`, in order. */
 export type ReadBacklog<E> = (page: {
@@ -24,6 +30,8 @@ export class Intake<E> {
   readonly #toItem: (row: DeliveryRow) => WorkItem
   #units: Array<Unit> = []
   #rows = 0
+  #bytes = 0
+  readonly #holdsBacklog: () => boolean
   /** Requeued rows, which are taken first. */
   #again: Array<WorkItem> = []
   /** The `seq` of the last row that was read or enqueued. */
@@ -40,8 +48,15 @@ export class Intake<E> {
 
   /**
    * @param rows `enqueued`: none are read from the database; `backlog`: only the stored backlog is; `pulled`: all are
+   * @param holdsBacklog whether it must hold all that one attempt of `deliverMany` may be offered
    */
-  constructor(read: ReadBacklog<E>, rows: "enqueued" | "backlog" | "pulled", toItem: (row: DeliveryRow) => WorkItem) {
+  constructor(
+    read: ReadBacklog<E>,
+    rows: "enqueued" | "backlog" | "pulled",
+    toItem: (row: DeliveryRow) => WorkItem,
+    holdsBacklog = () => false,
+  ) {
+    this.#holdsBacklog = holdsBacklog
     this.#read = read
     this.#toItem = toItem
     this.#pulls = rows === "pulled"
@@ -56,6 +71,11 @@ export class Intake<E> {
 
   get capacity(): number {
     return CAPACITY
+  }
+
+  get #isFull(): boolean {
+    if (this.#rows < CAPACITY) return false
+    return !this.#holdsBacklog() || this.#rows >= MAX_BACKLOG.rows || this.#bytes >= MAX_BACKLOG.bytes
   }
 
   get pulls(): boolean {
@@ -89,7 +109,7 @@ export class Intake<E> {
     return Effect.suspend(() => {
       if (this.#closed) return Effect.void
       let next = from
-      while (next < units.length && this.#rows < CAPACITY) {
+      while (next < units.length && !this.#isFull) {
         const unit = units[next++]!
         this.#push(unit)
         this.#position = Math.max(this.#position, unit.items.at(-1)!.row.seq)
@@ -97,7 +117,7 @@ export class Intake<E> {
       // The worker resumes at once, so wake it only after all units that fit are queued.
       if (next > from) this.#arrived.openUnsafe()
       if (next === units.length) return Effect.void
-      if (this.#rows >= CAPACITY) this.#room.closeUnsafe()
+      if (this.#isFull) this.#room.closeUnsafe()
       return Effect.andThen(this.#room.await, () => this.#handUnits(units, next))
     })
   }
@@ -120,6 +140,7 @@ export class Intake<E> {
     this.#closed = true
     this.#units = []
     this.#rows = 0
+    this.#bytes = 0
     this.#again = []
     this.#room.openUnsafe()
     this.#readBack.openUnsafe()
@@ -140,7 +161,7 @@ export class Intake<E> {
    */
   fill(): Effect.Effect<void, E> {
     return Effect.suspend(() => {
-      const enough = this.#pulls ? this.#rows > 0 : this.#rows >= CAPACITY
+      const enough = this.#pulls ? this.#rows > 0 : this.#isFull
       if (enough || !this.#unread || this.#ended) return Effect.void
       return Effect.andThen(this.#readPage, this.fill())
     })
@@ -154,7 +175,8 @@ export class Intake<E> {
     while (count < this.#units.length && taken < rows) taken += this.#units[count++]!.items.length
     this.#rows -= taken
     const units = this.#units.splice(0, count)
-    if (this.#rows < CAPACITY) this.#room.openUnsafe()
+    for (const unit of units) this.#bytes -= bytesOf(unit)
+    if (!this.#isFull) this.#room.openUnsafe()
     return units
   }
 
@@ -170,7 +192,9 @@ export class Intake<E> {
       again = again.filter(({ row }) => row.seq <= this.#position)
       this.#unread = true
     } else this.#position = Math.max(this.#position, ...again.map(({ row }) => row.seq))
-    this.#units.unshift(...toUnits(again))
+    const units = toUnits(again)
+    this.#units.unshift(...units)
+    for (const unit of units) this.#bytes += bytesOf(unit)
     this.#rows += again.length
   }
 
@@ -178,7 +202,10 @@ export class Intake<E> {
     return Effect.suspend(() => {
       // Reset first: a `wake` from now on may be for a row that this read misses.
       this.#unread = false
-      return Effect.map(this.#read({ afterSeq: this.#position, limit: PAGE }), (page) => {
+      const read = Effect.onInterrupt(this.#read({ afterSeq: this.#position, limit: PAGE }), () =>
+        Effect.sync(() => void (this.#unread = true)),
+      )
+      return Effect.map(read, (page) => {
         this.#position = Math.max(this.#position, page.at(-1)?.seq ?? 0)
         const items = [...this.#partialDigest, ...page.map(this.#toItem)]
         const hasMore = page.length === PAGE
@@ -195,5 +222,6 @@ export class Intake<E> {
   #push(unit: Unit): void {
     this.#units.push(unit)
     this.#rows += unit.items.length
+    this.#bytes += bytesOf(unit)
   }
 }

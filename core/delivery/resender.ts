@@ -15,6 +15,8 @@ import { deadRetractionsOf, isResendable } from "./dead-retractions.ts"
 export interface Resender {
   /** Whether there is nothing to resend. */
   readonly isClear: () => boolean
+  /** Tells by its id whether a match must not be sent without `before`. */
+  readonly heldBack: () => (matchId: string) => boolean
   /** Reports that the sink's dead retractions may have changed. */
   readonly refresh: () => void
   /**
@@ -152,6 +154,10 @@ export const makeResender = (sink: string, resend: Resend, context: Context.Cont
 
   return {
     isClear,
+    heldBack: () => {
+      const ids = new Set(backlog.values().map(({ matchId }) => matchId))
+      return (matchId) => loadedVersion !== version || ids.has(matchId)
+    },
     refresh: () => {
       version++
       refreshed.openUnsafe()

@@ -3,15 +3,17 @@ import { type Retry, retryDelayMs } from "../model/policy.ts"
 import { type ResetEvent, resetId, type SinkEvent } from "../model/sink-event.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { type DeliveryError, Transient } from "../plugin/error.ts"
+import type { Json } from "../model/fields.ts"
 import type { Delivery } from "../plugin/sink.ts"
 import type { SpanOptions } from "../plugin/tracing.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
 import { isUnauthorized } from "../sinks/sink-secret.ts"
+import { Turns } from "../sinks/turns.ts"
 import type { Outcome } from "../storage/storage.ts"
 import {
   attemptOnce,
   type Dead,
-  DELIVERED,
+  type Delivered,
   type DeliveryResult,
   GIVEN_UP,
   inAttemptSpan,
@@ -19,8 +21,11 @@ import {
   reasonOf,
   retryAfterOf,
 } from "./attempts.ts"
+import type { Collector } from "./collector.ts"
 import type { Draining } from "./draining.ts"
-import { mayReopen, type Message, messageOf, reopenedBy, type Row } from "./message.ts"
+import { envelopeOf, type Row } from "./envelope.ts"
+import { Offer } from "./offer.ts"
+import { SinkReceipts } from "./receipts.ts"
 import { makeResender, type Resend, type Resender } from "./resender.ts"
 
 /** The attempts of a delivery. The sender updates it as it goes, so that it also holds after an interruption. */
@@ -28,6 +33,8 @@ export interface Progress {
   attempts: number
   /** The start of the current attempt in ms; null while there is none. */
   since: number | null
+  /** Whether it waits for its turn or for the sink's rate. */
+  isWaiting?: boolean
 }
 
 export interface SendOptions {
@@ -36,14 +43,16 @@ export interface SendOptions {
   readonly earlier: number
   readonly progress: Progress
   readonly draining: Draining
-  /** Called after each failed attempt that will be retried. */
-  readonly onRetry: (reason: string, attempt: number) => Effect.Effect<void>
+  /** Called after each failed attempt that will be retried. If the sink is blocked, that is logged already. */
+  readonly onRetry: (reason: string, attempt: number, isBlocked: boolean) => Effect.Effect<void>
   /** Set for a replay. */
   readonly nonce?: string
   /** Whether a refusal of `file:` secrets is retried until the wait for new ones ends, whatever `retry` says. */
   readonly waitsForSecret?: boolean
   /** Waits until the caller's failed retractions are stored, so that the resender knows them; null if they are. */
   readonly untilFailuresStored?: () => Effect.Effect<void> | null
+  /** Chooses what each attempt offers, which starts with the rows. Without it, they are offered alone. */
+  readonly collector?: Collector | undefined
   /** The spans that minted the rows. Defaults to the current span. */
   readonly parents?: () => ReadonlyArray<Tracer.AnySpan>
 }
@@ -51,14 +60,18 @@ export interface SendOptions {
 /** Everything that one network sends to one sink goes through its sender. No attempt starts that the lease does not cover. */
 export interface Sender {
   /**
-   * Delivers rows as one message, with retries. Failed retractions are resent before matches. Returns `GivenUp` if a drain
-   * begins while it waits for those, for a retry or for the lease. The caller interrupts it when the sink changes.
+   * Delivers rows as one envelope, with retries. Failed retractions are resent before matches. Returns `GivenUp` if a drain
+   * begins while it waits for those, for its turn, for a retry or for the lease. The caller interrupts it when the sink changes.
    */
   readonly send: (
     rows: ReadonlyArray<Row>,
     runtime: SinkRuntime,
     options: SendOptions,
   ) => Effect.Effect<DeliveryResult, NetworkFault>
+  /** An empty offer, for a collector. */
+  readonly newOffer: () => Offer
+  /** Gives the sink the receipts of the firing alerts, in pages, up to the first failure. Returns null on success. */
+  readonly refresh: (runtime: SinkRuntime) => Effect.Effect<DeliveryError | null, NetworkFault>
   /** Makes one attempt to deliver a reset. Returns null on success. */
   readonly reset: (event: ResetEvent, attempt: number) => Effect.Effect<DeliveryError | null>
   /** Stores the outcome of a dead letter that was sent again. Returns false if it is no longer a dead letter. */
@@ -69,10 +82,33 @@ export interface Sender {
    */
   readonly pauseIfGone: (dead: Dead, runtime: SinkRuntime) => Effect.Effect<void>
   readonly resender: Pick<Resender, "refresh" | "run">
+  readonly receipts: Pick<SinkReceipts, "stored">
 }
 
 /** How often a refused secret is tried again, in case the receiver learns it late. */
 const REFUSED_RETRY_MS = 5_000
+
+/** Receipts per call of `refresh`. */
+const REFRESH_PAGE = 200
+
+/** An attempt whose deliveries are tried again at once, fewer of them. It uses up no retry. */
+const FEWER = { _tag: "Fewer" } as const
+
+type Answer = Delivered | DeliveryError | typeof GIVEN_UP | typeof FEWER
+
+/** The first `size` envelopes of an offer, for the attempt with this number. */
+interface Call {
+  readonly offer: Offer
+  readonly size: number
+  readonly attempt: number
+}
+
+const isBlocked = (failure: DeliveryError): boolean => failure._tag === "Transient" && failure.blocked === true
+
+const checkCount = (count: number, size: number): Effect.Effect<number, DeliveryError> =>
+  Number.isInteger(count) && count >= 1 && count <= size
+    ? Effect.succeed(count)
+    : new Transient({ reason: `defect in the sink: deliverMany must return a whole number from 1 to ${size}` })
 
 export const isGone = ({ failure }: Dead): boolean => failure?._tag === "Permanent" && failure.gone === true
 
@@ -84,8 +120,13 @@ const deadOf = (failure: DeliveryError, { secret }: SinkRuntime): Dead => {
 
 export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>): Sender => {
   const clock = Context.get(context, Clock.Clock)
-  const { network, owner, lease, storage, metrics, sinkHandle, onGone } = Context.get(context, OwnedNetwork)
+  const owned = Context.get(context, OwnedNetwork)
+  const { network, owner, lease, storage, metrics, sinkHandle, onGone } = owned
   const handle = sinkHandle(sink)
+  const receipts = new SinkReceipts(network, sink, storage)
+  const offering = { owned, receipts }
+  /** Keeps a refresh apart from this network's attempts, if the sink has no turns for all networks. */
+  const ownTurns = new Turns()
 
   const spanOf = (
     { type }: SinkEvent | ResetEvent,
@@ -103,29 +144,138 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
     },
   })
 
-  /** Makes one attempt. Returns null on success. */
+  /** Shows in the sink's `error` that it is blocked, and logs when that begins and ends. */
+  const showBlocked = <A>(runtime: SinkRuntime, reason: string | null, result: A): Effect.Effect<A> => {
+    const before = handle.blocked
+    if (handle.runtime === runtime) handle.blocked = reason
+    if ((before === null) === (handle.blocked === null)) return Effect.succeed(result)
+    const log =
+      reason === null
+        ? Effect.logInfo(`sink ${sink} delivers again`)
+        : Effect.logError(`sink ${sink} cannot deliver: ${reason}`)
+    return Effect.as(Effect.annotateLogs(log, { sink }), result)
+  }
+
+  /** Makes one attempt with a prepared offer. */
   const deliver = (
-    { event, id, body, reopens }: Message,
+    { offer, size, attempt }: Call,
     runtime: SinkRuntime,
-    attempt: number,
-    { nonce, parents }: Pick<SendOptions, "nonce" | "parents">,
-  ): Effect.Effect<DeliveryError | null> => {
-    const delivery: Delivery = { attempt, id, body, nonce: nonce ?? null }
+    { nonce, parents, progress }: Partial<SendOptions>,
+  ): Effect.Effect<Delivered | DeliveryError> => {
+    const { event } = offer.envelopes[0]!
+    const delivery = offer.begin(attempt, nonce ?? null)
+    const start = clock.currentTimeMillisUnsafe()
+    let count = 1
     const call = () => {
-      const start = clock.currentTimeMillisUnsafe()
-      return Effect.onExit(runtime.sink.deliver(event, reopens ? { ...delivery, reopens } : delivery), (exit) => {
+      const sending =
+        size === 1
+          ? runtime.sink.deliver(event, delivery)
+          : runtime.sink.deliverMany!(offer.backlog(delivery, size)).pipe(
+              Effect.flatMap((taken) => checkCount(taken, size)),
+              Effect.map((taken) => void (count = taken)),
+            )
+      return Effect.onExit(sending, (exit) => {
         runtime.metrics.record(exit, clock.currentTimeMillisUnsafe() - start)
         return Effect.void
       })
     }
+    if (progress !== undefined) {
+      progress.attempts++
+      progress.since = start
+    }
     const { secret } = runtime
     const once = attemptOnce(call, runtime.sink.timeoutMs)
     const observed = secret === undefined ? once : Effect.map(once, (failure) => secret.observe(failure))
-    return inAttemptSpan(observed, () => spanOf(event, delivery, parents))
+    const traced = inAttemptSpan(observed, () => spanOf(event, delivery, parents))
+    return Effect.flatMap(traced, (failure): Effect.Effect<Delivered | DeliveryError> => {
+      if (progress !== undefined) progress.since = null
+      if (failure !== null) {
+        return isBlocked(failure) ? showBlocked(runtime, failure.reason, failure) : Effect.succeed(failure)
+      }
+      for (let i = 0; i < count; i++) {
+        const { type } = offer.envelopes[i]!.event
+        if (type === "digest") metrics.count("digests", 1, { sink })
+      }
+      return showBlocked(runtime, null, { _tag: "Delivered", count, receipts: offer.accept(count) })
+    })
   }
 
-  const reopeningMessageOf = (row: Row) =>
-    reopenedBy(storage, row).pipe(Effect.map((reopens): Message => ({ ...messageOf([row]), reopens })))
+  const turnsOf = ({ sink, turns }: SinkRuntime): Turns | null =>
+    sink.ready !== undefined ? turns : sink.refresh !== undefined ? ownTurns : null
+
+  /**
+   * Runs an attempt when it is this network's turn and the sink is ready. A defect in `ready` is returned as a failure.
+   * @param orElse ends the wait
+   */
+  const inTurn = <A, E, B = never>(
+    runtime: SinkRuntime,
+    attempt: Effect.Effect<A, E>,
+    orElse: Effect.Effect<B> = Effect.never,
+  ): Effect.Effect<A | B | DeliveryError, E> => {
+    const { ready = Effect.void } = runtime.sink
+    const use = (turn: Effect.Effect<void>) => {
+      const isReady = Effect.flatMap(turn, () => attemptOnce(() => ready, Number.POSITIVE_INFINITY))
+      const next: Effect.Effect<Effect.Effect<A | B | DeliveryError, E>> = Effect.raceFirst(
+        Effect.map(isReady, (failure) => (failure === null ? attempt : Effect.succeed(failure))),
+        Effect.map(orElse, Effect.succeed),
+      )
+      return Effect.flatten(next)
+    }
+    return turnsOf(runtime)?.take(use) ?? attempt
+  }
+
+  /** How many of the first envelopes may go together. No match may overtake a failed retraction of its own id. */
+  const sizeBeforeHeldBack = ({ envelopes }: Offer, size: number, options: SendOptions): number => {
+    const areStored = (options.untilFailuresStored?.() ?? null) === null
+    if (size === 1 || (areStored && resender.isClear())) return size
+    // `resendBefore` has run only if the first is a match.
+    const isHeldBack = envelopes[0]!.event.type === "retracted" ? () => true : resender.heldBack()
+    const held = envelopes.findIndex(
+      ({ rows }, i) => i > 0 && rows.some(({ kind, matchId }) => kind === "match" && isHeldBack(matchId)),
+    )
+    return held === -1 ? size : Math.min(size, held)
+  }
+
+  /** Collects and prepares an offer, and makes the attempt once the lease allows it. */
+  const collectAndDeliver = Effect.fnUntraced(function* (
+    { offer, attempt }: Call,
+    runtime: SinkRuntime,
+    options: SendOptions,
+  ): Effect.fn.Return<Answer, NetworkFault> {
+    const { collector, progress, draining } = options
+    const { timeoutMs } = runtime.sink
+    progress.isWaiting = false
+    const collected = collector === undefined ? 1 : yield* collector.collect
+    if (collected === 0) return GIVEN_UP
+    yield* offer.prepare()
+    // An attempt that outlasts the lease could overlap with the next owner's.
+    if (!lease.covers(timeoutMs)) {
+      yield* Effect.raceFirst(lease.untilCovers(timeoutMs), draining.begun)
+      if (!lease.covers(timeoutMs)) return GIVEN_UP
+    }
+    // The caller is about to interrupt this.
+    if (handle.runtime !== runtime || handle.paused !== null) return yield* Effect.never
+    const size = sizeBeforeHeldBack(offer, collected, options)
+    collector?.began(size)
+    const answer = yield* deliver({ offer, size, attempt }, runtime, options)
+    if (collector?.answered(answer._tag === "Delivered" ? answer.count : answer) !== true) return answer
+    progress.attempts--
+    metrics.count("failedAttempts", 1, { sink })
+    return FEWER
+  })
+
+  /** Makes one attempt, after whatever it has to wait for. */
+  const attemptWhenAllowed = (
+    call: Call,
+    runtime: SinkRuntime,
+    options: SendOptions,
+  ): Effect.Effect<Answer, NetworkFault> => {
+    const hasTurns = turnsOf(runtime) !== null
+    const isImmediate = !hasTurns && options.collector === undefined && call.offer.isPrepared()
+    if (isImmediate && lease.covers(runtime.sink.timeoutMs)) return deliver(call, runtime, options)
+    options.progress.isWaiting = hasTurns
+    return inTurn(runtime, collectAndDeliver(call, runtime, options), Effect.as(options.draining.begun, GIVEN_UP))
+  }
 
   /** Resends failed retractions before an attempt to deliver matches; null if there is nothing to do. */
   const resendBefore = (rows: ReadonlyArray<Row>, runtime: SinkRuntime, isLast: boolean, options: SendOptions) => {
@@ -136,9 +286,8 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
   }
 
   const send: Sender["send"] = Effect.fnUntraced(function* (rows, runtime, options) {
-    const { retry, earlier, progress, draining } = options
-    const { timeoutMs } = runtime.sink
-    const message = mayReopen(rows[0]!) ? yield* reopeningMessageOf(rows[0]!) : messageOf(rows)
+    const { retry, earlier, draining } = options
+    const offer = options.collector?.offer ?? new Offer(offering, [envelopeOf(rows)])
     let made = 0
     let secretDueAt: number | null = null
     for (let attempt = earlier + 1; ; attempt++) {
@@ -146,22 +295,16 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
       const first = resendBefore(rows, runtime, attempt >= retry.maxAttempts, options)
       let failure = first === null ? null : yield* Effect.raceFirst(Effect.as(draining.begun, null), first)
       if (first !== null && draining.isBegun) return GIVEN_UP
-      if (failure === null) {
-        // An attempt that outlasts the lease could overlap with the next owner's.
-        if (!lease.covers(timeoutMs)) {
-          yield* Effect.raceFirst(lease.untilCovers(timeoutMs), draining.begun)
-          if (!lease.covers(timeoutMs)) return GIVEN_UP
+      while (failure === null) {
+        const answer = yield* attemptWhenAllowed({ offer, size: 1, attempt: earlier + made + 1 }, runtime, options)
+        if (answer._tag === "Fewer") continue
+        if (answer._tag === "GivenUp") return answer
+        if (answer._tag === "Delivered") {
+          if (rows[0]!.kind === "match") resender.matchDelivered()
+          return answer
         }
         made++
-        progress.attempts++
-        progress.since = clock.currentTimeMillisUnsafe()
-        failure = yield* deliver(message, runtime, earlier + made, options)
-        progress.since = null
-      }
-      if (failure === null) {
-        if (rows[0]!.kind === "match") resender.matchDelivered()
-        if (rows.length > 1) metrics.count("digests", 1, { sink })
-        return DELIVERED
+        failure = answer
       }
       const { secret } = runtime
       if (options.waitsForSecret === true && secret !== undefined && isUnauthorized(failure)) {
@@ -179,15 +322,21 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
       const dead = deadOf(failure, runtime)
       if (dead.cause !== "transient" || attempt >= retry.maxAttempts) return dead
       const waitMs = retryDelayMs(retry, attempt, yield* Random.next, retryAfterOf(failure))
-      yield* beforeRetry(dead.reason, attempt, waitMs, options)
+      yield* beforeRetry(dead.reason, attempt, waitMs, options, isBlocked(failure))
       if (draining.isBegun) return GIVEN_UP
     }
   })
 
   /** Reports a failed attempt, and waits for the next one or for a drain. */
-  const beforeRetry = (reason: string, attempt: number, waitMs: number, { onRetry, draining }: SendOptions) => {
+  const beforeRetry = (
+    reason: string,
+    attempt: number,
+    waitMs: number,
+    { onRetry, draining }: SendOptions,
+    blocked = false,
+  ) => {
     metrics.count("failedAttempts", 1, { sink })
-    return Effect.andThen(onRetry(reason, attempt), Effect.raceFirst(Effect.sleep(waitMs), draining.begun))
+    return Effect.andThen(onRetry(reason, attempt, blocked), Effect.raceFirst(Effect.sleep(waitMs), draining.begun))
   }
 
   const reset: Sender["reset"] = Effect.fnUntraced(function* (event, attempt) {
@@ -195,16 +344,41 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
     if (paused !== null) return new Transient({ reason: "the sink is paused" })
     if (runtime?.sink.reset === undefined) return new Transient({ reason: error ?? "its plugin cannot send resets" })
     const { timeoutMs } = runtime.sink
-    yield* lease.untilCovers(timeoutMs)
     const delivery = { id: resetId(event, storage.generation), body: JSON.stringify(event), nonce: null, attempt }
     const once = attemptOnce(() => runtime.sink.reset!(event, delivery), timeoutMs)
-    return yield* inAttemptSpan(once, () => spanOf(event, delivery))
+    const traced = inAttemptSpan(once, () => spanOf(event, delivery))
+    const changed = Effect.as(handle.changed, new Transient({ reason: "the sink was changed or paused" }))
+    return yield* inTurn(runtime, Effect.andThen(lease.untilCovers(timeoutMs), traced), changed)
+  })
+
+  const refresh: Sender["refresh"] = Effect.fnUntraced(function* (runtime) {
+    const { timeoutMs } = runtime.sink
+    // Without firing alerts, it takes no turn.
+    if ((yield* receipts.firing("", 1)).next === null) return null
+    const place: { after: string | null } = { after: "" }
+    const refreshPage = Effect.gen(function* () {
+      // Read in the turn, so that no alert of the page ends before the call does.
+      const { values, next } = yield* receipts.firing(place.after!, REFRESH_PAGE)
+      place.after = next
+      if (values.length === 0) return null
+      yield* lease.untilCovers(timeoutMs)
+      return yield* attemptOnce(
+        () => runtime.sink.refresh!(values.map((value) => JSON.parse(value) as Json)),
+        timeoutMs,
+      )
+    })
+    while (place.after !== null) {
+      const failure = yield* inTurn(runtime, refreshPage)
+      if (failure !== null) return failure
+    }
+    return null
   })
 
   const settleLetter: Sender["settleLetter"] = Effect.fnUntraced(function* (kind, outcome) {
     // The outbox's event commits with the outcome.
     const { replayed } = sink === storage.outbox?.sink ? storage.outbox : storage
     const isWritten = yield* replayed(owner, outcome)
+    if (outcome.receipt !== undefined) receipts.stored(outcome.receipt)
     if (isWritten) metrics.count("deliveries", 1, { sink, kind, outcome: outcome.state })
     return isWritten
   })
@@ -214,19 +388,26 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
       isGone(dead) && handle.runtime === runtime ? onGone(sink, dead.failure!.reason) : Effect.void,
     )
 
-  const resend: Resend = Effect.fnUntraced(function* ({ seq, payload }, runtime) {
-    // An operator may have discarded or offered it since it was loaded.
-    const letter = yield* storage.deadLetter(network, seq)
-    if (letter?.cause !== "transient") return null
-    const row = { ...letter, payload }
-    const message = mayReopen(row) ? yield* reopeningMessageOf(row) : messageOf([row])
-    yield* lease.untilCovers(runtime.sink.timeoutMs)
-    // The caller is about to interrupt this.
-    if (handle.runtime !== runtime || handle.paused !== null) return yield* Effect.never
-    const attempts = letter.attempts + 1
-    const failure = yield* deliver(message, runtime, attempts, {})
+  const resend: Resend = Effect.fnUntraced(function* ({ seq, matchId, payload }, runtime) {
+    let attempts = 0
+    const attempt = Effect.gen(function* () {
+      // An operator may have discarded or offered it since it was loaded.
+      const letter = yield* storage.deadLetter(network, seq)
+      if (letter?.cause !== "transient") return null
+      const offer = new Offer(offering, [envelopeOf([{ ...letter, payload }])])
+      yield* offer.prepare()
+      yield* lease.untilCovers(runtime.sink.timeoutMs)
+      // The caller is about to interrupt this.
+      if (handle.runtime !== runtime || handle.paused !== null) return yield* Effect.never
+      attempts = letter.attempts + 1
+      return yield* deliver({ offer, size: 1, attempt: attempts }, runtime, {})
+    })
+    const answer = yield* inTurn(runtime, attempt)
+    if (answer === null) return null
+    const failure = answer._tag === "Delivered" ? null : answer
+    if (attempts === 0) return failure
     const dead = failure === null ? null : deadOf(failure, runtime)
-    const outcome = outcomeOf(seq, attempts, dead)
+    const outcome = outcomeOf(seq, attempts, answer._tag === "Delivered" ? answer : dead)
     if (dead?.cause === "transient") {
       yield* storage.replayed(owner, outcome)
       metrics.count("failedAttempts", 1, { sink })
@@ -239,12 +420,21 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
         : Effect.logError(
             `a resent retraction was refused: ${dead.reason}; fix the receiver, then call offerRetractions`,
           )
-    yield* Effect.annotateLogs(log, { sink, match: letter.matchId })
+    yield* Effect.annotateLogs(log, { sink, match: matchId })
     if (dead !== null) yield* pauseIfGone(dead, runtime)
     return null
   })
 
   const resender = makeResender(sink, resend, context)
 
-  return { send, reset, settleLetter, pauseIfGone, resender }
+  return {
+    send,
+    newOffer: () => new Offer(offering, []),
+    refresh,
+    reset,
+    settleLetter,
+    pauseIfGone,
+    resender,
+    receipts,
+  }
 }

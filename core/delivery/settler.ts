@@ -14,12 +14,14 @@ export interface Settlement {
 /** Stores the outcomes of a network's workers in group commits, and only then completes their slots. */
 export interface Settler {
   /**
-   * Enqueues the outcomes of one unit. They commit together, so a restart never finds half a digest. Returns false if
+   * Enqueues the outcomes of one attempt. They commit together, so a restart never finds half a digest. Returns false if
    * the queue is full or has ended.
    */
   readonly trySettle: (unit: ReadonlyArray<Settlement>) => boolean
   /** Records the attempt counts of rows that a drain leaves undelivered. They are written after `end`. */
   readonly keepAttempts: (rows: ReadonlyArray<Tried>) => void
+  /** Records offered rows that were certainly not sent. They are pending again after `end`. */
+  readonly takeBackOffers: (seqs: ReadonlyArray<number>) => void
   /** Completes when there may be room for more. */
   readonly room: Effect.Effect<void>
   /** Completes when everything enqueued so far is written. */
@@ -42,8 +44,11 @@ export const makeSettler = Effect.fnUntraced(function* (
   const queue = yield* Queue.bounded<ReadonlyArray<Settlement>, Cause.Done>(2 * GROUP)
   const taken = Latch.makeUnsafe(true)
   const tried: Array<Tried> = []
-  const writeTried = Effect.suspend(() =>
-    tried.length === 0 ? Effect.void : storage.settle(owner, { outcomes: [], offered: [], tried }),
+  const unsent: Array<number> = []
+  const writeLeft = Effect.suspend(() =>
+    tried.length + unsent.length === 0
+      ? Effect.void
+      : storage.settle(owner, { outcomes: [], offered: [], tried, unsent }),
   )
   const progress = Latch.makeUnsafe(false)
   const rows = { enqueued: 0, written: 0 }
@@ -58,6 +63,7 @@ export const makeSettler = Effect.fnUntraced(function* (
     yield* storage.settle(owner, { outcomes, offered: [] })
     for (const { item, outcome } of group) {
       if (outcome.state === "dead" && item.row.kind === "retracted") senders.of(item.row.sink).resender.refresh()
+      if (outcome.receipt !== undefined) senders.of(item.row.sink).receipts.stored(outcome.receipt)
     }
     rows.written += group.length
     progress.openUnsafe()
@@ -87,12 +93,15 @@ export const makeSettler = Effect.fnUntraced(function* (
       return false
     },
     keepAttempts: (left) => tried.push(...left),
+    takeBackOffers: (seqs) => {
+      for (const seq of seqs) unsent.push(seq)
+    },
     room: taken.await,
     written: Effect.suspend(() => untilWritten(rows.enqueued)),
     run: gather.pipe(
       Effect.flatMap(writeGroup),
       Effect.forever,
-      Effect.catchTag("Done", () => writeTried),
+      Effect.catchTag("Done", () => writeLeft),
     ),
     end: Effect.asVoid(Queue.end(queue)),
   }

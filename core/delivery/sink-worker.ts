@@ -6,7 +6,7 @@ import { InFlight } from "./in-flight.ts"
 import { Intake } from "./intake.ts"
 import { OpenDigest } from "./open-digest.ts"
 import type { DeliveryServices } from "./senders.ts"
-import { makeUnitRunner, type UnitRunnerOptions } from "./unit-runner.ts"
+import { makeUnitRunner, type TakeMore, type UnitRunnerOptions } from "./unit-runner.ts"
 import { type Unit, withoutLeft } from "./unit.ts"
 import type { WorkItem } from "./work-item.ts"
 
@@ -42,10 +42,15 @@ export interface SinkWorkerOptions extends UnitRunnerOptions {
   readonly toItem: (row: DeliveryRow) => WorkItem
   /** Runs before rows are pulled. */
   readonly beforePull: Effect.Effect<void, NetworkFault>
+  /** Completes when the rows that belong with those so far, such as the rest of their block, have come. */
+  readonly untilComplete?: Effect.Effect<void>
 }
 
 /** The most rows that are marked offered in one commit before their attempts. */
 const CHUNK = 64
+
+/** The longest that a sink with a rate waits for `untilComplete`. */
+const COMPLETE_MS = 1_000
 
 export const makeSinkWorker = Effect.fnUntraced(function* (
   options: SinkWorkerOptions,
@@ -60,6 +65,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
     (page) => storage.owed(network, sink, { ...page, ...kind }),
     isDurable ? "pulled" : options.readsBacklog ? "backlog" : "enqueued",
     options.toItem,
+    () => handle.runtime?.sink.deliverMany !== undefined,
   )
   const digest = new OpenDigest()
   const inFlight = new InFlight()
@@ -91,8 +97,37 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
 
   const isIdle = () => waiting && inFlight.isEmpty && !hasMore()
 
-  const deliver = (units: ReadonlyArray<Unit>) =>
-    Effect.map(runner.run(units, hasMore), (continues) => {
+  /** Passes units through the open digest, and returns those that are ready to send. */
+  const gather = (units: ReadonlyArray<Unit>): ReadonlyArray<Unit> => {
+    const by = aggregate()
+    if (by === null && digest.isEmpty) return units
+    const now = clock.currentTimeMillisUnsafe()
+    const due = digest.restMs(by, now) === 0 ? digest.flush() : []
+    return [...due, ...digest.gather(units, by, now)]
+  }
+
+  const takeMore: TakeMore = Effect.fnUntraced(function* (add) {
+    if (intake.pulls && draining.isBegun) return false
+    if (intake.pulls) yield* options.beforePull
+    do {
+      yield* intake.fill()
+      const units = gather(intake.take(CHUNK))
+      add(units)
+      if (units.length > 0) return true
+    } while (!intake.isEmpty)
+    return false
+  })
+
+  /** A sink with a rate has few attempts, and should not spend them on the first parts of a block. */
+  const untilComplete = (): Effect.Effect<unknown> | null => {
+    const { runtime, paused } = handle
+    if (runtime?.sink.ready === undefined || runtime.sink.deliverMany === undefined || paused !== null) return null
+    const complete = Effect.raceFirst(options.untilComplete ?? Effect.void, draining.begun)
+    return Effect.timeoutOption(complete, COMPLETE_MS)
+  }
+
+  const deliver = (units: ReadonlyArray<Unit>, more?: TakeMore) =>
+    Effect.map(runner.run(units, hasMore, more), (continues) => {
       if (!continues) gaveUp = true
     })
 
@@ -104,7 +139,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
       if (units.length === 0) return
       if (limit() === 1) {
         if (!inFlight.isEmpty) yield* inFlight.untilNone()
-        return yield* deliver(units)
+        return yield* deliver(units, takeMore)
       }
       // Offer all in one commit, unless a throttle admits them one by one.
       if (handle.paused === null && handle.runtime?.throttle === null) {
@@ -129,14 +164,6 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
       )
     })
 
-    const gather = Effect.fnUntraced(function* (units: ReadonlyArray<Unit>) {
-      const by = aggregate()
-      if (by === null && digest.isEmpty) return units
-      const now = yield* Clock.currentTimeMillis
-      const due = digest.restMs(by, now) === 0 ? digest.flush() : []
-      return [...due, ...digest.gather(units, by, now)]
-    })
-
     /** Sends the open digest if it is due. Otherwise waits for that, for new rows or for a change of the sink. */
     const untilDue = Effect.gen(function* () {
       const { changed } = handle
@@ -153,9 +180,11 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
         yield* intake.pulls ? options.beforePull : intake.fill()
         gaveUp = !(yield* untilReady)
         if (gaveUp) break
+        const complete = untilComplete()
+        if (complete !== null) yield* complete
         if (intake.pulls) yield* intake.fill()
         const units = intake.take(CHUNK)
-        if (units.length > 0) yield* execute(yield* gather(units))
+        if (units.length > 0) yield* execute(gather(units))
       } else if (intake.isEnded) {
         break
       } else if (digest.isEmpty) {
@@ -182,7 +211,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
     room: () => {
       const { runtime, paused } = handle
       if (runtime === null || paused !== null || isDurable) return null
-      if (runtime.throttle !== null || runtime.aggregate !== null) return null
+      if (runtime.throttle !== null || runtime.aggregate !== null || runtime.sink.ready !== undefined) return null
       return isIdle() ? intake.capacity : 0
     },
     run: Effect.gen(function* () {

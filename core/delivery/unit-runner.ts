@@ -6,13 +6,24 @@ import { Permanent } from "../plugin/error.ts"
 import type { SinkHandle, SinkRuntime } from "../sinks/sink-handle.ts"
 import type { DeliveryRow } from "../storage/storage.ts"
 import type { AttemptPolicy } from "./attempt-policy.ts"
-import { type Dead, type Death, type DeliveryResult, outcomeOf, reasonOf } from "./attempts.ts"
+import { type Dead, type Death, type Delivered, type DeliveryResult, outcomeOf, reasonOf } from "./attempts.ts"
+import { type Collector, makeCollector, Offers } from "./collector.ts"
 import type { Draining } from "./draining.ts"
 import { isGone, type Progress } from "./sender.ts"
 import { type DeliveryServices, Senders } from "./senders.ts"
 import type { Settlement, Settler } from "./settler.ts"
 import { type Reservation, throttleApplies, throttledReason, ThrottleWindow } from "./throttle.ts"
-import { halvesOf, isRetraction, nameOf, offersOf, partOf, spansOf, type Unit, withoutLeft } from "./unit.ts"
+import {
+  halvesOf,
+  isRetraction,
+  MAX_BACKLOG,
+  nameOf,
+  offersOf,
+  partOf,
+  spansOf,
+  type Unit,
+  withoutLeft,
+} from "./unit.ts"
 
 export interface UnitRunnerOptions {
   readonly sink: string
@@ -25,17 +36,25 @@ export interface UnitRunnerOptions {
   readonly refusal?: (handle: SinkHandle) => string | null
 }
 
+/** Passes the next waiting units to `add`, in the step in which it takes them. Returns whether there were any. */
+export type TakeMore = (add: (units: ReadonlyArray<Unit>) => void) => Effect.Effect<boolean, NetworkFault>
+
 /** Delivers units through the sink's current runtime. */
 export interface UnitRunner {
   /** Marks units as offered, which must be stored before they are sent. */
   readonly offer: (units: ReadonlyArray<Unit>) => Effect.Effect<void, NetworkFault>
   /**
-   * Delivers units one by one and passes their outcomes to the settler. If the sink changes, the current attempt is
+   * Delivers units in order and passes their outcomes to the settler. If the sink changes, the current attempt is
    * interrupted and repeated. Returns false if it gave up because of a drain.
    *
    * @param more whether other units are waiting after these
+   * @param takeMore takes those for a sink with `deliverMany`
    */
-  readonly run: (units: ReadonlyArray<Unit>, more: () => boolean) => Effect.Effect<boolean, NetworkFault>
+  readonly run: (
+    units: ReadonlyArray<Unit>,
+    more: () => boolean,
+    takeMore?: TakeMore,
+  ) => Effect.Effect<boolean, NetworkFault>
   /** Why units currently become dead letters without an attempt, if they do. */
   readonly refusal: () => string | null
   /** Describes what delays the deliveries; null if nothing does. */
@@ -51,9 +70,12 @@ const SLOW_MS = 2_000
 interface Run {
   units: Array<Unit>
   next: number
-  /** The outcomes of the unit at `next`, while the settler has no room for them. */
+  /** The outcomes of the units from `next` on, while the settler has no room for them, and the number of those units. */
   ended: ReadonlyArray<Settlement> | null
+  endedUnits: number
   readonly more: () => boolean
+  readonly takeMore: TakeMore | undefined
+  offers: Offers | null
 }
 
 interface InFlight extends Progress {
@@ -62,13 +84,16 @@ interface InFlight extends Progress {
 
 /** The units before `end` may be sent now, under this reservation. */
 interface Admission {
-  readonly end: number
+  end: number
   readonly throttle: Throttle | null
-  readonly reservation: Reservation
+  reservation: Reservation
 }
 
 /** The result of a delivery that gets no attempt because earlier ones showed that the sink is down. */
 const SINK_DOWN: Dead = { _tag: "Dead", reason: "transient: sink down", cause: "transient", failure: null }
+
+/** Whether a sink's deliveries are chosen and marked offered just before each attempt. */
+const collects = ({ sink }: SinkRuntime): boolean => sink.deliverMany !== undefined || sink.ready !== undefined
 
 /** Attempts that earlier runs made at a unit. */
 const earlierOf = ({ items }: Unit): number => items.reduce((most, { row }) => Math.max(most, row.attempts), 0)
@@ -112,7 +137,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     hasUnwrittenFailure ? Effect.map(settler.written, () => void (hasUnwrittenFailure = false)) : null
 
   /** Sends a unit with its retries, and adds the attempts to it. */
-  const send = (unit: Unit, runtime: SinkRuntime): Effect.Effect<DeliveryResult, NetworkFault> =>
+  const send = (unit: Unit, runtime: SinkRuntime, collector?: Collector): Effect.Effect<DeliveryResult, NetworkFault> =>
     Effect.suspend(() => {
       const allowed = policy.next(runtime)
       if (allowed === null) return Effect.succeed(SINK_DOWN)
@@ -127,9 +152,11 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
         draining,
         waitsForSecret: true,
         untilFailuresStored,
+        collector,
         parents: () => spansOf(unit),
-        onRetry: (reason, attempt) => {
+        onRetry: (reason, attempt, isBlocked) => {
           showError(reason, unit)
+          if (isBlocked) return Effect.void
           const count = isDurable ? `attempt ${attempt}` : `attempt ${attempt} of ${retry.maxAttempts}`
           return Effect.logWarning(`${nameOf(unit)} failed (${count}): ${reason}`).pipe(annotate(unit))
         },
@@ -157,6 +184,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     if (waiting.some(({ timeoutMs }) => !lease.covers(timeoutMs))) {
       return "no attempt can start until the lease is renewed"
     }
+    if (waiting.some(({ isWaiting }) => isWaiting)) return "its rate allows no attempt yet"
     return waiting.length > 0 ? "an attempt failed and will be retried after a backoff" : null
   }
 
@@ -169,24 +197,30 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       if (run.ended === null) return Effect.void
       if (!settler.trySettle(run.ended)) return Effect.andThen(settler.room, enqueueOutcomes(run))
       run.ended = null
-      run.next++
+      run.next += run.endedUnits
       lastOutcomeAt = clock.currentTimeMillisUnsafe()
       return Effect.void
     })
 
-  /** @param deadOf null for a row that is delivered */
-  const finish = (run: Run, unit: Unit, deadOf: (row: DeliveryRow) => Death | null): Effect.Effect<void> => {
-    run.ended = unit.items.map((item) => {
-      const { row } = item
-      return { item, outcome: outcomeOf(row.seq, row.attempts + unit.attempts, deadOf(row)) }
-    })
+  /** Ends the unit at `next`, and those that its last attempt has delivered with it. */
+  const finish = (run: Run, endOf: (row: DeliveryRow) => Death | Delivered, count = 1): Effect.Effect<void> => {
+    const ended: Array<Settlement> = []
+    for (let i = 0; i < count; i++) {
+      const unit = run.units[run.next + i]!
+      // `send` counts attempts only for the first.
+      const attempts = i === 0 ? unit.attempts : unit.attempts + 1
+      for (const item of unit.items) {
+        ended.push({ item, outcome: outcomeOf(item.row.seq, item.row.attempts + attempts, endOf(item.row)) })
+      }
+    }
+    run.ended = ended
+    run.endedUnits = count
     return enqueueOutcomes(run)
   }
 
   /** Turns units into dead letters without an attempt. */
   const refuse = Effect.fnUntraced(function* (run: Run, end: number, reason: string) {
-    const units = run.units.slice(run.next, end)
-    for (const unit of units) yield* finish(run, unit, () => ({ reason, cause: "permanent" }))
+    while (run.next < end) yield* finish(run, () => ({ reason, cause: "permanent" }))
     if (refusing === reason) return
     refusing = reason
     yield* Effect.logWarning(`deliveries become dead letters without an attempt: ${reason}`).pipe(
@@ -243,7 +277,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     const blamed = partOf(unit, bad)
     run.units.splice(run.next, 1, blamed, ...(rest === undefined ? [] : [partOf(unit, rest)]))
     showError(null, unit)
-    yield* finish(run, blamed, ({ matchId }) => ({ reason: reasons.get(matchId)!, cause: "permanent" }))
+    yield* finish(run, ({ matchId }) => ({ reason: reasons.get(matchId)!, cause: "permanent" }))
     yield* logDeadLetter(blamed, reasons.get(bad[0]!.row.matchId)!)
     // Otherwise a restart could find the rows of two digests interleaved, and cut the new one at the end of a page.
     yield* settler.written
@@ -267,42 +301,75 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     // If this delivery used up its retries, the later rows are waiting for a failing sink.
     const waits = isTransient && (run.next + 1 < run.units.length || run.more())
     showError(waits ? dead.reason : null, unit)
-    yield* finish(run, unit, () => dead)
+    yield* finish(run, () => dead)
     if (dead !== SINK_DOWN) yield* logDeadLetter(unit, dead.reason)
     yield* sender.pauseIfGone(dead, runtime)
     return !isGone(dead)
   })
+
+  /** Whether the unit at `place` is admitted. It extends the admission by that unit if the throttle allows it. */
+  const admits = (run: Run, admission: Admission, place: number): boolean => {
+    const { end, throttle, reservation } = admission
+    if (place < end) return true
+    if (throttle !== null && throttleApplies(run.units[place]!)) {
+      const now = clock.currentTimeMillisUnsafe()
+      if (window.left(throttle, now) === 0) return false
+      admission.reservation = { left: reservation.left + window.reserve(throttle, 1, now).left }
+    }
+    admission.end++
+    return true
+  }
+
+  const collectorFor = (run: Run, admission: Admission, runtime: SinkRuntime): Collector | undefined => {
+    if (runtime.sink.ready === undefined) run.offers?.forget()
+    if (!collects(runtime)) return undefined
+    return makeCollector({
+      sink: runtime.sink,
+      offer: sender.newOffer(),
+      offers: (run.offers ??= new Offers()),
+      draining,
+      run,
+      takeMore: run.takeMore?.((units) => run.units.push(...units)) ?? Effect.succeed(false),
+      admits: (place) => admits(run, admission, place),
+      markOffered: offer,
+    })
+  }
 
   const deliverUpTo = Effect.fnUntraced(function* (
     run: Run,
     admission: Admission,
     runtime: SinkRuntime,
   ): Effect.fn.Return<"continue" | "given up", NetworkFault> {
-    const { end, throttle, reservation } = admission
-    while (run.next < end) {
+    const { throttle } = admission
+    const collector = collectorFor(run, admission, runtime)
+    // A run that keeps growing must drop its finished units now and then.
+    while (run.next < admission.end && run.next < MAX_BACKLOG.rows) {
       const unit = withoutLeft(run.units[run.next]!, draining)
       if (unit === null) {
         run.next++
         continue
       }
       run.units[run.next] = unit
-      const result = yield* send(unit, runtime)
+      const result = yield* send(unit, runtime, collector)
       policy.ended(result)
       if (result._tag === "GivenUp") return "given up"
       if (result._tag === "Dead") {
         if (yield* fail(run, unit, result, runtime)) continue
         return "continue"
       }
-      if (throttle !== null && throttleApplies(unit))
-        window.spend(throttle, reservation, yield* Clock.currentTimeMillis)
+      for (let i = 0; i < result.count; i++) {
+        if (throttle === null || !throttleApplies(run.units[run.next + i]!)) continue
+        window.spend(throttle, admission.reservation, clock.currentTimeMillisUnsafe())
+      }
       showError(null, unit)
-      yield* finish(run, unit, () => null)
+      yield* finish(run, () => result, result.count)
     }
     return "continue"
   })
 
-  /** Stores the attempt counts of undelivered units, so that frequent drains do not give them extra attempts. */
-  const keepCounts = ({ units, next }: Run) => {
+  /** Stores the attempt counts of undelivered units, so that frequent drains do not give them extra attempts, and which were not sent. */
+  const keepCounts = ({ units, next, offers }: Run) => {
+    if (offers !== null) settler.takeBackOffers(offers.unsent)
     for (const { items, attempts } of units.slice(next)) {
       if (attempts === 0) continue
       settler.keepAttempts(items.map(({ row }) => ({ seq: row.seq, attempts: row.attempts + attempts })))
@@ -314,9 +381,9 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       `${nameOf(unit)} is dead after ${earlierOf(unit) + unit.attempts} attempts, kept as a dead letter: ${reason}`,
     ).pipe(annotate(unit))
 
-  /** Removes the units that the drain skips. */
+  /** Removes the units that have an outcome, if they are many, and those that the drain skips. */
   const dropSkipped = (run: Run) => {
-    if (!draining.isBegun) return
+    if (!draining.isBegun && run.next < MAX_BACKLOG.rows) return
     run.units = run.units.slice(run.next).flatMap((unit) => withoutLeft(unit, draining) ?? [])
     run.next = 0
   }
@@ -352,7 +419,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
         return false
       }
       refusing = null
-      yield* offer(run.units.slice(run.next, admission.end))
+      if (!collects(runtime)) yield* offer(run.units.slice(run.next, admission.end))
       if (handle.runtime !== runtime || handle.paused !== paused) {
         // The sink changed during the write. Nothing may be sent through the old runtime.
         window.giveBack(admission.reservation)
@@ -365,9 +432,9 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     }
   })
 
-  const run: UnitRunner["run"] = (units, more) =>
+  const run: UnitRunner["run"] = (units, more, takeMore) =>
     Effect.suspend(() => {
-      const run: Run = { units: [...units], next: 0, ended: null, more }
+      const run: Run = { units: [...units], next: 0, ended: null, endedUnits: 0, more, takeMore, offers: null }
       return Effect.onExit(runToEnd(run), () => Effect.sync(() => keepCounts(run)))
     })
 

@@ -4,7 +4,7 @@ import type { Digest } from "../storage/storage.ts"
 import type { Draining } from "./draining.ts"
 import type { WorkItem } from "./work-item.ts"
 
-/** The rows of one message: a single row, or the rows of a digest in `seq` order. */
+/** The rows of one envelope: a single row, or the rows of a digest in `seq` order. */
 export interface Unit {
   readonly items: ReadonlyArray<WorkItem>
   /** Attempts that are not stored yet, including those of the digest that it was split from. */
@@ -12,6 +12,9 @@ export interface Unit {
   /** What must be stored before it is sent: nothing, the offered state, or that state together with a new digest id. */
   write: "nothing" | "offered" | "digest"
 }
+
+/** The most that is offered to `deliverMany` at once. A digest counts as one row, and the last row may exceed the bytes. */
+export const MAX_BACKLOG = { rows: 10_000, bytes: 16 * 2 ** 20 }
 
 const isOffered = ({ row }: WorkItem): boolean => row.state === "offered"
 

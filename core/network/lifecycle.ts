@@ -54,6 +54,7 @@ import type { Command } from "./mailbox.ts"
 import type { NetworkCondition } from "./network-condition.ts"
 import { type PipelineRun, withPipelineRun } from "./pipeline-run.ts"
 import { prunePeriodically } from "./pruning.ts"
+import { refreshAlerts } from "./refresh-alerts.ts"
 import { RestartDelay } from "./restart-delay.ts"
 import { describeRollback, makeRollback, storeInvalidation } from "./rollback.ts"
 import { makeRetractions, type RetractionTask } from "./send-retractions.ts"
@@ -320,6 +321,7 @@ export const makeLifecycle = Effect.gen(function* () {
     yield* deliverOutboxBacklog
     yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention))
     yield* Effect.forkScoped(watchSourceSecrets)
+    yield* Effect.forkScoped(Effect.scoped(refreshAlerts(sinks)))
     yield* Effect.forkScoped(watchBacklogs(network, (counts) => Object.assign(condition, counts)))
     const states = Effect.gen(function* () {
       while (yield* nextState(replays)) continue

@@ -1,9 +1,9 @@
-import { Effect, Fiber, type Scope, type Tracer } from "effect"
-import { type AttemptPolicy, byDefinition, Probation } from "../delivery/attempt-policy.ts"
+import { Effect, Fiber, Latch, type Scope, type Tracer } from "effect"
+import { byDefinition, Probation } from "../delivery/attempt-policy.ts"
 import { beforeAll, Draining } from "../delivery/draining.ts"
 import type { DeliveryServices } from "../delivery/senders.ts"
 import { makeSettler, type Settler } from "../delivery/settler.ts"
-import { makeSinkWorker } from "../delivery/sink-worker.ts"
+import { makeSinkWorker, type SinkWorkerOptions } from "../delivery/sink-worker.ts"
 import { isResolvedByChange } from "../delivery/throttle.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
@@ -57,16 +57,16 @@ export const makeRetractions = Effect.fnUntraced(function* (
   let span: Tracer.AnySpan | null = null
   const toItem = (row: DeliveryRow): WorkItem => ({ row, slot: null, span })
 
-  const workerFor = (sink: string, settler: Settler, policy: AttemptPolicy, isDurable: boolean, sendsAll = false) =>
+  const workerFor = (
+    options: Pick<SinkWorkerOptions, "sink" | "settler" | "policy" | "isDurable" | "untilComplete">,
+    sendsAll = false,
+  ) =>
     makeSinkWorker({
-      sink,
-      isDurable,
-      settler,
+      ...options,
       draining,
-      policy,
       ...(sendsAll ? {} : { kind: "retracted" }),
       readsBacklog: mode === "pause",
-      refusal: (handle) => refusalOf(mode, sink, handle),
+      refusal: (handle) => refusalOf(mode, options.sink, handle),
       toItem,
       beforePull: Effect.void,
     })
@@ -85,10 +85,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
 
   const sendWhilePaused = Effect.fnUntraced(function* (sink: string, settler: Settler) {
     const worker = yield* workerFor(
-      sink,
-      settler,
-      byDefinition,
-      sinkHandle(sink).isDurable,
+      { sink, settler, policy: byDefinition, isDurable: sinkHandle(sink).isDurable },
       yield* hasOnlyResolvingMatches(sink),
     )
     yield* Effect.raceFirst(worker.run, Effect.andThen(Effect.andThen(draining.begun, worker.end), Effect.never))
@@ -106,7 +103,14 @@ export const makeRetractions = Effect.fnUntraced(function* (
         return taken
       },
     }
-    const worker = yield* workerFor(sink, counting, new Probation(), false)
+    const fed = Latch.makeUnsafe(false)
+    const worker = yield* workerFor({
+      sink,
+      settler: counting,
+      policy: new Probation(),
+      isDurable: false,
+      untilComplete: fed.await,
+    })
     const feed = Effect.gen(function* () {
       let afterSeq = 0
       while (!draining.isBegun) {
@@ -116,6 +120,7 @@ export const makeRetractions = Effect.fnUntraced(function* (
         afterSeq = rows.at(-1)!.seq
       }
       yield* worker.end
+      yield* fed.open
     })
     // If the worker gives up, stop feeding it.
     yield* worker.reportStall(Effect.raceFirst(worker.run, Effect.andThen(feed, Effect.never)))

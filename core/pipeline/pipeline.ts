@@ -1,4 +1,4 @@
-import { Cause, Context, Deferred, Effect, Exit, Fiber, FiberSet, Option, Scope } from "effect"
+import { Cause, Context, Deferred, Effect, Exit, Fiber, FiberSet, Latch, Option, Scope } from "effect"
 import { byDefinition } from "../delivery/attempt-policy.ts"
 import { makeBufferAge } from "../delivery/buffer-age.ts"
 import { CheckpointTracker, type Slot } from "../delivery/checkpoint-tracker.ts"
@@ -96,6 +96,7 @@ export const makePipeline = Effect.fnUntraced(function* (
   // A worker can also be created from the fiber of an API call, which lacks these services.
   const services = Context.pick(Storage, OwnedNetwork, Senders)(yield* Effect.context<DeliveryServices>())
   const sinksWithBacklog = new Set(yield* plain.owedSinks(network))
+  const betweenBatches = Latch.makeUnsafe(true)
   const workers = new Map<string, SinkWorker>()
   const workerFibers: Array<Fiber.Fiber<void, NetworkFault>> = []
   const ensureWorker = Effect.fnUntraced(function* (sink: string) {
@@ -112,6 +113,7 @@ export const makePipeline = Effect.fnUntraced(function* (
       readsBacklog: sinksWithBacklog.has(sink),
       toItem,
       beforePull: age.refresh,
+      untilComplete: betweenBatches.await,
     }).pipe(Effect.provideContext(services))
     // Another fiber may have created one in the meantime.
     if (workers.has(sink)) return workers.get(sink)!
@@ -149,6 +151,7 @@ export const makePipeline = Effect.fnUntraced(function* (
     // A sink gets its worker with its first rows, so there is none to wait for before that.
     room: (sink) => workers.get(sink)?.room() ?? null,
     dispatch,
+    betweenBatches,
     minted: () => minted,
     onMinted: (cursor) => {
       minted = cursor

@@ -82,6 +82,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   /** How many rows a sink's worker takes at once: 0 while it is busy, null when it never does. */
   readonly room: (sink: string) => number | null
   readonly dispatch: (items: ReadonlyArray<WorkItem>) => Effect.Effect<void>
+  /** Closed while a batch is being minted. */
+  readonly betweenBatches?: Latch.Latch
   readonly minted: () => Cursor | null
   readonly onMinted: (cursor: Cursor) => void
 }): Effect.fn.Return<Processor, never, Storage | OwnedNetwork | NetworkMonitors> {
@@ -361,7 +363,12 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     return inSpan("match", () => matching(message), process)
   }
   const idle = Effect.andThen(flush, () => (alerts.hasSilenceEnded() ? alerts.resolveEnded : Effect.void))
-  const step = Effect.flatMap(next, Option.match({ onNone: () => idle, onSome: handle }))
+  const { betweenBatches = Latch.makeUnsafe() } = options
+  const handleWhole = (message: Message) => {
+    betweenBatches.closeUnsafe()
+    return Effect.tap(handle(message), betweenBatches.open)
+  }
+  const step = Effect.flatMap(next, Option.match({ onNone: () => idle, onSome: handleWhole }))
   const accept = (message: Message) => Effect.asVoid(Queue.offer(queue, message))
   const emit = Effect.fnUntraced(function* (batch: SourceBatch) {
     const matched = Latch.makeUnsafe(false)

@@ -13,7 +13,10 @@ export const MAX_RECEIPT_BYTES = 16_384
 
 /** A receipt is a small value that a sink needs to correct what it sent, such as the id of a chat message. */
 export interface Receipts {
-  /** For a retraction or a resolution: what was last kept for its match or alert. It can be missing after a crash. */
+  /**
+   * For a retraction or a resolution: what was last kept for its match or alert. It can be missing after a crash,
+   * or come from the plugin that the sink had before. It includes what was kept for earlier deliveries of the same attempt.
+   */
   readonly receipt?: Json | undefined
   /** Stores a receipt for the match or its alert, in place of an earlier one. It takes effect if the delivery succeeds. */
   readonly keep: (receipt: Json) => Effect.Effect<void>
@@ -21,7 +24,10 @@ export interface Receipts {
 
 /** One thing that a delivery tells a person. */
 export interface DeliveryItem extends Receipts {
-  /** The id of the alert, or else of the (last) match. A retraction or resolution of that has the same key. */
+  /**
+   * The id of the alert, or else of the (last) match. A retraction or resolution of that has the same key. The members of a
+   * gate's digest are retracted one by one, each with its own key and the digest's receipt.
+   */
   readonly key: string
   /** One match, or those of a gate's digest. For a retraction, the match that it undoes. */
   readonly matches: ReadonlyArray<Match>
@@ -32,7 +38,7 @@ export interface DeliveryItem extends Receipts {
 
 /**
  * The metadata and wire body of the event being delivered. The runtime always sets `keep` and `items`. For a digest, `keep`
- * applies to all its matches, and only its items have a `receipt`.
+ * applies to all its matches, and only its items have a `receipt`. These three are getters, which a spread leaves out.
  */
 export interface Delivery extends Partial<Receipts> {
   /** The stable id of this delivery, the same on every attempt; receivers deduplicate on it. */
@@ -72,6 +78,7 @@ export interface Sink {
    * Makes one attempt for the start of one network's backlog, if more than one delivery waits. Returns how many of the
    * first were delivered, at least one; the others come again, in order. Fail only if the first was not delivered. After
    * `Permanent` or `TooLarge`, core uses `deliver` or fewer deliveries to find the one at fault.
+   * With `ready`, the others must not have been sent, so a reorganisation drops them without a retraction.
    */
   readonly deliverMany?: (backlog: ReadonlyArray<Waiting>) => Effect.Effect<number, DeliveryError>
   /**

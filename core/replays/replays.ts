@@ -1,6 +1,6 @@
 import { Effect, Exit, Fiber, Latch, Option, type Scope, Semaphore } from "effect"
 import type { AttemptPolicy } from "../delivery/attempt-policy.ts"
-import { type Dead, type DeliveryResult, GIVEN_UP, outcomeOf } from "../delivery/attempts.ts"
+import { type Dead, type Delivered, type DeliveryResult, GIVEN_UP, outcomeOf } from "../delivery/attempts.ts"
 import { Draining } from "../delivery/draining.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { Progress } from "../delivery/sender.ts"
@@ -141,8 +141,8 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
     return GIVEN_UP
   })
 
-  const settle = ({ seq, sink, kind, attempts: earlier }: DeadLetterRow, made: number, dead: Dead | null) =>
-    senders.of(sink).settleLetter(kind, outcomeOf(seq, earlier + made, dead))
+  const settle = ({ seq, sink, kind, attempts: earlier }: DeadLetterRow, made: number, end: Dead | Delivered | null) =>
+    senders.of(sink).settleLetter(kind, outcomeOf(seq, earlier + made, end))
 
   const notFound: Replayed = { _tag: "Refused", why: "NOT_FOUND" }
 
@@ -159,7 +159,7 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
     policy.ended(result)
     if (result._tag === "GivenUp") return { _tag: "Left", reason: sinkRefusal(sink, sinkHandle(sink)) ?? cutShort }
     if (result._tag === "Delivered") {
-      if (!(yield* settle(letter, progress.attempts, null))) {
+      if (!(yield* settle(letter, progress.attempts, result))) {
         yield* Effect.logWarning("a replay was delivered, but its dead letter had already been removed")
         return notFound
       }

@@ -28,7 +28,7 @@ import { firstProblems, under } from "../model/problem.ts"
 import { Egress, type EgressPolicy, type EgressPolicyInvalid } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
-import type { Plugin } from "../plugin/sink.ts"
+import { type Plugin, ServerCount } from "../plugin/sink.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import { DeadLetters } from "./dead-letters.ts"
@@ -74,10 +74,14 @@ export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = ne
   readonly heartbeat?: Effect.Effect<void, unknown> | undefined
 }
 
-/** Provides `Cluster` and `Placement`. Without options nothing more is loaded, or inherited from another runtime. */
+/** Provides `Cluster`, `Placement` and `ServerCount`. Without options nothing more is loaded, or inherited from another runtime. */
 const layerCluster = (options: ClusterOptions | undefined): Layer.Layer<never, Refused, Storage | Secrets> =>
   options === undefined
-    ? Layer.merge(Layer.succeed(Cluster, standalone), Layer.succeed(Placement, null))
+    ? Layer.mergeAll(
+        Layer.succeed(Cluster, standalone),
+        Layer.succeed(Placement, null),
+        Layer.succeed(ServerCount, () => 1),
+      )
     : Layer.effectContext(
         Effect.flatMap(
           Effect.promise(() => import("../cluster/join.ts")),

@@ -367,7 +367,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       const used = isHeldByOther(monitor.definition.network) ? elsewhere : here
       for (const id of catalog.effectiveSinks(monitor.definition)) used.add(id)
     }
-    for (const id of elsewhere.difference(here)) sinks.handle(id).runtime?.metrics.clearTrouble()
+    for (const id of elsewhere.difference(here)) sinks.handle(id).clearTrouble()
   }
 
   const expiredSilences = Effect.map(Clock.currentTimeMillis, (now) =>

@@ -85,8 +85,8 @@ export const sinkView = (
 const pausedBecause = (reason: string): string => `${reason}; call resumeSink to resume it`
 
 /** FAILED takes precedence over PAUSED, because resuming alone would not fix the sink. */
-export const sinkActivity = ({ error, paused }: SinkHandle): Pick<SinkView, "state" | "error"> => {
+export const sinkActivity = ({ error, paused, blocked }: SinkHandle): Pick<SinkView, "state" | "error"> => {
   if (error !== null)
     return { state: "FAILED", error: paused === null ? error : `${error} (and paused: ${pausedBecause(paused)})` }
-  return paused === null ? { state: "RUNNING", error: null } : { state: "PAUSED", error: pausedBecause(paused) }
+  return paused === null ? { state: "RUNNING", error: blocked } : { state: "PAUSED", error: pausedBecause(paused) }
 }

@@ -4,6 +4,7 @@ import type { Aggregate, Retry, Throttle } from "../model/policy.ts"
 import type { Sink } from "../plugin/sink.ts"
 import type { SinkMetrics } from "./sink-metrics.ts"
 import type { SinkSecret } from "./sink-secret.ts"
+import type { Turns } from "./turns.ts"
 
 /** A built sink with its policies, shared by the workers of all networks. */
 export interface SinkRuntime {
@@ -16,6 +17,8 @@ export interface SinkRuntime {
   /** Only if the sink has `file:` secrets. */
   readonly secret?: SinkSecret
   readonly metrics: SinkMetrics
+  /** The attempts of all networks take them if the sink has `ready`. */
+  readonly turns: Turns
 }
 
 /**
@@ -28,6 +31,8 @@ export class SinkHandle {
   #isMissing = false
   #isDurable = false
   #paused: string | null = null
+  /** Why every delivery fails until somebody acts. A change of the sink clears it. */
+  blocked: string | null = null
   readonly #changed = new Signal()
 
   /** A handle of a sink that does not exist (yet). */
@@ -76,7 +81,14 @@ export class SinkHandle {
     this.#isDurable = isDurable
     this.#runtime = runtime
     this.#error = error
+    this.blocked = null
     this.#changed.notify()
+  }
+
+  /** Forgets what the last attempts showed. */
+  clearTrouble(): void {
+    this.blocked = null
+    this.#runtime?.metrics.clearTrouble()
   }
 
   /** Pauses the sink, or resumes it if `reason` is null. */

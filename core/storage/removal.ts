@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers/promises"
 import type { EntityManager } from "@mikro-orm/core"
 import { matchType, OUTBOX_SINK } from "./events.ts"
-import { execute } from "./orm.ts"
+import { execute, select } from "./orm.ts"
 import { among, JOIN, ROW_ID, type Sql, sql } from "./sql.ts"
 
 export type DeletedResource = { readonly sink: string } | { readonly monitor: string }
@@ -56,10 +56,19 @@ export const removeNetwork = async (
     if ((await execute(em, `DELETE FROM blockwatcher_events WHERE seq ${events}`, network)) === 0) break
     await setImmediate()
   }
-  for (const table of ["matches", "gate_hits", "source_records"]) await deleteRows(table)
+  for (const table of ["matches", "gate_hits", "source_records", "receipts"]) await deleteRows(table)
   await inChunks(em, deleteChunk("alert_states")[database], network)
   for (const table of SMALL_TABLES) await execute(em, `DELETE FROM ${table} WHERE network = ?`, network)
   await execute(em, RESET_NETWORK, network)
+}
+
+/** Removes the receipts of a deleted sink. A new sink with its id may post elsewhere. */
+export const removeReceipts = async (em: EntityManager, database: keyof Sql, sink: string): Promise<void> => {
+  const statement = sql`DELETE FROM receipts WHERE ${ROW_ID} ${among(sql`SELECT ${ROW_ID} FROM receipts
+    WHERE network = ? AND sink = ? ORDER BY receipt_key, life ${LIMIT}`)}`
+  for (const { network } of await select(em, "SELECT network FROM pipelines")) {
+    await inChunks(em, statement[database], network, sink)
+  }
 }
 
 /** On PostgreSQL, a delivery may start to run after it was chosen. */

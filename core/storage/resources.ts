@@ -35,6 +35,7 @@ export interface RowChanges<Manager extends EntityManager> {
   readonly release: (em: Manager, changes: ResourceChanges, now: number) => Promise<void>
   /** Removes every row keyed by a network. */
   readonly removeNetwork: (em: Manager, network: string) => Promise<void>
+  readonly removeReceipts: (em: Manager, sink: string) => Promise<void>
 }
 
 interface ResourceRow {
@@ -86,7 +87,7 @@ const rowOf = ({ definition, revision }: Stored<{ readonly id: string }>): Resou
 /** Writes a set of changes in the current transaction. */
 const apply = async <Manager extends EntityManager>(
   em: Manager,
-  { release, removeNetwork }: RowChanges<Manager>,
+  { release, removeNetwork, removeReceipts }: RowChanges<Manager>,
   changes: ResourceChanges,
   now: number,
 ): Promise<void> => {
@@ -96,7 +97,10 @@ const apply = async <Manager extends EntityManager>(
     await endSeries(em, id, "monitor_deleted")
     await em.nativeDelete(MonitorEntity, { id })
   }
-  for (const id of changes.deleteSinks ?? []) await em.nativeDelete(SinkEntity, { id })
+  for (const id of changes.deleteSinks ?? []) {
+    await removeReceipts(em, id)
+    await em.nativeDelete(SinkEntity, { id })
+  }
   for (const id of changes.deleteNetworks ?? []) {
     await removeNetwork(em, id)
     await removeListMarks(em, id)

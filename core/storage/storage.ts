@@ -12,6 +12,7 @@ import { type MintOperations, mintOperations } from "./operations/minting.ts"
 import { type NetworkOperations, networkOperations } from "./operations/networks.ts"
 import { type OutboxOperations, outboxOperations } from "./operations/outbox.ts"
 import { type PruneOperations, pruneOperations } from "./operations/pruning.ts"
+import { type ReceiptOperations, receiptOperations } from "./operations/receipts.ts"
 import { type ResourceOperations, resourceOperations } from "./operations/resources.ts"
 import { type RollbackOperations, rollbackOperations } from "./operations/rollback.ts"
 import type { OrmOptions } from "./orm.ts"
@@ -25,6 +26,7 @@ export type * from "./operations/minting.ts"
 export type * from "./operations/networks.ts"
 export type * from "./operations/outbox.ts"
 export type * from "./operations/pruning.ts"
+export type * from "./operations/receipts.ts"
 export type * from "./operations/rollback.ts"
 
 export interface StorageOperations
@@ -34,6 +36,7 @@ export interface StorageOperations
     AlertOperations,
     AnswerOperations,
     DeliveryOperations,
+    ReceiptOperations,
     RollbackOperations,
     PruneOperations,
     DeadLetterOperations,
@@ -66,6 +69,7 @@ export const sharedOperations = (database: Database) => ({
   ...alertOperations(database),
   ...answerOperations(database),
   ...deliveryOperations(database),
+  ...receiptOperations(database),
   ...rollbackOperations(database),
   ...pruneOperations(database),
   ...deadLetterOperations(database),

@@ -51,6 +51,10 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   retract: ["retract"],
   rewind: ["rewind"],
   owed: [],
+  originals: [],
+  hasReceipts: [],
+  receipts: [],
+  firingReceipts: [],
   openSlots: [],
   owedSinks: [],
   debts: [],
@@ -181,6 +185,7 @@ export const makeFailpoints = () => {
         Effect.map(plugin.make(config), (sink) => ({
           ...sink,
           deliver: (...args) => around(["deliver"], sink.deliver(...args)),
+          ...(sink.deliverMany && { deliverMany: (backlog) => around(["deliver"], sink.deliverMany!(backlog)) }),
         })),
     }),
   }

@@ -109,6 +109,7 @@ export const report = {
   output: Schema.Struct({
     networks: Schema.Array(NetworkReport),
     failedSinks: Schema.Array(Schema.Struct({ id: Schema.String, error: Text })),
+    blockedSinks: Schema.optionalKey(Schema.Array(Schema.Struct({ id: Schema.String, error: Text }))),
   }),
   error: Schema.Never,
 }

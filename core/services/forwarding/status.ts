@@ -11,27 +11,35 @@ import { type NetworkReport, report } from "./operations.ts"
 /** Below the default timeout of a Kubernetes probe, so that a frozen server does not get the others restarted. */
 const HEALTH_WAIT_MS = 750
 
+type SinkErrors = Map<string, { readonly server: string; readonly error: string | null }>
+
+/** The lowest address wins, so that all servers give the same answer. */
+const addErrors = (to: SinkErrors, server: string, sinks: typeof report.output.Type.failedSinks): void => {
+  for (const { id, error } of sinks) if (server <= (to.get(id)?.server ?? server)) to.set(id, { server, error })
+}
+
 /** What the servers have answered to one query. */
 class Reports {
   readonly networks = new Map<string, typeof NetworkReport.Type>()
-  readonly #failedSinks = new Map<string, { readonly server: string; readonly error: string | null }>()
+  readonly #failedSinks: SinkErrors = new Map()
+  readonly #blockedSinks: SinkErrors = new Map()
   others: ReadonlyArray<Server> = []
 
-  add(server: string, { networks, failedSinks }: typeof report.output.Type): void {
+  add(server: string, { networks, failedSinks, blockedSinks = [] }: typeof report.output.Type): void {
     for (const network of networks) {
       // An earlier owner that cannot reach the database does not know that it was replaced.
       if (network.epoch >= (this.networks.get(network.id)?.epoch ?? 0)) this.networks.set(network.id, network)
     }
-    for (const { id, error } of failedSinks) {
-      // The lowest address wins, so that all servers give the same answer.
-      if (server <= (this.#failedSinks.get(id)?.server ?? server)) this.#failedSinks.set(id, { server, error })
-    }
+    addErrors(this.#failedSinks, server, failedSinks)
+    addErrors(this.#blockedSinks, server, blockedSinks)
   }
 
-  /** A sink is FAILED if it is on any server. */
+  /** A sink is FAILED or blocked if it is on any server. */
   sink<S extends Health["sinks"][number]>(local: S): S {
     const failed = this.#failedSinks.get(local.id)
-    return failed ? { ...local, state: "FAILED", error: `on server ${failed.server}: ${failed.error}` } : local
+    if (failed) return { ...local, state: "FAILED", error: `on server ${failed.server}: ${failed.error}` }
+    const blocked = local.state === "RUNNING" && this.#blockedSinks.get(local.id)
+    return blocked ? { ...local, error: `on server ${blocked.server}: ${blocked.error}` } : local
   }
 
   /** Explains why a network is shown as this server sees it. */
@@ -75,7 +83,9 @@ export const makeStatus = Effect.gen(function* () {
         })
       }
       const all = sinks.all().map(({ definition: { id } }) => ({ id, ...sinkActivity(sinks.handle(id)) }))
-      return { networks, failedSinks: all.filter(({ state }) => state === "FAILED") }
+      const blockedSinks = all.filter(({ state, error }) => state === "RUNNING" && error !== null)
+      const failedSinks = all.filter(({ state }) => state === "FAILED")
+      return { networks, failedSinks, ...(blockedSinks.length > 0 && { blockedSinks }) }
     }),
   )
 

@@ -12,6 +12,7 @@ export const NETWORK_TABLES = [
   "alert_states",
   "matches",
   "deliveries",
+  "receipts",
   "blockwatcher_events",
 ]
 

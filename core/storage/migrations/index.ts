@@ -7,6 +7,7 @@ import { LetterKinds } from "./0005-letter-kinds.ts"
 import { Events } from "./0006-events.ts"
 import { Rules } from "./0007-rules/index.ts"
 import { Causes } from "./0008-causes.ts"
+import { Receipts } from "./0009-receipts.ts"
 import { Routes } from "./0010-routes.ts"
 import { Silenced } from "./0011-silenced.ts"
 
@@ -20,6 +21,7 @@ export const migrations = [
   { name: "0006-events", class: Events },
   { name: "0007-rules", class: Rules },
   { name: "0008-causes", class: Causes },
+  { name: "0009-receipts", class: Receipts },
   { name: "0010-routes", class: Routes },
   { name: "0011-silenced", class: Silenced },
 ]

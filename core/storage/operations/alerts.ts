@@ -2,6 +2,7 @@ import type { EntityManager } from "@mikro-orm/core"
 import type { NewMatch } from "../../gates/emission.ts"
 import { type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
+import { normalValue } from "../../model/lists.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import type { Alert } from "../../model/sink-event.ts"
 import type { NetworkRow, Owner } from "../network-row.ts"
@@ -145,6 +146,7 @@ export const alertSql = {
   monitor: sql`SELECT definition FROM monitors WHERE network = $1 AND id = $2 AND match_revision = $3`,
 
   newest: sql`${states} WHERE ${oneEach("DESC")}`,
+  withAlert: sql`${states} WHERE ${oneEach("DESC", [...KEY, "firing"], "AND s.firing LIKE u.firing")}`,
   waiting: sql`${states} WHERE network = $1 AND series = $2 AND status = 'waiting' AND ${IS_OPEN}
     ORDER BY since, gate_key LIMIT $3`,
   firing: sql`${states} WHERE network = $1 AND series = $2 AND status = 'firing'
@@ -295,6 +297,21 @@ function* runForRows(statement: Sql, network: string, rows: ReadonlyArray<Readon
 export function* newestStates(network: string, keys: ReadonlyArray<SeriesKey>): Queries<ReadonlyArray<KeyState>> {
   const input = keys.map(({ series, key }) => [series, key])
   return keys.length === 0 ? [] : (yield* all<StateTuple>(alertSql.newest, network, JSON.stringify(input))).map(decode)
+}
+
+/** Where the states of a monitor's alert may be. An alert shows an address with its checksum, which a key does not have. */
+export const keysOfAlert = (series: ReadonlyArray<Series>, monitor: string, key: string): ReadonlyArray<SeriesKey> => {
+  const keys = [...new Set([key, normalValue(key)])]
+  return series.flatMap((one) => (one.monitor === monitor ? keys.map((key) => ({ series: one.id, key })) : []))
+}
+
+/** For each key, a row in which the alert with this id fires, also if a later row has replaced it. */
+export function* statesWithAlerts(
+  network: string,
+  alerts: ReadonlyArray<SeriesKey & { readonly id: string }>,
+): Queries<ReadonlyArray<KeyState>> {
+  const input = alerts.map(({ series, key, id }) => [series, key, `%"id":"${id}"%`])
+  return (yield* all<StateTuple>(alertSql.withAlert, network, JSON.stringify(input))).map(decode)
 }
 
 export function* statesByStatus(

@@ -16,6 +16,7 @@ import { all, type Database, ONCE, type Queries, type Read, run, type Write } fr
 import { among, anyOf, equalities, FENCE, indexedBy, MATCH_OF, type Sql, sql, unindexed } from "../sql.ts"
 import { type DeliveryRow, type DeliveryTuple, type Outcome, SENT_PAYLOAD, toDeliveryRow } from "./deliveries.ts"
 import { ACTION_COLUMNS, type ActionRowTuple, toNewEvent } from "./outbox.ts"
+import { putReceipts } from "./receipts.ts"
 
 export interface DeadLetterOperations {
   /** A page of dead letters, ordered by `died`. */
@@ -305,8 +306,9 @@ export const deadLetterOperations = ({ read, write, storable }: Database): DeadL
       return found.length > 0
     }),
 
-  replayed: (owner, { seq, state, attempts, reason, cause = null }, terms) =>
+  replayed: (owner, outcome, terms) =>
     write("replayed", owner, function* ({ id }, now) {
+      const { seq, state, attempts, reason, cause = null } = outcome
       if (terms !== undefined) {
         const [letter] = yield* all<ActionRowTuple>(letterSql.letterToActions, seq, id)
         if (letter === undefined) return false
@@ -316,6 +318,7 @@ export const deadLetterOperations = ({ read, write, storable }: Database): DeadL
         state === "delivered"
           ? yield* run(letterSql.replayDelivered, attempts, now, seq, id)
           : yield* run(letterSql.replayFailed, attempts, reason === null ? null : storable(reason), cause, seq, id)
+      if (changed > 0) yield* putReceipts(id, [outcome])
       return changed > 0
     }),
 

@@ -2,8 +2,9 @@ import type { Cursor } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
 import type { DeadCause } from "../dead-letter.ts"
 import type { Owner } from "../network-row.ts"
-import { all, type Database, type Read, type Write } from "../queries.ts"
-import { indexedBy, MATCH_OF, sql } from "../sql.ts"
+import { all, type Database, type Queries, type Read, run, type Write } from "../queries.ts"
+import { anyOf, indexedBy, MATCH_OF, sql, unindexed } from "../sql.ts"
+import { putReceipts, type Receipt } from "./receipts.ts"
 
 /** A delivery row as its worker sees it. */
 export interface DeliveryRow {
@@ -51,6 +52,17 @@ export interface Outcome {
   readonly reason: string | null
   /** Set if it is dead. */
   readonly cause?: DeadCause
+  /** Stored with it if it is delivered. */
+  readonly receipt?: Receipt
+}
+
+/** What the match of a delivery row has and the row lacks. */
+export interface Original {
+  readonly seq: number
+  /** The id of the gate's emission that the match is a member of. */
+  readonly emission: string | null
+  /** Empty unless the row is a retraction. */
+  readonly payload: string
 }
 
 export interface SettleInput {
@@ -59,6 +71,8 @@ export interface SettleInput {
   readonly digests?: ReadonlyArray<Digest>
   /** Attempt counts for the next run to continue from. */
   readonly tried?: ReadonlyArray<Tried>
+  /** Offered rows that were certainly not sent. They are pending again. */
+  readonly unsent?: ReadonlyArray<number>
 }
 
 export interface DeliveryOperations {
@@ -73,6 +87,8 @@ export interface DeliveryOperations {
     sink: string,
     page: { readonly kind?: "match" | "retracted"; readonly afterSeq: number; readonly limit: number },
   ) => Read<ReadonlyArray<DeliveryRow>>
+  /** Reads the matches of delivery rows, in any order. */
+  readonly originals: (seqs: ReadonlyArray<number>) => Read<ReadonlyArray<Original>>
   /** The cursors of the undelivered rows that the checkpoint waits for, in order, with their row counts. */
   readonly openSlots: (network: string) => Read<ReadonlyArray<{ readonly cursor: Cursor; readonly rows: number }>>
   /** The sinks for which a network has undelivered rows. */
@@ -141,12 +157,27 @@ export const deliverySql = {
     AND d.network = $1 AND d.sink = $2 AND d.seq > $3 ORDER BY d.seq LIMIT $4`,
   owedOfKind: sql`SELECT ${DELIVERY_COLUMNS} FROM ${UNDELIVERED}
     AND d.network = $1 AND d.sink = $2 AND d.seq > $3 AND d.kind = $5 ORDER BY d.seq LIMIT $4`,
+  originals: sql`SELECT d.seq, m.emission, CASE d.kind WHEN 'retracted' THEN m.payload ELSE '' END
+    FROM deliveries d ${MATCH_OF} WHERE d.seq ${anyOf("$1")}`,
+  takeBackOffers: sql`UPDATE deliveries SET state = 'pending'
+    WHERE seq ${anyOf("$2")} AND ${unindexed("network")} = $1 AND state = 'offered'`,
   openSlots: sql`SELECT d.primary_pos, d.secondary_pos, count(*) FROM ${UNDELIVERED} AND d.network = $1 AND d.slot = 1
     GROUP BY d.primary_pos, d.secondary_pos ORDER BY d.primary_pos, d.secondary_pos`,
   nextOwedSink: sql`SELECT d.sink FROM ${UNDELIVERED} AND d.network = $1 AND d.sink > $2 ORDER BY d.sink LIMIT 1`,
   oldestOwed: sql`SELECT d.created_at FROM ${UNDELIVERED} AND d.network = $1 AND d.sink = $2 ORDER BY d.seq LIMIT 1`,
   countOwed: sql`SELECT count(*), coalesce(max(n.seq), 0) FROM (SELECT seq FROM deliveries ${indexedBy("deliveries_owed")}
     WHERE network = $1 AND sink = $2 AND settled_at IS NULL AND seq > $3 ORDER BY seq LIMIT $4) n`,
+}
+
+/** The part of `settle` that both databases share. Null if there is none, as for most sinks. */
+export const restOfSettle = (network: string, { outcomes, unsent = [] }: SettleInput): Queries<void> | null =>
+  unsent.length === 0 && outcomes.every(({ receipt }) => receipt === undefined)
+    ? null
+    : storeRest(network, outcomes, unsent)
+
+function* storeRest(network: string, outcomes: ReadonlyArray<Outcome>, unsent: ReadonlyArray<number>): Queries<void> {
+  yield* putReceipts(network, outcomes)
+  yield* run(deliverySql.takeBackOffers, network, unsent)
 }
 
 export const deliveryOperations = ({ read }: Database): Omit<DeliveryOperations, "settle"> => ({
@@ -157,6 +188,12 @@ export const deliveryOperations = ({ read }: Database): Omit<DeliveryOperations,
           ? yield* all<DeliveryTuple>(deliverySql.owed, network, sink, afterSeq, limit)
           : yield* all<DeliveryTuple>(deliverySql.owedOfKind, network, sink, afterSeq, limit, kind)
       return found.map(toDeliveryRow(network, sink))
+    }),
+
+  originals: (seqs) =>
+    read("originals", function* () {
+      const found = yield* all<[number, string | null, string]>(deliverySql.originals, seqs)
+      return found.map(([seq, emission, payload]) => ({ seq, emission, payload }))
     }),
 
   openSlots: (network) =>

@@ -2,6 +2,7 @@ import { pruneStates } from "./alerts.ts"
 import type { NetworkRow, Owner } from "../network-row.ts"
 import { all, type Database, type Queries, run, type Write } from "../queries.ts"
 import { among, anyOf, GREATEST, indexedBy, insertedRows, ROW_ID, type Sql, sql } from "../sql.ts"
+import { receiptSql, type SweptReceipt, unneededReceipts } from "./receipts.ts"
 
 export interface PruneInput {
   /** In primaries. */
@@ -71,7 +72,7 @@ const FULL_SWEEP_MS = 60_000
 type Place = readonly [first: number, second: number, third: number]
 
 /** A scanned row: its position, and whether it can be removed. */
-type SweptTuple = readonly [...Place, over: number]
+type SweptTuple = readonly [...Place, over: number, ...more: ReadonlyArray<unknown>]
 
 /** The result of scanning one page. `over` holds the rows to remove. */
 interface Swept {
@@ -87,8 +88,12 @@ const START: Place = [Number.MIN_SAFE_INTEGER, 0, 0]
  * Scans for removable rows, and remembers per network where to resume. Many old rows may have to stay, so a bounded scan
  * cannot start at the oldest row every time.
  * @param statement returns `SweptTuple`s. Parameters: network, bound, place, limit, then any others.
+ * @param narrow chooses the rows to remove among those that the statement marks
  */
-const makeSweep = (statement: Sql) => {
+const makeSweep = <Row extends SweptTuple>(
+  statement: Sql,
+  narrow?: (network: string, rows: ReadonlyArray<Row>) => Queries<ReadonlyArray<Row>>,
+) => {
   const sweeps = new Map<string, { place: Place; kept: number; readonly startedAt: number }>()
 
   return function* (
@@ -99,8 +104,9 @@ const makeSweep = (statement: Sql) => {
     ...others: ReadonlyArray<number>
   ): Queries<Swept> {
     const sweep = sweeps.get(network) ?? { place: START, kept: 0, startedAt: now }
-    const found = yield* all<SweptTuple>(statement, network, bound, ...sweep.place, limit, ...others)
-    const over = found.filter((row) => row[3] === 1)
+    const found = yield* all<Row>(statement, network, bound, ...sweep.place, limit, ...others)
+    const marked = found.filter((row) => row[3] === 1)
+    const over = narrow === undefined ? marked : yield* narrow(network, marked)
     sweep.kept += found.length - over.length
     const last = found.at(-1)
     if (last !== undefined) sweep.place = [last[0], last[1], last[2]]
@@ -153,6 +159,7 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
   const deliveries = makeSweep(pruneSql.sweep)
   const hits = makeSweep(pruneSql.sweepHits)
   const events = makeSweep(pruneSql.sweepEvents)
+  const receipts = makeSweep<SweptReceipt>(receiptSql.sweepReceipts, unneededReceipts)
 
   /** Removes finished deliveries, and the matches that nothing else refers to. */
   function* sweepDeliveries(network: string, bound: number, limit: number, now: number): Queries<Swept> {
@@ -183,6 +190,13 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     return swept
   }
 
+  function* sweepReceipts(network: string, bound: number, limit: number, now: number): Queries<Swept> {
+    const swept = yield* receipts(network, bound, limit, now)
+    const places = ([0, 1, 2] as const).map((i) => swept.over.map((row) => row[i]))
+    yield* run(receiptSql.deleteReceipts, network, ...places)
+    return swept
+  }
+
   function* prune(network: NetworkRow, input: PruneInput, now: number): Queries<boolean> {
     const { id, checkpoint, feedPosition } = network
     if (checkpoint === null) return false
@@ -202,10 +216,12 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     if (left > 0) remove(yield* run(pruneSql.deleteAnswers, id, bound, left))
     if (left > 0) remove(yield* pruneStates(network, bound, left))
     if (left <= 0) return true
-    const sweptHits = yield* sweepHits(id, bound, left, now)
-    const sweptEvents = yield* sweepEvents(id, bound, now - input.actionRetention, left, now)
-    const over = sweptHits.over.length + sweptEvents.over.length
-    return removed + over > 0 || !swept.atEnd || !sweptHits.atEnd || !sweptEvents.atEnd
+    const others = [
+      yield* sweepHits(id, bound, left, now),
+      yield* sweepEvents(id, bound, now - input.actionRetention, left, now),
+      yield* sweepReceipts(id, bound, left, now),
+    ]
+    return removed > 0 || !swept.atEnd || others.some(({ over, atEnd }) => over.length > 0 || !atEnd)
   }
 
   return { prune: (owner, input) => write("prune", owner, (network, now) => prune(network, input, now)) }

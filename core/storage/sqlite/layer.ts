@@ -4,6 +4,7 @@ import { GENERATION } from "../generation.ts"
 import { makeListOperations } from "../lists.ts"
 import { withMetrics } from "../metrics.ts"
 import type { OpenError } from "../open-error.ts"
+import { restOfSettle } from "../operations/deliveries.ts"
 import { makeResources } from "../resources.ts"
 import { sharedOperations, Storage } from "../storage.ts"
 import { connection as makeConnection } from "./connection.ts"
@@ -86,7 +87,13 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     mintLate: (owner, input) =>
       at((now) => writeAs("mintLate", owner, (group, network) => mintLate(group, network, input, now))),
     settle: (owner, input) =>
-      at((now) => writeAs("settle", owner, (group, network) => settle(group, network, input, now))),
+      at((now) =>
+        writeAs("settle", owner, (group, network) => {
+          settle(group, network, input, now)
+          const rest = restOfSettle(network.id, input)
+          if (rest !== null) runQueries(rest)
+        }),
+      ),
     prune: (owner, input) =>
       Effect.flatMap(shared.prune(owner, input), (more) => (more ? Effect.succeed(true) : run("prune", reclaim))),
     newEvents: Stream.fromPubSub(newEvents),

@@ -1,14 +1,14 @@
 import { assert, describe, it } from "vitest"
 import { deliveryId, digestId } from "../../../core/model/sink-event.ts"
 import { beforeAll, Draining } from "../../../core/delivery/draining.ts"
-import { messageOf } from "../../../core/delivery/message.ts"
+import { envelopeOf } from "../../../core/delivery/envelope.ts"
 import { OpenDigest } from "../../../core/delivery/open-digest.ts"
 import { halvesOf, offersOf, toUnits, type Unit, unitOfDigest, withoutLeft } from "../../../core/delivery/unit.ts"
 import { owedItem } from "./items.ts"
 
 const seqsOf = (units: ReadonlyArray<Unit>) => units.map(({ items }) => items.map(({ row }) => row.seq))
 
-const idOf = ({ items }: Unit) => messageOf(items.map(({ row }) => row)).id
+const idOf = ({ items }: Unit) => envelopeOf(items.map(({ row }) => row)).id
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 

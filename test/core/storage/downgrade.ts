@@ -1,5 +1,6 @@
 import { statements as rules } from "../../../core/storage/migrations/0007-rules/index.ts"
 import { statements as causes } from "../../../core/storage/migrations/0008-causes.ts"
+import { statements as receipts } from "../../../core/storage/migrations/0009-receipts.ts"
 import { statements as routes } from "../../../core/storage/migrations/0010-routes.ts"
 import { statements as silenced } from "../../../core/storage/migrations/0011-silenced.ts"
 import { type Dialect, dialects } from "../../../core/storage/migrations/dialect.ts"
@@ -9,6 +10,7 @@ import { undo } from "../../../core/storage/migrations/undo.ts"
 export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
   ...undo(silenced(dialects[database])),
   ...undo(routes(dialects[database])),
+  ...undo(receipts(dialects[database])),
   ...undo(causes(dialects[database])),
   "delete from mikro_orm_migrations where name > '0007-rules'",
 ]

@@ -1,7 +1,7 @@
 import { type EntityManager, LockMode } from "@mikro-orm/postgresql"
 import { letterKinds } from "../../dead-letter.ts"
 import { execute, select } from "../../orm.ts"
-import { cancelActions, CHUNK, type DeletedResource, removeNetwork } from "../../removal.ts"
+import { cancelActions, CHUNK, type DeletedResource, removeNetwork, removeReceipts } from "../../removal.ts"
 import { type RowChanges, versionIn } from "../../resources.ts"
 import type { ResourceChanges } from "../../stored.ts"
 
@@ -141,5 +141,6 @@ export const rowChanges: RowChanges<EntityManager> = {
   // Serialises changes: the second one sees the version that the first one wrote.
   lockVersion: (em) => versionIn(em, { lockMode: LockMode.PESSIMISTIC_WRITE }),
   release,
+  removeReceipts: (em, sink) => removeReceipts(em, "postgres", sink),
   removeNetwork: (em, network) => removeNetwork(em, "postgres", network, (table) => deleteRows(em, table, network)),
 }

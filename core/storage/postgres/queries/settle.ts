@@ -1,7 +1,9 @@
 import { Effect } from "effect"
+import { restOfSettle } from "../../operations/deliveries.ts"
 import type { Outcome, SettleInput } from "../../storage.ts"
 import type { QueryFailed } from "../error.ts"
 import type { Group } from "../group.ts"
+import { runQueries } from "./runner.ts"
 import { sql } from "./sql.ts"
 import { storable } from "../native.ts"
 
@@ -10,7 +12,7 @@ const none = (some: ReadonlyArray<unknown>) => some.map(() => null)
 /**
  * Stores outcomes and offers. A statement may change a row only once: its first outcome wins, or else its last offer.
  */
-export const settle = Effect.fnUntraced(function* (
+const storeStates = Effect.fnUntraced(function* (
   group: Group,
   input: SettleInput,
   now: number,
@@ -45,3 +47,9 @@ export const settle = Effect.fnUntraced(function* (
     dead === 0 ? [] : settled.map(({ cause }) => cause ?? null),
   ])
 })
+
+export const settle = (group: Group, input: SettleInput, now: number): Effect.Effect<void, QueryFailed> =>
+  Effect.flatMap(storeStates(group, input, now), () => {
+    const rest = restOfSettle(group.network.id, input)
+    return rest === null ? Effect.void : runQueries(group.session, rest)
+  })

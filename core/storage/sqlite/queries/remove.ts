@@ -1,5 +1,13 @@
 import type { EntityManager } from "@mikro-orm/sqlite"
-import { cancelActions, CHUNK, deleteChunk, type DeletedResource, inChunks, removeNetwork } from "../../removal.ts"
+import {
+  cancelActions,
+  CHUNK,
+  deleteChunk,
+  type DeletedResource,
+  inChunks,
+  removeNetwork,
+  removeReceipts,
+} from "../../removal.ts"
 import { type RowChanges, versionIn } from "../../resources.ts"
 
 /**
@@ -29,6 +37,7 @@ export const rowChanges: RowChanges<EntityManager> = {
   release: async (em, { discard = [] }, now) => {
     for (const by of discard) await releaseRows(em, by, now)
   },
+  removeReceipts: (em, sink) => removeReceipts(em, "sqlite", sink),
   removeNetwork: (em, network) =>
     removeNetwork(em, "sqlite", network, (table) => inChunks(em, deleteChunk(table).sqlite, network)),
 }

@@ -1,0 +1,104 @@
+import { Array as Arr, Effect } from "effect"
+import {
+  type Alert,
+  deliveryId,
+  digestBody,
+  digestId,
+  gateFieldsOf,
+  type Match,
+  matchBody,
+  retractedBody,
+  retractionId,
+  type SinkEvent,
+} from "../model/sink-event.ts"
+import type { OwnedNetwork } from "../ownership/owned-network.ts"
+import type { DeliveryItem } from "../plugin/sink.ts"
+import type { StorageError } from "../storage/error.ts"
+import { generationOfRow } from "../storage/generation.ts"
+import { keysOfAlert } from "../storage/operations/alerts.ts"
+import type { DeliveryRow, Original } from "../storage/storage.ts"
+
+/** What an envelope is made of: an undelivered row or a dead letter. */
+export type Row = Pick<DeliveryRow, "seq" | "network" | "monitor" | "matchId" | "life" | "kind" | "payload" | "event"> &
+  Partial<Pick<DeliveryRow, "digest" | "attempts">>
+
+/** What a sink gets, the same in every attempt. */
+export interface Envelope {
+  readonly rows: ReadonlyArray<Row>
+  readonly event: SinkEvent
+  readonly id: string
+  readonly body: string
+  /** These are added when they are needed. */
+  reopens?: Match | undefined
+  originals?: ReadonlyArray<Original>
+  items?: ReadonlyArray<DeliveryItem>
+}
+
+const matchOf = ({ matchId, monitor, network, payload, event }: Row): Match =>
+  event === undefined ? (JSON.parse(payload) as Match) : { id: matchId, monitor, network, event }
+
+/** The envelope for one row, or for the rows of a digest. */
+export const envelopeOf = (rows: ReadonlyArray<Row>): Envelope => {
+  if (rows.length > 1) {
+    return {
+      rows,
+      event: { type: "digest", matches: rows.map(matchOf) },
+      id: digestId(rows),
+      body: digestBody(rows.map(({ payload }) => payload)),
+    }
+  }
+  const row = rows[0]!
+  const { matchId: id, life, monitor, network, payload, event } = row
+  if (row.kind === "retracted") {
+    return {
+      rows,
+      event: { type: "retracted", match_id: id },
+      id: retractionId(id, life, generationOfRow(row.seq)),
+      body: retractedBody(id),
+    }
+  }
+  return {
+    rows,
+    // A literal is several times faster than a spread.
+    event: event === undefined ? { type: "match", ...matchOf(row) } : { type: "match", id, monitor, network, event },
+    id: deliveryId(id, life, "match"),
+    body: matchBody(payload),
+  }
+}
+
+/** The alert that a row's match fires or resolves. The retraction of a firing match does not know it. */
+export const alertOf = ({ event, payload }: Row): Alert | undefined =>
+  event === undefined ? gateFieldsOf(payload).alert : undefined
+
+/** Whether a row's match resolves an alert. */
+export const isResolving = (row: Row): boolean =>
+  row.event === undefined && row.payload.includes('"status":"resolved"') && alertOf(row)?.status === "resolved"
+
+/** Whether the row retracts a match that resolved an alert. */
+export const mayReopen = (row: Row): boolean => row.kind === "retracted" && isResolving(row)
+
+/** Alerts per read, which keeps it to a few ms. */
+const PAGE = 256
+
+/**
+ * Sets `reopens`: the firing match of the alert that is open again because its resolving match is retracted. There is none
+ * if the firing match was retracted too, or if the alert has resolved again since.
+ */
+export const readReopened = Effect.fnUntraced(function* (
+  { network, storage }: OwnedNetwork["Service"],
+  envelopes: ReadonlyArray<Envelope>,
+): Effect.fn.Return<void, StorageError> {
+  if (envelopes.length === 0) return
+  const series = yield* storage.alertSeries(network)
+  for (const page of Arr.chunksOf(envelopes, PAGE)) {
+    const keys = page.flatMap(({ rows: [row] }) => keysOfAlert(series, row!.monitor, alertOf(row!)!.key))
+    const states = yield* storage.keyStates(network, keys)
+    const firings = new Map(states.flatMap(({ firing }) => (firing === null ? [] : [[firing.alert.id, firing]])))
+    for (const envelope of page) {
+      const row = envelope.rows[0]!
+      const { id } = alertOf(row)!
+      const firing = firings.get(id)
+      envelope.reopens = firing && { id, monitor: row.monitor, network, event: firing.event, alert: firing.alert }
+    }
+  }
+})

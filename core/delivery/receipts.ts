@@ -1,0 +1,138 @@
+import { Effect } from "effect"
+import type { RetryingStorage } from "../ownership/until-stored.ts"
+import type { StorageError } from "../storage/error.ts"
+import type { Receipt } from "../storage/storage.ts"
+import { alertOf, type Row } from "./envelope.ts"
+
+/** The receipts of one key, for all its lives. */
+export type Lives = ReadonlyArray<Receipt>
+
+/** Keys per read, which keeps it to a few ms. */
+const PAGE = 500
+
+export const keyOf = (row: Row): string => alertOf(row)?.id ?? row.matchId
+
+export const withReceipt = (lives: Lives, receipt: Receipt | null): Lives =>
+  receipt === null ? lives : [...lives.filter(({ life }) => life !== receipt.life), receipt]
+
+const newestOf = (lives: Lives): Receipt | undefined => lives.toSorted((a, b) => a.life - b.life).at(-1)
+
+/** The receipt that a row corrects. A resolving match does not know the life of its firing match, which is the newest. */
+export const correctedBy = (row: Row, lives: Lives): Receipt | undefined => {
+  if (alertOf(row)?.status !== "resolved") {
+    return row.kind === "retracted" ? lives.find(({ life }) => life === row.life) : undefined
+  }
+  const newest = newestOf(lives)
+  // The alert has fired again since, and the sink did not get that.
+  return row.kind === "match" && newest?.status === "retracted" ? undefined : newest
+}
+
+/** A row that a sink has accepted. */
+export interface Told {
+  readonly sink: string
+  readonly row: Row
+  /** What the sink has kept with it, as JSON. */
+  readonly kept: string | undefined
+  /** Whether it made its alert fire again. */
+  readonly reopens: boolean
+}
+
+const statusAfter = ({ row, reopens }: Told, before: Receipt | undefined): Receipt["status"] => {
+  const alert = alertOf(row)
+  if (row.kind === "match") return alert?.status ?? "plain"
+  if (alert?.status !== "resolved") return before === undefined || before.status === "plain" ? "plain" : "retracted"
+  if (before?.status === "retracted") return "retracted"
+  return reopens ? "firing" : "unresolved"
+}
+
+/** What is stored with the outcome of a delivered row; null if nothing changes. */
+export const receiptAfter = (told: Told, lives: Lives): Receipt | null => {
+  const { sink, row, kept } = told
+  const before = correctedBy(row, lives)
+  const status = statusAfter(told, before)
+  if (before !== undefined) {
+    return kept === undefined && status === "plain" ? null : { ...before, status, value: kept ?? before.value }
+  }
+  const alert = alertOf(row)
+  const firesAgain = row.kind === "match" && status === "firing" && row.life > 1
+  if (kept === undefined && !firesAgain) return null
+  const life = alert?.status === "resolved" ? (newestOf(lives)?.life ?? 0) + 1 : row.life
+  return { sink, key: keyOf(row), life, status, alertKey: alert?.key ?? null, value: kept ?? null }
+}
+
+/** A network's receipts for one sink: those in the database, and those of outcomes that are not stored yet. */
+export class SinkReceipts {
+  readonly sink: string
+  readonly #network: string
+  readonly #storage: RetryingStorage
+  readonly #unstored = new Map<string, Lives>()
+  #isUsed: boolean | null = null
+  #version = 0
+
+  constructor(network: string, sink: string, storage: RetryingStorage) {
+    this.#network = network
+    this.sink = sink
+    this.#storage = storage
+  }
+
+  /** Whether the sink has any; null until `read` has asked. Only the owner adds receipts, so it asks once. */
+  get isUsed(): boolean | null {
+    return this.#isUsed
+  }
+
+  /** Changes with every receipt. */
+  get version(): number {
+    return this.#version
+  }
+
+  /** Adds the receipt of an outcome that is about to be stored. */
+  add(receipt: Receipt): void {
+    this.#isUsed = true
+    this.#version++
+    this.#unstored.set(receipt.key, withReceipt(this.#unstored.get(receipt.key) ?? [], receipt))
+  }
+
+  /** Reports that its outcome is stored. */
+  stored(receipt: Receipt): void {
+    const left = this.#unstored.get(receipt.key)?.filter((each) => each !== receipt) ?? []
+    if (left.length === 0) this.#unstored.delete(receipt.key)
+    else this.#unstored.set(receipt.key, left)
+  }
+
+  /** Adds the receipts of these keys to `into`. */
+  readonly read = Effect.fnUntraced(
+    { self: this },
+    function* (this: SinkReceipts, keys: ReadonlyArray<string>, into: Map<string, Lives>) {
+      if (this.#isUsed === null && keys.length > 0) {
+        const hasAny = yield* this.#storage.hasReceipts(this.#network, this.sink)
+        this.#isUsed ??= hasAny
+      }
+      for (let start = 0; this.#isUsed && start < keys.length; start += PAGE) {
+        const page = keys.slice(start, start + PAGE)
+        // Before the read: one that is stored during it would be in neither.
+        const unstored = page.map((key) => this.#unstored.get(key) ?? [])
+        const stored = Map.groupBy(yield* this.#storage.receipts(this.#network, this.sink, page), ({ key }) => key)
+        for (const [i, key] of page.entries()) {
+          into.set(key, unstored[i]!.reduce(withReceipt, stored.get(key) ?? []))
+        }
+      }
+    },
+  )
+
+  /** A page of the values for the alerts that fire, and the `after` of the next page. Call it between attempts. */
+  firing(
+    after: string,
+    limit: number,
+  ): Effect.Effect<{ readonly values: ReadonlyArray<string>; readonly next: string | null }, StorageError> {
+    return Effect.suspend(() => {
+      const unstored = new Map(this.#unstored)
+      return Effect.map(this.#storage.firingReceipts(this.#network, this.sink, { after, limit }), (page) => ({
+        values: page.flatMap((stored) => {
+          const { status, value } = newestOf((unstored.get(stored.key) ?? []).reduce(withReceipt, [stored]))!
+          return status === "firing" && value !== null ? [value] : []
+        }),
+        next: page.length < limit ? null : page.at(-1)!.key,
+      }))
+    })
+  }
+}

@@ -1,0 +1,43 @@
+import { Clock, Effect, FiberMap } from "effect"
+import type { SinkRegistry } from "../definitions/sink-registry.ts"
+import { Senders } from "../delivery/senders.ts"
+import type { SinkRuntime } from "../sinks/sink-handle.ts"
+
+const EVERY_MS = 60_000
+
+/** How soon a start, or a new, changed or resumed sink, is followed by a refresh. */
+const CHECK_MS = 2_000
+
+/** Calls `refresh` of the sinks that have it, for as long as this process owns the network. */
+export const refreshAlerts = Effect.fnUntraced(function* (sinks: SinkRegistry) {
+  const senders = yield* Senders
+  const fibers = yield* FiberMap.make<string>()
+
+  const keepFresh = Effect.fnUntraced(function* (sink: string, runtime: SinkRuntime) {
+    let isFailing = false
+    while (true) {
+      const dueAt = (yield* Clock.currentTimeMillis) + EVERY_MS
+      // The network's other work handles a fault of the database.
+      const failure = yield* senders.of(sink).refresh(runtime).pipe(Effect.catch(Effect.succeed))
+      if (failure === null && isFailing) yield* Effect.logInfo("firing alerts are refreshed again")
+      if (failure !== null && !isFailing) {
+        yield* Effect.logWarning(`firing alerts are not refreshed, and may expire at the receiver: ${failure.message}`)
+      }
+      isFailing = failure !== null
+      yield* Effect.sleep(Math.min(EVERY_MS, Math.max(CHECK_MS, dueAt - (yield* Clock.currentTimeMillis))))
+    }
+  })
+
+  while (true) {
+    yield* Effect.sleep(CHECK_MS)
+    for (const { definition } of sinks.all()) {
+      const handle = sinks.handle(definition.id)
+      const { runtime, paused } = handle
+      if (runtime?.sink.refresh === undefined || paused !== null) continue
+      const untilChanged = Effect.raceFirst(handle.changed, keepFresh(definition.id, runtime))
+      yield* FiberMap.run(fibers, definition.id, Effect.annotateLogs(untilChanged, { sink: definition.id }), {
+        onlyIfMissing: true,
+      })
+    }
+  }
+})

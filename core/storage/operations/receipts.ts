@@ -1,0 +1,181 @@
+import { keysOfAlert, readSeries, statesWithAlerts } from "./alerts.ts"
+import { all, type Database, type Queries, type Read, run } from "../queries.ts"
+import { among, FENCE, indexedBy, ROW_ID, sql } from "../sql.ts"
+
+/** What a sink has kept for one life of a match, or for the alert that this life fired. */
+export interface Receipt {
+  readonly sink: string
+  /** The id of the match. An alert has the id of its firing match. */
+  readonly key: string
+  readonly life: number
+  /**
+   * What the sink was last told; `plain` without an alert. `unresolved`: the resolution was retracted, but the alert has
+   * ended again.
+   */
+  readonly status: "plain" | "firing" | "resolved" | "unresolved" | "retracted"
+  /** The `key` of the alert. */
+  readonly alertKey: string | null
+  /** As JSON. Null if the sink kept nothing for this life, which hides the receipts of earlier ones. */
+  readonly value: string | null
+}
+
+export interface ReceiptOperations {
+  readonly hasReceipts: (network: string, sink: string) => Read<boolean>
+  /** The receipts of all lives of these keys. */
+  readonly receipts: (network: string, sink: string, keys: ReadonlyArray<string>) => Read<ReadonlyArray<Receipt>>
+  /** A page of the receipts that are `firing` and have a value, ordered by key. */
+  readonly firingReceipts: (
+    network: string,
+    sink: string,
+    page: { readonly after: string; readonly limit: number },
+  ) => Read<ReadonlyArray<Receipt>>
+}
+
+const COLUMNS = "receipt_key, life, status, alert_key, value"
+
+type ReceiptTuple = readonly [string, number, Receipt["status"], string | null, string | null]
+
+const toReceipt =
+  (sink: string) =>
+  ([key, life, status, alertKey, value]: ReceiptTuple): Receipt => ({ sink, key, life, status, alertKey, value })
+
+const PUT = `INSERT INTO receipts (network, sink, monitor, primary_pos, match_pk, seq, ${COLUMNS})
+  SELECT d.network, d.sink, (SELECT m.monitor FROM matches m WHERE m.pk = d.match_pk), d.primary_pos, d.match_pk, d.seq`
+
+const REPLACE = `ON CONFLICT (network, sink, receipt_key, life) DO UPDATE SET primary_pos = excluded.primary_pos,
+  match_pk = excluded.match_pk, seq = excluded.seq, status = excluded.status, value = excluded.value`
+
+/** Each `ORDER BY` follows an index, so that PostgreSQL picks that index even when it plans for an empty table. */
+export const receiptSql = {
+  anyReceipt: sql`SELECT 1 FROM receipts WHERE network = $1 AND sink = $2 ORDER BY receipt_key LIMIT 1`,
+  receipts: {
+    sqlite: `SELECT ${COLUMNS} FROM receipts WHERE network = $1 AND sink = $2 AND receipt_key = $3`,
+    postgres: `SELECT r.* FROM unnest($3::text[]) u(key) CROSS JOIN LATERAL (SELECT ${COLUMNS} FROM receipts
+      WHERE network = $1 AND sink = $2 AND receipt_key = u.key ORDER BY life OFFSET 0) r`,
+  },
+  firingReceipts: sql`SELECT ${COLUMNS} FROM receipts ${indexedBy("receipts_firing")}
+    WHERE network = $1 AND sink = $2 AND receipt_key > $3 AND status = 'firing' AND value IS NOT NULL
+    ORDER BY receipt_key LIMIT $4`,
+
+  // A row that was discarded during its attempt gets no receipt: its sink may be deleted.
+  putReceipts: {
+    sqlite: `${PUT}, $3, $4, $5, $6, $7 FROM deliveries d
+      WHERE d.seq = $2 AND +d.network = $1 AND d.state = 'delivered' ${REPLACE}`,
+    postgres: `${PUT}, u.key, u.life, u.status, u.alert_key, u.value
+      FROM unnest($2::bigint[], $3::text[], $4::bigint[], $5::text[], $6::text[], $7::text[])
+        u(seq, key, life, status, alert_key, value)
+      CROSS JOIN LATERAL (SELECT * FROM deliveries WHERE seq = u.seq OFFSET 0) d
+      WHERE d.network = $1 AND d.state = 'delivered' ${REPLACE}`,
+  },
+  endEarlierLives: {
+    sqlite: `UPDATE receipts SET status = 'retracted' WHERE network = $1 AND sink = $2 AND receipt_key = $3 AND life < $4`,
+    postgres: `UPDATE receipts SET status = 'retracted' WHERE ctid = ANY(ARRAY(
+      SELECT r.ctid FROM unnest($2::text[], $3::text[], $4::bigint[]) u(sink, key, life) CROSS JOIN LATERAL (
+        SELECT ctid FROM receipts WHERE network = $1 AND sink = u.sink AND receipt_key = u.key AND life < u.life
+        ORDER BY life OFFSET 0) r))`,
+  },
+
+  sweepReceipts: sql`SELECT r.primary_pos, r.match_pk, r.seq, CAST((SELECT 1 FROM deliveries d ${indexedBy("deliveries_journal")}
+      WHERE d.network = $1 AND d.primary_pos = r.primary_pos AND d.match_pk = r.match_pk AND d.sink = r.sink
+      ORDER BY d.seq LIMIT 1) IS NULL AS integer), r.sink, r.receipt_key, r.status, r.monitor, r.alert_key
+    FROM receipts r ${indexedBy("receipts_journal")}
+    WHERE r.network = $1 AND r.primary_pos < $2 AND (r.primary_pos, r.match_pk, r.seq) > ($3, $4, $5)
+    ORDER BY r.primary_pos, r.match_pk, r.seq LIMIT $6`,
+  nextOwedKind: sql`SELECT kind FROM deliveries ${indexedBy("deliveries_owed")}
+    WHERE network = $1 AND sink = $2 AND settled_at IS NULL ORDER BY seq LIMIT 1`,
+  deadKinds: sql`SELECT monitor, kind FROM dead_letter_counts WHERE network = $1 AND sink = $2 AND letters > 0`,
+  deleteReceipts: {
+    sqlite: `DELETE FROM receipts WHERE network = $1 AND primary_pos = $2 AND match_pk = $3 AND seq = $4`,
+    postgres: sql`DELETE FROM receipts WHERE ${ROW_ID} ${among(sql`SELECT r.ctid
+      FROM unnest($2::bigint[], $3::bigint[]) u(p, pk) CROSS JOIN LATERAL (SELECT ctid, seq FROM receipts
+        WHERE network = $1 AND primary_pos = u.p AND match_pk = u.pk ORDER BY seq ${FENCE}) r
+      WHERE r.seq = ANY($4::bigint[])`)}`.postgres,
+  },
+}
+
+/** Stores the receipts of outcomes, after the outcomes themselves and in their transaction. */
+export function* putReceipts(
+  network: string,
+  outcomes: ReadonlyArray<{ readonly seq: number; readonly receipt?: Receipt }>,
+): Queries<void> {
+  // A statement may change a row only once.
+  const newest = new Map<string, Receipt & { readonly seq: number }>()
+  for (const { seq, receipt } of outcomes) {
+    if (receipt !== undefined) newest.set(`${receipt.life} ${receipt.key} ${receipt.sink}`, { ...receipt, seq })
+  }
+  const rows = [...newest.values()]
+  const columns = (["seq", "key", "life", "status", "alertKey", "value"] as const).map((name) =>
+    rows.map((row) => row[name]),
+  )
+  yield* run(receiptSql.putReceipts, network, ...columns)
+  // After a restore, an alert fires in a new life without a retraction of the old one.
+  const again = rows.filter(({ life, alertKey }) => life > 1 && alertKey !== null)
+  const lives = (["sink", "key", "life"] as const).map((name) => again.map((row) => row[name]))
+  yield* run(receiptSql.endEarlierLives, network, ...lives)
+}
+
+/** A receipt as pruning scans it. `over`: the deliveries of the last match that changed it are pruned. */
+export type SweptReceipt = readonly [
+  primary: number,
+  matchPk: number,
+  seq: number,
+  over: number,
+  sink: string,
+  key: string,
+  status: Receipt["status"],
+  monitor: string,
+  alertKey: string | null,
+]
+
+const awaitsResolution = ([, , , , , , status]: SweptReceipt): boolean => status === "firing" || status === "unresolved"
+
+/** The ids of those alerts that fire, or that a rollback could make fire again. */
+function* openAlerts(network: string, receipts: ReadonlyArray<SweptReceipt>): Queries<ReadonlySet<string>> {
+  if (receipts.length === 0) return new Set()
+  const series = yield* readSeries(network)
+  const wanted = receipts.flatMap(([, , , , , id, , monitor, key]) =>
+    keysOfAlert(series, monitor, key!).map((each) => ({ ...each, id })),
+  )
+  return new Set((yield* statesWithAlerts(network, wanted)).map(({ firing }) => firing!.alert.id))
+}
+
+/**
+ * Those receipts that no delivery can ask for any more. No index leads from an alert to its deliveries, so its receipt
+ * stays while the backlog or the dead letters of its sink could hold one.
+ */
+export function* unneededReceipts(
+  network: string,
+  receipts: ReadonlyArray<SweptReceipt>,
+): Queries<ReadonlyArray<SweptReceipt>> {
+  const open = yield* openAlerts(network, receipts.filter(awaitsResolution))
+  const unneeded: Array<SweptReceipt> = []
+  for (const [sink, ofSink] of Map.groupBy(receipts, ([, , , , sink]) => sink)) {
+    const [next] = yield* all<[kind: string]>(receiptSql.nextOwedKind, network, sink)
+    const dead = yield* all<[monitor: string, kind: string]>(receiptSql.deadKinds, network, sink)
+    const isNeeded = (receipt: SweptReceipt) => {
+      const [, , , , , key, status, monitor] = receipt
+      if (status === "plain") return false
+      const kinds = [...(next ?? []), ...dead.flatMap(([of, kind]) => (of === monitor ? [kind] : []))]
+      return awaitsResolution(receipt) ? open.has(key) || kinds.length > 0 : kinds.includes("retracted")
+    }
+    unneeded.push(...ofSink.filter((receipt) => !isNeeded(receipt)))
+  }
+  return unneeded
+}
+
+export const receiptOperations = ({ read }: Database): ReceiptOperations => ({
+  hasReceipts: (network, sink) =>
+    read("hasReceipts", function* () {
+      return (yield* all(receiptSql.anyReceipt, network, sink)).length > 0
+    }),
+
+  receipts: (network, sink, keys) =>
+    read("receipts", function* () {
+      return (yield* all<ReceiptTuple>(receiptSql.receipts, network, sink, keys)).map(toReceipt(sink))
+    }),
+
+  firingReceipts: (network, sink, { after, limit }) =>
+    read("firingReceipts", function* () {
+      return (yield* all<ReceiptTuple>(receiptSql.firingReceipts, network, sink, after, limit)).map(toReceipt(sink))
+    }),
+})
