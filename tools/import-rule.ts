@@ -20,7 +20,8 @@ const layers = (parent: string, names: ReadonlyArray<string>, base: ReadonlyArra
 const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "core/base": [],
   "core/model": ["core/base"],
-  "core/plugin": ["core/base", "core/model"],
+  "core/template": ["core/base", "core/model"],
+  "core/plugin": ["core/base", "core/model", "core/template"],
   "core/predicate": ["core/base", "core/model"],
   "core/gates": ["core/base", "core/model"],
   "core/storage": [...PLUGIN_CONTRACT, "core/gates"],
@@ -41,7 +42,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
       "network",
       "services",
     ],
-    [...PLUGIN_CONTRACT, "core/predicate", "core/gates", "core/storage"],
+    [...PLUGIN_CONTRACT, "core/template", "core/predicate", "core/gates", "core/storage"],
   ),
   "core/index.ts": ["core"],
   ...layers(
@@ -64,8 +65,6 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
     PLUGIN_BASE,
   ),
   "plugins/sources/evm-mempool": [...PLUGIN_BASE, EVM_RPC],
-  // Its child process takes `errorText` from the file itself, so that it starts without loading Effect.
-  "plugins/shared/template": [...PLUGIN_BASE, "core/base/error-text.ts"],
   "plugins/shared": [PLUGIN_API],
   plugins: PLUGIN_BASE,
   server: ["core", "plugins"],

@@ -16,6 +16,7 @@ import type { Catalog, MonitorEntry } from "./catalog.ts"
 import { checkConfig } from "./check-config.ts"
 import { checkLists, type Locate } from "./check-lists.ts"
 import { checkRoute, checkSilence, type FutureSinks, namedSinkProblems } from "./check-rules.ts"
+import { checkMessages, nameProblems } from "./check-wording.ts"
 import { compileMonitor, matchRevisionOf, type MonitorParts, monitorProblems } from "./compile-monitor.ts"
 import { decodeDefinition } from "./decode-definition.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
@@ -100,6 +101,8 @@ const checkNetwork = Effect.fnUntraced(function* (context: CheckContext, input: 
   }
   const config = yield* checkPlugin(context, "source", fields, catalog.networks.get(id)?.definition.config)
   if (Result.isFailure(config)) problems.push(...config.failure)
+  const source = context.plugins.source(fields.module ?? "")
+  if (source !== undefined) problems.push(...nameProblems(source, fields.names))
   if (definition === null || Result.isFailure(config) || problems.length > 0) return Result.fail(problems)
   const complete = { ...definition, config: config.success }
   return Result.succeed<Stored<NetworkDefinition>>({ definition: complete, revision: revisionOf(complete) })
@@ -132,9 +135,10 @@ const checkMonitor = (
   moduleOf: (network: string) => string | null | undefined,
   sinks: FutureSinks,
   input: unknown,
+  messageProblems: ReadonlyArray<Problem> = [],
 ): Result.Result<MonitorEntry, ReadonlyArray<Problem>> => {
   const { definition, fields, problems: wrong } = decodeDefinition(MonitorDefinition, input)
-  const problems: Array<Problem> = [...wrong, ...namedSinkProblems(input, sinks)]
+  const problems: Array<Problem> = [...wrong, ...messageProblems, ...namedSinkProblems(input, sinks)]
   const { network } = fields
   const module = network === undefined ? null : moduleOf(network)
   const plugin = typeof module === "string" ? plugins.source(module) : undefined
@@ -229,7 +233,10 @@ export const checkDefinitions = Effect.fnUntraced(function* (
       return []
     })
   const now = yield* Clock.currentTimeMillis
-  const monitors = checkEach("monitor", (input) => checkMonitor(context, moduleOf, futureSinks, input))
+  const messageProblems = yield* checkMessages(catalog, set.monitors)
+  const monitors = checkEach("monitor", (input) =>
+    checkMonitor(context, moduleOf, futureSinks, input, messageProblems.get(fieldOf(input, "message"))),
+  )
   const routes = checkEach("route", (input) => checkRoute(input, futureSinks))
   const silences = checkEach("silence", (input) => checkSilence(input, futureSinks, { now, isStrict }))
   const ids = new Map(set.monitors.map((input, index) => [fieldOf(input, "id"), index]))

@@ -1,4 +1,5 @@
 import { Clock, Effect, Result } from "effect"
+import { messageProblemOf } from "../message/messages.ts"
 import { problemText } from "../model/problem.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
 import { endOf } from "../model/routing.ts"
@@ -80,6 +81,7 @@ export const warningOf = (around: Surroundings, entry: MonitorEntry, now: number
   return joined([
     ...silenceWarnings(around.catalog, definition, now),
     ...(Result.getOrUndefined(entry.active)?.compiled.findings.problems("warning") ?? []),
+    messageProblemOf(definition),
     ...monitorWarnings(around, entry),
     ...withDigests.flatMap((id) => digestWarning(around, id, () => [definition])),
   ])

@@ -4,13 +4,14 @@ import { InvalidPosition } from "../definitions/error.ts"
 import { checkpointPull } from "./checkpoints.ts"
 import { matchesPage } from "./history.ts"
 import { FeedHub } from "./hub.ts"
-import type { FeedRequest, MatchesRequest } from "./item.ts"
+import type { FeedRequest, MatchesRequest, MatchRetracted } from "./item.ts"
 import { LiveLog } from "./live-log.ts"
 import { aheadOf, decodePosition, type ItemFilter, newestOf, type Positions, staleness } from "./position.ts"
 import { runPoller, runReader } from "./reader.ts"
 import { RecentPages } from "./recent-pages.ts"
 import { RecentTokens } from "./recent-tokens.ts"
 import { type Acceptance, Subscription } from "./subscription.ts"
+import { matchView } from "./view.ts"
 
 /** The capacity of the live log and the size of a page from storage, in items. */
 export interface FeedLimits {
@@ -93,5 +94,8 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
       ),
     )
 
-  return { open, checkpoints, matches: (request: MatchesRequest) => withStorage(matchesPage(request)) }
+  const retractedMatch = (item: MatchRetracted) =>
+    Effect.map(storage.retractedMatch(item), (stored) => stored && matchView(stored))
+
+  return { open, checkpoints, retractedMatch, matches: (request: MatchesRequest) => withStorage(matchesPage(request)) }
 })

@@ -3,7 +3,7 @@ import type { MatchItem, StoredFeedItem } from "../storage/feed-item.ts"
 import type { MatchView } from "../definitions/views.ts"
 import type { FeedItem } from "./item.ts"
 
-export const matchView = (item: MatchItem): MatchView => ({
+export const matchView = (item: Pick<MatchItem, "cursor" | "time" | "payload">): MatchView => ({
   ...(JSON.parse(item.payload) as Match),
   cursor: item.cursor,
   time: item.time,

@@ -42,3 +42,10 @@ export interface Message {
   readonly network: string
   readonly labels: Labels
 }
+
+/** A message as templates read it. Its `time` is in seconds, as the filter `date` expects. */
+export const messageVariable = (message: Message) => ({
+  ...message,
+  url: message.links[0]?.url ?? null,
+  time: message.time === null ? null : Math.floor(message.time / 1_000),
+})

@@ -1,6 +1,8 @@
 import { Schema } from "effect"
-import { Severity } from "./message.ts"
+import { revisionOf } from "./canonical.ts"
+import type { Severity } from "./message.ts"
 import { Aggregate, between, Gate, MAX_CONCURRENCY, orElse, positiveInt, Retry, Throttle } from "./policy.ts"
+import { monitorWording, networkWording } from "./wording.ts"
 
 export const ResourceId = Schema.String.check(
   Schema.isPattern(/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/, {
@@ -29,11 +31,13 @@ export const NetworkDefinition = Schema.Struct({
   config: PluginJson,
   /** How many primaries (blocks) before the checkpoint the journal covers; null uses the runtime's setting. */
   journalDepth: Schema.NullOr(positiveInt).pipe(orElse<number | null>(null)),
-  /** What messages call addresses. Like `explorer`, it has no default, which would change every stored revision. */
-  names: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
-  explorer: Schema.optionalKey(Schema.String),
+  ...networkWording,
 })
 export type NetworkDefinition = typeof NetworkDefinition.Type
+
+/** The revision of what a network's source is started with. */
+export const sourceRevisionOf = ({ module, config, journalDepth }: NetworkDefinition): string =>
+  revisionOf({ module, config, journalDepth })
 
 export const MonitorDefinition = Schema.Struct({
   id: ResourceId,
@@ -44,11 +48,7 @@ export const MonitorDefinition = Schema.Struct({
   /** Routes add to them. An empty list also says that the monitor needs none. */
   sinks: Schema.optionalKey(Schema.Array(ResourceId)),
   enabled: Schema.Boolean.pipe(orElse(true)),
-  /** This and the next keys only change messages. They have no defaults, which would change every stored revision. */
-  title: Schema.optionalKey(Schema.String),
-  severity: Schema.optionalKey(Severity),
-  labels: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
-  message: Schema.optionalKey(Schema.String),
+  ...monitorWording,
 })
 export type MonitorDefinition = typeof MonitorDefinition.Type
 

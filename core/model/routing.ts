@@ -1,7 +1,7 @@
 import { Schema, SchemaTransformation } from "effect"
-import { Severity } from "./message.ts"
 import { type MonitorDefinition, ResourceId } from "./resource.ts"
 import { parseTime } from "./time.ts"
+import { SEVERITIES, WrittenLabels, WrittenSeverity } from "./wording.ts"
 
 /** A list that is not empty. One value stands for a list of it. */
 const oneOrMore = <A extends string>(item: Schema.Codec<A, string>, name: string, ifEmpty: string) =>
@@ -20,17 +20,10 @@ const anyOf = <A extends string>(item: Schema.Codec<A, string>, name: string) =>
     oneOrMore(item, name, "which would select no monitor; name a value, or remove the key to allow any"),
   )
 
-const SEVERITIES = '"info", "warning" or "critical"'
-
-const SeverityInAnyCase = Schema.String.annotate({ expected: SEVERITIES }).pipe(
-  Schema.decode(SchemaTransformation.toLowerCase()),
-  Schema.decodeTo(Severity),
-)
-
 /** Selects the monitors for which all of its keys hold, so `{}` selects all. */
 export const MonitorMatch = Schema.Struct({
-  severity: anyOf(SeverityInAnyCase, SEVERITIES),
-  labels: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
+  severity: anyOf(WrittenSeverity, SEVERITIES),
+  labels: Schema.optionalKey(WrittenLabels),
   networks: anyOf(ResourceId, "the id of a network"),
   monitors: anyOf(ResourceId, "the id of a monitor"),
 })

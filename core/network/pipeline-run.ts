@@ -2,6 +2,7 @@ import { Cause, Clock, Effect, Exit, FiberHandle, type Scope, type Semaphore } f
 import { errorText } from "../base/error-text.ts"
 import { FeedHub } from "../feed/hub.ts"
 import type { Cursor } from "../model/cursor.ts"
+import { sourceRevisionOf } from "../model/resource.ts"
 import type { NetworkFault } from "../ownership/owned-network.ts"
 import type { ForkGone } from "../pipeline/alerts/block-times.ts"
 import { NetworkMonitors } from "../pipeline/monitors.ts"
@@ -151,7 +152,8 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
     }
     const failed = condition.failure !== null
     condition.failure = null
-    const current = `${catalog.networks.get(network)?.revision} ${condition.secretChanges}`
+    const definition = catalog.networks.get(network)?.definition
+    const current = `${definition && sourceRevisionOf(definition)} ${condition.secretChanges}`
     // Once its start is resolved, a network keeps reading even without monitors.
     const begun = pipeline.minted() !== null
     if (readiness._tag === "Waiting" && !(readiness.idle && begun)) return yield* stopSource

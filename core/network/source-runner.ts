@@ -4,7 +4,7 @@ import { repeatForever } from "../base/repeat-forever.ts"
 import { CHECK_SECRETS_EVERY, trackSecretFiles } from "../definitions/secret-files.ts"
 import { compareCursors, type Cursor, isAfter, nextOf, startOf } from "../model/cursor.ts"
 import { problemsText, under } from "../model/problem.ts"
-import type { NetworkDefinition } from "../model/resource.ts"
+import { type NetworkDefinition, sourceRevisionOf } from "../model/resource.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { NetworkStatus } from "../ownership/status.ts"
 import { withAnswers } from "../pipeline/answers.ts"
@@ -86,9 +86,9 @@ const restart = (mailbox: Mailbox, apply: Effect.Effect<void>) => mailbox.send({
 export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const { network, catalog, condition } = yield* SupervisedNetwork
   const cache = yield* SourceCache
-  const { definition, revision } = catalog.networks.get(network)!
+  const { definition } = catalog.networks.get(network)!
   // A pause and a resume rebuild the source, and so reload its secrets, even if both happen during one rollback.
-  const key = `${revision} ${condition.pauseChanges} ${(yield* Plugins).version} ${condition.secretChanges}`
+  const key = `${sourceRevisionOf(definition)} ${condition.pauseChanges} ${(yield* Plugins).version} ${condition.secretChanges}`
   condition.status.reading = false
   return yield* cache
     .run(key, buildTrackedSource(definition), (source) => Effect.scoped(runOnce(pipeline, source)))

@@ -66,6 +66,7 @@ export {
   type SourceRecord,
   type SourceRun,
 } from "./source.ts"
+export { compileTemplate, type Template } from "./template.ts"
 export { inSpan, presentTraceparent, within } from "./tracing.ts"
 export { makeTrouble, type SetTrouble, type TroubleCause } from "./trouble.ts"
 
@@ -99,7 +100,14 @@ export type {
 } from "../model/fields.ts"
 export { FORM, UNREAD, unreadOf } from "../model/fields.ts"
 export { jsonSize } from "../model/json-size.ts"
-export { type Labels, type Message, type MessageField, type MessageLink, Severity } from "../model/message.ts"
+export {
+  type Labels,
+  type Message,
+  type MessageField,
+  type MessageLink,
+  messageVariable,
+  Severity,
+} from "../model/message.ts"
 export { isTextTooDeep, isTooDeep, tooDeep } from "../model/nesting.ts"
 export { firstProblems, MAX_PROBLEMS, Problem, under } from "../model/problem.ts"
 export { tooLarge } from "../model/resource.ts"

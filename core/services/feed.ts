@@ -3,9 +3,9 @@ import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import type { InvalidPosition, StalePosition } from "../definitions/error.ts"
 import type { FeedHub } from "../feed/hub.ts"
-import type { FeedItem, FeedRequest, MatchesRequest, MatchPage } from "../feed/item.ts"
+import type { FeedItem, FeedRequest, MatchesRequest, MatchPage, MatchRetracted } from "../feed/item.ts"
 import { defaultLimits, makeFeed } from "../feed/make.ts"
-import type { CheckpointView } from "./resources.ts"
+import type { CheckpointView, MatchView } from "./resources.ts"
 
 export type * from "../feed/item.ts"
 
@@ -25,6 +25,8 @@ export class Feed extends Context.Service<
     >
     /** The current checkpoint of each network first, then each advance (coalesced when the reader is slow). */
     readonly checkpoints: (network?: string) => Stream.Stream<CheckpointView, StorageError>
+    /** The match that a retraction undid; null if it is no longer stored. */
+    readonly retractedMatch: (item: MatchRetracted) => Effect.Effect<MatchView | null, StorageError>
     /** The retained matches that were not retracted, ordered by network and then oldest first. */
     readonly matches: (
       request: MatchesRequest,

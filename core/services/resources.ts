@@ -8,7 +8,9 @@ import { Conflict, NotFound, Refused } from "../definitions/error.ts"
 import type { MatchView, MonitorView, NetworkView, RouteView, SilenceView, SinkView } from "../definitions/views.ts"
 import { MonitorLists } from "../lists/monitor-lists.ts"
 import type { Cursor } from "../model/cursor.ts"
-import type { NetworkDefinition, ResourceKind, SinkDefinition } from "../model/resource.ts"
+import type { Message } from "../model/message.ts"
+import type { MonitorDefinition, NetworkDefinition, ResourceKind, SinkDefinition } from "../model/resource.ts"
+import type { Match } from "../model/sink-event.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { SourceError } from "../plugin/error.ts"
 import { type PluginReport, Plugins } from "../plugin/registry.ts"
@@ -90,6 +92,8 @@ export class Resources extends Context.Service<
       input: unknown,
       primary: number,
     ) => Effect.Effect<ReadonlyArray<MatchView>, Refused | NotFound | StorageError | SourceFailure>
+    /** A match as people read it, with the definitions as they are now. A result of `testMonitor` uses the tested one. */
+    readonly message: (match: Match, options?: { readonly retracted?: boolean }) => Effect.Effect<Message>
   }
 >()("blockwatcher/Resources") {
   static readonly layer: Layer.Layer<Resources, never, Engine | Storage | Plugins | Egress | Secrets> = Layer.effect(
@@ -113,6 +117,8 @@ const makeResources = Effect.fnUntraced(function* () {
   const { catalog, sinks } = engine
   const check = (set: DefinitionSet) =>
     Effect.provideContext(checkDefinitions(engine, set, { isStrict: true }), context)
+
+  const tested = new WeakMap<Match, MonitorDefinition>()
 
   const deadLetterCounts = new Map<string, number>()
   const networkOf = Effect.fnUntraced(function* (stored: Stored<NetworkDefinition>) {
@@ -341,10 +347,13 @@ const makeResources = Effect.fnUntraced(function* () {
         return yield* new NotFound({ resource: `network "${stored.definition.network}"` })
       }
       const start = (yield* storage.pipeline(stored.definition.network))?.start ?? null
-      return yield* testMonitor(network.definition, stored.definition, active.success, primary, start).pipe(
+      const matches = yield* testMonitor(network.definition, stored.definition, active.success, primary, start).pipe(
         Effect.provideContext(context),
       )
+      for (const match of matches) tested.set(match, stored.definition)
+      return matches
     }),
+    message: (match, options) => engine.messages.of([match], { ...options, monitor: tested.get(match) }),
   })
 })
 

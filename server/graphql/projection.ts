@@ -16,6 +16,9 @@ import { buildExecutionContext, type ExecutionContext } from "graphql/execution/
 
 type Project = (value: unknown) => string
 
+/** The `extensions` of a field below a subscription that is asynchronous, or depends on more than the event. */
+export const NOT_SHARED = { isShared: false }
+
 const unsupported = (): never => {
   throw new Error("this value needs the executor")
 }
@@ -34,6 +37,7 @@ export const projectionOf = (args: ExecutionArgs): Project => {
       const fieldName = nodes[0]!.name.value
       if (fieldName === "__typename") return () => `${prefix}"${parentType.name}"`
       const field = parentType.getFields()[fieldName]!
+      if (field.extensions["isShared"] === false) return unsupported
       const { resolve = defaultFieldResolver } = field
       const values = getArgumentValues(field, nodes[0]!, variableValues)
       const info = { schema, parentType, fieldName } as GraphQLResolveInfo

@@ -51,7 +51,7 @@ describe("the import rule", () => {
     ["plugins/sources/evm-rpc/rpc/client.ts", "../wire/values.ts"],
     ["plugins/sources/evm-rpc/index.ts", "../../../core/plugin/index.ts"],
     ["plugins/sources/evm-rpc/index.ts", "viem"],
-    ["plugins/sinks/log/index.ts", "../../shared/template/index.ts"],
+    ["plugins/sinks/log/index.ts", "../../shared/http.ts"],
     ["plugins/sources/evm-rpc/wire/abi.ts", "../../../shared/evm-address.ts"],
     ["server/graphql/schema.ts", "../../core/services/feed.ts"],
     ["server/graphql/schema.ts", "graphql"],
@@ -96,7 +96,7 @@ const list = ["../services/list.ts"]
         file: "core/plugin/a.ts",
         line: 1,
         imported: "../services/b.ts",
-        rule: "core/plugin may import only itself, core/base, core/model",
+        rule: "core/plugin may import only itself, core/base, core/model, core/template",
       },
     ])
   })

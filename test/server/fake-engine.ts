@@ -1,6 +1,7 @@
 import { Deferred, Effect, Layer, Stream } from "effect"
 import { Actions } from "../../core/actions/actions.ts"
 import { DeliveryNotFound } from "../../core/actions/error.ts"
+import { renderMessage } from "../../core/message/render.ts"
 import { Blockwatcher, type Health } from "../../core/services/blockwatcher.ts"
 import { type DeadLetter, DeadLetters } from "../../core/services/dead-letters.ts"
 import { Conflict, InvalidPosition, NotFound, Refused, StalePosition } from "../../core/definitions/error.ts"
@@ -286,6 +287,7 @@ export class FakeEngine {
         changeList: () => Effect.die("lists need a real engine"),
         deleteList: () => Effect.die("lists need a real engine"),
         recheckNetwork: () => Effect.die("a recheck needs a real engine"),
+        message: (one) => Effect.sync(() => renderMessage([one], {})),
         testMonitor: (input, primary) =>
           Effect.sync(() => {
             this.calls.push({ name: "testMonitor", input, options: primary })
@@ -309,6 +311,7 @@ export class FakeEngine {
               Stream.filter(this.#follow(this.items, start), (item) => request.kinds.includes(item._tag)),
             )
           }),
+        retractedMatch: () => Effect.succeed(null),
         checkpoints: (id) =>
           Stream.filter(this.#follow(this.checkpoints, 0), (view) => id === undefined || view.network === id),
         matches: (request) =>

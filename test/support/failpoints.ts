@@ -69,6 +69,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   matchState: [],
   prune: ["prune"],
   feedPage: [],
+  retractedMatch: [],
   feedGrowth: [],
   feedStates: [],
   deadLetters: [],

@@ -233,11 +233,20 @@ const hiddenLines = (document: Document): ReadonlyArray<Diagnostic> => {
 
 const DECIMAL = /^[-+]?(0|[1-9]\d*)?(\.\d*)?(e[-+]?\d+)?$/i
 
+/** The keys whose values are text for people, where `1.10` is not `1.1`. */
+const WORDING = new Set(["title", "labels", "names"])
+
+const isWording = (parents: ReadonlyArray<unknown>): boolean => {
+  const [outer = "", inner] = parents.filter(isPair).map(({ key }) => String(key))
+  return WORDING.has(outer) || (outer === "match" && inner === "labels")
+}
+
 /** YAML reads addresses, hashes and amounts as numbers, which would lose their digits. */
 const keepExactText = (document: Document): void =>
   visit(document, {
-    Scalar: (_, node) => {
+    Scalar: (_, node, parents) => {
       if (typeof node.value !== "number" || node.source === undefined) return
-      if (!DECIMAL.test(node.source) || Math.abs(node.value) > Number.MAX_SAFE_INTEGER) node.value = node.source
+      const isInexact = !DECIMAL.test(node.source) || Math.abs(node.value) > Number.MAX_SAFE_INTEGER
+      if (isInexact || isWording(parents)) node.value = node.source
     },
   })

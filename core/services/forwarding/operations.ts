@@ -39,6 +39,8 @@ const Network = Schema.Struct({
   module: Schema.String,
   config: Schema.Record(Schema.String, Schema.Json),
   journalDepth: Schema.NullOr(Schema.Int),
+  names: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
+  explorer: Schema.optionalKey(Schema.String),
   revision: Schema.String,
   ...activity,
   lag: Schema.NullOr(Schema.Int),

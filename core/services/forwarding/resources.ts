@@ -65,6 +65,7 @@ export const forwardResources = Effect.gen(function* () {
     lists: local.lists,
     // It reads with a source of its own, so it needs no owner.
     testMonitor: local.testMonitor,
+    message: local.message,
     putNetwork: (input, options) =>
       put(local.putNetwork(input, options), options, ({ id }) => ({ kind: "network", id })).pipe(
         Effect.flatMap(completeOne(status.networks)),

@@ -7,6 +7,10 @@ import { anyOf, indexedBy, sql } from "../sql.ts"
 export interface FeedOperations {
   /** A page of one network's feed, in position order. */
   readonly feedPage: (page: FeedPage) => Read<ReadonlyArray<StoredFeedItem>>
+  /** The match that a retraction undid; null once it is pruned. */
+  readonly retractedMatch: (
+    item: Pick<RetractedItem, "network" | "cursor" | "matchId" | "life">,
+  ) => Read<Pick<MatchItem, "cursor" | "time" | "payload"> | null>
   /** Emits the newest position after any process commits feed items. Best effort, and only on PostgreSQL. */
   readonly feedGrowth: Stream.Stream<{ readonly network: string; readonly position: number }>
   /** The feed state of one network or of all, without deleted ones. */
@@ -50,6 +54,8 @@ export const feedSql = {
     WHERE network = $1 AND ended_position > $2 AND ended_position <= $3 ORDER BY ended_position LIMIT $4`,
   feedRetractedOf: sql`SELECT ${RETRACTED_COLUMNS} FROM matches ${indexedBy("matches_monitor_ended")}
     WHERE network = $1 AND monitor = $5 AND ended_position > $2 AND ended_position <= $3 ORDER BY ended_position LIMIT $4`,
+  retractedMatch: sql`SELECT event_time, payload FROM matches
+    WHERE network = $1 AND primary_pos = $2 AND secondary_pos = $3 AND id = $4 AND life = $5`,
   feedState: sql`SELECT network, feed_position FROM pipelines WHERE network = $1 AND deleted = 0`,
   feedStates: sql`SELECT network, feed_position FROM pipelines WHERE deleted = 0 ORDER BY network`,
   trims: sql`SELECT network, monitor, kind, position FROM feed_trims WHERE network ${anyOf("$1", "text")}`,
@@ -101,6 +107,13 @@ export const feedOperations = ({ read, generation }: Database): Omit<FeedOperati
       const retracted = page.kinds.includes("retracted") ? yield* retractedItems(page) : []
       if (retracted.length === 0) return matches
       return [...matches, ...retracted].toSorted((a, b) => a.position - b.position).slice(0, page.limit)
+    }),
+
+  retractedMatch: ({ network, cursor, matchId, life }) =>
+    read("retractedMatch", function* () {
+      const values = [network, cursor.primary, cursor.secondary, matchId, life]
+      const [found] = yield* all<[time: number | null, payload: string]>(feedSql.retractedMatch, ...values)
+      return found === undefined ? null : { cursor, time: found[0], payload: found[1] }
     }),
 
   feedStates: (network) =>

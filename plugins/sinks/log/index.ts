@@ -1,5 +1,5 @@
 import { Effect, Schema } from "effect"
-import { type Delivery, SinkPlugin } from "../../../core/plugin/index.ts"
+import { type Delivery, type Message, SinkPlugin } from "../../../core/plugin/index.ts"
 import { LogSinkWriter } from "./writer.ts"
 
 const severities = { debug: "Debug", info: "Info", warn: "Warn", error: "Error" } as const
@@ -8,16 +8,29 @@ const LogConfig = Schema.Struct({
   level: Schema.Literals(["debug", "info", "warn", "error"]).pipe(
     Schema.withDecodingDefault(Effect.succeed("info" as const)),
   ),
+  format: Schema.Literals(["json", "message"]).pipe(Schema.withDecodingDefault(Effect.succeed("json" as const))),
 })
 
-/** Writes each event to the log as one line: its canonical JSON, annotated with the delivery's id. */
+const lineOf = ({ severity, title, text, links }: Message): string =>
+  [`[${severity}] ${title}: ${text}`, ...links.slice(0, 1).map(({ url }) => url)].join(" ")
+
+/** An event without a message, such as a reset, is written as JSON. */
+const messageLines = ({ items, body }: Delivery) =>
+  Effect.map(items ?? Effect.succeed([]), (all) =>
+    all.length === 0 ? [body] : all.map(({ message }) => lineOf(message)),
+  )
+
+/** Writes each event to the log, as one line of canonical JSON with the delivery's id, or as one line for each message. */
 export default SinkPlugin.make({
   name: "log",
   config: LogConfig,
-  make: ({ level }) => {
-    const log = (body: string) => LogSinkWriter.use((write) => write(severities[level], body))
-    const deliver = (_event: unknown, { id, body, nonce }: Delivery) =>
+  make: ({ level, format }) => {
+    const log = (line: string) => LogSinkWriter.use((write) => write(severities[level], line))
+    const writeJson = (_event: unknown, { id, body, nonce }: Delivery) =>
       log(body).pipe(Effect.annotateLogs(nonce === null ? { delivery: id } : { delivery: id, attempt: nonce }))
+    const writeMessages = (_event: unknown, delivery: Delivery) =>
+      Effect.flatMap(messageLines(delivery), (lines) => Effect.forEach(lines, log, { discard: true }))
+    const deliver = format === "json" ? writeJson : writeMessages
     return Effect.succeed({ timeoutMs: 5_000, deliver, reset: deliver })
   },
 })

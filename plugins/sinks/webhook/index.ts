@@ -1,12 +1,19 @@
 import { Clock, Effect, Result } from "effect"
 import type { Delivery, Problem, ResetEvent, SinkEvent } from "../../../core/plugin/index.ts"
-import { Egress, excerpt, PluginRefused, presentTraceparent, SinkPlugin } from "../../../core/plugin/index.ts"
+import {
+  compileTemplate,
+  Egress,
+  excerpt,
+  PluginRefused,
+  presentTraceparent,
+  SinkPlugin,
+} from "../../../core/plugin/index.ts"
 import { makeRateLimit, outcomeOfFailure } from "../../shared/http.ts"
-import { blameMatches } from "../../shared/template/digest.ts"
-import { BASE_CPU_MS } from "../../shared/template/limits.ts"
 import { resolveConfig, WebhookConfig } from "./config.ts"
+import { blameMatches } from "./digest.ts"
 import { outcomeOf } from "./outcome.ts"
 import { signatureHeader } from "./signature.ts"
+import { variablesFor } from "./variables.ts"
 
 const MAX_RESPONSE_BYTES = 65_536
 const EXCERPT_LENGTH = 200
@@ -17,12 +24,8 @@ const MARGIN_MS = 1_000
 const problemsOf = (result: Result.Result<unknown, PluginRefused>): ReadonlyArray<Problem> =>
   Result.isFailure(result) ? (result.failure.problems ?? []) : []
 
-/** The template engine is loaded only when a sink needs it. */
-const templateOf = Effect.fnUntraced(function* ({ body_template, body_secrets = {} }: WebhookConfig) {
-  if (body_template === undefined) return null
-  const { compileTemplate } = yield* Effect.promise(() => import("../../shared/template/index.ts"))
-  return yield* compileTemplate(body_template, Object.keys(body_secrets))
-})
+const templateOf = ({ body_template, body_secrets = {} }: WebhookConfig) =>
+  body_template === undefined ? Effect.succeed(null) : compileTemplate(body_template, Object.keys(body_secrets))
 
 /**
  * Posts each event to a URL. A receiver deduplicates on `Idempotency-Key` (or `webhook-id`, the same value), verifies
@@ -71,14 +74,15 @@ export default SinkPlugin.make({
       }
     }
 
-    const bodyOf = Effect.fnUntraced(function* (event: SinkEvent | ResetEvent, { body, reopens }: Delivery) {
-      if (template === null) return body
-      const render = (message: string) => template.render(message, resolved.success)
-      if (event.type !== "digest") return yield* render(reopens ? JSON.stringify({ ...event, reopens }) : body)
+    const bodyOf = Effect.fnUntraced(function* (event: SinkEvent | ResetEvent, delivery: Delivery) {
+      if (template === null) return delivery.body
+      const variablesOf = yield* variablesFor(template, event, delivery)
+      const render = (part: SinkEvent | ResetEvent) => template.render(variablesOf(part), resolved.success)
+      if (event.type !== "digest") return yield* render(event)
       // No request follows, so the search may use part of its time.
       const deadline = (yield* Clock.currentTimeMillis) + config.timeout_ms / 2
-      return yield* Effect.catchTag(render(body), "Permanent", (failure) =>
-        blameMatches(event.matches, failure, render, deadline),
+      return yield* Effect.catchTag(render(event), "Permanent", (failure) =>
+        blameMatches(event.matches, failure, (matches) => render({ type: "digest", matches }), deadline),
       )
     })
 
@@ -108,8 +112,7 @@ export default SinkPlugin.make({
       if (failure !== null) return yield* failure
     })
 
-    // A template that exceeds its time must fail for good, which it would not if the attempt timed out first.
-    const timeoutMs = config.timeout_ms + MARGIN_MS + (template === null ? 0 : 2 * BASE_CPU_MS)
+    const timeoutMs = config.timeout_ms + MARGIN_MS + (template?.timeoutMs ?? 0)
     return { timeoutMs, ...template?.findings, deliver, reset: deliver }
   }),
 })

@@ -6,12 +6,15 @@ import {
   type MatchEmitted,
   type MatchRetracted,
 } from "../../../core/services/feed.ts"
+import { Resources } from "../../../core/services/resources.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
 import { defined } from "../input.ts"
+import { NOT_SHARED } from "../projection.ts"
 import { subscribe } from "../run.ts"
 import type { SharedEvent } from "../shared-results.ts"
 import { CheckpointType, CursorType } from "./cursor.ts"
 import { MatchType } from "./match.ts"
+import { MessageType, readMessage } from "./message.ts"
 
 const FeedItemType = builder.interfaceRef<FeedItem>("FeedItem").implement({
   description: "One item of the feed: the durable, ordered log of matches and retractions.",
@@ -35,6 +38,11 @@ const MatchEmittedType = builder.objectRef<MatchEmitted>("MatchEmitted").impleme
   }),
 })
 
+const retractionMessage = Effect.fnUntraced(function* (item: MatchRetracted) {
+  const match = yield* (yield* Feed).retractedMatch(item)
+  return match && (yield* (yield* Resources).message(match, { retracted: true }))
+})
+
 const MatchRetractedType = builder.objectRef<MatchRetracted>("MatchRetracted").implement({
   description: "A match was retracted, because a reorganisation orphaned its block or an operator rewound the network.",
   interfaces: [FeedItemType],
@@ -46,6 +54,13 @@ const MatchRetractedType = builder.objectRef<MatchRetracted>("MatchRetracted").i
       type: CursorType,
       description: "Where the match had been found.",
       resolve: (item) => item.cursor,
+    }),
+    message: t.field({
+      type: MessageType,
+      nullable: true,
+      description: "The match's message, marked as retracted. Null if the match is no longer stored.",
+      extensions: NOT_SHARED,
+      resolve: (item, _, context, info) => readMessage(context, info, retractionMessage(item)),
     }),
   }),
 })
@@ -70,7 +85,7 @@ const AFTER =
 const isMatchEmitted = (item: FeedItem): item is MatchEmitted => item._tag === "MatchEmitted"
 const isMatchRetracted = (item: FeedItem): item is MatchRetracted => item._tag === "MatchRetracted"
 
-/** Subscribers share results, so all resolvers below these fields must be synchronous and depend only on the item. */
+/** Subscribers share results, so a field below these must be synchronous and depend only on the item, or be `NOT_SHARED`. */
 const subscribeToFeed = async <A extends SharedEvent>(
   context: GraphqlContext,
   open: Parameters<typeof subscribe<A>>[1],

@@ -4,8 +4,10 @@ import { type MatchView, Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { blockNumber, defined, pageSize, toDefinition } from "../input.ts"
 import { pacedList } from "../paced.ts"
+import { NOT_SHARED } from "../projection.ts"
 import { readPage } from "../run.ts"
 import { CursorType } from "./cursor.ts"
+import { MessageType, readMessage } from "./message.ts"
 import { MonitorInput } from "./monitor.ts"
 import { PageInfoType } from "./page-info.ts"
 
@@ -53,6 +55,17 @@ export const MatchType = builder.objectRef<MatchView>("Match").implement({
       type: "DateTime",
       nullable: true,
       description: "When it happened (on EVM: the block's time). Null where the source has no time.",
+    }),
+    message: t.field({
+      type: MessageType,
+      description: "The match as people read it, with the definitions as they are now.",
+      extensions: NOT_SHARED,
+      resolve: (match, _, context, info) =>
+        readMessage(
+          context,
+          info,
+          Resources.use((resources) => resources.message(match)),
+        ),
     }),
   }),
 })

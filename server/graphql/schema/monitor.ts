@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import { NotFound } from "../../../core/definitions/error.ts"
+import { severityOf } from "../../../core/model/resource.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toGraphQLError } from "../errors.ts"
@@ -8,12 +9,21 @@ import { arg, mutation } from "../mutation.ts"
 import { CursorType } from "./cursor.ts"
 import { GateInput, GateType } from "./gate.ts"
 import { MonitorType, NetworkType } from "./refs.ts"
+import { SeverityType } from "./severity.ts"
 import { SinkType } from "./sink.ts"
 
 MonitorType.implement({
   description: "What to look for on a network, and where its matches go.",
   fields: (t) => ({
     id: t.exposeID("id", { description: "Its user-defined name." }),
+    title: t.string({ description: "The heading of its messages.", resolve: ({ id, title }) => title ?? id }),
+    severity: t.field({ type: SeverityType, description: "How urgent its matches are.", resolve: severityOf }),
+    labels: t.field({
+      type: "JSON",
+      description: "Names and values by which routes and silences select it.",
+      resolve: ({ labels }) => labels ?? {},
+    }),
+    message: t.exposeString("message", { nullable: true, description: "The template of its messages' sentence." }),
     network: t.field({
       type: NetworkType,
       description: "The network that it watches.",
@@ -94,6 +104,18 @@ export const MonitorInput = builder.inputType("MonitorInput", {
   fields: (t) => ({
     id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
     network: t.id({ description: "The network that it watches." }),
+    title: t.string({ required: false, description: "The heading of its messages; the id by default." }),
+    severity: t.field({ type: SeverityType, required: false, description: "WARNING by default." }),
+    labels: t.field({
+      type: "JSON",
+      required: false,
+      description: 'Names and values by which routes and silences select it, such as { team: "security" }.',
+    }),
+    message: t.string({
+      required: false,
+      description:
+        "A template for the sentence of its messages, such as `{{ event.args.value | units(6) }} USDC left`.",
+    }),
     selector: t.field({
       type: "JSON",
       description:

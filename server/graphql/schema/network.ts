@@ -37,6 +37,15 @@ NetworkType.implement({
         "How many blocks before the checkpoint deliveries are kept, so that they can still be retracted. Null: " +
         "the server's setting.",
     }),
+    names: t.field({
+      type: "JSON",
+      description: "What messages call addresses, by address.",
+      resolve: ({ names }) => names ?? {},
+    }),
+    explorer: t.exposeString("explorer", {
+      nullable: true,
+      description: "The base URL of the explorer that messages link to. Null: that of a well-known chain, or none.",
+    }),
     state: t.expose("state", { type: NetworkStateType, description: "The current state." }),
     error: t.exposeString("error", {
       nullable: true,
@@ -109,6 +118,15 @@ const NetworkInput = builder.inputType("NetworkInput", {
       description:
         "How many blocks before the checkpoint deliveries are kept, so that they can still be retracted. " +
         "Defaults to the server's setting.",
+    }),
+    names: t.field({
+      type: "JSON",
+      required: false,
+      description: 'What messages call addresses. Pass it as a variable, such as { "0x…": "Treasury" }.',
+    }),
+    explorer: t.string({
+      required: false,
+      description: "The base URL of the explorer that messages link to. Well-known chains have a default.",
     }),
     ifRevision: t.string({ required: false, description: "CONFLICT unless the stored network has this revision." }),
     validateOnly: t.boolean(VALIDATE_ONLY),

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
-import { compileTemplate } from "../../../../plugins/shared/template/index.ts"
+import { compileTemplate } from "../../../../core/plugin/template.ts"
 
 it.live("large messages render off the event loop, each with its own body or error, also after an interruption", () =>
   Effect.gen(function* () {

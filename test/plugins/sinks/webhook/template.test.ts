@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Environment } from "minijinja-js"
 import { formatUnits } from "viem"
-import { compileTemplate } from "../../../../plugins/shared/template/index.ts"
+import { compileTemplate } from "../../../../core/plugin/template.ts"
 import { messageWith, picker, PRELUDE, rendered, renderer, RUNS } from "./templates.ts"
 
 const amounts = (seed: number) => {

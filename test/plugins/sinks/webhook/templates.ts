@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import type { JsonObject } from "../../../../core/model/fields.ts"
-import { compileTemplate } from "../../../../plugins/shared/template/index.ts"
+import { compileTemplate } from "../../../../core/plugin/template.ts"
 import { aMatch, matchDelivery } from "../sink.ts"
 
 /** Lets a template under test write `a` for `event.args.a`. */

@@ -1,20 +1,22 @@
 import { fork } from "node:child_process"
 import type { Socket } from "node:net"
 import { extname } from "node:path"
-import { Effect, Fiber, Result, Semaphore } from "effect"
-import { Transient } from "../../../core/plugin/index.ts"
-import { EXCEEDS, type Failure, NAME } from "./limits.ts"
+import { Data, Effect, Fiber, Result, type Scope, Semaphore } from "effect"
+import { BASE_CPU_MS, EXCEEDS, type Failure } from "./limits.ts"
 import type { Answer, Jobs } from "./process-main.ts"
 
 const ENTRY = new URL(`process-main${extname(import.meta.filename)}`, import.meta.url)
 
-/** For all sinks together. A sink uses one at a time, so that a slow template does not hold up the others. */
+/** For all templates together. Each uses one at a time, so that a slow one does not hold up the others. */
 const MAX_PROCESSES = 4
 const IDLE_MS = 60_000
 
 const turns = Semaphore.makeUnsafe(MAX_PROCESSES)
 const idle: Array<TemplateProcess> = []
-let templates = 0
+let keepers = 0
+
+/** The process ended or did not start, for a reason other than a limit. */
+export class ProcessFailed extends Data.TaggedError("ProcessFailed")<{ readonly reason: string }> {}
 
 /** A process that runs templates. A thread would not do: it shares our memory, and can abort us when it runs out. */
 class TemplateProcess {
@@ -25,7 +27,7 @@ class TemplateProcess {
     serialization: "advanced",
     stdio: ["ignore", "pipe", "ignore", "ipc"],
   })
-  #onAnswer: ((answer: Answer | Transient) => void) | null = null
+  #onAnswer: ((answer: Answer | ProcessFailed) => void) | null = null
   #timer: NodeJS.Timeout | undefined
 
   constructor() {
@@ -38,11 +40,11 @@ class TemplateProcess {
       const limit =
         exceeded === "time" || exceeded === "memory" ? exceeded : signal === "SIGABRT" ? "memory" : undefined
       if (limit === undefined) this.#fail(`it ended with ${signal ?? `the code ${code}`}`)
-      else this.#finish({ reason: EXCEEDS[limit], limit, isSpent: true })
+      else this.#finish({ reason: EXCEEDS[limit], limit, isSpent: true, cpuMs: BASE_CPU_MS })
     })
   }
 
-  ask(request: ReadonlyArray<unknown>, onAnswer: (answer: Answer | Transient) => void): void {
+  ask(request: ReadonlyArray<unknown>, onAnswer: (answer: Answer | ProcessFailed) => void): void {
     clearTimeout(this.#timer)
     this.#onAnswer = onAnswer
     this.#holdProgram("ref")
@@ -54,18 +56,18 @@ class TemplateProcess {
   }
 
   #fail(reason: string): void {
-    this.#finish(new Transient({ reason: `${NAME}: the process that runs templates failed: ${reason}` }))
+    this.#finish(new ProcessFailed({ reason: `the process that runs templates failed: ${reason}` }))
   }
 
-  #finish(answer: Answer | Transient): void {
+  #finish(answer: Answer | ProcessFailed): void {
     const onAnswer = this.#onAnswer
     this.#onAnswer = null
-    if (answer instanceof Transient || answer.isSpent) this.#end()
+    if (answer instanceof ProcessFailed || answer.isSpent) this.#end()
     else {
       this.#holdProgram("unref")
       idle.push(this)
-      // The last one stays while a template exists, so that a rare alert does not wait for a start.
-      const expire = () => (templates > 0 && idle.length === 1 ? this.#timer?.refresh() : this.#end())
+      // The last one may stay, so that a rare delivery does not wait for a start.
+      const expire = () => (keepers > 0 && idle.length === 1 ? this.#timer?.refresh() : this.#end())
       this.#timer = setTimeout(expire, IDLE_MS).unref()
     }
     onAnswer?.(answer)
@@ -79,10 +81,12 @@ class TemplateProcess {
 }
 
 /** An interrupted job runs to its end, which its limits bound, and keeps its turn until then. */
-const ask = (own: Semaphore.Semaphore, request: ReadonlyArray<unknown>): Effect.Effect<Answer, Transient> => {
-  const job = Effect.callback<Answer, Transient>((resume) => {
+const ask = (own: Semaphore.Semaphore, request: ReadonlyArray<unknown>): Effect.Effect<Answer, ProcessFailed> => {
+  const job = Effect.callback<Answer, ProcessFailed>((resume) => {
     const worker = idle.pop() ?? new TemplateProcess()
-    worker.ask(request, (answer) => resume(answer instanceof Transient ? Effect.fail(answer) : Effect.succeed(answer)))
+    worker.ask(request, (answer) =>
+      resume(answer instanceof ProcessFailed ? Effect.fail(answer) : Effect.succeed(answer)),
+    )
   })
   return Effect.acquireUseRelease(
     Effect.forkDetach(own.withPermit(turns.withPermit(Effect.uninterruptible(job))), { startImmediately: true }),
@@ -91,18 +95,29 @@ const ask = (own: Semaphore.Semaphore, request: ReadonlyArray<unknown>): Effect.
   )
 }
 
-/** Runs the jobs of one template. A job's result is its value, or why the template failed. */
-export const makeJobRunner = Effect.fnUntraced(function* (source: string) {
-  yield* Effect.acquireRelease(
-    Effect.sync(() => templates++),
-    () => Effect.sync(() => templates--),
-  )
-  const own = yield* Semaphore.make(1)
+/** Keeps one idle process until the scope closes. */
+export const keepProcess: Effect.Effect<void, never, Scope.Scope> = Effect.acquireRelease(
+  Effect.sync(() => void keepers++),
+  () => Effect.sync(() => keepers--),
+)
+
+interface Done<A> extends Pick<Answer, "cpuMs" | "isSpent"> {
+  /** The job's value, or why the template failed. */
+  readonly result: Result.Result<A, Failure>
+}
+
+/** Runs the jobs of one template. */
+export const makeJobRunner = (source: string) => {
+  const own = Semaphore.makeUnsafe(1)
   return <Job extends keyof Jobs>(
     job: Job,
     input: Parameters<Jobs[Job]>[1],
-  ): Effect.Effect<Result.Result<ReturnType<Jobs[Job]>, Failure>, Transient> =>
-    Effect.map(ask(own, [job, source, input]), (answer) =>
-      "reason" in answer ? Result.fail(answer) : Result.succeed(answer.value as ReturnType<Jobs[Job]>),
-    )
-})
+  ): Effect.Effect<Done<ReturnType<Jobs[Job]>>, ProcessFailed> =>
+    Effect.map(ask(own, [job, source, input]), (answer) => ({
+      result: "reason" in answer ? Result.fail(answer) : Result.succeed(answer.value as ReturnType<Jobs[Job]>),
+      cpuMs: answer.cpuMs,
+      isSpent: answer.isSpent,
+    }))
+}
+
+export type JobRunner = ReturnType<typeof makeJobRunner>

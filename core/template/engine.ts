@@ -1,10 +1,12 @@
 import { Environment } from "minijinja-js"
 import { numberOf, TESTS } from "./compare.ts"
 import { Exact, MAX_ROUNDED, Refusal } from "./exact.ts"
-import { EXCEEDS, type Limit, MAX_BODY_BYTES, MAX_STEPS, NAME } from "./limits.ts"
+import { EXCEEDS, type Limit, MAX_BODY_BYTES, MAX_STEPS } from "./limits.ts"
 import { escapeStandIns, NUMBER } from "./marks.ts"
 import { date, inOrder, NUMBER_FILTERS, operate, ordersAmounts, units } from "./number-filters.ts"
 import { TEXT_FILTERS } from "./text-filters.ts"
+
+const NAME = "template"
 
 const ROUNDED_PLACES = 18
 
@@ -76,10 +78,10 @@ const LIMITS: ReadonlyArray<readonly [RegExp, Limit]> = [
   [/^RuntimeError: unreachable/, "engine"],
 ]
 
-/** The first line of the engine's error, with `(in body_template:2)` rewritten as `line 2`. */
+/** The first line of the engine's error, with `(in template:2)` rewritten as `line 2`. */
 const refusalOf = (error: unknown, reason?: string): Refusal => {
   const text = String(error)
-  const line = / \(in body_template:(\d+)\)$/m.exec(text)
+  const line = / \(in template:(\d+)\)$/m.exec(text)
   const own = text.slice(0, line?.index).replace(/^Error: |\n[^]*/g, "")
   const limit = reason === undefined ? LIMITS.find(([pattern]) => pattern.test(own))?.[1] : undefined
   const message = reason ?? (limit === undefined ? own : EXCEEDS[limit])

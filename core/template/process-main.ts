@@ -1,14 +1,15 @@
 // The entry of the process that compiles and renders templates. It answers one job at a time.
 import { once } from "node:events"
 import { Worker } from "node:worker_threads"
-import { errorText } from "../../../core/base/error-text.ts"
-import { problemsOf, warningsOf } from "./check.ts"
+import { errorText } from "../base/error-text.ts"
+import { messageUseOf, problemsOf, sampleMatch, warningsOf } from "./check.ts"
 import { checkSyntax } from "./engine.ts"
 import { limitOf, Refusal } from "./exact.ts"
 import { allowanceFor, EXCEEDS, type Failure, MAX_BODY_BYTES } from "./limits.ts"
 import { makeLocator } from "./locate.ts"
 import { Renderer } from "./renderer.ts"
 import { rewrite } from "./rewrite.ts"
+import { renderSentence } from "./sentence.ts"
 
 /** The engine cannot be interrupted, so a thread names the exceeded limit and ends the whole process. */
 const WATCHDOG = `
@@ -50,24 +51,31 @@ const isCrash = (error: unknown): boolean =>
 
 let hasCrashed = false
 
-const render = (source: string, variables: string) => {
-  const { renderer, locator } = compiledOf(source)
+/** Adds the failed expression to the error of a rendering. */
+const located = <A>(source: string, variables: string, use: (template: ReturnType<typeof compile>) => A): A => {
+  const template = compiledOf(source)
   try {
-    return renderer.render(variables)
+    return use(template)
   } catch (error) {
     hasCrashed ||= isCrash(error)
-    throw hasCrashed || limitOf(error) !== undefined ? error : locator(error, variables)
+    throw hasCrashed || limitOf(error) !== undefined ? error : template.locator(error, variables)
   }
 }
 
+const render = (source: string, variables: string) =>
+  located(source, variables, ({ renderer }) => renderer.render(variables))
+
+const sentence = (source: string, variables: string) =>
+  located(source, variables, ({ renderer, rewritten }) => renderSentence(renderer.plain, rewritten, variables))
+
 const JOBS = {
-  check: (source: string, secretNames: ReadonlyArray<string>) => {
+  check: (source: string, secretNames: ReadonlyArray<string> | null) => {
     const { renderer, rewritten } = compiledOf(source)
-    return problemsOf(renderer.plain, rewritten, secretNames)
+    return { problems: problemsOf(renderer.plain, rewritten, secretNames), messageUse: messageUseOf(rewritten) }
   },
   trySamples: (source: string, secretNames: ReadonlyArray<string>) => {
     const secrets = Object.fromEntries(secretNames.map((name) => [name, "1"]))
-    const renderSample = (message: object) => render(source, JSON.stringify({ secrets, ...message }))
+    const renderSample = (variables: object) => render(source, JSON.stringify({ secrets, ...variables }))
     return warningsOf(source, compiledOf(source).rewritten, renderSample)
   },
   render: (source: string, variables: string) => {
@@ -75,6 +83,11 @@ const JOBS = {
     if (Buffer.byteLength(text) > MAX_BODY_BYTES) throw new Refusal(EXCEEDS.body, { limit: "body" })
     return text
   },
+  trySentence: (source: string) => {
+    const match = sampleMatch(source)
+    return sentence(source, JSON.stringify({ type: "match", ...match, matches: [match] }))
+  },
+  sentence,
 }
 
 export type Jobs = typeof JOBS
@@ -82,6 +95,8 @@ export type Jobs = typeof JOBS
 export type Answer = ({ readonly value: unknown } | Failure) & {
   /** Whether the process should get no more jobs. */
   readonly isSpent: boolean
+  /** The processor time of the job. */
+  readonly cpuMs: number
 }
 
 const watchdog = new Worker(WATCHDOG, { eval: true })
@@ -92,7 +107,7 @@ const cpuMsUsed = (): number => {
 }
 
 const answerTo = ([job, source, input]: readonly [keyof Jobs, string, never]): Answer => {
-  const allowed = allowanceFor(source.length + (input as string).length)
+  const allowed = allowanceFor(source.length + ((input as string | null)?.length ?? 0))
   const start = cpuMsUsed()
   watchdog.postMessage({ cpuMs: start + allowed.cpuMs, bytes: process.memoryUsage.rss() + allowed.bytes }, [])
   let result
@@ -104,7 +119,7 @@ const answerTo = ([job, source, input]: readonly [keyof Jobs, string, never]): A
   }
   watchdog.postMessage(null, [])
   const isSpent = hasCrashed || compiled.size > MAX_COMPILED || process.memoryUsage.rss() > MAX_IDLE_BYTES
-  return { ...result, isSpent }
+  return { ...result, isSpent, cpuMs: cpuMsUsed() - start }
 }
 
 // A signal to the whole process group starts the server's drain, which still renders.

@@ -1,6 +1,6 @@
 /**
  * Code points that Unicode assigns to no character. While a template renders, they stand in for the quotes, backslashes
- * and control characters of a message. That tells those apart from the template's own, through any macro or variable.
+ * and control characters of an event. That tells those apart from the template's own, through any macro or variable.
  */
 const FIRST_CONTROL = 0xfdd0
 const QUOTE = "\ufff0"
@@ -22,7 +22,7 @@ const STAND_IN = /[\ufdd0-\ufdef\ufff0\ufff1]/g
 // oxlint-disable-next-line no-control-regex
 const SPECIAL = /["\\\u0000-\u001f]/g
 
-/** Keeps a message from forging marks. */
+/** Keeps an event from forging marks. */
 export const withoutMarks = (text: string): string => text.replace(RESERVED, "\ufffd")
 
 export const hasStandIns = (text: string): boolean => text.search(STAND_IN) >= 0

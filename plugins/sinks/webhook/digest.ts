@@ -1,6 +1,6 @@
 import { Array, Clock, Effect } from "effect"
 import type { Match, Transient } from "../../../core/plugin/index.ts"
-import { digestBody, encodePayload, Permanent, TooLarge } from "../../../core/plugin/index.ts"
+import { Permanent, TooLarge } from "../../../core/plugin/index.ts"
 
 /** Matches that are tried together. Only those of a group that fails are tried alone. */
 const GROUP = 32
@@ -12,11 +12,11 @@ const GROUP = 32
 export const blameMatches = Effect.fnUntraced(function* (
   matches: ReadonlyArray<Match>,
   { reason }: Permanent,
-  render: (message: string) => Effect.Effect<string, Permanent | Transient>,
+  render: (members: ReadonlyArray<Match>) => Effect.Effect<string, Permanent | Transient>,
   deadline: number,
 ): Effect.fn.Return<never, Permanent | TooLarge | Transient> {
   const failureOf = (members: ReadonlyArray<Match>) =>
-    render(digestBody(members.map(encodePayload))).pipe(
+    render(members).pipe(
       Effect.as(null),
       Effect.catchTag("Permanent", (failure) => Effect.succeed(failure.reason)),
     )

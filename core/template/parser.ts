@@ -16,12 +16,14 @@ export interface Names {
   readonly uses: Array<Use>
   /** The lines with a `+` whose operands may be amounts or text. */
   readonly ambiguousLines: Set<number>
+  /** Where `message` is read: as the variable, or as an attribute of something that may be a match. */
+  readonly messageReads: Set<"variable" | "attribute">
 }
 
 const COMPARISONS = ["==", "!=", "<", "<=", ">", ">=", "in", "not"]
 /** MiniJinja's binary operators, loosest first. All associate to the left. */
 const LEVELS = [["or"], ["and"], COMPARISONS, ["+", "-"], ["~"], ["*", "/", "//", "%"], ["**"]]
-/** Variables of a message that are never amounts, although a network may be named `1`. */
+/** Variables of an event that are never amounts, although a network may be named `1`. */
 const TEXT_VARIABLES = new Set(["type", "id", "match_id", "monitor", "network"])
 const CLOSERS: Readonly<Record<string, string>> = { "(": ")", "[": "]", "{": "}" }
 /** Filters that take the name of a test, and its position. */
@@ -156,9 +158,13 @@ export class Parser {
     if (isString(token)) {
       const strings = [token]
       while (isString(this.peek())) strings.push(this.next())
+      // As in `map(attribute="message.text")` and `match["message"]`.
+      const isPath = /^[=[]$/.test(this.#tag.tokens[this.#at - 2] ?? "")
+      if (isPath && /^.message[.'"]/.test(token)) this.#names.messageReads.add("attribute")
       return { code: strings.join(" "), type: "sequence", own: strings.map((text) => text.slice(1, -1)).join("") }
     }
     if (this.peek() === "(") this.use("function", token)
+    if (token === "message") this.#names.messageReads.add("variable")
     const type = TEXT_VARIABLES.has(token) ? "sequence" : undefined
     return { own: "", type, ...this.#names.variables.get(token), code: token }
   }
@@ -170,6 +176,9 @@ export class Parser {
       if (code === "secrets") this.use("secret", name)
       if (this.peek() === "(") this.use("method", name)
       const path = `${code}.${name}`
+      if (name === "message" && !/\b(?:event|args)\b/.test(code) && !this.#names.variables.has(path)) {
+        this.#names.messageReads.add("attribute")
+      }
       return this.#postfix({ code: path, type: this.#names.variables.get(path)?.type, own })
     }
     if (this.accept("[")) {

@@ -1,5 +1,3 @@
-export const NAME = "body_template"
-
 const MIB = 1024 * 1024
 
 export const MAX_SOURCE_BYTES = 64 * 1024
@@ -10,7 +8,7 @@ export const MAX_STEPS = 5_000_000
 
 export const BASE_CPU_MS = 2_000
 
-/** What one rendering may take. It grows with the length of the template and its message. */
+/** What one rendering may take. It grows with the length of the template and its variables. */
 export const allowanceFor = (length: number) => {
   const mib = Math.min(length / MIB, 12)
   return { cpuMs: BASE_CPU_MS + 500 * mib, bytes: (128 + 32 * mib) * MIB }
@@ -34,3 +32,10 @@ export interface Failure {
   readonly reason: string
   readonly limit?: Limit | undefined
 }
+
+export const withAdvice = ({ reason, limit }: Failure): string =>
+  limit === undefined ? reason : `${reason}; docs/reference/templates.md lists the limits`
+
+/** Whether the engine stops at this limit at once, so that exceeding it costs little. */
+export const isCheap = (limit: Limit | undefined): boolean =>
+  limit === "depth" || limit === "range" || limit === "engine"

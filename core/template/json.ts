@@ -1,7 +1,8 @@
 import { END, escapeAll, escapeStandIns, FRAGMENT, QUOTING, VALUE } from "./marks.ts"
 
-const TAG = new RegExp(`([${VALUE}${FRAGMENT}${QUOTING}][^${END}]*)${END}`)
-const MARKS = new RegExp(`[${VALUE}${FRAGMENT}${QUOTING}${END}]`, "g")
+/** Splits marked output into the template's own text and, at odd indices, the output of a tag after its mark. */
+export const TAG = new RegExp(`([${VALUE}${FRAGMENT}${QUOTING}][^${END}]*)${END}`)
+export const MARKS = new RegExp(`[${VALUE}${FRAGMENT}${QUOTING}${END}]`, "g")
 
 export const isValidJson = (text: string): boolean => {
   try {

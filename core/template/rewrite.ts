@@ -110,6 +110,8 @@ export interface Rewritten extends Names {
   readonly code: string
   readonly tags: ReadonlyArray<Tag | string>
   readonly parts: ReadonlyArray<string>
+  /** Whether all that it prints outside marks is its own text. */
+  readonly marksAllValues: boolean
 }
 
 /**
@@ -117,7 +119,7 @@ export interface Rewritten extends Names {
  * cannot override operators. Output tags get the marks that `assemble` reads.
  */
 export const rewrite = (source: string): Rewritten => {
-  const names: Names = { variables: new Map(), uses: [], ambiguousLines: new Set() }
+  const names: Names = { variables: new Map(), uses: [], ambiguousLines: new Set(), messageReads: new Set() }
   let openCaptures = 0
   const tags = tokenize(source)
   // These can turn any output into a value, which must not contain marks. Stand-ins still protect their strings.
@@ -134,5 +136,6 @@ export const rewrite = (source: string): Rewritten => {
     const value = new Parser(part, names).expression()
     return openCaptures > 0 || reusesOutput ? withCode(part, value.code) : marked(part, value)
   })
-  return { ...names, code: parts.join(""), tags, parts }
+  const printsBlocks = tags.some((tag) => typeof tag !== "string" && /^end(?:call|filter)$/.test(tag.tokens.join(" ")))
+  return { ...names, code: parts.join(""), tags, parts, marksAllValues: !reusesOutput && !printsBlocks }
 }

@@ -1,0 +1,46 @@
+import { Effect, Option, Schema } from "effect"
+import { shortened } from "../base/text.ts"
+import { sentenceProblems } from "../message/sentence.ts"
+import type { Problem } from "../model/problem.ts"
+import { MonitorDefinition, type NetworkDefinition } from "../model/resource.ts"
+import type { SourcePlugin } from "../plugin/source.ts"
+import type { Catalog } from "./catalog.ts"
+
+/** Checks the addresses in a network's `names`. */
+export const nameProblems = (plugin: SourcePlugin, names: NetworkDefinition["names"] = {}): ReadonlyArray<Problem> => {
+  const known = new Map<string, string>()
+  return Object.entries(names).flatMap(([written, name]) => {
+    const path = `names.${shortened(written, 100)}`
+    const address = plugin.address.parse(written)
+    if (address === null) {
+      const message =
+        plugin.address.parse(written.toLowerCase()) === null
+          ? `is not an address of ${plugin.name}; write the address as the key, and its name as the value`
+          : "has a wrong checksum; look for a typing error, or write it in lower case"
+      return [{ path, message }]
+    }
+    const first = known.get(address) ?? name
+    known.set(address, first)
+    return first === name ? [] : [{ path, message: `is already named ${JSON.stringify(first)}; keep one of the names` }]
+  })
+}
+
+const decodeMessage = Schema.decodeUnknownOption(Schema.Struct({ message: MonitorDefinition.fields.message }))
+
+/**
+ * The problems of the monitors' templates, by template. One that is stored already passes, because an embedding program
+ * saves its monitors again at every start.
+ */
+export const checkMessages = Effect.fnUntraced(function* (catalog: Catalog, monitors: ReadonlyArray<unknown>) {
+  const sources = new Set(monitors.flatMap((input) => Option.getOrUndefined(decodeMessage(input))?.message ?? []))
+  if (sources.size > 0)
+    for (const { stored } of catalog.monitors.values()) sources.delete(stored.definition.message ?? "")
+  const problems = new Map<unknown, ReadonlyArray<Problem>>()
+  for (const source of sources) {
+    problems.set(
+      source,
+      (yield* sentenceProblems(source)).map((message) => ({ path: "message", message })),
+    )
+  }
+  return problems
+})

@@ -1,0 +1,64 @@
+import type { Effect } from "effect"
+import { type GraphQLResolveInfo, OperationTypeNode } from "graphql"
+import type { Message, MessageField, MessageLink } from "../../../core/model/message.ts"
+import { builder, type GraphqlContext } from "../builder.ts"
+import type { EngineError } from "../errors.ts"
+import { readPage, run } from "../run.ts"
+import type { Services } from "../services.ts"
+import { SeverityType } from "./severity.ts"
+
+const MessageStatusType = builder.enumType("MessageStatus", {
+  description: "What a message reports.",
+  values: {
+    MATCH: { value: "match", description: "A match that is not part of an alert." },
+    FIRING: { value: "firing", description: "An alert begins." },
+    RESOLVED: { value: "resolved", description: "An alert ends." },
+  } as const,
+})
+
+const MessageFieldType = builder.objectRef<MessageField>("MessageField").implement({
+  description: "One detail of a message.",
+  fields: (t) => ({
+    name: t.exposeString("name", { description: "What it is." }),
+    value: t.exposeString("value", { description: "Its value as text." }),
+    url: t.exposeString("url", { nullable: true, description: "The value's page in the network's explorer." }),
+  }),
+})
+
+const MessageLinkType = builder.objectRef<MessageLink>("MessageLink").implement({
+  description: "A page that shows more about a match.",
+  fields: (t) => ({
+    name: t.exposeString("name", { description: "What it shows." }),
+    url: t.exposeString("url", { description: "Its http or https address." }),
+  }),
+})
+
+export const MessageType = builder.objectRef<Message>("Message").implement({
+  description:
+    "A match as people read it. Each text is one line of plain text: escape it before you show it as markup.",
+  fields: (t) => ({
+    title: t.exposeString("title", { description: "The monitor's title." }),
+    severity: t.expose("severity", { type: SeverityType, description: "The monitor's severity." }),
+    text: t.exposeString("text", {
+      description: "One sentence. It says if the alert is resolved or the match retracted.",
+    }),
+    fields: t.field({
+      type: [MessageFieldType],
+      description: "The most important first.",
+      resolve: (one) => one.fields,
+    }),
+    links: t.field({ type: [MessageLinkType], description: "The most important first.", resolve: (one) => one.links }),
+    url: t.string({ nullable: true, description: "That of the first link.", resolve: ({ links }) => links[0]?.url }),
+    time: t.expose("time", { type: "DateTime", nullable: true, description: "When it happened, if the event says." }),
+    status: t.expose("status", { type: MessageStatusType, description: "Whether it begins or ends an alert." }),
+    retracted: t.exposeBoolean("retracted", { description: "Whether it says that the match is retracted." }),
+    labels: t.expose("labels", { type: "JSON", description: "The monitor's labels." }),
+  }),
+})
+
+/** Renders a message. Those of a query count towards the size of its result; a subscription has no total. */
+export const readMessage = <A>(
+  context: GraphqlContext,
+  { operation }: GraphQLResolveInfo,
+  message: Effect.Effect<A, EngineError, Services>,
+): Promise<A> => (operation.operation === OperationTypeNode.SUBSCRIPTION ? run : readPage)(context, message)
