@@ -59,6 +59,12 @@ export const outcomeOfStatus = (status: number, reason: string, wait: number | n
   return status === 413 ? new TooLarge({ reason }) : new Permanent({ reason })
 }
 
+const TEAMS_STATUS =
+  /^(?:Webhook message delivery failed with error: )?Microsoft Teams endpoint returned HTTP error ([45]\d\d)/
+
+/** Teams connectors answer 200 and put the real status in the body. */
+export const statusInTeamsBody = (text: string): number | null => Number(TEAMS_STATUS.exec(text)?.[1]) || null
+
 /** Classifies a request without a complete response. Only a denial by the egress policy is permanent. */
 export const outcomeOfFailure = ({ kind, reason }: HttpFailure): DeliveryError =>
   kind === "denied" ? new Permanent({ reason }) : new Transient({ reason })

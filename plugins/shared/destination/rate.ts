@@ -21,7 +21,7 @@ export interface Rate {
 }
 
 /** The longest that `spend` waits. A sink's `timeoutMs` must allow for it. */
-export const MAX_WAIT_MS = 20_000
+export const MAX_WAIT_MS = 8_000
 
 /** A service that asks for a longer pause is asked again after this time. */
 const MAX_PAUSE_MS = 5 * 60_000

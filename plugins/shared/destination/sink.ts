@@ -5,6 +5,7 @@ import { Permanent } from "../../../core/plugin/index.ts"
 import { type Card, cardOf } from "./card.ts"
 import { cardOfStory, combined, corrected, isCorrection, storiesOf, type Story } from "./combine.ts"
 import { MAX_WAIT_MS, type Rate } from "./rate.ts"
+import { type Kind, shareOf } from "./share.ts"
 import { type Original, receiptsOf } from "./receipt.ts"
 
 export interface Post<Id> {
@@ -28,13 +29,16 @@ export interface Channel<Id extends Json> {
   readonly check: Effect.Effect<SinkCheck>
 }
 
-/** A backlog goes out one by one if the rate allows that within this time. */
-const SOON_MS = 5_000
-/** How long corrections may take for their edits and separate replies. */
-const CORRECTING_MS = MAX_WAIT_MS
 /** Lets the rest of a block join the next message. */
 const AFTER_COMBINED_MS = 1_000
-const TIMEOUT_MS = CORRECTING_MS + 25_000
+
+/** A network's lease, and so its take-over, lasts twice as long as the longest attempt. */
+const TIMEOUT_MS = 15_000
+
+interface Told<Id> {
+  readonly story: Story
+  readonly original: Original<Id> | null
+}
 
 /** The items of a delivery. Only a caller other than the runtime can leave them out. */
 export const itemsOf = ({ items }: Delivery): Effect.Effect<ReadonlyArray<DeliveryItem>, DeliveryError> =>
@@ -50,6 +54,10 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
   const isEditable = (original: Original<Id> | null) => original?.card !== undefined && channel.edit !== undefined
   /** The notes of the edits since the last post, by message. A retry goes on where the failed attempt stopped. */
   const edited = new Map<string, string | null>()
+  /** The card whose formatting was refused last. Its retry must not spend the rate on that again. */
+  let refused: string | null = null
+  /** Since when each network has been working off its backlog in parts. */
+  const behindSince = new Map<string, number>()
 
   /** Returns false if the service refuses, as for a message that is deleted or too old. */
   const edit = (id: Id, card: Card) =>
@@ -65,38 +73,38 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
       ),
     )
 
-  /** Edits as many originals as leave time for a post, the critical ones first. Returns those that are up to date. */
-  const editAll = Effect.fnUntraced(function* (told: ReadonlyArray<Told<Id>>, withinMs: number) {
-    const deadline = (yield* Clock.currentTimeMillis) + withinMs
+  /** Edits one original, and as many more as leave time for a post, the critical ones first. Returns those that are up to date. */
+  const editAll = Effect.fnUntraced(function* (told: ReadonlyArray<Told<Id>>) {
+    const deadline = (yield* Clock.currentTimeMillis) + MAX_WAIT_MS
     const done = new Set<Id>()
+    let tried = 0
     const isCritical = ({ original }: Told<Id>) => Number(original?.card?.severity === "critical")
     for (const { story, original } of told.toSorted((a, b) => isCritical(b) - isCritical(a))) {
       if (original === null || !isEditable(original)) continue
       const card = corrected(original.card!, story)
       if (card === null || edited.get(JSON.stringify(original.id)) === card.note) done.add(original.id)
-      else if ((yield* Clock.currentTimeMillis) + rate.waitFor(2) > deadline) break
+      else if (tried++ > 0 && (yield* Clock.currentTimeMillis) + rate.waitFor(2) > deadline) break
       else if (yield* edit(original.id, card)) done.add(original.id)
     }
     return done
   })
 
-  const post = (card: Card, parent: Id | null) =>
-    channel.post({ card, plain: false, parent }).pipe(
-      Effect.catchIf(isRefusal, ({ reason }) =>
-        Effect.andThen(
-          Effect.logWarning(`a message is sent as plain text: ${reason}`),
-          channel.post({ card, plain: true, parent: null }),
-        ),
-      ),
-      Effect.tap(() => Effect.sync(() => edited.clear())),
-    )
+  const post = (card: Card, parent: Id | null) => {
+    const text = JSON.stringify(card)
+    const plain = Effect.suspend(() => channel.post({ card, plain: true, parent: null }))
+    if (text === refused) return plain
+    return Effect.catchIf(channel.post({ card, plain: false, parent }), isRefusal, ({ reason }) => {
+      refused = text
+      return Effect.andThen(Effect.logWarning(`a message is sent as plain text: ${reason}`), plain)
+    })
+  }
 
   /** Posts exactly one message, and does so last. Edits can be repeated, so a failure leaves nothing half done. */
-  const send = Effect.fnUntraced(function* (items: ReadonlyArray<DeliveryItem>, editingMs: number) {
+  const send = Effect.fnUntraced(function* (items: ReadonlyArray<DeliveryItem>) {
     const stories = storiesOf(items)
     if (stories.length === 0) return
     const told = stories.map((story): Told<Id> => ({ story, original: originalOf(story[0]) }))
-    const upToDate = yield* editAll(told, editingMs)
+    const upToDate = yield* editAll(told)
     // An original that could not be edited may be gone.
     const parents = told.map(({ original }) =>
       original !== null && (!isEditable(original) || upToDate.has(original.id)) ? original.id : null,
@@ -106,6 +114,9 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
     const card = isSingle ? cardOfStory(stories[0]!) : combined(stories)
     const isShort = isSingle && parent !== null && upToDate.has(parent)
     const id = yield* post(isShort ? { ...card, fields: [] } : card, parent)
+    edited.clear()
+    refused = null
+    behindSince.delete(items[0]!.message.network)
     if (!isSingle) rate.pause(AFTER_COMBINED_MS)
     if (id === null) return
     for (const [i, story] of stories.entries()) {
@@ -118,9 +129,10 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
     }
   })
 
-  /** Deliveries of one kind can share a message without losing their place in a thread. */
-  const kindOf = (original: Original<Id> | null): string =>
-    original === null ? "new" : isEditable(original) ? "edit" : JSON.stringify(original.id)
+  const kindOf = ([item]: ReadonlyArray<DeliveryItem>): Kind => {
+    const original = item === undefined ? null : originalOf(item)
+    return original === null ? "new" : isEditable(original) ? "edit" : `reply to ${JSON.stringify(original.id)}`
+  }
 
   const deliverMany: Sink["deliverMany"] = Effect.fnUntraced(function* (backlog) {
     const deliveries: Array<ReadonlyArray<DeliveryItem>> = []
@@ -131,11 +143,14 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
       if (items === null) break
       deliveries.push(items)
     }
-    const kinds = deliveries.map(([item]) => kindOf(item === undefined ? null : originalOf(item)))
-    const isUrgent = deliveries.flat().some((item) => !isCorrection(item) && item.message.severity === "critical")
-    const withinMs = isUrgent && kinds.length > 1 ? SOON_MS : CORRECTING_MS
-    const count = shareOf(kinds, rate, withinMs)
-    yield* send(deliveries.slice(0, count).flat(), count === 1 ? CORRECTING_MS : withinMs)
+    const items = deliveries.flat()
+    const network = items[0]?.message.network ?? ""
+    const now = yield* Clock.currentTimeMillis
+    const since = behindSince.get(network) ?? now
+    const isUrgent = items.some((item) => !isCorrection(item) && item.message.severity === "critical")
+    const count = shareOf({ kinds: deliveries.map(kindOf), isUrgent, behindMs: now - since }, rate)
+    yield* send(deliveries.slice(0, count).flat())
+    if (count < deliveries.length) behindSince.set(network, since)
     return count
   })
 
@@ -143,27 +158,7 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
     timeoutMs: TIMEOUT_MS,
     ready: rate.ready,
     check: channel.check,
-    deliver: (_, delivery) => Effect.flatMap(itemsOf(delivery), (items) => send(items, CORRECTING_MS)),
+    deliver: (_, delivery) => Effect.flatMap(itemsOf(delivery), send),
     deliverMany,
   }
-}
-
-interface Told<Id> {
-  readonly story: Story
-  readonly original: Original<Id> | null
-}
-
-const isReply = (kind: string) => kind !== "new" && kind !== "edit"
-
-/** How many deliveries the next message takes: one, the first run of a kind, or all, as the rate allows. */
-const shareOf = (kinds: ReadonlyArray<string>, rate: Rate, withinMs: number): number => {
-  const edits = kinds.filter((kind) => kind === "edit").length
-  const runs = kinds.filter((kind, i) => kind !== kinds[i - 1])
-  const replies = runs.filter(isReply)
-  // Separate runs would give a combined message several replies.
-  if (new Set(replies).size < replies.length) return kinds.length
-  const posts = replies.length + kinds.filter((kind) => !isReply(kind)).length
-  if (!isReply(kinds[0]!) && rate.waitFor(posts + edits) <= SOON_MS) return 1
-  const next = kinds.findIndex((kind) => kind !== kinds[0])
-  return next !== -1 && rate.waitFor(runs.length + edits) <= withinMs ? next : kinds.length
 }

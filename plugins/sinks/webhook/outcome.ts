@@ -1,13 +1,9 @@
 import { type DeliveryError, type HttpResponse, retryAfterMs, TooLarge } from "../../../core/plugin/index.ts"
-import { outcomeOfStatus } from "../../shared/http.ts"
+import { outcomeOfStatus, statusInTeamsBody } from "../../shared/http.ts"
 
 /** How receivers say in a 400 or 422 that a message is too long. Slack says only `invalid_blocks`. */
 const TOO_LONG =
   /too[ _-]?(?:long|large|big)|or fewer in length|max(?:imum)?[ _-]?(?:length|size)|exceed.{0,40}(?:length|size|characters|bytes)|(?:length|size).{0,40}exceed|too_many_attachments|invalid_blocks/i
-
-/** Teams connectors answer 200 and put the real status in the body. */
-const TEAMS_STATUS =
-  /^(?:Webhook message delivery failed with error: )?Microsoft Teams endpoint returned HTTP error ([45]\d\d)/
 
 /** Discord and Telegram give the wait in the body, in seconds. */
 const waitInBody = (text: string): number | null => {
@@ -23,7 +19,7 @@ export const outcomeOf = (
   isDigest: boolean,
 ): DeliveryError | null => {
   const text = Buffer.from(response.body).toString()
-  const status = response.status === 200 ? Number(TEAMS_STATUS.exec(text)?.[1] ?? 200) : response.status
+  const status = response.status === 200 ? (statusInTeamsBody(text) ?? 200) : response.status
   if (status >= 200 && status < 300) return null
   const reason = explain(text)
   if (isDigest && (status === 400 || status === 422) && TOO_LONG.test(text)) return new TooLarge({ reason })

@@ -1,0 +1,78 @@
+import { Array } from "effect"
+import {
+  type Card,
+  defanged,
+  fitted,
+  footerOf,
+  headingOf,
+  isStruck,
+  plainLines,
+  VIEW,
+} from "../../shared/destination/card.ts"
+
+interface Text {
+  readonly type: "plain_text" | "mrkdwn"
+  readonly text: string
+}
+
+const escape = (text: string): string => text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;")
+
+/** mrkdwn cannot escape its signs of style and emoji, so a text with one goes as `plain_text`. */
+const hasSigns = (text: string): boolean => /[*~`]|(?<![a-z\d])_|_(?![a-z\d])|:[\w+'-]+:/i.test(text)
+
+const plain = (text: string) => ({ type: "plain_text", text: escape(text) || " ", emoji: false }) as const
+const mrkdwn = (text: string) => ({ type: "mrkdwn", text, verbatim: true }) as const
+
+const styled = (sign: "*" | "~", text: string): Text =>
+  hasSigns(text) || text.trim() === "" ? plain(text) : mrkdwn(`${sign}${escape(text.trim())}${sign}`)
+
+const link = (url: string, label: string): string => `<${escape(url)}|${escape(label.replace(/[*_~`|:]/g, " "))}>`
+
+const fieldOf = ({ name, value, url }: Card["fields"][number]): ReadonlyArray<Text> => {
+  const view = url === null ? [] : [link(url, VIEW)]
+  const label = styled("*", name)
+  return label.type === "mrkdwn" && !hasSigns(value)
+    ? [mrkdwn([`${label.text}\n${escape(value)}`, ...view].join(" "))]
+    : [plain(`${name}\n${value}`), ...view.map(mrkdwn)]
+}
+
+const section = (text: Text) => ({ type: "section", text })
+
+const blocksOf = (card: Card) => [
+  section(styled("*", headingOf(card))),
+  section(isStruck(card) ? styled("~", card.text) : plain(card.text)),
+  ...(card.note === null ? [] : [section(styled("*", card.note))]),
+  ...Array.chunksOf(card.fields.flatMap(fieldOf), 10).map((fields) => ({ type: "section", fields })),
+  { type: "context", elements: [...card.links.map(({ name, url }) => mrkdwn(link(url, name))), plain(footerOf(card))] },
+]
+
+type Blocks = ReturnType<typeof blocksOf>
+
+const fits = ({ text, blocks }: { readonly text: string; readonly blocks: Blocks }): boolean =>
+  text.length <= 4_000 &&
+  JSON.stringify(blocks).length <= 12_000 &&
+  blocks.every((block) =>
+    "text" in block
+      ? block.text.text.length <= 3_000
+      : ("fields" in block ? block.fields : block.elements).every(({ text }) => text.length <= 2_000),
+  )
+
+/** With blocks, `text` shows only in notifications. */
+const formatted = (card: Card) => ({
+  text: escape(defanged(`${headingOf(card)}: ${card.note === null ? "" : `${card.note}: `}${card.text}`)),
+  blocks: blocksOf(card),
+})
+
+/** An edit keeps the old blocks unless it has an empty list. */
+const unformatted = (card: Card) => ({
+  text: escape([defanged(headingOf(card)), ...plainLines(card)].join("\n")),
+  blocks: [],
+})
+
+export const bodyOf = (card: Card, isPlain: boolean) => ({
+  ...fitted(card, isPlain ? unformatted : formatted, fits),
+  mrkdwn: false,
+  parse: "none",
+  unfurl_links: false,
+  unfurl_media: false,
+})

@@ -1,0 +1,129 @@
+import { Effect, Schema } from "effect"
+import { Permanent, secretsOf } from "../../../core/plugin/index.ts"
+import { type Answer, blocked, checkBy, makeClient } from "../../shared/destination/client.ts"
+import { makeRate, type Rate } from "../../shared/destination/rate.ts"
+import { below, httpUrl, resolveSettings, token } from "../../shared/destination/settings.ts"
+import { channelSink } from "../../shared/destination/sink.ts"
+import { bodyOf } from "./format.ts"
+
+/** One message a second in a channel, and 50 edits a minute. */
+const LIMITS = [
+  { requests: 1, windowMs: 1_000, burst: 1 },
+  { requests: 50, windowMs: 60_000, burst: 5 },
+]
+
+const NEW_TOKEN = "set token to the Bot User OAuth Token of an installed app"
+const NEW_URL = "create a new incoming webhook, and set url to it"
+const ADD_SCOPE = "give the app the scope chat:write, and install it again"
+const ASK_ADMIN = "ask an admin of the workspace to let the app post in the channel"
+const UNARCHIVE = "unarchive the channel, or choose another"
+
+const ADVICE = new Map([
+  ["channel_not_found", "check that the channel exists, and invite the app to it with /invite"],
+  ["not_in_channel", "invite the app to the channel with /invite"],
+  ["is_archived", UNARCHIVE],
+  ["channel_is_archived", UNARCHIVE],
+  ["missing_scope", ADD_SCOPE],
+  ["action_prohibited", ASK_ADMIN],
+  ["restricted_action", ASK_ADMIN],
+  ["restricted_action_read_only_channel", ASK_ADMIN],
+  ["restricted_action_thread_only_channel", ASK_ADMIN],
+  ["posting_to_general_channel_denied", ASK_ADMIN],
+  ["ekm_access_denied", ASK_ADMIN],
+  ["no_permission", ASK_ADMIN],
+  ["access_denied", ASK_ADMIN],
+  ["accesslimited", "ask an admin of the workspace to allow this server's address"],
+])
+
+/** The status that an error with status 200 stands for. */
+const statusOf = (error: string): number => {
+  if (/too_long|too_many|too_large/.test(error)) return 413
+  if (/^(?:rate_?limited|message_limit_exceeded)$/.test(error)) return 429
+  if (/^(?:fatal_error|internal_error|service_unavailable|request_timeout|team_added_to_org)$/.test(error)) return 503
+  return /auth|token|account_inactive|^team_|^org_|^enterprise_/.test(error) ? 401 : 400
+}
+
+const Outcome = Schema.Struct({ ok: Schema.Boolean, error: Schema.optionalKey(Schema.String) })
+const Posted = Schema.Struct({ channel: Schema.String, ts: Schema.String })
+
+const webhookSink = Effect.fnUntraced(function* (written: string, rate: Rate) {
+  const url = new URL((yield* resolveSettings({ url: [written, httpUrl] })).url)
+  const client = yield* makeClient({ service: "Slack", advice: NEW_URL, secrets: secretsOf({ url }), rate })
+  const send = (json: object) => client.send({ method: "POST", url: below(url, ""), json })
+  const fail = (answer: Answer) => client.fail(answer, { advice: ADVICE.get(answer.text.trim()) })
+  return channelSink({
+    rate,
+    address: url.href,
+    id: Schema.Never,
+    post: ({ card, plain }) =>
+      Effect.flatMap(send(bodyOf(card, plain)), (answer) => (answer.ok ? Effect.succeed(null) : fail(answer))),
+    // Only a webhook that works gets as far as refusing an empty message.
+    check: checkBy(
+      Effect.flatMap(send({ text: "" }), (answer) =>
+        answer.status === 400 && /no_text|missing_text/.test(answer.text) ? Effect.void : fail(answer),
+      ),
+    ),
+  })
+})
+
+interface Config {
+  readonly url?: string
+  readonly token?: string
+  readonly channel?: string
+  readonly api_url?: string
+}
+
+const appSink = Effect.fnUntraced(function* (config: Config, rate: Rate) {
+  const settings = yield* resolveSettings({
+    token: [config.token!, (value) => (httpUrl(value) === null ? "it is a URL; set a webhook as url" : token(value))],
+    channel: [config.channel!, (value) => (/^#?[^\s#]+$/.test(value) ? null : "write a channel's id or #name")],
+    api_url: [config.api_url ?? "https://slack.com/api", httpUrl],
+  })
+  const channel = settings.channel.replace(/^#/, "")
+  const secrets = secretsOf({ url: new URL(settings.api_url), secrets: [settings.token] })
+  const client = yield* makeClient({ service: "Slack", advice: "check api_url and token", secrets, rate })
+  const headers = { authorization: `Bearer ${settings.token}` }
+
+  const call = Effect.fnUntraced(function* (method: string, json: object) {
+    const answer = yield* client.send({ method: "POST", url: below(settings.api_url, `/${method}`), headers, json })
+    const outcome = answer.json(Outcome)
+    if (answer.ok && outcome?.ok === true) return answer
+    const said = outcome?.error
+    if (said === undefined) return yield* client.fail(answer)
+    // The app may now be in another workspace. If the channel is really gone, the post that follows says so.
+    if (method === "chat.update" && said === "channel_not_found")
+      return yield* new Permanent({ reason: answer.reason(said) })
+    const status = answer.ok ? statusOf(said) : answer.status
+    return yield* client.fail(answer, {
+      said,
+      status,
+      advice: ADVICE.get(said) ?? (status === 401 ? NEW_TOKEN : undefined),
+    })
+  })
+
+  return channelSink({
+    rate,
+    address: `${below(settings.api_url, "/").href} ${channel}`,
+    id: Posted,
+    post: ({ card, plain, parent }) => {
+      // A reply that stays in its thread would notify nobody.
+      const thread = parent === null ? {} : { thread_ts: parent.ts, reply_broadcast: true }
+      return Effect.map(call("chat.postMessage", { channel, ...thread, ...bodyOf(card, plain) }), ({ json }) =>
+        json(Posted),
+      )
+    },
+    edit: (id, card, plain) => Effect.asVoid(call("chat.update", { ...id, ...bodyOf(card, plain) })),
+    check: checkBy(
+      Effect.flatMap(call("auth.test", {}), (answer) =>
+        answer.headers["x-oauth-scopes"]?.includes("chat:write") === false
+          ? blocked("the token may not post", ADD_SCOPE)
+          : Effect.succeed("the token is good; only a test message shows whether the app is in the channel"),
+      ),
+    ),
+  })
+})
+
+export const make = (config: Config) =>
+  Effect.flatMap(makeRate(LIMITS), (rate) =>
+    config.url === undefined ? appSink(config, rate) : webhookSink(config.url, rate),
+  )

@@ -1,0 +1,62 @@
+import { type Card, defanged, fitted, footerOf, headingOf, plainLines, VIEW } from "../../shared/destination/card.ts"
+
+const COLOURS = { info: "Accent", warning: "Warning", critical: "Attention", resolved: "Good", retracted: "Default" }
+
+/** Unlike a `TextBlock`, a `TextRun` has no Markdown. It does expand `{{DATE(…)}}` and `{{TIME(…)}}`. */
+const run = (text: string, style: object = {}) => ({
+  type: "TextRun",
+  text: text.replace(/\{\{(?=DATE|TIME)/g, "{ {") || " ",
+  ...style,
+})
+
+const line = (inlines: ReadonlyArray<object>, spacing = "Small") => ({ type: "RichTextBlock", spacing, inlines })
+
+const open = (title: string, url: string) => ({ type: "Action.OpenUrl", title, url })
+
+const formatted = (card: Card) => {
+  const color = COLOURS[card.state === "active" ? card.severity : card.state]
+  return {
+    body: [
+      line([run(headingOf(card), { weight: "Bolder", size: "Medium", color })]),
+      line([run(card.text)]),
+      ...card.fields.map(({ name, value, url }, i) =>
+        line(
+          [
+            run(`${name}: `, { weight: "Bolder" }),
+            run(value),
+            ...(url === null ? [] : [run(` ${VIEW}`, { color: "Accent", selectAction: open(VIEW, url) })]),
+          ],
+          i === 0 ? "Medium" : "None",
+        ),
+      ),
+      line([run(footerOf(card), { size: "Small", isSubtle: true })], "Medium"),
+    ],
+    actions: card.links.map(({ name, url }) => open(name, url)),
+    msteams: { width: "Full" },
+  }
+}
+
+/** A workflow accepts nothing but a card. */
+const unformatted = (card: Card) => ({
+  body: [defanged(headingOf(card)), ...plainLines(card)].map((text) => line([run(text)])),
+})
+
+/** Teams allows about 28 KB, counted in UTF-16, and reports an excess only in the flow's history. */
+const fits = (content: object): boolean => {
+  const json = JSON.stringify(content)
+  return Math.max(2 * json.length, Buffer.byteLength(json)) <= 24_000
+}
+
+export const bodyOf = (card: Card, isPlain: boolean) => ({
+  type: "message",
+  attachments: [
+    {
+      contentType: "application/vnd.microsoft.card.adaptive",
+      content: {
+        type: "AdaptiveCard",
+        version: "1.2",
+        ...fitted<object>(card, isPlain ? unformatted : formatted, fits),
+      },
+    },
+  ],
+})

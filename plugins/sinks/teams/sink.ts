@@ -1,0 +1,40 @@
+import { Effect, Schema } from "effect"
+import { secretsOf } from "../../../core/plugin/index.ts"
+import { makeClient } from "../../shared/destination/client.ts"
+import { makeRate } from "../../shared/destination/rate.ts"
+import { httpUrl, resolveSettings } from "../../shared/destination/settings.ts"
+import { channelSink } from "../../shared/destination/sink.ts"
+import { statusInTeamsBody } from "../../shared/http.ts"
+import { bodyOf } from "./format.ts"
+
+/** The Flow bot's limit. What exceeds it is accepted, and then lost. */
+const LIMITS = [{ requests: 25, windowMs: 300_000, burst: 3 }]
+
+const ADVICE = "turn the workflow on, let anyone trigger it, and set url to its whole current URL"
+
+/** A workflow answers 400 if it is turned off, or if the URL's query is cut short. */
+const ABOUT_WORKFLOW = /"code"\s*:\s*"\w*(?:Workflow|ApiVersion|Authoriz)/
+
+export const make = Effect.fnUntraced(function* (config: { readonly url: string }) {
+  const url = new URL((yield* resolveSettings({ url: [config.url, httpUrl] })).url)
+  const rate = yield* makeRate(LIMITS)
+  const client = yield* makeClient({ service: "Teams", advice: ADVICE, secrets: secretsOf({ url }), rate })
+  return channelSink({
+    rate,
+    address: url.href,
+    id: Schema.Never,
+    post: Effect.fnUntraced(function* ({ card, plain }) {
+      const answer = yield* client.send({ method: "POST", url, json: bodyOf(card, plain) })
+      const status = statusInTeamsBody(answer.text) ?? answer.status
+      if (status >= 200 && status < 300) return null
+      return yield* client.fail(answer, {
+        status,
+        advice: status === 400 && ABOUT_WORKFLOW.test(answer.text) ? ADVICE : undefined,
+      })
+    }),
+    check: Effect.succeed({
+      result: "UNKNOWN",
+      reason: "a workflow cannot be checked without posting; send a test message",
+    }),
+  })
+})
