@@ -90,13 +90,16 @@ describe("in the docs,", () => {
     Effect.gen(function* () {
       const folder = yield* temporaryFolder
       const { origin } = yield* startReceiver()
-      const seeds = JSON.stringify(seedFiles()).replaceAll(/(?<=")https:\/\/[\w.-]+/g, origin)
+      const seeds = JSON.stringify(seedFiles())
+        .replaceAll(/(?<=")https:\/\/[\w.-]+/g, origin)
+        .replaceAll(/"token":"env:\w*BOT_TOKEN"/g, `$&,"api_url":"${origin}"`)
       const plugins = codeBlocks("ts").filter(({ code }) => /^export default \w+Plugin/m.test(code))
       yield* writeFiles(folder, JSON.parse(seeds))
       yield* writeFiles(folder, Object.fromEntries(plugins.map(({ code }, i) => [`plugins/${i}.ts`, code])))
       writeFileSync(join(folder, "page.sh"), "#!/bin/sh\n", { mode: 0o755 })
       const secret = (name: string) => {
         if (name.includes("SIGNING")) return `whsec_${Buffer.alloc(32, 1).toString("base64")}`
+        if (name.includes("BOT_TOKEN")) return "123:token"
         return `${name.includes("WS_") ? origin.replace("http", "ws") : origin}/${name}`
       }
       const env = {

@@ -18,7 +18,10 @@ import { ROUTING_KEY, SERVICES } from "./services.ts"
 import { rendered } from "./templates.ts"
 
 const page = readFileSync(new URL("../../../../docs/reference/templates.md", import.meta.url), "utf8")
-const recipeOf = (name: string) => parse(/```yaml\n([^]*?)\n```/.exec(page.split(`### ${name}\n`)[1]!)![1]!)
+
+/** Users have stored these sinks, so they must keep working. */
+const recipeOf = (name: string) =>
+  parse(readFileSync(new URL(`recipes/${name.toLowerCase()}.yaml`, import.meta.url), "utf8"))
 
 const NAMES = [
   'EVIL","channel":"#nobody',
@@ -41,7 +44,7 @@ const matchOf = (index: number): Match =>
     },
   })
 
-/** The documented sink, posting to a mock whose minute ends when it has refused a request. */
+/** The recipe's sink, posting to a mock whose minute ends when it has refused a request. */
 const start = Effect.fnUntraced(function* (name: keyof typeof SERVICES) {
   const service = SERVICES[name]
   const receiver = yield* startReceiver()
@@ -174,8 +177,8 @@ describe.each([
   )
 })
 
-describe("the page on templates", () => {
-  it.effect("has a Teams recipe that never posts more than 25 times in 300 s, whatever the throttle exempts", () =>
+describe("the stored recipes", () => {
+  it.effect("include one for Teams that never posts more than 25 times in 300 s, whatever the throttle exempts", () =>
     Effect.gen(function* () {
       const { sink, receiver } = yield* start("Teams")
       receiver.always(SERVICES.Teams.accepted)
@@ -197,7 +200,7 @@ describe("the page on templates", () => {
     }).pipe(services),
   )
 
-  it.live("has a Teams recipe that counts what does not fit into a card", () =>
+  it.live("include one for Teams that counts what does not fit into a card", () =>
     Effect.gen(function* () {
       const { sink, seen } = yield* start("Teams")
       yield* sink.deliver(...digestDelivery(Array.from({ length: 50 }, () => matchOf(5))))
@@ -205,7 +208,7 @@ describe("the page on templates", () => {
     }).pipe(services),
   )
 
-  it.live("has a PagerDuty recipe whose retraction resolves the match's alert, but not a digest's", () =>
+  it.live("include one for PagerDuty whose retraction resolves the match's alert, but not a digest's", () =>
     Effect.gen(function* () {
       const { sink, receiver } = yield* start("PagerDuty")
       const match = matchOf(0)
@@ -216,7 +219,9 @@ describe("the page on templates", () => {
       assert.deepStrictEqual(keys, [match.id, `digest-${match.id}`, match.id])
     }).pipe(services),
   )
+})
 
+describe("the page on templates", () => {
   it.effect("shows the results that its examples give", () =>
     Effect.gen(function* () {
       const rows = [...page.matchAll(/^\| `(-?\d+)` \| `(.*)` \| `(.*)` \|$/gm)]
