@@ -52,6 +52,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
       "wire",
       "rpc",
       "selectors",
+      "wording",
       "routing",
       "traces",
       "reading",

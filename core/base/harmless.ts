@@ -1,27 +1,33 @@
-/** What starts a new line, or is a space of another width. */
-const SPACES = /[\s\u0085]+/gu
-/** What cannot be seen, changes the direction or is no character, and marks that pile up over other lines. */
+/** What starts a new line or looks like a space. */
+const SPACES = /[\s\u0085\u2800]+/gu
+/** What cannot be seen, changes the direction or is no character. */
 const HIDDEN = /[\p{Cc}\p{Cf}\p{Cs}\p{Default_Ignorable_Code_Point}\p{Noncharacter_Code_Point}]+/gu
+/** Accents that pile up and cover other lines. */
 const PILED_MARKS = /(\p{M}{3})\p{M}+/gu
+
+/**
+ * What chat clients turn into a link, mention or command even in plain text: `://`, the dot of a host name or an IP
+ * address, an `@`, and a `/` that starts a word. `1.5` and `USDC.e` stay as they are.
+ */
+const LIVE =
+  /:(?=\/\/)|(?<=\S)[.。．｡](?=\p{L}[\p{L}\p{M}]|[\p{So}\p{Nl}])|(?<=\d\.\d{1,3}\.\d{1,3})\.(?=\d)|@(?=[^\s\]…])|(?<=^|\s)\/(?=[a-z])/giu
 
 /** The start of a text, with a mark if there was more. It splits no character. */
 const cut = (text: string, length: number): string =>
   text.length <= length ? text : `${text.slice(0, length - 1).replace(/[\ud800-\udbff]$/, "")}…`
 
+const visible = (text: string, inPlaceOfHidden: string): string =>
+  text.replace(SPACES, " ").replace(HIDDEN, inPlaceOfHidden).replace(PILED_MARKS, "$1").trim()
+
 /** One line of at most `length` visible characters. For what an operator wrote, which may hold links and mentions. */
-export const oneLine = (text: string, length: number): string =>
-  cut(text.replace(SPACES, " ").replace(HIDDEN, "\ufffd").replace(PILED_MARKS, "$1").trim(), length)
+export const oneLine = (text: string, length: number): string => cut(visible(text, ""), length)
 
 /**
- * What chat clients turn into a link, mention or command even in plain text: `://`, the dot of a host name or an IP
- * address, an `@`, and a `/` that starts a word. Decimal numbers stay as they are.
+ * Like `oneLine`, for text that anyone can choose, such as a token's symbol. Hidden characters show as `�`, and links and
+ * mentions get brackets, as in `evil[.]com` and `[@]everyone`. Applying it twice changes nothing.
  */
-const LIVE =
-  /:(?=\/\/)|(?<=[^\s[.])[.。．｡](?=[\p{L}\p{So}])|(?<=(?<![\d,])\d{1,3}\.\d{1,3}\.\d{1,3})\.(?=\d)|(?<!\[)@(?=\S)|(?<=^|\s)\/(?=[a-z])/giu
-
-/**
- * Like `oneLine`, for text that anyone can choose, such as a token's symbol. Links and mentions get brackets, as in
- * `evil[.]com` and `[@]everyone`. Applying it twice changes nothing.
- */
-export const harmless = (text: string, length: number): string =>
-  cut(oneLine(text, length).replace(LIVE, "[$&]"), length)
+export const harmless = (text: string, length: number): string => {
+  // Brackets only make it longer, so the rest would be cut anyway. `LIVE` looks a few characters ahead.
+  const start = visible(text.replace(/[\ufe0e\ufe0f]/g, ""), "\ufffd").slice(0, length + 8)
+  return cut(start.replace(LIVE, "[$&]"), length)
+}

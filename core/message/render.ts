@@ -1,15 +1,13 @@
+import { formatDuration } from "../base/format.ts"
 import { harmless, oneLine } from "../base/harmless.ts"
-import type { Message } from "../model/message.ts"
-import { type MonitorDefinition, type NetworkDefinition, severityOf } from "../model/resource.ts"
-import type { Match } from "../model/sink-event.ts"
-import type { SourcePlugin } from "../plugin/source.ts"
+import type { Message, MessageField, MessageLink } from "../model/message.ts"
+import { severityOf } from "../model/resource.ts"
+import type { Alert, Match } from "../model/sink-event.ts"
+import type { WordedEvent } from "../plugin/wording.ts"
+import { wordMatches } from "./gates.ts"
+import { type Origin, wordsOf } from "./words.ts"
 
-/** What is known about the origin of a match. Pass the same objects again: what is derived from them is cached. */
-export interface Origin {
-  readonly monitor?: MonitorDefinition | undefined
-  readonly network?: NetworkDefinition | undefined
-  readonly source?: SourcePlugin | undefined
-}
+export type { Origin }
 
 export interface RenderOptions {
   readonly retracted?: boolean | undefined
@@ -21,33 +19,82 @@ export interface RenderOptions {
   readonly sentence?: string | undefined
 }
 
+/** Lengths and counts. A value has room for any 256-bit amount with its unit. Marks are added to `title` and `text`. */
+export const LIMITS = { title: 200, text: 1_000, fields: 25, name: 60, value: 400, links: 5, url: 500 } as const
+
+/** The latest time that a `Date` can hold. */
+const MAX_TIME = 8.64e15
+
+const REASONS: Record<NonNullable<Alert["reason"]>, string> = {
+  monitor_edited: "the monitor was edited",
+  monitor_disabled: "the monitor was disabled",
+  monitor_deleted: "the monitor was deleted",
+  key_removed: "its key was removed from the list",
+}
+
+const resolvedMark = ({ reason, since }: Alert, time: number | null): string => {
+  // Such a match repeats the firing event, so it does not tell when the alert ended.
+  if (reason !== undefined) return `Resolved because ${REASONS[reason]}; the alert was: `
+  const seconds = time === null ? -1 : Math.floor(time / 1000) - since
+  return seconds < 0 ? "Resolved: " : `Resolved after ${formatDuration(seconds * 1000, 2)}: `
+}
+
+const marksOf = (alert: Alert | undefined, time: number | null, retracted: boolean): string => {
+  if (alert?.status !== "resolved") return retracted ? "Removed by a reorganisation: " : ""
+  return `${retracted ? "Removed by a reorganisation, so this no longer ends the alert: " : ""}${resolvedMark(alert, time)}`
+}
+
+const webUrl = (text: string | null | undefined): string | null => {
+  const url = text ? URL.parse(text) : null
+  if (url === null || !/^https?:$/.test(url.protocol) || url.username !== "" || url.password !== "") return null
+  return url.href.length <= LIMITS.url ? url.href : null
+}
+
+const fieldsOf = ({ fields = [] }: WordedEvent): ReadonlyArray<MessageField> => {
+  const count = fields.length > LIMITS.fields ? LIMITS.fields - 1 : fields.length
+  // Chat services refuse a field with an empty name or value.
+  const shown = fields.slice(0, count).map(({ name, value, url }) => ({
+    name: harmless(name, LIMITS.name) || "(empty)",
+    value: harmless(value, LIMITS.value) || "(empty)",
+    url: webUrl(url),
+  }))
+  return count === fields.length
+    ? shown
+    : [...shown, { name: "Left out", value: `${fields.length - count} more fields`, url: null }]
+}
+
+const linksOf = ({ links = [] }: WordedEvent): ReadonlyArray<MessageLink> =>
+  links
+    .flatMap((link) => {
+      const url = webUrl(link.url)
+      return url === null ? [] : [{ name: harmless(link.name, LIMITS.name) || "Link", url }]
+    })
+    .slice(0, LIMITS.links)
+
 /** Renders one match, or the members of a gate's digest (at least one). It is pure and never throws. */
 export const renderMessage = (matches: ReadonlyArray<Match>, origin: Origin, options: RenderOptions = {}): Message => {
-  const match = matches.at(-1)!
-  const { retracted = false, test = false } = options
-  const marks = [
-    test && "Test: ",
-    retracted && "Removed by a reorganisation: ",
-    match.alert?.status === "resolved" && "Resolved: ",
-  ]
+  const { alert, monitor: id, network } = matches.at(-1)!
+  const { retracted = false, test = false, sentence = "" } = options
+  // The selector and gate of an edited monitor say nothing about its earlier alert.
+  const monitor = alert?.reason === "monitor_edited" ? undefined : origin.monitor
+  const worded = wordMatches(matches, monitor, wordsOf({ ...origin, monitor }))
+  const time = typeof worded.time === "number" && Math.abs(worded.time) <= MAX_TIME ? worded.time : null
+  const testMark = test ? "Test: " : ""
   return {
-    title: `${test ? "Test: " : ""}${oneLine(origin.monitor?.title ?? "", 200) || match.monitor}`,
+    title: testMark + (oneLine(origin.monitor?.title ?? "", LIMITS.title) || id),
     severity: severityOf(origin.monitor),
-    text: marks.filter(Boolean).join("") + (oneLine(options.sentence ?? "", 1_000) || `A match on ${match.network}`),
-    fields: Object.entries(match.event)
-      .slice(0, 20)
-      .map(([name, value]) => ({
-        name: harmless(name, 60),
-        value: harmless(typeof value === "string" ? value : JSON.stringify(value), 300),
-        url: null,
-      })),
-    links: [],
-    time: null,
-    status: match.alert?.status ?? "match",
+    text:
+      testMark +
+      marksOf(alert, time, retracted) +
+      (oneLine(sentence, LIMITS.text) || harmless(worded.text, LIMITS.text)),
+    fields: fieldsOf(worded),
+    links: linksOf(worded),
+    time,
+    status: alert?.status ?? "match",
     retracted,
     test,
-    monitor: match.monitor,
-    network: match.network,
+    monitor: id,
+    network,
     labels: origin.monitor?.labels ?? {},
   }
 }

@@ -69,9 +69,11 @@ export {
 export { compileTemplate, type Template } from "./template.ts"
 export { inSpan, presentTraceparent, within } from "./tracing.ts"
 export { makeTrouble, type SetTrouble, type TroubleCause } from "./trouble.ts"
+export type { WordedAmount, WordedEvent, WordedField, WordedSelector, Wording, WordingContext } from "./wording.ts"
 
 export { backoff, backoffSchedule } from "../base/backoff.ts"
 export { errorText } from "../base/error-text.ts"
+export { formatAmount, formatDuration, formatTime, shortHex } from "../base/format.ts"
 export { harmless, oneLine } from "../base/harmless.ts"
 export { firstFew, shortened } from "../base/text.ts"
 export {

@@ -9,6 +9,7 @@ import type { Egress } from "./egress.ts"
 import { type PluginRefused, type SourceError, SourceRefused } from "./error.ts"
 import type { ListUse, ListViews } from "./lists.ts"
 import type { Secrets } from "./secrets.ts"
+import type { Wording } from "./wording.ts"
 
 /** The hash of one primary (on EVM: a block hash). A source uses it to detect a reorganisation when it resumes. */
 export interface Anchor {
@@ -331,6 +332,8 @@ export interface SourcePlugin<Config = any, Selector = any> {
   readonly describe: (selector: Selector) => SelectorDescription | { readonly problems: ReadonlyArray<Problem> }
   /** What a valid selector will miss on a network with this config, shown as the monitor's `warning`. Must be pure. */
   readonly warnings?: (selector: Selector, config: Config) => ReadonlyArray<string>
+  /** Words its events for people. Without it, a message lists the fields of the event. */
+  readonly wording?: Wording<Config, Selector>
   /** Builds the source. Validate and acquire resources here, but emit nothing and change nothing external. */
   readonly make: (config: Config) => Effect.Effect<Source<Selector>, PluginRefused, Scope.Scope | Egress | Secrets>
 }
@@ -354,7 +357,15 @@ export const SourcePlugin = {
       Partial<
         Pick<
           SourcePlugin<Config, Selector>,
-          "sensitive" | "masksSecrets" | "fixed" | "address" | "eventTime" | "blockTimes" | "resumable" | "warnings"
+          | "sensitive"
+          | "masksSecrets"
+          | "fixed"
+          | "address"
+          | "eventTime"
+          | "blockTimes"
+          | "resumable"
+          | "warnings"
+          | "wording"
         >
       >,
   ): SourcePlugin<Config, Selector> => ({

@@ -5,6 +5,7 @@ import { Config as RpcConfig, hasNodeUrl, resolveEndpoints } from "../evm-rpc/co
 import { makeClients } from "../evm-rpc/rpc/client.ts"
 import { makeNodes } from "../evm-rpc/rpc/nodes.ts"
 import { followSubscription } from "../evm-rpc/rpc/subscription.ts"
+import { evmWording } from "../evm-rpc/wording/wording.ts"
 import { PendingAnnouncements } from "./announcements.ts"
 import { PendingFeed } from "./feed.ts"
 import { runMempool } from "./run.ts"
@@ -34,6 +35,7 @@ export default SourcePlugin.make({
   eventTime: false,
   resumable: false,
   describe: describeSelector,
+  wording: evmWording,
   make: Effect.fn("evm-mempool.make")(function* (config) {
     const egress = yield* Egress
     const { nodes: endpoints, socket } = yield* resolveEndpoints(config)

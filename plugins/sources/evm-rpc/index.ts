@@ -19,6 +19,7 @@ import { describeSelector, Selector } from "./selectors/selector.ts"
 import { configuredStart, resolveStart } from "./start.ts"
 import { missedPayments } from "./traces/dialects.ts"
 import { fingerprint } from "./wire/log-identity.ts"
+import { evmWording } from "./wording/wording.ts"
 
 /** Watches events, calls, transactions and blocks of an EVM chain over the JSON-RPC of its nodes. */
 export default SourcePlugin.make({
@@ -31,6 +32,7 @@ export default SourcePlugin.make({
   address: evmAddress,
   blockTimes: true,
   describe: describeSelector,
+  wording: evmWording,
   warnings: (selector, config) => missedPayments(selector, config.chain_id),
   make: Effect.fn("evm-rpc.make")(function* (config) {
     const egress = yield* Egress

@@ -4,6 +4,7 @@ import { evmAddress } from "../../shared/evm-address.ts"
 import { Config, resolveConfig } from "./config.ts"
 import { describeSelector, Selector } from "./selector.ts"
 import { AnswerTimes } from "./time.ts"
+import { wording } from "./wording.ts"
 
 /** Polls a web service that answers with JSON. Emits each answer as a sample, or the new and changed elements of a list or an object. */
 export default SourcePlugin.make({
@@ -16,6 +17,7 @@ export default SourcePlugin.make({
   resumable: false,
   blockTimes: true,
   describe: describeSelector,
+  wording,
   make: Effect.fn("http-json.make")(function* (config) {
     const egress = yield* Egress
     const settings = yield* resolveConfig(config)

@@ -155,3 +155,21 @@ contract Guarded {
         padded[0] = "MKR";
     }
 }
+
+/// Logs the transfers and approvals of anyone.
+contract Stablecoin {
+    event Transfer(address indexed from, address indexed to, uint256 value);
+    event Approval(address indexed owner, address indexed spender, uint256 value);
+
+    string public constant name = "USD Coin";
+    string public constant symbol = "USDC";
+    uint8 public constant decimals = 6;
+
+    function move(address from, address to, uint256 value) external {
+        emit Transfer(from, to, value);
+    }
+
+    function allow(address owner, address spender, uint256 value) external {
+        emit Approval(owner, spender, value);
+    }
+}

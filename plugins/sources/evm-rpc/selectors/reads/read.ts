@@ -91,6 +91,7 @@ export type Reads = typeof Reads.Type
 /** A parsed read. */
 export interface Read {
   readonly name: string
+  readonly kind: StateRequest["kind"]
   readonly type: FieldType
   /** In lower case, or a placeholder with its `$`. */
   readonly address: string
@@ -209,6 +210,7 @@ const parseRead = (
   const written = read[target] ?? ""
   return {
     name,
+    kind: form.kind,
     address: written.startsWith("$") ? written : written.toLowerCase(),
     selector4,
     hasFixedData: !hasPlaceholder([read.args, read.slot]),

@@ -1,0 +1,98 @@
+import { Predicate, Result, Schema } from "effect"
+import { shortHex } from "../base/format.ts"
+import { harmless } from "../base/harmless.ts"
+import { firstFew } from "../base/text.ts"
+import type { Json, JsonObject } from "../model/fields.ts"
+import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
+import { decodeConfig } from "../plugin/decode-config.ts"
+import type { SourcePlugin } from "../plugin/source.ts"
+import { WordedEvent, type WordedField, WordedSelector, type WordingContext } from "../plugin/wording.ts"
+
+/** What is known about the origin of a match. Pass the same objects again: what is derived from them is cached. */
+export interface Origin {
+  readonly monitor?: MonitorDefinition | undefined
+  readonly network?: NetworkDefinition | undefined
+  readonly source?: SourcePlugin | undefined
+}
+
+/** A source's words, or plain ones where it has none. Nothing here throws, and no text is harmless yet. */
+export interface Words {
+  readonly event: (event: JsonObject) => WordedEvent
+  readonly selector: () => WordedSelector
+  /** A value for a sentence: the name of an address, or else a short form. */
+  readonly label: (value: string) => string
+}
+
+/** Runs a plugin's code. An alert is never lost to its wording. */
+const attempt = <A>(run: () => A): A | undefined => Result.getOrUndefined(Result.try(run))
+
+const checked = <A>(schema: Schema.Codec<A, any>) => {
+  const decode = Schema.decodeUnknownSync(schema)
+  return (hook: () => unknown): A | undefined =>
+    attempt(() => {
+      const result = hook()
+      // The rejection of an `async` hook would end the process.
+      if (result instanceof Promise) result.catch(() => {})
+      return decode(result)
+    })
+}
+const checkedEvent = checked(WordedEvent)
+const checkedSelector = checked(WordedSelector)
+
+/** Derives a value once for each version of a plugin and part of a definition. */
+const cached = <Part extends object, A>(derive: (source: SourcePlugin, part: Part) => A) => {
+  const bySource = new WeakMap<SourcePlugin, WeakMap<Part, A | undefined>>()
+  return (source: SourcePlugin | undefined, part: Part | undefined): A | undefined => {
+    if (source === undefined || part === undefined) return undefined
+    const byPart = bySource.get(source) ?? new WeakMap<Part, A | undefined>()
+    bySource.set(source, byPart)
+    if (!byPart.has(part))
+      byPart.set(
+        part,
+        attempt(() => derive(source, part)),
+      )
+    return byPart.get(part)
+  }
+}
+const selectorOf = cached((source, json) => Result.getOrUndefined(decodeConfig<unknown>(source.selector, json)))
+const configOf = cached((source, json) => Result.getOrUndefined(decodeConfig<unknown>(source.config, json)))
+const namesOf = cached(
+  ({ address }, names: Readonly<Record<string, string>>) =>
+    new Map(Object.entries(names).map(([text, name]) => [address.parse(text) ?? text, harmless(name, 100)])),
+)
+
+const plainFields = (value: Json, name: string): ReadonlyArray<WordedField> => {
+  if (value === null) return []
+  if (typeof value !== "object") return [{ name, value: String(value) }]
+  if (Array.isArray(value) && !value.some(Predicate.isObjectKeyword)) return [{ name, value: value.join(", ") }]
+  return Object.entries(value).flatMap(([key, part]) => plainFields(part, name === "" ? key : `${name} › ${key}`))
+}
+
+const plainEvent = (event: JsonObject): WordedEvent => {
+  const fields = plainFields(event, "")
+  const parts = fields.map(({ name, value }) => `${name} ${shortHex(value)}`)
+  return {
+    text: parts.length === 0 ? "A match" : `A match with ${firstFew(parts, 3, (part) => harmless(part, 120))}`,
+    fields,
+  }
+}
+
+export const wordsOf = ({ monitor, network, source }: Origin): Words => {
+  const wording = source?.wording
+  const names = namesOf(source, network?.names)
+  const nameOf = (address: string) => names?.get(attempt(() => source!.address.parse(address)) ?? address) || undefined
+  const context: WordingContext<unknown, unknown> = {
+    selector: wording && selectorOf(source, monitor?.selector),
+    config: wording && configOf(source, network?.config),
+    nameOf,
+    explorer: network?.explorer?.replace(/\/$/, ""),
+  }
+  return {
+    event: (event) => (wording && checkedEvent(() => wording.event(event, context))) ?? plainEvent(event),
+    selector: () =>
+      (context.selector === undefined
+        ? undefined
+        : checkedSelector(() => wording?.selector?.(context.selector, context))) ?? { one: "event", many: "events" },
+    label: (value) => nameOf(value) ?? harmless(shortHex(value), 80),
+  }
+}

@@ -1,0 +1,85 @@
+import { formatAmount, type WordedAmount, type WordingContext } from "../../../../core/plugin/index.ts"
+import { type AddressBook, plainValue, type Value } from "../../../shared/worded-values.ts"
+import { readCalls } from "../selectors/call.ts"
+import { readEvents } from "../selectors/event.ts"
+import { parseReads, type Read } from "../selectors/reads/read.ts"
+import type { Selector } from "../selectors/selector.ts"
+import type { NamedParameter } from "../wire/abi.ts"
+import { CHAINS } from "./chains.ts"
+
+/** What wording needs from a selector. */
+export interface Selected {
+  /** Its events or functions. */
+  readonly items: ReadonlyArray<{
+    readonly name: string
+    readonly signature: string
+    readonly parameters: ReadonlyArray<NamedParameter>
+  }>
+  /** In lower case, if it watches exactly one contract. */
+  readonly contract: string | undefined
+  readonly reads: ReadonlyMap<string, Read>
+}
+
+export interface Context extends AddressBook {
+  readonly selected: Selected
+  readonly coin: string
+}
+
+const NOTHING: Selected = { items: [], contract: undefined, reads: new Map() }
+
+/** The address in a selector's key, if that names exactly one. */
+export const onlyAddress = (written: unknown): string | undefined => {
+  const only: unknown = Array.isArray(written) && written.length === 1 ? written[0] : written
+  return typeof only === "string" && /^0x[0-9a-f]{40}$/i.test(only) ? only.toLowerCase() : undefined
+}
+
+const parse = (selector: Selector): Selected => {
+  const written = "reads" in selector ? selector.reads : {}
+  const reads = new Map(parseReads(written, { get: () => null, keys: () => [] }, []).map((read) => [read.name, read]))
+  if (selector.kind !== "event" && selector.kind !== "call") return { ...NOTHING, reads }
+  const watched = selector.kind === "event" ? readEvents(selector) : readCalls(selector)
+  if ("problems" in watched) return NOTHING
+  return {
+    items: watched.kind === "event" ? watched.events : watched.functions,
+    contract: onlyAddress(selector.address),
+    reads,
+  }
+}
+
+const parsed = new WeakMap<Selector, Selected>()
+
+const selectedBy = (selector: Selector): Selected => {
+  if (!parsed.has(selector)) parsed.set(selector, parse(selector))
+  return parsed.get(selector)!
+}
+
+export const contextOf = ({
+  selector,
+  config,
+  nameOf,
+  explorer,
+}: WordingContext<{ readonly chain_id: number }, Selector>): Context => {
+  const chain = config && CHAINS.get(config.chain_id)
+  return {
+    nameOf,
+    explorer: explorer ?? chain?.explorer,
+    // The decimals of another chain's coin are not known, and this is exact whatever they are.
+    coin: chain?.coin ?? "× 10^18 wei",
+    selected: selector === undefined ? NOTHING : selectedBy(selector),
+  }
+}
+
+export const coinAmount = (wei: string, { coin }: Context): WordedAmount => ({
+  value: BigInt(wei),
+  decimals: 18,
+  unit: coin,
+  path: "value",
+})
+
+export const amountValue = (name: string, { value, decimals, unit }: WordedAmount): Value => ({
+  ...plainValue(name, `${formatAmount(value, decimals)} ${unit}`),
+  quantity: value,
+})
+
+export const coinValue = (name: string, wei: string, context: Context): Value =>
+  amountValue(name, coinAmount(wei, context))

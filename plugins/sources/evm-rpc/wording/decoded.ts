@@ -1,0 +1,55 @@
+import { parseAbiParameters } from "viem/utils"
+import type { WordedEvent } from "../../../../core/plugin/index.ts"
+import { addressValue, summaryOf, type Value, valuesOf } from "../../../shared/worded-values.ts"
+import { nameParameters, recordOf } from "../wire/abi.ts"
+import { coinAmount, coinValue, type Context } from "./context.ts"
+import type { Call, Decoded, Log } from "./event.ts"
+import { meaningOf, withRoleName } from "./known.ts"
+import { stateOf, viaFields } from "./payments.ts"
+import { tokenActionOf } from "./tokens.ts"
+
+/* Words logs and calls. The types of their arguments come from the signature, so the monitor may be gone. */
+
+const argumentsOf = ({ name, signature, args }: Decoded, context: Context): ReadonlyArray<Value> => {
+  const types = signature.slice(name.length + 1, -1)
+  if (types === "") return []
+  return valuesOf("", args, recordOf(nameParameters(parseAbiParameters(types))), context).map(withRoleName)
+}
+
+const withDetail = (text: string, detail: string): string => (detail === "" ? text : `${text}: ${detail}`)
+
+export const wordLog = (log: Log, context: Context): WordedEvent => {
+  const args = argumentsOf(log, context)
+  const action = tokenActionOf(log, args, context)
+  const contract = addressValue(action === undefined ? "Contract" : "Token", log.address, context)
+  const { text = summaryOf(args), values = args } = action ?? meaningOf(log.signature, args, context) ?? {}
+  return {
+    text:
+      action?.hasDecimals && action.amount
+        ? `${text} ${action.amount.note}`
+        : withDetail(`${log.name} on ${contract.short}`, text),
+    fields: [contract, ...values],
+    amount: action?.amount,
+  }
+}
+
+export const wordCall = (call: Call, context: Context): WordedEvent => {
+  const args = argumentsOf(call, context)
+  const action = tokenActionOf(call, args, context)
+  const contract = addressValue(action === undefined ? "Contract" : "Token", call.to, context)
+  const caller = call.from === null ? [] : [addressValue("Caller", call.from, context)]
+  // A delegate call only shows the value of its caller.
+  const wei = call.via === "delegatecall" || call.via === "callcode" ? "0" : (call.value ?? "0")
+  const paid = wei === "0" ? [] : [coinValue("Paid", wei, context)]
+  const state = stateOf(call)
+  const head = [
+    `${state === undefined ? "Call" : `${state} call`} of ${call.name} on ${contract.short}`,
+    ...caller.map(({ short }) => `by ${short}`),
+    ...paid.map(({ short }) => `with ${short}`),
+  ]
+  return {
+    text: withDetail(head.join(" "), action?.text ?? summaryOf(args)),
+    fields: [contract, ...caller, ...paid, ...(action?.values ?? args), ...viaFields(call)],
+    amount: action?.amount ?? coinAmount(wei, context),
+  }
+}

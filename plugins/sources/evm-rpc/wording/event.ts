@@ -1,0 +1,56 @@
+import type { JsonObject } from "../../../../core/plugin/index.ts"
+
+/* The JSON of the events that `evm-rpc` and `evm-mempool` emit. */
+
+export type Token = { readonly symbol: string | null; readonly name: string | null; readonly decimals: number | null }
+
+export type Block = {
+  readonly number: number
+  readonly timestamp: number | null
+  readonly miner?: string | null
+  readonly transactions?: number | null
+  readonly gas_used?: string | null
+  readonly gas_limit?: string | null
+  readonly base_fee_per_gas?: string | null
+}
+
+type Common = {
+  /** Pending transactions have none. */
+  readonly block?: Block
+  readonly transaction?: {
+    readonly hash: string
+    readonly from?: string | null
+    readonly to?: string | null
+    readonly value?: string | null
+    readonly gas_price?: string | null
+    readonly max_fee_per_gas?: string | null
+  } | null
+  readonly token?: Token
+  readonly reads?: JsonObject
+}
+
+export type Decoded = { readonly name: string; readonly signature: string; readonly args: JsonObject }
+
+type Sent = {
+  readonly from: string | null
+  readonly to: string | null
+  readonly value: string | null
+  readonly status?: string | null
+  readonly via?: string
+}
+
+export type Log = Common & Decoded & { readonly kind: "event"; readonly address: string }
+export type Call = Common & Decoded & Sent & { readonly kind: "call"; readonly to: string }
+export type Payment = Common &
+  Sent & {
+    readonly kind: "transaction" | "native_transfer"
+    readonly input?: string | null
+    readonly creates?: string | null
+  }
+export type Sample = Common & {
+  readonly kind: "state"
+  readonly key?: string
+  readonly previous: { readonly reads: JsonObject } | null
+}
+
+export type Event = Log | Call | Payment | Sample | (Common & { readonly kind: "block"; readonly block: Block })

@@ -1,0 +1,130 @@
+import { decodeAbiParameters, keccak256, stringToBytes, toFunctionSelector } from "viem/utils"
+import { formatAmount, formatDuration } from "../../../../core/plugin/index.ts"
+import { plainValue, type Value, valuesOf, ZERO_ADDRESS } from "../../../shared/worded-values.ts"
+import { isWord } from "../wire/abi.ts"
+import { coinValue, type Context } from "./context.ts"
+
+/* What the events, roles and functions of widely used contracts mean. */
+
+const ROLES = `ADMIN BURNER CANCELLER EXECUTOR FREEZER GOVERNOR GUARDIAN KEEPER MANAGER MINTER OPERATOR ORACLE OWNER PAUSER
+  PROPOSER RELAYER SNAPSHOT TIMELOCK_ADMIN UNPAUSER UPGRADER`
+
+const FUNCTIONS = `acceptOwnership() addOwnerWithThreshold(address,uint256) approve(address,uint256) changeAdmin(address)
+  changeThreshold(uint256) disableModule(address,address) enableModule(address)
+  execTransaction(address,uint256,bytes,uint8,uint256,uint256,uint256,address,address,bytes) grantRole(bytes32,address)
+  mint(address,uint256) multicall(bytes[]) pause() removeOwner(address,address,uint256) renounceOwnership()
+  revokeRole(bytes32,address) setGuard(address) swapOwner(address,address,address)
+  transfer(address,uint256) transferFrom(address,address,uint256) transferOwnership(address) unpause() updateDelay(uint256)
+  upgrade(address,address) upgradeAndCall(address,address,bytes) upgradeTo(address) upgradeToAndCall(address,bytes)`
+
+const ZERO_HASH = `0x${"0".repeat(64)}`
+
+let roles: ReadonlyMap<string, string> | undefined
+let functions: ReadonlyMap<string, string> | undefined
+
+/** Names a value that is the hash of a well-known role. */
+export const withRoleName = (value: Value): Value => {
+  if (!value.isOpaque || !/role/i.test(value.name)) return value
+  roles ??= new Map([
+    [ZERO_HASH, "DEFAULT_ADMIN_ROLE"],
+    ...ROLES.split(/\s+/).map((role) => [keccak256(stringToBytes(`${role}_ROLE`)), `${role}_ROLE`] as const),
+  ])
+  const role = roles.get(value.value)
+  return role === undefined ? value : { name: value.name, short: role, value: `${role} (${value.value})` }
+}
+
+/** What an input calls: a well-known function with its arguments, or else the first four bytes. */
+export const calledBy = (input: string, context: Context): Required<Meaning> => {
+  functions ??= new Map(FUNCTIONS.split(/\s+/).map((signature) => [toFunctionSelector(signature), signature]))
+  const [name, types = ""] = functions.get(input.slice(0, 10))?.split(/[()]/) ?? [`function ${input.slice(0, 10)}`]
+  const words = types.split(",")
+  if (!words.every(isWord) || input.length < 10 + 64 * words.length) return { text: name!, values: [] }
+  const values = decodeAbiParameters(
+    words.map((type) => ({ type })),
+    `0x${input.slice(10, 10 + 64 * words.length)}`,
+  ).flatMap((value, i) => valuesOf(`${name} #${i}`, String(value), undefined, context).map(withRoleName))
+  return { text: `${name}(${values.map(({ short }) => short).join(", ")})`, values }
+}
+
+/** What an event says, and its arguments in their units. */
+interface Meaning {
+  readonly text: string
+  readonly values?: ReadonlyArray<Value>
+}
+
+/** Arguments are taken by position, because contracts name them as they like. */
+type Explain = (args: ReadonlyArray<Value>, context: Context) => Meaning | undefined
+
+/** `{0}` stands for the first argument. */
+const saying =
+  (text: string): Explain =>
+  (args) => ({ text: text.replaceAll(/\{(\d)\}/g, (_, i: string) => args[Number(i)]!.short) })
+
+const secondsValue = (value: Value): Value =>
+  value.quantity === undefined || value.quantity > 1e12
+    ? value
+    : plainValue(value.name, formatDuration(Number(value.quantity) * 1000))
+
+const timelockCall: Explain = ([id, index, target, wei, data, predecessor, seconds], context) => {
+  if (wei!.quantity === undefined) return undefined
+  const value = coinValue(wei!.name, `${wei!.quantity}`, context)
+  const paying = value.quantity === 0n ? "" : ` with ${value.short}`
+  const called = calledBy(data!.value, context)
+  const what =
+    data!.value === "0x" ? `${value.short} to ${target!.short}` : `${called.text} on ${target!.short}${paying}`
+  const values = [target!, ...called.values, value, data!, id!, index!]
+  if (seconds === undefined) return { text: what, values }
+  const delay = secondsValue(seconds)
+  const after = predecessor!.value === ZERO_HASH ? plainValue(predecessor!.name, "none") : predecessor!
+  return { text: `${what} can run in ${delay.short}`, values: [delay, ...values, after] }
+}
+
+/** The amounts are what the pool gained of each token. Its events do not tell their decimals. */
+const swap = (amounts: ReadonlyArray<bigint | undefined>, to: Value): Meaning | undefined => {
+  const [first = 0n, second = 0n] = amounts
+  if (first * second >= 0n) return undefined
+  const [paid, got] = first > 0n ? [0, 1] : [1, 0]
+  const size = (i: number) => `${formatAmount(amounts[i]! < 0n ? -amounts[i]! : amounts[i]!)} of token${i}`
+  return { text: `${size(paid)} in, ${size(got)} out to ${to.short} (base units)` }
+}
+
+const net = (into: Value | undefined, out: Value | undefined): bigint => (into?.quantity ?? 0n) - (out?.quantity ?? 0n)
+
+const EVENTS: Readonly<Record<string, Explain>> = {
+  "OwnershipTransferred(address,address)": (args, context) =>
+    saying(
+      args[1]!.value.includes(ZERO_ADDRESS)
+        ? "{0} gave up ownership, and nobody has it now"
+        : "the owner is now {1}, was {0}",
+    )(args, context),
+  "OwnershipTransferStarted(address,address)": saying("{0} offers ownership to {1}"),
+  "RoleGranted(bytes32,address,address)": saying("{1} got the role {0} from {2}"),
+  "RoleRevoked(bytes32,address,address)": saying("{2} took the role {0} from {1}"),
+  "RoleAdminChanged(bytes32,bytes32,bytes32)": saying("the role {0} is now managed by {2}, was {1}"),
+  "Upgraded(address)": saying("the implementation is now {0}"),
+  "BeaconUpgraded(address)": saying("the beacon is now {0}"),
+  "AdminChanged(address,address)": saying("the admin is now {1}, was {0}"),
+  "Paused(address)": saying("{0} paused it"),
+  "Unpaused(address)": saying("{0} ended the pause"),
+  "ApprovalForAll(address,address,bool)": (args, context) =>
+    saying(`{0} ${args[2]!.value === "true" ? "lets" : "no longer lets"} {1} move all its tokens`)(args, context),
+  "AddedOwner(address)": saying("{0} is now an owner"),
+  "RemovedOwner(address)": saying("{0} is no longer an owner"),
+  "ChangedThreshold(uint256)": saying("the threshold is now {0}"),
+  "ExecutionSuccess(bytes32,uint256)": saying("Safe transaction {0} was executed"),
+  "ExecutionFailure(bytes32,uint256)": saying("Safe transaction {0} failed"),
+  "CallScheduled(bytes32,uint256,address,uint256,bytes,bytes32,uint256)": timelockCall,
+  "CallExecuted(bytes32,uint256,address,uint256,bytes)": timelockCall,
+  "MinDelayChange(uint256,uint256)": (args) => {
+    const values = args.map(secondsValue)
+    return { text: `the delay is now ${values[1]!.short}, was ${values[0]!.short}`, values }
+  },
+  "Swap(address,address,int256,int256,uint160,uint128,int24)": ([, to, first, second]) =>
+    swap([first!.quantity, second!.quantity], to!),
+  "Swap(address,uint256,uint256,uint256,uint256,address)": ([, in0, in1, out0, out1, to]) =>
+    swap([net(in0, out0), net(in1, out1)], to!),
+}
+
+/** Undefined unless the event is well known. */
+export const meaningOf = (signature: string, args: ReadonlyArray<Value>, context: Context): Meaning | undefined =>
+  EVENTS[signature]?.(args, context)

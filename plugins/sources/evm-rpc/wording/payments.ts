@@ -1,0 +1,56 @@
+import type { WordedEvent, WordedField } from "../../../../core/plugin/index.ts"
+import { addressValue, valuesOf } from "../../../shared/worded-values.ts"
+import { coinAmount, coinValue, type Context } from "./context.ts"
+import type { Call, Payment } from "./event.ts"
+import { calledBy } from "./known.ts"
+
+/* Words transactions and native transfers. */
+
+/** Starts the sentence of what has not taken effect. */
+export const stateOf = ({ block, status }: Call | Payment): "Pending" | "Failed" | undefined =>
+  block === undefined ? "Pending" : status === "reverted" ? "Failed" : undefined
+
+const VIA: Readonly<Record<string, string>> = {
+  call: "a call by a contract",
+  staticcall: "a static call by a contract",
+  delegatecall: "a delegate call",
+  callcode: "a delegate call (callcode)",
+  create: "the creation of a contract",
+  selfdestruct: "a contract's self-destruct",
+}
+
+export const viaFields = ({ via = "" }: Call | Payment): ReadonlyArray<WordedField> =>
+  VIA[via] === undefined ? [] : [{ name: "Via", value: VIA[via] }]
+
+export const wordPayment = (payment: Payment, context: Context): WordedEvent => {
+  const address = (name: string, value: string | null | undefined) =>
+    value ? addressValue(name, value, context) : undefined
+  const [from, to, creates] = [
+    address("From", payment.from),
+    address("To", payment.to),
+    address("Creates", payment.creates),
+  ]
+  const wei = payment.value ?? "0"
+  const value = coinValue("Amount", wei, context)
+  const input = payment.input ?? "0x"
+  const called = to !== undefined && input.length >= 10 ? calledBy(input, context) : undefined
+  const sender = from?.short ?? (payment.via === "withdrawal" ? "a validator's withdrawal" : "an unknown sender")
+  const paying = wei === "0" ? "" : ` with ${value.short}`
+  const state = stateOf(payment)
+  const opening = (noun: string) => (state === undefined ? noun : `${state} ${noun.toLowerCase()}`)
+  const text = () => {
+    if (to === undefined) return `${opening("Deployment")} of ${creates?.short ?? "a contract"} by ${sender}${paying}`
+    if (called !== undefined) return `${opening("Call")} of ${called.text} on ${to.short} by ${sender}${paying}`
+    return `${state === undefined ? "" : `${state} transfer of `}${value.short} from ${sender} to ${to.short}`
+  }
+  return {
+    text: text(),
+    fields: [
+      ...[from, to, creates, wei === "0" ? undefined : value].filter((field) => field !== undefined),
+      ...(called?.values ?? []),
+      ...(input === "0x" ? [] : valuesOf("Input", input, { kind: "bytes" }, context)),
+      ...viaFields(payment),
+    ],
+    amount: coinAmount(wei, context),
+  }
+}

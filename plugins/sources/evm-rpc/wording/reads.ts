@@ -1,0 +1,69 @@
+import { harmless, type JsonObject, type WordedEvent } from "../../../../core/plugin/index.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
+import {
+  addressValue,
+  changedFirst,
+  readingsOf,
+  sampleText,
+  type Value,
+  valuesOf,
+} from "../../../shared/worded-values.ts"
+import type { Read } from "../selectors/reads/read.ts"
+import { coinValue, type Context, onlyAddress } from "./context.ts"
+import type { Sample } from "./event.ts"
+import { withRoleName } from "./known.ts"
+
+/* Words what was read from contracts. */
+
+const valuesOfRead = (name: string, json: JsonObject[string], context: Context): ReadonlyArray<Value> => {
+  const read = context.selected.reads.get(name)
+  return read?.kind === "balance" && typeof json === "string" && /^\d+$/.test(json)
+    ? [coinValue(name, json, context)]
+    : valuesOf(name, json, read?.type, context).map(withRoleName)
+}
+
+export const readValues = (reads: JsonObject, context: Context): ReadonlyArray<Value> =>
+  Object.entries(reads).flatMap(([name, json]) => valuesOfRead(name, json, context))
+
+/** The address that a read asks, unless it comes from a column of `each`. */
+const placeOf = (read: Read | undefined, key: string | undefined, context: Context): Value | undefined => {
+  const address = onlyAddress(read?.address === "$key" ? key : read?.address)
+  return address === undefined
+    ? undefined
+    : addressValue(read?.kind === "balance" ? "Account" : "Contract", evmAddress.format(address), context)
+}
+
+const at = (place: Value | undefined) =>
+  place === undefined ? "" : ` ${place.name === "Account" ? "at" : "on"} ${place.short}`
+
+const memberOf = (key: string, context: Context): Value =>
+  onlyAddress(key) === undefined
+    ? { name: "Key", value: key, short: harmless(key, 80), identifies: true }
+    : addressValue("Key", key, context)
+
+export const wordSample = ({ key, reads = {}, previous }: Sample, context: Context): WordedEvent => {
+  const readings = changedFirst(
+    Object.entries(reads).flatMap(([name, json]) => {
+      const before = previous?.reads[name] ?? null
+      const place = placeOf(context.selected.reads.get(name), key, context)
+      return readingsOf(
+        valuesOfRead(name, json, context),
+        before === null ? [] : valuesOfRead(name, before, context),
+      ).map((reading) => ({ ...reading, place }))
+    }),
+  )
+  const places = new Map(readings.flatMap(({ place }) => (place === undefined ? [] : [[place.value, place] as const])))
+  const member = key === undefined ? undefined : memberOf(key, context)
+  const isOnePlace = new Set(readings.map(({ place }) => place?.value)).size === 1
+  const text = isOnePlace
+    ? sampleText(readings.map((reading) => reading.text)) + at(readings[0]!.place)
+    : sampleText(readings.map((reading) => reading.text + at(reading.place)))
+  return {
+    text: member === undefined || text.includes(` ${member.short}`) ? text : `For ${member.short}, ${text}`,
+    fields: [
+      ...(member === undefined || places.has(member.value) ? [] : [member]),
+      ...places.values(),
+      ...readings.flatMap(({ fields }) => fields),
+    ],
+  }
+}

@@ -1,0 +1,62 @@
+import { firstFew, type WordedSelector } from "../../../../core/plugin/index.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
+import { addressValue, type Value } from "../../../shared/worded-values.ts"
+import type { Selector } from "../selectors/selector.ts"
+import { type Context, onlyAddress } from "./context.ts"
+
+/** What the events of a selector are called, and where they happen. */
+export const wordSelector = (selector: Selector, context: Context): WordedSelector => {
+  const fields: Array<Value> = []
+  const at = (preposition: string, name: string, written: unknown): ReadonlyArray<string> => {
+    const address = onlyAddress(written)
+    if (address === undefined) return []
+    fields.push(addressValue(name, evmAddress.format(address), context))
+    return [`${preposition} ${fields.at(-1)!.short}`]
+  }
+  const worded = (one: string, many: string, ...places: ReadonlyArray<ReadonlyArray<string>>) => ({
+    one,
+    many,
+    place: places.flat().join(" "),
+    fields,
+  })
+  const names = [...new Set(context.selected.items.map(({ name }) => name))]
+  const name = names.length > 0 && names.length <= 3 ? names.join(" or ") : undefined
+  switch (selector.kind) {
+    case "event": {
+      const { from, to, ...others } = selector.args ?? {}
+      const filters = Object.keys({
+        ...others,
+        ...(from !== undefined && !onlyAddress(from) && { from }),
+        ...(to !== undefined && !onlyAddress(to) && { to }),
+      })
+      return worded(
+        name ?? "event",
+        name === "Transfer" ? "transfers" : `${name ?? ""} events`.trim(),
+        at("from", "From", from),
+        at("to", "To", to),
+        at("on", "Contract", selector.address),
+        filters.length === 0 ? [] : [`(filtered by ${firstFew(filters, 3)})`],
+      )
+    }
+    case "call": {
+      const of = name === undefined ? "" : ` of ${name}`
+      return worded(`call${of}`, `calls${of}`, at("on", "Contract", selector.address))
+    }
+    case "transaction":
+    case "native_transfer": {
+      const noun = selector.kind === "transaction" ? "transaction" : "transfer"
+      return worded(noun, `${noun}s`, at("from", "From", selector.from), at("to", "To", selector.to))
+    }
+    case "block":
+      return worded("block", "blocks")
+    case "state": {
+      const reads = [...context.selected.reads.values()]
+      const of = ` of ${firstFew(
+        reads.map((read) => read.name),
+        3,
+      )}`
+      const addresses = [...new Set(reads.map(({ address }) => address))]
+      return worded(`sample${of}`, `samples${of}`, at("on", "Contract", addresses))
+    }
+  }
+}

@@ -1,0 +1,98 @@
+import { formatAmount, type WordedEvent, type WordedField, type Wording } from "../../../../core/plugin/index.ts"
+import { addressValue, fewParts } from "../../../shared/worded-values.ts"
+import type { Selector } from "../selectors/selector.ts"
+import { coinValue, type Context, contextOf } from "./context.ts"
+import { wordCall, wordLog } from "./decoded.ts"
+import type { Block, Event } from "./event.ts"
+import { wordPayment } from "./payments.ts"
+import { readValues, wordSample } from "./reads.ts"
+import { wordSelector } from "./selectors.ts"
+import { tokenFields } from "./tokens.ts"
+
+/** So many of an event's own fields come before its transaction and block, which a long list must not push out. */
+const FIRST_FIELDS = 12
+
+const gwei = (wei: string): string => `${formatAmount(BigInt(wei), 9)} gwei`
+
+const wordBlock = (
+  { number, transactions, gas_used, gas_limit, base_fee_per_gas, miner }: Block,
+  context: Context,
+): WordedEvent => {
+  const gas = [gas_used, gas_limit].flatMap((amount) => (amount ? [formatAmount(BigInt(amount))] : []))
+  const parts = [
+    typeof transactions === "number" &&
+      `${formatAmount(BigInt(transactions))} transaction${transactions === 1 ? "" : "s"}`,
+    gas_used && `${gas.join(" of ")} gas used`,
+    base_fee_per_gas && `base fee ${gwei(base_fee_per_gas)}`,
+  ].filter(Boolean)
+  return {
+    text: `Block ${number}${parts.length === 0 ? "" : `: ${parts.join(", ")}`}`,
+    fields: miner ? [addressValue("Miner", miner, context)] : [],
+  }
+}
+
+const wordOwn = (event: Event, context: Context): WordedEvent => {
+  switch (event.kind) {
+    case "event":
+      return wordLog(event, context)
+    case "call":
+      return wordCall(event, context)
+    case "transaction":
+    case "native_transfer":
+      return wordPayment(event, context)
+    case "block":
+      return wordBlock(event.block, context)
+    case "state":
+      return wordSample(event, context)
+  }
+}
+
+/** What is known of the transaction besides its hash, unless the event's own fields say the same. */
+const transactionFields = (event: Event, context: Context): ReadonlyArray<WordedField> => {
+  const { from, to, value, gas_price, max_fee_per_gas } = event.transaction ?? {}
+  const isOwn = event.kind !== "event" && (!("via" in event) || event.via === "transaction")
+  const fee = max_fee_per_gas ?? gas_price
+  if (isOwn) return fee ? [{ name: "Fee offered", value: `up to ${gwei(fee)} per gas` }] : []
+  return [
+    ...(from ? [addressValue("Sent by", from, context)] : []),
+    ...(to ? [addressValue("Sent to", to, context)] : []),
+    ...(value && value !== "0" ? [coinValue("Sent with", value, context)] : []),
+  ]
+}
+
+const wordEvent = (event: Event, context: Context): WordedEvent => {
+  const { text, fields = [], amount } = wordOwn(event, context)
+  const { block, transaction } = event
+  const page = (path: string) => context.explorer && `${context.explorer}/${path}`
+  const position: ReadonlyArray<WordedField> = [
+    ...(transaction
+      ? [{ name: "Transaction", value: transaction.hash, url: page(`tx/${transaction.hash}`), identifies: true }]
+      : []),
+    ...(block ? [{ name: "Block", value: `${block.number}`, url: page(`block/${block.number}`) }] : []),
+  ]
+  const reads = event.kind === "state" ? [] : readValues(event.reads ?? {}, context)
+  const own = [...fields, ...reads, ...tokenFields(event.token), ...transactionFields(event, context)]
+  const place = fields
+    .filter(({ name, identifies }) => identifies && /^(Contract|Token|Account)$/.test(name))
+    .slice(0, 1)
+  const linked = event.kind === "state" ? [...place, ...position] : [...position.slice(0, 1), ...place]
+  return {
+    text:
+      reads.length === 0
+        ? text
+        : `${text.trimEnd()}; ${fewParts(
+            reads.map(({ name, short }) => `${name} is ${short}`),
+            2,
+          )}`,
+    fields: own.toSpliced(FIRST_FIELDS, 0, ...position),
+    links: linked.flatMap(({ name, url }) => (url ? [{ name, url }] : [])),
+    time: typeof block?.timestamp === "number" ? block.timestamp * 1000 : null,
+    amount,
+  }
+}
+
+/** For `evm-rpc` and `evm-mempool`. An event without a block is pending. */
+export const evmWording: Wording<{ readonly chain_id: number }, Selector> = {
+  event: (event, context) => wordEvent(event as Event, contextOf(context)),
+  selector: (selector, context) => wordSelector(selector, contextOf(context)),
+}

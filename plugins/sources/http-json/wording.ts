@@ -1,0 +1,46 @@
+import type { FieldType, JsonObject, WordedEvent, Wording } from "../../../core/plugin/index.ts"
+import { harmless, shortHex } from "../../../core/plugin/index.ts"
+import { changedFirst, readingsOf, sampleText, summaryOf, valuesOf } from "../../shared/worded-values.ts"
+import type { Config } from "./config.ts"
+import { selectedFields, type Selector } from "./selector.ts"
+
+type Event = {
+  readonly kind: "sample" | "new" | "changed"
+  readonly id: string | null
+  readonly fields: JsonObject
+  readonly changed: ReadonlyArray<string>
+  readonly invalid: ReadonlyArray<string>
+  readonly previous: { readonly fields: JsonObject } | null
+  readonly timestamp: number
+}
+
+/** The URL may be a secret, so it is never shown. */
+export const wording: Wording<Config, Selector> = {
+  event: (json, { selector, ...book }): WordedEvent => {
+    const { kind, id, fields, changed, invalid, previous, timestamp } = json as Event
+    const types = (selector === undefined ? [] : selectedFields(selector)).map(({ name, type }) => [name, type])
+    const type: FieldType = { kind: "record", fields: Object.fromEntries(types) }
+    const values = valuesOf("", fields, type, book)
+    const readings = changedFirst(readingsOf(values, valuesOf("", previous?.fields ?? {}, type, book)))
+    const item = harmless(shortHex(id ?? ""), 80)
+    const texts = {
+      sample: () => sampleText(readings.map(({ text }) => text)) || "A sample",
+      new: () => `New item ${item}${values.length === 0 ? "" : `: ${summaryOf(values)}`}`,
+      changed: () =>
+        `Item ${item} changed: ${sampleText(values.filter(({ name }) => changed.includes(name)).map(({ name, short }) => `${name} is ${short}`))}`,
+    }
+    return {
+      text: texts[kind](),
+      fields: [
+        ...(id === null ? [] : [{ name: "Item", value: id, identifies: true }]),
+        ...(invalid.length === 0 ? [] : [{ name: "Unreadable", value: invalid.join(", ") }]),
+        ...readings.flatMap((reading) => reading.fields),
+      ],
+      time: timestamp * 1000,
+    }
+  },
+  selector: (_, { config }) =>
+    config?.items === undefined
+      ? { one: "sample", many: "samples" }
+      : { one: "new or changed item", many: "new or changed items" },
+}
