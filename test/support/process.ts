@@ -51,22 +51,21 @@ const guard = (pid: number): ChildProcess => {
   return watcher
 }
 
-/** Starts a Node program with bundled dependencies. Does not wait for it. */
-export const launchNode = (
-  args: ReadonlyArray<string>,
-  options: {
-    readonly cwd: string
-    readonly env: Readonly<Record<string, string>>
-    /** A command that prepares something and then executes its further arguments. */
-    readonly wrapper?: ReadonlyArray<string> | undefined
-  },
+interface LaunchOptions {
+  readonly cwd: string
+  readonly env: Readonly<Record<string, string>>
+}
+
+/** Starts a program. Does not wait for it. */
+export const launchProgram = (
+  [command, ...args]: ReadonlyArray<string>,
+  options: LaunchOptions,
 ): Effect.Effect<Process, never, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.gen(function* () {
-      const [command, ...rest] = [...(options.wrapper ?? []), process.execPath, ...fromBundle(), ...args]
-      const child = spawn(command!, rest, {
+      const child = spawn(command!, args, {
         cwd: options.cwd,
-        env: { PATH: process.env["PATH"] ?? "", NODE_COMPILE_CACHE: COMPILE_CACHE, ...options.env },
+        env: { PATH: process.env["PATH"] ?? "", ...options.env },
         stdio: ["ignore", "pipe", "pipe"],
         detached: true,
       })
@@ -114,6 +113,21 @@ export const launchNode = (
       } satisfies Process
     }),
     ({ kill }) => kill,
+  )
+
+/** Starts a Node program with bundled dependencies. Does not wait for it. */
+export const launchNode = (
+  args: ReadonlyArray<string>,
+  options: LaunchOptions & {
+    /** A command that prepares something and then executes its further arguments. */
+    readonly wrapper?: ReadonlyArray<string> | undefined
+  },
+): Effect.Effect<Process, never, Scope.Scope> =>
+  Effect.suspend(() =>
+    launchProgram([...(options.wrapper ?? []), process.execPath, ...fromBundle(), ...args], {
+      cwd: options.cwd,
+      env: { NODE_COMPILE_CACHE: COMPILE_CACHE, ...options.env },
+    }),
   )
 
 /**

@@ -77,6 +77,8 @@ export const PROGRAMS = {
     playwright: "chromium-headless-shell",
   },
   promtool: { commands: ["promtool"], apt: "prometheus" },
+  alertmanager: { commands: ["prometheus-alertmanager", "alertmanager"], apt: "prometheus-alertmanager" },
+  ntfy: { commands: ["ntfy"], conda: "ntfy" },
   pgbouncer: { commands: ["pgbouncer"], apt: "pgbouncer" },
   openssl: { commands: ["openssl"], apt: "openssl", conda: "openssl" },
 } satisfies Record<string, Program>

@@ -77,6 +77,7 @@ export const sinkConformance = (options: SinkConformance): ReadonlyArray<Conform
         const counted = Layer.succeed(Egress, {
           request: (request) => Effect.andThen(count, egress.request(request)),
           openSocket: (request) => Effect.andThen(count, egress.openSocket(request)),
+          connect: (request) => Effect.andThen(count, Effect.provideService(Egress.connect(request), Egress, egress)),
         })
         const sink = yield* build(config).pipe(Effect.provide(counted))
         const sent = yield* Ref.get(requests)

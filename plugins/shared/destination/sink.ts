@@ -14,6 +14,8 @@ export interface Post<Id> {
   readonly plain: boolean
   /** The message that this one corrects, to be replied to. */
   readonly parent: Id | null
+  /** The key of the match or alert. Null for a combined message. */
+  readonly key: string | null
 }
 
 /** A service's calls. Each runs within `rate.spend`, and fails with `Permanent` or `TooLarge` if that message is refused. */
@@ -33,7 +35,7 @@ export interface Channel<Id extends Json> {
 const AFTER_COMBINED_MS = 1_000
 
 /** A network's lease, and so its take-over, lasts twice as long as the longest attempt. */
-const TIMEOUT_MS = 15_000
+export const TIMEOUT_MS = 15_000
 
 interface Told<Id> {
   readonly story: Story
@@ -89,11 +91,11 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
     return done
   })
 
-  const post = (card: Card, parent: Id | null) => {
+  const post = (card: Card, parent: Id | null, key: string | null) => {
     const text = JSON.stringify(card)
-    const plain = Effect.suspend(() => channel.post({ card, plain: true, parent: null }))
+    const plain = Effect.suspend(() => channel.post({ card, plain: true, parent: null, key }))
     if (text === refused) return plain
-    return Effect.catchIf(channel.post({ card, plain: false, parent }), isRefusal, ({ reason }) => {
+    return Effect.catchIf(channel.post({ card, plain: false, parent, key }), isRefusal, ({ reason }) => {
       refused = text
       return Effect.andThen(Effect.logWarning(`a message is sent as plain text: ${reason}`), plain)
     })
@@ -113,7 +115,7 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
     const isSingle = stories.length === 1
     const card = isSingle ? cardOfStory(stories[0]!) : combined(stories)
     const isShort = isSingle && parent !== null && upToDate.has(parent)
-    const id = yield* post(isShort ? { ...card, fields: [] } : card, parent)
+    const id = yield* post(isShort ? { ...card, fields: [] } : card, parent, isSingle ? stories[0]![0].key : null)
     edited.clear()
     refused = null
     behindSince.delete(items[0]!.message.network)

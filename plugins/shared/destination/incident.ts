@@ -1,0 +1,27 @@
+/* What the services that keep incidents share. */
+import type { DeliveryItem, Message } from "../../../core/plugin/index.ts"
+import { isCorrection } from "./combine.ts"
+
+/** What an item does to the incident of its key. */
+export interface Change {
+  readonly isOpen: boolean
+  readonly message: Message
+}
+
+/** Null for a retracted resolution whose alert does not fire again: its incident stays closed. */
+export const changeOf = (item: DeliveryItem): Change | null => {
+  const { message, reopens } = item
+  if (reopens !== undefined) return { isOpen: true, message: reopens }
+  return message.retracted && message.status === "resolved" ? null : { isOpen: !isCorrection(item), message }
+}
+
+/** An object of all entries. A name that is taken gets a number: `to`, `to_2`. */
+export const recordOf = (entries: ReadonlyArray<readonly [string, string]>): Record<string, string> => {
+  const values = new Map<string, string>()
+  for (const [name, value] of entries) {
+    let free = name
+    for (let number = 2; values.has(free); number++) free = `${name}_${number}`
+    values.set(free, value)
+  }
+  return Object.fromEntries(values)
+}

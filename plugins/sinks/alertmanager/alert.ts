@@ -1,0 +1,75 @@
+import { Option, Schema } from "effect"
+import { type Json, MAX_RECEIPT_BYTES, type Message } from "../../../core/plugin/index.ts"
+import { type Card, cardOf, fitted } from "../../shared/destination/card.ts"
+import { recordOf } from "../../shared/destination/incident.ts"
+
+const Texts = Schema.Record(Schema.String, Schema.String)
+
+/** An alert without its end. It is also the receipt, because only the same labels end it. */
+export const Alert = Schema.Struct({
+  labels: Texts,
+  annotations: Texts,
+  startsAt: Schema.String.check(Schema.makeFilter((text) => !Number.isNaN(Date.parse(text)))),
+  generatorURL: Schema.optionalKey(Schema.String),
+})
+export type Alert = typeof Alert.Type
+
+export interface Posted extends Alert {
+  readonly endsAt: string
+}
+
+/** Null if the receipt is missing, or from another plugin. */
+export const alertIn = (receipt: Json | undefined): Alert | null =>
+  Option.getOrNull(Schema.decodeUnknownOption(Alert)(receipt))
+
+/** The label that holds the key of the match or alert. */
+export const ID_LABEL = "alert_id"
+
+const validName = (name: string): string => name.replace(/\W/g, "_").replace(/^(?=\d|$)/, "_")
+
+const labelsOf = (key: string, { monitor, network, severity, labels }: Message) => {
+  const ours = { alertname: monitor, network, severity, [ID_LABEL]: key }
+  // Prometheus renames a label that it sets itself in the same way.
+  const theirs = (name: string) => (Object.hasOwn(ours, name) ? `exported_${name}` : name)
+  return recordOf([
+    ...Object.entries(ours),
+    ...Object.keys(labels)
+      .toSorted()
+      .map((name) => [theirs(validName(name)), labels[name]!] as const),
+  ])
+}
+
+export const alertOf = (key: string, message: Message, now: number): Alert => {
+  const labels = labelsOf(key, message)
+  const startsAt = new Date(Math.min(Math.max(message.time ?? now, 1), now)).toISOString()
+  const format = ({ title, text, fields, links }: Card): Alert => ({
+    labels,
+    annotations: recordOf([
+      ["summary", title],
+      ["description", text],
+      ...links.map(({ name, url }) => [`${validName(name.toLowerCase())}_url`, url] as const),
+      // The prefix keeps an event's argument from posing as an annotation that templates trust, such as `runbook_url`.
+      ...fields.map(({ name, value }) => [validName(`field_${name}`), value] as const),
+    ]),
+    startsAt,
+    ...(links[0] !== undefined && { generatorURL: links[0].url }),
+  })
+  return fitted(cardOf(message), format, (alert) => Buffer.byteLength(JSON.stringify(alert)) <= MAX_RECEIPT_BYTES)
+}
+
+const MINUTE_MS = 60_000
+
+/** How long Alertmanager keeps an alert that nobody ends. Each refresh renews a firing one. */
+const LIFETIMES_MS = { test: 2 * MINUTE_MS, match: 60 * MINUTE_MS, firing: 365 * 24 * 60 * MINUTE_MS }
+
+export const opened = (alert: Alert, kind: keyof typeof LIFETIMES_MS, now: number): Posted => ({
+  ...alert,
+  endsAt: new Date(now + LIFETIMES_MS[kind]).toISOString(),
+})
+
+/** Alertmanager keeps the later of two ends if both are in its future, so an end allows for a clock that is behind. */
+export const ended = (alert: Alert, why: string, now: number): Posted => ({
+  ...alert,
+  annotations: { ...alert.annotations, resolution: why },
+  endsAt: new Date(Math.max(Date.parse(alert.startsAt), now - MINUTE_MS)).toISOString(),
+})

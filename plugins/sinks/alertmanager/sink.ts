@@ -1,0 +1,91 @@
+import { Clock, Effect, Record } from "effect"
+import type { DeliveryItem, Sink, SinkCheck } from "../../../core/plugin/index.ts"
+import { isHeaderValue, TooLarge } from "../../../core/plugin/index.ts"
+import { changeOf } from "../../shared/destination/incident.ts"
+import { type Check, httpUrl, resolveSettings } from "../../shared/destination/settings.ts"
+import { itemsOf, TIMEOUT_MS } from "../../shared/destination/sink.ts"
+import { type Alert, alertIn, alertOf, ended, opened, type Posted } from "./alert.ts"
+import { makeCluster } from "./cluster.ts"
+import type { Config } from "./index.ts"
+import { makeMember } from "./member.ts"
+
+const ITEMS_PER_ATTEMPT = 250
+const SEARCH_MS = 3_000
+
+const headerValue: Check = (value) =>
+  isHeaderValue(value) ? null : "it holds characters that a header may not hold, such as a line break"
+
+export const make = Effect.fnUntraced(function* ({ urls, headers: written = {} }: Config) {
+  const settings = yield* resolveSettings<string>({
+    ...Record.fromIterableWith(urls.entries(), ([i, url]) => [`urls.${i}`, [url, httpUrl] as const]),
+    ...Record.mapEntries(written, (value, name) => [`headers.${name}`, [value, headerValue] as const]),
+  })
+  const headers = Record.mapEntries(written, (_, name) => [name.toLowerCase(), settings[`headers.${name}`]!])
+  const members = yield* Effect.forEach(urls, (_, i) => makeMember(settings[`urls.${i}`]!, headers))
+  const post = yield* makeCluster(members)
+
+  /** Asks the members for alerts whose receipts are lost, because their monitor may have other labels by now. */
+  const search = Effect.fnUntraced(function* (keys: ReadonlyArray<string>) {
+    const found = new Map<string, Alert>()
+    const ask = (member: (typeof members)[number]) =>
+      Effect.forEach(keys, (key) => Effect.map(member.find(key), ([alert]) => alert && found.set(key, alert)))
+    yield* Effect.timeoutOption(Effect.forEach(members, ask, { concurrency: "unbounded" }), SEARCH_MS)
+    return found
+  })
+
+  const send = Effect.fnUntraced(function* (items: ReadonlyArray<DeliveryItem>) {
+    if (items.length > ITEMS_PER_ATTEMPT) {
+      return yield* new TooLarge({ reason: `${items.length} alerts take too long for one attempt` })
+    }
+    const firsts = [...Map.groupBy(items, ({ key }) => key).values()].map(([first]) => first!)
+    const lost = firsts.filter((item) => changeOf(item)?.isOpen === false && alertIn(item.receipt) === null)
+    const known = yield* search(lost.map(({ key }) => key))
+    const now = yield* Clock.currentTimeMillis
+    /** The last state of each key. */
+    const alerts = new Map<string, Posted>()
+    for (const item of items) {
+      const change = changeOf(item)
+      if (change === null) continue
+      const { key } = item
+      const { isOpen, message } = change
+      const alert = known.get(key) ?? alertIn(item.receipt) ?? alertOf(key, message, now)
+      known.set(key, alert)
+      const kind = message.test ? "test" : message.status === "firing" ? "firing" : "match"
+      alerts.set(key, isOpen ? opened(alert, kind, now) : ended(alert, message.text, now))
+      if (isOpen) yield* item.keep(alert)
+    }
+    yield* post([...alerts.values()])
+  })
+
+  const deliverMany: Sink["deliverMany"] = Effect.fnUntraced(function* (backlog) {
+    const items = [...(yield* itemsOf(backlog[0]!.delivery))]
+    let count = 1
+    for (; count < backlog.length; count++) {
+      const more = yield* Effect.orElseSucceed(itemsOf(backlog[count]!.delivery), () => null)
+      if (more === null || items.length + more.length > ITEMS_PER_ATTEMPT) break
+      items.push(...more)
+    }
+    return yield* Effect.as(send(items), count)
+  })
+
+  const refresh: Sink["refresh"] = Effect.fnUntraced(function* (receipts) {
+    const now = yield* Clock.currentTimeMillis
+    yield* post(receipts.flatMap((receipt) => alertIn(receipt) ?? []).map((alert) => opened(alert, "firing", now)))
+  })
+
+  const check = Effect.map(
+    Effect.forEach(members, (member) => member.check, { concurrency: "unbounded" }),
+    (checks): SinkCheck =>
+      checks.find(({ result }) => result === "REFUSED") ??
+      checks.find(({ result }) => result === "UNKNOWN") ??
+      checks[0]!,
+  )
+
+  return {
+    timeoutMs: TIMEOUT_MS,
+    deliver: (_event, delivery) => Effect.flatMap(itemsOf(delivery), send),
+    deliverMany,
+    refresh,
+    check,
+  } satisfies Sink
+})

@@ -1,0 +1,59 @@
+/* Lays a card out as a mail. Mail clients drop style sheets, so styles are inline. */
+import { type Card, fitted, footerOf, headingOf, plainLines, shorten, VIEW } from "../../shared/destination/card.ts"
+
+const MAX_SUBJECT_LENGTH = 160
+/** Gmail hides what is beyond 102 kB. */
+const MAX_HTML_BYTES = 100_000
+
+const COLORS = { info: "#0b5cad", warning: "#a04f00", critical: "#c01c28", resolved: "#1a7f37", retracted: "#57606a" }
+const MUTED = "#57606a"
+const RULE = "1px solid #e3e6ea"
+const FONT = "-apple-system,'Segoe UI',Roboto,Helvetica,Arial,sans-serif"
+
+const escape = (text: string): string => text.replace(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`)
+
+const fieldHtml = ({ name, value, url }: Card["fields"][number]): string => {
+  const link =
+    url === null
+      ? ""
+      : ` <a href="${escape(url)}" style="color:${COLORS.info};font-size:13px;white-space:nowrap">${VIEW}</a>`
+  return `<div style="padding:8px 0;border-top:${RULE}">
+<div style="color:${MUTED};font-size:13px">${escape(name)}</div>
+<div>${escape(value)}${link}</div>
+</div>`
+}
+
+const linkHtml = ({ name, url }: Card["links"][number]): string =>
+  `<a href="${escape(url)}" style="display:inline-block;margin:12px 8px 0 0;padding:9px 16px;border:1px solid #c5cbd3;border-radius:6px;color:${COLORS.info};font-weight:600;text-decoration:none">${escape(name)}</a>`
+
+const htmlOf = (card: Card): string => {
+  const label = card.state === "active" ? card.severity : card.state
+  return `<!doctype html>
+<html lang="en">
+<head><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1"></head>
+<body style="margin:0;padding:12px;background:#f4f5f7">
+<table role="presentation" align="center" width="100%" cellpadding="0" cellspacing="0" style="max-width:640px;table-layout:fixed;background:#fff;border:${RULE};border-top:4px solid ${COLORS[label]}">
+<tr><td style="padding:20px;color:#1f2328;font:15px/1.45 ${FONT};overflow-wrap:anywhere;word-break:break-word">
+<div style="color:${COLORS[label]};font-size:12px;font-weight:700;letter-spacing:.06em">${label.toUpperCase()}</div>
+<h1 style="margin:2px 0 8px;font-size:20px;line-height:1.3">${escape(card.title)}</h1>
+<p style="margin:0 0 16px;font-size:17px">${escape(card.text)}</p>
+${card.fields.map(fieldHtml).join("\n")}
+${card.links.map(linkHtml).join("\n")}
+<p style="margin:16px 0 0;color:${MUTED};font-size:13px">${escape(footerOf(card))}</p>
+</td></tr>
+</table>
+</body>
+</html>`
+}
+
+export const mailOf = (card: Card) =>
+  fitted(
+    card,
+    (card) => ({
+      // A client would decode `=?…?=` as an encoded word, which can hold any character.
+      subject: shorten(`${headingOf(card)}: ${card.text}`.replaceAll("=?", "= ?"), MAX_SUBJECT_LENGTH),
+      text: [headingOf(card), "", ...plainLines(card)].join("\n"),
+      html: htmlOf(card),
+    }),
+    ({ html }) => Buffer.byteLength(html) <= MAX_HTML_BYTES,
+  )

@@ -1,0 +1,19 @@
+import { Effect, Schema } from "effect"
+import { SinkPlugin } from "../../../core/plugin/index.ts"
+
+const Config = Schema.Struct({ url: Schema.String, token: Schema.optionalKey(Schema.String) })
+export type Config = typeof Config.Type
+
+/** Publishes to an ntfy topic. A retraction or resolution replaces its notification. */
+export default SinkPlugin.make({
+  name: "ntfy",
+  config: Config,
+  sensitive: ["url", "token"],
+  masksSecrets: true,
+  destination: true,
+  make: (config) =>
+    Effect.flatMap(
+      Effect.promise(() => import("./sink.ts")),
+      ({ make }) => make(config),
+    ),
+})

@@ -1,0 +1,19 @@
+import { Effect, Schema } from "effect"
+import { SinkPlugin } from "../../../core/plugin/index.ts"
+
+const Config = Schema.Struct({ routing_key: Schema.String, api_url: Schema.optionalKey(Schema.String) })
+export type Config = typeof Config.Type
+
+/** Opens a PagerDuty incident for each match or alert, and resolves it when that is retracted or resolved. */
+export default SinkPlugin.make({
+  name: "pagerduty",
+  config: Config,
+  sensitive: ["routing_key", "api_url"],
+  masksSecrets: true,
+  destination: true,
+  make: (config) =>
+    Effect.flatMap(
+      Effect.promise(() => import("./sink.ts")),
+      ({ make }) => make(config),
+    ),
+})

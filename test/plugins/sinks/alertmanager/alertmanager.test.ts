@@ -1,0 +1,135 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Fiber } from "effect"
+import { TestClock } from "effect/testing"
+import alertmanager from "../../../../plugins/sinks/alertmanager/index.ts"
+import { startAlertmanager } from "../../../support/destinations/alertmanager.ts"
+import { respond, startReceiver } from "../../../support/receiver.ts"
+import { tickUntil } from "../../../support/test-clock.ts"
+import { FIRING, recordLog, refusalOf, RESOLVED, RETRACTED, startDestination } from "../destination.ts"
+import { type Told, TRANSACTION_URL } from "../destination.ts"
+import { pluginServices } from "../sink.ts"
+
+const start = Effect.gen(function* () {
+  const service = yield* startAlertmanager()
+  return { service, ...(yield* startDestination(alertmanager, service.config)) }
+})
+
+describe("the alertmanager sink", () => {
+  it.live("identifies an alert by valid labels that a monitor cannot replace, and has values in annotations", () =>
+    Effect.gen(function* () {
+      const { service, deliver } = yield* start
+      yield* deliver(["a", { labels: { severity: "low", "on-call": "x", "on.call": "y", "1st": "z" } }])
+      const [alert] = yield* service.open
+      assert.deepStrictEqual(alert?.labels, {
+        alertname: "outflow",
+        network: "mainnet",
+        severity: "warning",
+        alert_id: "a",
+        exported_severity: "low",
+        on_call: "x",
+        on_call_2: "y",
+        _1st: "z",
+      })
+      assert.include(alert?.annotations, {
+        summary: "Large treasury outflow",
+        field_value: "250,000 USDC",
+        transaction_url: TRANSACTION_URL,
+      })
+    }),
+  )
+
+  it.live("keeps a firing alert for a year, a match for an hour and a test for two minutes", () =>
+    Effect.gen(function* () {
+      const { service, deliver } = yield* start
+      yield* deliver(["firing", FIRING], ["match"], ["test", { test: true }])
+      const minutes = (yield* service.open).map(({ labels, startsAt, endsAt }) => [
+        labels["alert_id"],
+        (Date.parse(endsAt) - Date.parse(startsAt)) / 60_000,
+      ])
+      assert.deepStrictEqual(Object.fromEntries(minutes), { firing: 365 * 24 * 60, match: 60, test: 2 })
+    }),
+  )
+
+  it.live("ends and reopens an alert whose monitor has other labels by now, also without its receipt", () =>
+    Effect.gen(function* () {
+      const { service, deliver, receipts } = yield* start
+      const edited = { severity: "info", labels: {} } as const
+      yield* deliver(["a", FIRING])
+      yield* deliver(["a", { ...RESOLVED, ...edited }])
+      assert.isEmpty(yield* service.open)
+      yield* deliver(["a", { ...RESOLVED, retracted: true }, FIRING])
+      assert.lengthOf(yield* service.open, 1)
+      receipts.clear()
+      yield* deliver(["a", { ...FIRING, ...RETRACTED, ...edited }])
+      assert.isEmpty(yield* service.open)
+    }),
+  )
+
+  it.effect("ends an alert on a server whose clock is behind", () =>
+    Effect.gen(function* () {
+      const { service, deliver } = yield* start
+      yield* TestClock.setTime(Date.now() - 600_000)
+      yield* deliver(["a", FIRING])
+      yield* TestClock.setTime(Date.now() + 50_000)
+      yield* deliver(["a", RESOLVED])
+      assert.isEmpty(yield* service.open)
+    }),
+  )
+
+  it.live("posts a backlog as separate alerts, and restores the firing ones after a restart", () =>
+    Effect.gen(function* () {
+      const { service, sink, deliverAll, receipts } = yield* start
+      const keys = Array.from({ length: 300 }, (_, i) => `key-${i}`)
+      yield* deliverAll([...keys.map((key): Told => [key, FIRING]), ["key-0", RESOLVED], ["key-299", RESOLVED]])
+      assert.lengthOf(yield* service.open, 298)
+      yield* service.server.kill
+      const restarted = yield* startAlertmanager({ port: service.port })
+      assert.isEmpty(yield* restarted.open)
+      yield* sink.refresh!(keys.slice(1, -1).map((key) => receipts.get(key)!))
+      assert.lengthOf(yield* restarted.open, 298)
+    }),
+  )
+
+  it.effect("delivers while one member hangs, and gives that member the ending later", () => {
+    const log = recordLog()
+    return Effect.gen(function* () {
+      yield* TestClock.setTime(Date.now())
+      const [service, other] = [yield* startAlertmanager(), yield* startReceiver()]
+      const { deliver } = yield* startDestination(alertmanager, { urls: [other.origin, service.url] })
+      yield* deliver(["a", FIRING], ["b", FIRING])
+      other.always({ kind: "hang" })
+      const fiber = yield* Effect.forkChild(deliver(["a", RESOLVED]))
+      yield* tickUntil("the ending is delivered", () => fiber.pollUnsafe() !== undefined)
+      yield* Fiber.join(fiber)
+      assert.lengthOf(yield* service.open, 1)
+      assert.include(log.lines.join(), `Alertmanager at ${other.origin} is slow`)
+      other.always(respond(200))
+      yield* tickUntil("it is sent again", () => other.requests.length > 2)
+      assert.deepStrictEqual(other.requests[2]?.body, other.requests[1]?.body)
+    }).pipe(Effect.provide(log.layer))
+  })
+
+  it.live("is blocked only if every member refuses, and shows no credential", () =>
+    Effect.gen(function* () {
+      const [service, proxy] = [yield* startAlertmanager(), yield* startReceiver()]
+      proxy.always(({ headers }) => respond(401, { body: `${headers["authorization"]} is wrong` }))
+      const make = (...urls: ReadonlyArray<string>) =>
+        startDestination(
+          alertmanager,
+          { urls, headers: { Authorization: "env:LOGIN" } },
+          pluginServices({ LOGIN: "Bearer hunter2hunter2" }),
+        )
+      const failure = yield* Effect.flip((yield* make(proxy.origin)).deliver(["a"]))
+      assert.include(failure, { _tag: "Transient", blocked: true })
+      assert.include(failure.reason, "Bearer *** is wrong; check its address")
+      assert.strictEqual((yield* (yield* make(`${service.url}/api/v2/alerts`)).check).result, "GOOD")
+      const both = yield* make(service.url, proxy.origin)
+      assert.strictEqual((yield* both.check).result, "REFUSED")
+      assert.isEmpty(yield* service.open)
+      yield* both.deliver(["a"])
+      yield* service.server.kill
+      assert.include(yield* Effect.flip(both.deliver(["b"])), { _tag: "Transient", blocked: false })
+      assert.include(yield* refusalOf(alertmanager, { urls: [proxy.origin, "host:9093"] }), "urls.1")
+    }),
+  )
+})

@@ -1,0 +1,169 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer } from "effect"
+import { TestClock } from "effect/testing"
+import type { SMTPServerOptions } from "smtp-server"
+import { type DeliveryError, Egress } from "../../../../core/plugin/index.ts"
+import email from "../../../../plugins/sinks/email/index.ts"
+import { makeCertificate, SMTP_PASSWORD, smtpError, startSmtp, trust } from "../../../support/destinations/email.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { FIRING, recordLog, refusalOf, RESOLVED, RETRACTED, startDestination } from "../destination.ts"
+import { type Told, TRANSACTION_URL } from "../destination.ts"
+import { pluginServices } from "../sink.ts"
+
+const start = Effect.fnUntraced(function* (options: SMTPServerOptions = {}, config: object = {}) {
+  const server = yield* startSmtp(options)
+  return { ...server, ...(yield* startDestination(email, { ...server.config, ...config })) }
+})
+
+/** A sink for `mail.test`, whose connections all go to the local server. */
+const startRemote = (config: { readonly url: string }, option = "") => {
+  const local = Layer.effect(
+    Egress,
+    Effect.map(Egress, (egress) =>
+      Egress.of({ ...egress, connect: (request) => egress.connect!({ ...request, host: "127.0.0.1" }) }),
+    ),
+  )
+  const url = config.url.replace("127.0.0.1", "mail.test") + option
+  return startDestination(email, { ...config, url }, Layer.provideMerge(local, pluginServices()))
+}
+
+const assertBlocked = Effect.fnUntraced(function* (attempt: Effect.Effect<void, DeliveryError>, advice: string) {
+  const failure = yield* Effect.flip(attempt)
+  assert.include(failure.message, advice)
+  assert.include(failure, { _tag: "Transient", blocked: true })
+  assert.notInclude(failure.message, SMTP_PASSWORD)
+})
+
+describe("the email sink", () => {
+  it.live("sends text and HTML to every address, and corrections as replies", () =>
+    Effect.gen(function* () {
+      const to = ["a@example.com, B <b@example.com>", " c@example.com ", "a@example.com"]
+      const { mails, deliver, receipts } = yield* start({}, { to })
+      yield* deliver(["a", FIRING])
+      yield* deliver(["a", RESOLVED])
+      yield* deliver(["a", { ...RESOLVED, retracted: true }, FIRING])
+      receipts.clear()
+      yield* deliver(["a", RETRACTED])
+      const [first, resolved, reopened, lost] = mails
+      assert.deepStrictEqual(first?.recipients, ["a@example.com", "b@example.com", "c@example.com"])
+      const { subject, "message-id": id } = first!.headers
+      assert.strictEqual(subject, "🟠 Large treasury outflow: 250,000 USDC from Treasury to 0x7099…79C8")
+      for (const part of [first!.text, first!.html]) assert.include(part, TRANSACTION_URL)
+      for (const reply of [resolved, reopened]) {
+        assert.include(reply?.headers, { "in-reply-to": id, references: id, subject: `Re: ${subject}` })
+      }
+      assert.include(resolved?.html, RESOLVED.text)
+      assert.include(reopened?.text, "Firing again")
+      assert.include(lost?.headers["subject"], "Removed by a reorganisation")
+    }),
+  )
+
+  it.live("combines 1,000 matches with the critical one first, and replies once for their retractions", () =>
+    Effect.gen(function* () {
+      const { mails, deliverAll } = yield* start()
+      const told = Array.from({ length: 1_000 }, (_, i): Told => [`key-${i}`])
+      told[700] = ["key-700", { severity: "critical", monitor: "owner", title: "Owner changed" }]
+      yield* deliverAll(told)
+      yield* deliverAll(told.map(([key, message]) => [key, { ...message, ...RETRACTED }]))
+      assert.lengthOf(mails, 2)
+      assert.include(mails[0]?.headers["subject"], "🔴 1,000 matches: Owner changed: 1 match")
+      assert.include(mails[1]?.text, "1,000 matches removed by a reorganisation")
+      assert.strictEqual(mails[1]?.headers["in-reply-to"], mails[0]?.headers["message-id"])
+    }),
+  )
+
+  it.live("uses STARTTLS when it is offered, and smtps only with a certificate that it trusts", () =>
+    Effect.gen(function* () {
+      const certificate = yield* makeCertificate
+      const [upgrading, secure] = [yield* start(certificate), yield* start({ ...certificate, secure: true })]
+      yield* upgrading.deliver(["a"])
+      yield* assertBlocked(secure.deliver(["a"]), "NODE_EXTRA_CA_CERTS")
+      yield* assertBlocked((yield* startRemote(upgrading.config)).deliver(["a"]), "NODE_EXTRA_CA_CERTS")
+      yield* trust(certificate.cert)
+      yield* secure.deliver(["a"])
+      yield* assertBlocked((yield* startRemote(secure.config)).deliver(["a"]), "the name on the server's certificate")
+      assert.deepStrictEqual([...upgrading.logins, ...secure.logins], [true, true])
+      const url = upgrading.config.url.replace("smtp:", "smtps:")
+      const mistaken = yield* startDestination(email, { ...upgrading.config, url })
+      yield* assertBlocked(mistaken.deliver(["a"]), "write smtp://")
+    }),
+  )
+
+  it.live("sends a login to another host in clear text only if the URL says so", () =>
+    Effect.gen(function* () {
+      const { config, logins } = yield* startSmtp()
+      yield* assertBlocked((yield* startRemote(config)).deliver(["a"]), "add ?allow_clear_text_login=true")
+      assert.isEmpty(logins)
+      yield* (yield* startRemote(config, "?allow_clear_text_login=true")).deliver(["a"])
+      assert.deepStrictEqual(logins, [false])
+    }),
+  )
+
+  it.live("waits for a correct login, sender and recipient, and for the egress policy", () =>
+    Effect.gen(function* () {
+      const onlyOurs: SMTPServerOptions["onRcptTo"] = ({ address }, _, done) =>
+        done(address.endsWith("@example.com") ? null : smtpError(550, "No"))
+      const { config, mails, check } = yield* start({ onMailFrom: onlyOurs, onRcptTo: onlyOurs })
+      assert.strictEqual((yield* check).result, "GOOD")
+      for (const [change, advice] of [
+        [{ url: config.url.replace("sender", "other") }, "correct the user and password"],
+        [{ url: config.url.replace(/sender.*@/, "") }, "correct the user and password"],
+        [{ from: "a@example.org" }, "set from"],
+        [{ to: "a@example.org" }, "correct the addresses in to"],
+      ] as const) {
+        yield* assertBlocked((yield* startDestination(email, { ...config, ...change })).deliver(["a"]), advice)
+      }
+      const denied = yield* startDestination(email, config, pluginServices({}, { loopback: false, allow: [] }))
+      yield* assertBlocked(denied.deliver(["a"]), "egress policy")
+      assert.strictEqual((yield* denied.check).result, "REFUSED")
+      assert.isEmpty(mails)
+    }),
+  )
+
+  it.live("gives up only a mail that is itself refused", () =>
+    Effect.gen(function* () {
+      let answer: Error | null = null
+      const { deliver } = yield* start({ onData: (stream, _, done) => stream.resume().on("end", () => done(answer)) })
+      answer = smtpError(451, "4.7.0 Too many messages")
+      assert.strictEqual((yield* Effect.flip(deliver(["a"])))._tag, "Transient")
+      answer = smtpError(550, "5.4.5 Daily user sending limit exceeded")
+      yield* assertBlocked(deliver(["a"]), "quota")
+      answer = smtpError(554, "5.7.1 This is spam")
+      assert.strictEqual((yield* Effect.flip(deliver(["a"])))._tag, "Permanent")
+    }),
+  )
+
+  it.effect("reports refused recipients, and offers the mail again only to a deferred one", () => {
+    const log = recordLog()
+    return Effect.gen(function* () {
+      const refusals: Record<string, number> = { "gone@example.com": 550, "grey@example.com": 450 }
+      const { mails, deliver, check } = yield* start(
+        { onRcptTo: ({ address }, _, done) => done(address in refusals ? smtpError(refusals[address]!, "No") : null) },
+        { to: ["a@example.com", ...Object.keys(refusals)] },
+      )
+      yield* deliver(["a"])
+      assert.match(log.lines.join("\n"), /gone@example.com did not get the mail: .* 550 No; correct or remove/)
+      assert.include((yield* check).reason, "gone@example.com")
+      delete refusals["grey@example.com"]
+      yield* TestClock.adjust("1 minute")
+      yield* waitUntil("the deferred mail arrives", () => mails.length === 2)
+      assert.deepStrictEqual(
+        mails.map(({ recipients }) => recipients),
+        [["a@example.com"], ["grey@example.com"]],
+      )
+      yield* assertBlocked(deliver(["b", { test: true }]), "gone@example.com")
+    }).pipe(Effect.provide(log.layer))
+  })
+
+  it.live("names every mistake in a config, but not the password", () =>
+    Effect.gen(function* () {
+      const { config, port } = yield* startSmtp()
+      const url = `smtp://sender:${SMTP_PASSWORD}@127.0.0.1:${port}`
+      const to = ["a@example.com b@example.com", "oncall", "a@example.com\r\nBcc: b@example.com"]
+      const refusal = yield* refusalOf(email, { url, from: "a@example.com, b@example.com", to })
+      for (const part of ["write / as %2F", "keep one", "to.0", "to.1", "to.2"]) assert.include(refusal, part)
+      assert.notInclude(refusal, "w0rd")
+      assert.include(yield* refusalOf(email, { ...config, url: `${config.url}?tls=no` }), "its only option")
+    }),
+  )
+})
