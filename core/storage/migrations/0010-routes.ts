@@ -5,6 +5,7 @@ import type { MonitorDefinition } from "../../model/resource.ts"
 import { type RouteDefinition, withRoutedSinks } from "../../model/routing.ts"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
+import { removeWording } from "./without-wording.ts"
 
 export const statements: Statements = ({ text }) =>
   ["routes", "silences"].map(
@@ -33,6 +34,8 @@ export class Routes extends Migration {
         monitor.id,
       ])
     }
+    // Only now, because routes select monitors by severity and labels.
+    await removeWording((sql, values) => this.execute(sql, values))
     // So that the files are applied again after the next upgrade.
     this.addSql("delete from seeds where kind in ('route', 'silence')")
     for (const statement of undo(statements(dialectOf(this.driver)))) this.addSql(statement)

@@ -4,6 +4,7 @@ import { describe } from "vitest"
 import { Blockwatcher, Resources, type SeedFile } from "../../../../core/index.ts"
 import { revisionOf } from "../../../../core/model/canonical.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
+import log from "../../../../plugins/sinks/log/index.ts"
 import { acceptingPlugin, FAR_FUTURE } from "../../../support/routing.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
@@ -17,11 +18,15 @@ const seed = (kind: SeedFile["kind"], ...definitions: ReadonlyArray<object>): Se
 const monitor = { network: "test", selector: { name: "Who's there?" } }
 
 const seeds = [
-  seed("network", { id: "test", module: "scripted", config: {} }),
-  seed("sink", ...["chat", "pager"].map((id) => ({ id, module: "chat", config: {} }))),
+  seed("network", { id: "test", module: "scripted", config: {}, names: { a: "b" }, explorer: "https://scan.example" }),
+  seed("sink", ...["chat", "pager"].map((id) => ({ id, module: "chat", config: {} })), {
+    id: "console",
+    module: "log",
+    config: { level: "warn", format: "message" },
+  }),
   seed(
     "monitor",
-    { ...monitor, id: "both", sinks: ["chat"], severity: "critical" },
+    { ...monitor, id: "both", sinks: ["chat"], severity: "critical", title: "What?", message: "{{ id }}" },
     { ...monitor, id: "own", sinks: ["chat"] },
     { ...monitor, id: "routed", labels: { team: "a" } },
     { ...monitor, id: "unrouted" },
@@ -39,7 +44,7 @@ const using = <A, E>({ storage }: TestDatabase, use: (resources: Resources["Serv
     Blockwatcher.layer({
       storage,
       seeds,
-      plugins: [scriptedSource(new ScriptedFeed()), acceptingPlugin("chat", true)],
+      plugins: [scriptedSource(new ScriptedFeed()), acceptingPlugin("chat", true), log],
       startAfter: Effect.never,
     }),
   ).pipe(
@@ -81,6 +86,33 @@ describe.each(DATABASES)("routes and silences on %s", (name) => {
       )
       for (const { definition, revision } of rows) assert.strictEqual(revision, revisionOf(JSON.parse(definition)))
       assert.deepStrictEqual(yield* rulesIn(database), ["page", "team", "quiet"])
+    }),
+  )
+
+  it.live("leave no key for messages at a downgrade, which the last release would refuse", () =>
+    Effect.gen(function* () {
+      const database = yield* newDatabase
+      yield* rulesIn(database)
+      yield* database.downgrade(yield* newPath)
+      const file = yield* backUp(database)
+      const stored = (table: string, id: string) => {
+        const { definition, revision } = sql(file, `SELECT * FROM ${table} WHERE id = '${id}'`)[0]!
+        assert.strictEqual(revision, revisionOf(JSON.parse(definition)))
+        return JSON.parse(definition)
+      }
+      assert.hasAllKeys(stored("networks", "test"), ["id", "module", "config", "journalDepth"])
+      for (const id of ["both", "routed"]) {
+        assert.hasAllKeys(stored("monitors", id), [
+          "id",
+          "network",
+          "selector",
+          "predicate",
+          "gate",
+          "sinks",
+          "enabled",
+        ])
+      }
+      assert.deepStrictEqual(stored("sinks", "console").config, { level: "warn" })
     }),
   )
 })

@@ -1,0 +1,36 @@
+import { Predicate } from "effect"
+import { revisionOf } from "../../model/canonical.ts"
+import { monitorWording, networkWording } from "../../model/wording.ts"
+
+type Definition = Readonly<Record<string, unknown>>
+type Execute = (sql: string, values?: Array<string>) => Promise<ReadonlyArray<Definition>>
+
+const without = (definition: Definition, keys: object): Definition =>
+  Object.fromEntries(Object.entries(definition).filter(([key]) => !Object.hasOwn(keys, key)))
+
+/** The `log` sink of earlier releases would fail on `format`, and hold up its networks. */
+const withoutFormat = (sink: Definition): Definition => {
+  const { module, config } = sink
+  if (module !== "log" || !Predicate.isObject(config)) return sink
+  const { format, ...rest } = config
+  return format === "json" || format === "message" ? { ...sink, config: rest } : sink
+}
+
+const EARLIER: Readonly<Record<string, (definition: Definition) => Definition>> = {
+  monitors: (monitor) => without(monitor, monitorWording),
+  networks: (network) => without(network, networkWording),
+  sinks: withoutFormat,
+}
+
+/** Removes the keys for messages, because earlier releases refuse a definition with an unknown key. */
+export const removeWording = async (execute: Execute): Promise<void> => {
+  for (const [table, earlier] of Object.entries(EARLIER)) {
+    for (const row of await execute(`select id, definition from ${table}`)) {
+      const stored: Definition = JSON.parse(String(row["definition"]))
+      const definition = earlier(stored)
+      if (revisionOf(definition) === revisionOf(stored)) continue
+      const values = [JSON.stringify(definition), revisionOf(definition), String(row["id"])]
+      await execute(`update ${table} set definition = ?, revision = ? where id = ?`, values)
+    }
+  }
+}
