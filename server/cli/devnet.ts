@@ -80,14 +80,16 @@ const lineOf = ({ id, monitor, event, alert }: Match): string => {
   return line.length > WIDTH ? `${line.slice(0, WIDTH - 1)}…` : line
 }
 
-/** Log sinks print short lines, unless the user chose a log format. */
+/** Log sinks print messages as they are and JSON as short lines, unless the user chose a log format. */
 const shortOutput = Layer.effect(
   LogSinkWriter,
   Effect.gen(function* () {
     const inFull = yield* LogSinkWriter
     const format = yield* Config.String("BLOCKWATCHER_LOG_FORMAT").pipe(Config.withDefault(""))
-    const short: typeof inFull = (level, body) =>
-      level === "Debug" ? inFull(level, body) : printText(shortLines(JSON.parse(body) as SinkEvent))
+    const short: typeof inFull = (level, line) => {
+      if (level === "Debug") return inFull(level, line)
+      return printText(line.startsWith("{") ? shortLines(JSON.parse(line) as SinkEvent) : line)
+    }
     return format === "" ? short : inFull
   }),
 )

@@ -26,7 +26,7 @@ query Overview {
     }
   }
   matches(first: 5) {
-    edges { node { id monitor event time } }
+    edges { node { id time message { title text } } }
     pageInfo { endCursor hasNextPage }
   }
 }
@@ -37,7 +37,11 @@ const SUBSCRIPTION = `# Each match as it is found. To resume a
 subscription Matches {
   matches {
     position
-    match { id monitor event }
+    match {
+      id
+      message { severity title text }
+      event
+    }
   }
 }
 `
@@ -49,6 +53,7 @@ subscription Retractions {
     position
     monitor
     matchId
+    message { title text }
     cursor { primary }
   }
 }
@@ -62,9 +67,12 @@ mutation WatchTransfers {
     input: {
       id: "my-transfers"
       network: "devnet"
+      title: "Any transfer"
+      severity: INFO
       selector: {
         kind: "event"
         event: "event Transfer(address indexed from, address indexed to, uint256 value)"
+        include: ["token"]
       }
       predicate: "args.value > 0"
       sinks: []

@@ -17,7 +17,7 @@ const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 
 describe("the devnet command", () => {
   it.live(
-    "reads .env, prints a curl example with the token header and one short line per match, and serves a countdown",
+    "reads .env, prints a curl example with the token header and one message per match, and serves a countdown",
     () =>
       Effect.gen(function* () {
         const cwd = yield* temporaryFolder
@@ -27,7 +27,7 @@ describe("the devnet command", () => {
           env: { BLOCKWATCHER_PORT: "0" },
         })
         yield* waitUntil("a match is printed", () =>
-          /^\w{6} #\d+ [\w-]+ +from=0x\w{4}… to=0x\w{4}… value=\d+$/m.test(output.stdout),
+          /^\[critical\] Large transfer: [\d,.]+ DEVD .*(Treasury|Alice|Bob)/m.test(output.stdout),
         )
         assert.include(output.stdout, '-H "authorization: Bearer $BLOCKWATCHER_API_TOKEN"')
         for (const text of ["s3cret", '"match', "\u001B"]) assert.notInclude(output.stdout, text)

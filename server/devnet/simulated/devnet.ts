@@ -9,7 +9,7 @@ import { SimulatedChain } from "./chain.ts"
 import { type Change, Mischief } from "./mischief.ts"
 import { SimulatedNode } from "./node.ts"
 import { Random } from "./random.ts"
-import { HOLDERS, logOf } from "./token-logs.ts"
+import { HOLDERS, logOf, tokenState } from "./token-logs.ts"
 import type { LogSpec } from "./view.ts"
 
 /** No faults; detectable faults at up to two nodes; any fault at any node. */
@@ -138,6 +138,7 @@ export const startSimulatedDevnet: (
     chainId: CHAIN_ID,
     seed: `${options.seed}`,
     keep: KEPT_BLOCKS,
+    state: tokenState,
     timestampOf: () => Math.floor(clock.currentTimeMillisUnsafe() / 1000),
   })
   const seeded = EffectRandom.withSeed(options.seed)

@@ -1,19 +1,20 @@
 import { createHash } from "node:crypto"
 import { RETURN_WORD } from "../../../plugins/sources/evm-rpc/reading/state/calls.ts"
 import { MARKER, SHARED_CODE } from "../../../plugins/sources/evm-rpc/reading/state/shared-call.ts"
-import type { SimulatedBlock, StateQuestion } from "./view.ts"
+import type { SimulatedBlock, StateOf, StateQuestion } from "./view.ts"
 
 export const STATE_METHODS: ReadonlySet<string> = new Set(["eth_call", "eth_getBalance", "eth_getStorageAt"])
 
 /** The index of the block among the parameters of one of `STATE_METHODS`. */
 export const blockIndexOf = (method: string): number => (method === "eth_getStorageAt" ? 2 : 1)
 
-/** The answer after a block. Unless the chain defines its state, it is a number below 100 that depends on the hash. */
-export const stateAt = (block: SimulatedBlock, question: StateQuestion): bigint | string | null => {
-  if (block.state !== undefined) return block.state(question, block)
-  const { kind, address, data } = question
-  return BigInt(createHash("sha256").update(`${block.hash} ${kind} ${address} ${data}`).digest().readUInt32BE() % 100)
-}
+/** A number below 100 that depends on the block's hash. */
+export const arbitraryState: StateOf = ({ kind, address, data }, block) =>
+  BigInt(createHash("sha256").update(`${block.hash} ${kind} ${address} ${data}`).digest().readUInt32BE() % 100)
+
+/** The answer after a block. It is arbitrary unless the chain defines its state. */
+export const stateAt = (block: SimulatedBlock, question: StateQuestion): bigint | string | null =>
+  (block.state ?? arbitraryState)(question, block)
 
 const digits = (value: number | bigint, bytes: number): string => value.toString(16).padStart(2 * bytes, "0")
 
