@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Logger } from "effect"
+import { Effect, Fiber, Logger } from "effect"
 import { TestClock } from "effect/testing"
 import type { Alert, JsonObject, Match } from "../../../core/index.ts"
 import { messageOf, type MessageOptions, messageProblemOf } from "../../../core/message/messages.ts"
@@ -106,6 +106,21 @@ describe("a monitor's message", () => {
       assert.match(messageProblemOf(monitor)!, /the engine gave up.*for 5 min/)
       yield* TestClock.adjust("5 minutes")
       assert.strictEqual(yield* textOf(monitor, [fine]), "ba")
+    }),
+  )
+
+  it.effect("is not waited for longer than 4 s, however many ask", () =>
+    Effect.gen(function* () {
+      const monitor = monitorWith('{% for i in range(9999) %}{{ ("a" * 9999999) | upper | length }}{% endfor %}')
+      const matches = Array.from({ length: 100 }, (_, i) => matchOf({ value: `${i}` }))
+      const all = Effect.forEach(matches, (match) => textOf(monitor, [match]), { concurrency: "unbounded" })
+      const asking = yield* Effect.forkChild(all, { startImmediately: true })
+      yield* TestClock.adjust("4 seconds")
+      assert.deepStrictEqual(
+        yield* Fiber.join(asking),
+        matches.map((match) => defaultOf(monitor, match)),
+      )
+      assert.include(messageProblemOf(monitor), "not rendered within 4 s")
     }),
   )
 })
