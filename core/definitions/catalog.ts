@@ -62,9 +62,9 @@ export class Catalog {
   /** The monitors that any of these routes or silences selects. */
   monitorsOfRules(rules: ReadonlyArray<Rule>): ReadonlyArray<MonitorDefinition> {
     if (rules.length === 0) return []
-    const index = new MatchIndex(rules, () => true)
+    const index = new MatchIndex(rules, (selecting) => selecting.length > 0)
     const monitors = [...this.monitors.values()].map(({ stored }) => stored.definition)
-    return monitors.filter((monitor) => index.selecting(monitor).length > 0)
+    return monitors.filter((monitor) => index.of(monitor))
   }
 
   networksOfRules(rules: ReadonlyArray<Rule>): ReadonlyArray<string> {

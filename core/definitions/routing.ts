@@ -1,24 +1,30 @@
 import { MatchIndex } from "../model/match-index.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
-import { endOf, type RouteDefinition, type SilenceDefinition, withRoutedSinks } from "../model/routing.ts"
+import {
+  endOf,
+  type RouteDefinition,
+  type SilenceDefinition,
+  sinksOfRoutes,
+  withRoutedSinks,
+} from "../model/routing.ts"
 import type { Stored } from "../storage/stored.ts"
 
 export type Rule = RouteDefinition | SilenceDefinition
 
 /** The routes, or the silences, and what they mean for each monitor. */
-class Rules<D extends Rule, Merged, Resolved> {
+class Rules<D extends Rule, Summary, Resolved> {
   readonly #stored = new Map<string, Stored<D>>()
-  readonly #merge: (same: ReadonlyArray<D>) => Merged
-  readonly #resolve: (selecting: ReadonlyArray<Merged>, monitor: MonitorDefinition) => Resolved
-  #index: MatchIndex<D, Merged> | null = null
+  readonly #summarise: (selecting: ReadonlyArray<D>) => Summary
+  readonly #resolve: (summary: Summary, monitor: MonitorDefinition) => Resolved
+  #index: MatchIndex<D, Summary> | null = null
   /** By definition, so that an edited monitor is resolved again. */
   #resolved = new WeakMap<MonitorDefinition, Resolved>()
 
   constructor(
-    merge: (same: ReadonlyArray<D>) => Merged,
-    resolve: (selecting: ReadonlyArray<Merged>, monitor: MonitorDefinition) => Resolved,
+    summarise: (selecting: ReadonlyArray<D>) => Summary,
+    resolve: (summary: Summary, monitor: MonitorDefinition) => Resolved,
   ) {
-    this.#merge = merge
+    this.#summarise = summarise
     this.#resolve = resolve
   }
 
@@ -51,17 +57,16 @@ class Rules<D extends Rule, Merged, Resolved> {
     if (known !== undefined) return known
     this.#index ??= new MatchIndex(
       this.#stored.values().map(({ definition }) => definition),
-      this.#merge,
+      this.#summarise,
     )
-    const resolved = this.#resolve(this.#index.selecting(monitor), monitor)
+    const resolved = this.#resolve(this.#index.of(monitor), monitor)
     this.#resolved.set(monitor, resolved)
     return resolved
   }
 }
 
 /** `of` gives the sinks that a monitor reaches. */
-export const makeRoutes = () =>
-  new Rules((same: ReadonlyArray<RouteDefinition>) => [...new Set(same.flatMap(({ sinks }) => sinks))], withRoutedSinks)
+export const makeRoutes = () => new Rules(sinksOfRoutes, withRoutedSinks)
 
 export interface Silence {
   readonly id: string
@@ -80,6 +85,7 @@ const silenceOf = (definition: SilenceDefinition): Silence => ({
 /** `of` gives the silences that select a monitor, the one that ends last first. Some may have expired. */
 export const makeSilences = () =>
   new Rules(
-    (same: ReadonlyArray<SilenceDefinition>) => same.map(silenceOf),
-    (selecting): ReadonlyArray<Silence> => selecting.flat().toSorted((a, b) => b.end - a.end),
+    (selecting: ReadonlyArray<SilenceDefinition>): ReadonlyArray<Silence> =>
+      selecting.map(silenceOf).toSorted((a, b) => b.end - a.end),
+    (silences) => silences,
   )

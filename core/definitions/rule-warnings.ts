@@ -15,9 +15,9 @@ const unknown = (key: string, kind: string, ids: ReadonlyArray<string>): Readonl
 /** For each of these routes or silences, why it may not do what was meant. It takes one pass over the monitors. */
 export const ruleWarnings = (catalog: Catalog, rules: ReadonlyArray<Rule>): ReadonlyArray<ReadonlyArray<string>> => {
   if (rules.length === 0) return []
-  const index = new MatchIndex(rules, (same) => same)
-  const groups = new Set(catalog.monitors.values().flatMap(({ stored }) => index.selecting(stored.definition)))
-  const selecting = new Set([...groups].flat())
+  const selecting = new Set<Rule>()
+  const index = new MatchIndex(rules, (found) => found.forEach((rule) => selecting.add(rule)))
+  for (const { stored } of catalog.monitors.values()) index.of(stored.definition)
   return rules.map((rule) => {
     const { monitors = [], networks = [] } = rule.match
     const silenced = "until" in rule ? (rule.sinks ?? []) : []

@@ -1,4 +1,3 @@
-import { canonicalJson } from "./canonical.ts"
 import { type MonitorDefinition, severityOf } from "./resource.ts"
 import type { MonitorMatch } from "./routing.ts"
 
@@ -31,42 +30,47 @@ const conditionsOf = ({
   return (conditions.length === 0 ? [["any"]] : conditions).map((terms) => new Set(terms))
 }
 
-interface Group<A> {
+interface Entry<Rule> {
+  readonly rule: Rule
   readonly conditions: ReadonlyArray<ReadonlySet<Term>>
-  readonly value: A
 }
 
 /** Finds the routes or silences that select a monitor, without trying them all. */
 export class MatchIndex<Rule extends { readonly match: MonitorMatch }, A> {
-  readonly #byTerm = new Map<Term, Array<Group<A>>>()
+  /** How many rules mention each term. */
+  readonly #uses = new Map<Term, number>()
+  readonly #byTerm = new Map<Term, Array<Entry<Rule>>>()
+  readonly #summaries = new Map<string, A>()
+  readonly #summarise: (selecting: ReadonlyArray<Rule>) => A
 
-  /** @param merge makes one value of the rules that have the same `match` */
-  constructor(rules: Iterable<Rule>, merge: (same: ReadonlyArray<Rule>) => A) {
-    const groups = [...Map.groupBy(rules, ({ match }) => canonicalJson(match)).values()].map((same): Group<A> => ({
-      conditions: conditionsOf(same[0]!.match),
-      value: merge(same),
-    }))
-    const uses = new Map<Term, number>()
-    for (const term of groups.flatMap(({ conditions }) => conditions.flatMap((terms) => [...terms]))) {
-      uses.set(term, (uses.get(term) ?? 0) + 1)
+  /** @param summarise is called once for all monitors that the rules cannot tell apart */
+  constructor(rules: Iterable<Rule>, summarise: (selecting: ReadonlyArray<Rule>) => A) {
+    this.#summarise = summarise
+    const entries = Array.from(rules, (rule) => ({ rule, conditions: conditionsOf(rule.match) }))
+    for (const term of entries.flatMap(({ conditions }) => conditions.flatMap((terms) => [...terms]))) {
+      this.#uses.set(term, (this.#uses.get(term) ?? 0) + 1)
     }
     const usesOf = (terms: ReadonlySet<Term>) =>
-      terms.values().reduce((most, term) => Math.max(most, uses.get(term)!), 0)
-    for (const group of groups) {
+      terms.values().reduce((most, term) => Math.max(most, this.#uses.get(term)!), 0)
+    for (const entry of entries) {
       // Filed under its rarest condition, so that a label which all rules share does not make all of them candidates.
-      for (const term of group.conditions.reduce((a, b) => (usesOf(b) < usesOf(a) ? b : a))) {
+      for (const term of entry.conditions.reduce((a, b) => (usesOf(b) < usesOf(a) ? b : a))) {
         if (!this.#byTerm.has(term)) this.#byTerm.set(term, [])
-        this.#byTerm.get(term)!.push(group)
+        this.#byTerm.get(term)!.push(entry)
       }
     }
   }
 
-  selecting(monitor: MonitorDefinition): ReadonlyArray<A> {
-    if (this.#byTerm.size === 0) return []
-    const terms = new Set(termsOf(monitor))
-    return [...terms]
-      .flatMap((term) => this.#byTerm.get(term) ?? [])
-      .filter(({ conditions }) => conditions.every((condition) => !condition.isDisjointFrom(terms)))
-      .map(({ value }) => value)
+  /** The summary of the rules that select a monitor. */
+  of(monitor: MonitorDefinition): A {
+    const terms = termsOf(monitor).filter((term) => this.#uses.has(term))
+    const key = terms.join("\n")
+    if (!this.#summaries.has(key)) {
+      const selecting = terms
+        .flatMap((term) => this.#byTerm.get(term) ?? [])
+        .filter(({ conditions }) => conditions.every((condition) => terms.some((term) => condition.has(term))))
+      this.#summaries.set(key, this.#summarise(selecting.map(({ rule }) => rule)))
+    }
+    return this.#summaries.get(key)!
   }
 }

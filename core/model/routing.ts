@@ -36,12 +36,15 @@ export const RouteDefinition = Schema.Struct({
 })
 export type RouteDefinition = typeof RouteDefinition.Type
 
-/** A monitor's own sinks, then those of its routes by name, so that every process has the same order. */
+/** Sorted, so that every process has the same order. */
+export const sinksOfRoutes = (routes: ReadonlyArray<RouteDefinition>): ReadonlyArray<string> =>
+  [...new Set(routes.flatMap(({ sinks }) => sinks))].toSorted()
+
+/** A monitor's own sinks, then the others of its routes. */
 export const withRoutedSinks = (
-  routed: ReadonlyArray<ReadonlyArray<string>>,
+  routed: ReadonlyArray<string>,
   { sinks = [] }: MonitorDefinition,
-): ReadonlyArray<string> =>
-  routed.length === 0 ? sinks : [...new Set([...sinks, ...[...new Set(routed.flat())].toSorted()])]
+): ReadonlyArray<string> => (sinks.length === 0 ? routed : [...new Set([...sinks, ...routed])])
 
 /** Kept in UTC, so that one time has one revision. */
 const Time = Schema.String.check(

@@ -2,7 +2,7 @@ import { Migration } from "@mikro-orm/migrations"
 import { revisionOf } from "../../model/canonical.ts"
 import { MatchIndex } from "../../model/match-index.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
-import { type RouteDefinition, withRoutedSinks } from "../../model/routing.ts"
+import { type RouteDefinition, sinksOfRoutes, withRoutedSinks } from "../../model/routing.ts"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 import { removeWording } from "./without-wording.ts"
@@ -21,11 +21,9 @@ export class Routes extends Migration {
 
   /** Earlier releases require `sinks` and know no routes, so each monitor gets the sinks that it reaches now. */
   override async down(): Promise<void> {
-    const routes = new MatchIndex(await this.#definitions<RouteDefinition>("routes"), (same) =>
-      same.flatMap(({ sinks }) => sinks),
-    )
+    const routes = new MatchIndex(await this.#definitions<RouteDefinition>("routes"), sinksOfRoutes)
     for (const monitor of await this.#definitions<MonitorDefinition>("monitors")) {
-      const sinks = withRoutedSinks(routes.selecting(monitor), monitor)
+      const sinks = withRoutedSinks(routes.of(monitor), monitor)
       if (sinks.length === monitor.sinks?.length) continue
       const definition = { ...monitor, sinks }
       await this.execute("update monitors set definition = ?, revision = ? where id = ?", [

@@ -40,13 +40,10 @@ const selects = ({ monitors: ids, networks, severity, labels = {} }: MonitorMatc
   Object.entries(labels).every(([name, value]) => monitor.labels![name] === value)
 
 it("the index finds exactly the rules whose keys all hold, each once", () => {
-  const index = new MatchIndex(rules, (same) => same.map(({ id }) => id))
+  const index = new MatchIndex(rules, (found) => found.map(({ id }) => id))
   for (const monitor of monitors) {
     assert.deepStrictEqual(
-      index
-        .selecting(monitor)
-        .flat()
-        .toSorted((a, b) => a - b),
+      index.of(monitor).toSorted((a, b) => a - b),
       rules.filter(({ match }) => selects(match, monitor)).map(({ id }) => id),
     )
   }
