@@ -1,7 +1,7 @@
 import { Schema, SchemaTransformation } from "effect"
 import { type MonitorDefinition, ResourceId } from "./resource.ts"
 import { parseTime } from "./time.ts"
-import { SEVERITIES, WrittenLabels, WrittenSeverity } from "./wording.ts"
+import { Comment, SEVERITIES, WrittenLabels, WrittenSeverity } from "./wording.ts"
 
 /** A list that is not empty. One value stands for a list of it. */
 const oneOrMore = <A extends string>(item: Schema.Codec<A, string>, name: string, ifEmpty: string) =>
@@ -60,13 +60,11 @@ const Time = Schema.String.check(
   ),
 )
 
-const MAX_COMMENT_LENGTH = 1000
-
 export const SilenceDefinition = Schema.Struct({
   id: ResourceId,
   match: MonitorMatch,
   until: Time,
-  comment: Schema.optionalKey(Schema.String.check(Schema.isMaxLength(MAX_COMMENT_LENGTH))),
+  comment: Comment,
   /** Without it, the silence holds for every destination. */
   sinks: Schema.optionalKey(
     oneOrMore(

@@ -7,6 +7,7 @@ const MAX_LABELS = 32
 const MAX_LABEL_LENGTH = 500
 const MAX_NAMES = 10_000
 const MAX_NAME_LENGTH = 100
+const MAX_COMMENT_LENGTH = 1_000
 const MAX_URL_LENGTH = 200
 
 const isBlank = (value: unknown): boolean =>
@@ -101,3 +102,6 @@ export const networkWording = {
   names: optional(Names),
   explorer: optional(Explorer),
 }
+
+/** Why a silence exists. */
+export const Comment = optional(text(MAX_COMMENT_LENGTH))

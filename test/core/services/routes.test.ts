@@ -1,8 +1,18 @@
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Logger } from "effect"
+import { Context, Effect, Layer, Logger, Schema } from "effect"
 import { TestClock } from "effect/testing"
 import { describe } from "vitest"
-import { type Refused, type Resources, type RuntimeOptions, type SeedFile, Seeds } from "../../../core/index.ts"
+import {
+  Action,
+  Blockwatcher,
+  layerSqlite,
+  Match,
+  type Refused,
+  type Resources,
+  type RuntimeOptions,
+  type SeedFile,
+  Seeds,
+} from "../../../core/index.ts"
 import { problemText } from "../../../core/model/problem.ts"
 import { receiver, waitForWords } from "../../support/host-sinks.ts"
 import { waitForCheckpoint, waitForNetwork } from "../../support/network.ts"
@@ -10,7 +20,7 @@ import { acceptingPlugin, FAR_FUTURE } from "../../support/routing.ts"
 import { databaseFile, resourcesOf, startProcess, startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { tickUntil } from "../../support/test-clock.ts"
-import { waitFor } from "../../support/wait.ts"
+import { waitFor, waitUntil } from "../../support/wait.ts"
 
 const networks = [{ id: "test", module: "scripted", config: {} }]
 const monitor = { id: "m", network: "test", selector: { name: "Transfer" } }
@@ -75,6 +85,31 @@ describe("routes", () => {
       yield* waitForWords(all, ["+2", "+3", "+4"])
       yield* waitForWords(pager, ["+4", "+5"])
       assert.strictEqual(feed.emitted, 5)
+    }),
+  )
+
+  it.live("bring matches to actions, which are then not reported as unreachable", () =>
+    Effect.gen(function* () {
+      const feed = new ScriptedFeed()
+      const log: Array<string> = []
+      let runs = 0
+      const count = Action.make({
+        name: "count",
+        on: Match.of("m", Schema.Struct({})),
+        run: () => Effect.sync(() => void runs++),
+      })
+      const routes = [{ id: "all", match: {}, sinks: ["actions"] }]
+      yield* Layer.build(
+        Blockwatcher.layer({
+          storage: layerSqlite({ path: yield* databaseFile }),
+          plugins: [scriptedSource(feed)],
+          actions: [count],
+          resources: { networks, monitors: [monitor], routes },
+        }),
+      ).pipe(Effect.provide(Logger.layer([Logger.make(({ message }) => void log.push(String(message)))])))
+      feed.append(transfer(1))
+      yield* waitUntil("the action has run", () => runs === 1)
+      assert.notMatch(log.join(), /get none|reaches no sink/)
     }),
   )
 
@@ -192,7 +227,7 @@ it.live("bad routes and silences are refused with the cause, and change nothing"
       ...["2999-01-01", "2999-01-01T00:00:00", "2999-02-30T00:00:00Z", "2h", 32_472_144_000].map(
         (until) => [quiet({ until }), "until: must be a time with its zone"] as const,
       ),
-      [quiet({ comment: "x".repeat(1001) }), "comment: must be"],
+      [quiet({ comment: "x".repeat(1001) }), "comment: has 1001 characters"],
     ]
     const wrong: Array<string> = []
     for (const [put, expected] of cases) {
@@ -255,7 +290,7 @@ describe("seeds of routes and silences", () => {
       const files = [
         file("sink", "mail.yaml", "{ id: mail, module: chat, config: {} }"),
         file("route", "mail.yaml", "id: mail\nmatch:\n  severity: WARNING\nsinks: mail"),
-        file("silence", "night.yaml", "id: night\nmatch: {}\nuntil: 2999-01-01T00:00:00Z\nsinks: [mail]"),
+        file("silence", "night.yaml", "id: night\ncomment:\nmatch: {}\nuntil: 2999-01-01T00:00:00Z\nsinks: [mail]"),
       ]
       const refused = yield* Effect.flip(
         apply([...files, file("route", "bad.yaml", "id: bad\nmach: {}\nsinks: [chat]")]),
