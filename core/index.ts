@@ -34,6 +34,8 @@ export {
 export { EventStoreUnusable } from "./actions/store/create-tables.ts"
 export { StoreFailed } from "./actions/store/error.ts"
 export * from "./actions/views.ts"
+export type * from "./backtest/items.ts"
+export type { BacktestRange } from "./backtest/range.ts"
 export { Cluster, type Server } from "./cluster/cluster.ts"
 export type { ClusterOptions } from "./cluster/options.ts"
 export { Blockwatcher, type Health, type RuntimeOptions } from "./services/blockwatcher.ts"

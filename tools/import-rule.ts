@@ -37,6 +37,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
       "actions",
       "definitions",
       "feed",
+      "backtest",
       "replays",
       "cluster",
       "network",

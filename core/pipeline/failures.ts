@@ -24,7 +24,7 @@ export const makeFailureReporter = Effect.gen(function* () {
     yield* reportUndecodable(metrics, report)
     for (const failure of failures) {
       metrics.count("predicateFailures", 1, { monitor: failure.monitor })
-      onPredicateFailure(failure.monitor, failureText(failure))
+      onPredicateFailure(failure.monitor, failureText(failure), failure)
     }
     for (const monitor of sampled) {
       const failure = failures.find((each) => each.monitor === monitor)

@@ -69,7 +69,7 @@ export interface MatchReport {
   /** Events that did not decode, one reason each at most. */
   readonly undecodable: Array<string>
   /** Predicates and gates that could not be evaluated. */
-  readonly failures: Array<MatchFailure>
+  readonly failures: Array<MatchFailure & { readonly cursor: Cursor }>
   /** The monitors that saw a sample. */
   readonly sampled: Set<string>
 }
@@ -187,7 +187,7 @@ export const matchEvents = (
       const verdict = evaluate(monitor, fields, event.time)
       if (verdict === null) continue
       if ("path" in verdict) {
-        report.failures.push({ monitor: monitor.id, ...verdict })
+        report.failures.push({ monitor: monitor.id, cursor: event.cursor, ...verdict })
         if (isSample) continue
       }
       const sinks = sinksOf(monitor.id)

@@ -1,7 +1,7 @@
 import { Context } from "effect"
 import type { Cursor } from "../model/cursor.ts"
 import type { InterestVersions } from "./interest-versions.ts"
-import type { CompiledMonitor, SinksOf } from "./matcher.ts"
+import type { CompiledMonitor, MatchReport, SinksOf } from "./matcher.ts"
 import type { Silences } from "./silences.ts"
 
 /** What a pipeline reads and reports about the monitors of its network. */
@@ -25,6 +25,10 @@ export class NetworkMonitors extends Context.Service<
     /** Reports why a monitor has not taken effect yet. */
     readonly onWaiting: (monitor: CompiledMonitor, reason: string) => void
     /** Sets the monitor's error, or clears it with null. */
-    readonly onPredicateFailure: (monitor: string, reason: string | null) => void
+    readonly onPredicateFailure: (
+      monitor: string,
+      reason: string | null,
+      failure?: MatchReport["failures"][number],
+    ) => void
   }
 >()("blockwatcher/NetworkMonitors") {}

@@ -84,6 +84,8 @@ const maskSource = (source: Source<unknown>, mask: Mask): Source<unknown> => ({
     ),
   scan: (range) => maskedStream(mask, () => source.scan(range)),
   ...(source.blockAt && { blockAt: (primary, end) => masked(mask, () => source.blockAt!(primary, end)) }),
+  ...(source.head && { head: masked(mask, () => source.head!) }),
+  ...(source.spareRequests && { spareRequests: (node, wanted) => source.spareRequests!(node, wanted) }),
   ...(source.recheck && { recheck: (request) => maskedStream(mask, () => source.recheck!(request)) }),
   ...(source.configuredStart && { configuredStart: source.configuredStart }),
   ...(source.fingerprint && { fingerprint: source.fingerprint }),

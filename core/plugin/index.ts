@@ -61,10 +61,12 @@ export {
   type Source,
   type SourceBatch,
   type SourceEvent,
+  type SourceHead,
   type SourceOutcome,
   SourcePlugin,
   type SourceRecord,
   type SourceRun,
+  SpareRequests,
 } from "./source.ts"
 export { compileTemplate, type Template } from "./template.ts"
 export { inSpan, presentTraceparent, within } from "./tracing.ts"

@@ -1,4 +1,4 @@
-import { type Effect, type Schema, type Scope, Stream } from "effect"
+import { Context, type Effect, type Schema, type Scope, Stream } from "effect"
 import type { BlockTime } from "../model/block-time.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { AddressFormat, FieldHints, Fields, JsonObject, RecordType } from "../model/fields.ts"
@@ -242,6 +242,23 @@ export interface RecheckedPiece {
   readonly problem: string | null
 }
 
+/** The newest primary that exists, and the newest that a run would emit. */
+export interface SourceHead {
+  readonly latest: number
+  readonly confirmed: number
+}
+
+/**
+ * Waits until a network can spare requests to one of its nodes, and returns how many: from 1 to `wanted`. `node` is an
+ * index in the order of the config.
+ */
+export type SpareRequests = (node: number, wanted: number) => Effect.Effect<number>
+
+/** Set while a source is built only to `scan` beside its network's own. It must ask this before each request. */
+export const SpareRequests = Context.Reference<SpareRequests | null>("blockwatcher/SpareRequests", {
+  defaultValue: () => null,
+})
+
 export interface Source<Selector> {
   /**
    * Checks that the chain or stream is the configured one, and returns where a network without a checkpoint starts: the
@@ -279,6 +296,10 @@ export interface Source<Selector> {
      */
     readonly records?: ReadonlyArray<SourceRecord>
   }) => Stream.Stream<SourceBatch, SourceError>
+  /** Where a backtest may end. Without it, that is what the network has read, or whatever the user says. */
+  readonly head?: Effect.Effect<SourceHead, SourceError>
+  /** Set this if the source limits its rate: it then shares the limit with backtests. It need not be running. */
+  readonly spareRequests?: SpareRequests
   /** Recognises the events that `scan` reads again. */
   readonly fingerprint?: LateBatch["fingerprint"]
   /**

@@ -1,5 +1,8 @@
-import { Clock, Context, Effect, Layer, Predicate, Result } from "effect"
+import { Clock, Context, Effect, Layer, Predicate, Result, Stream } from "effect"
 import { isBuiltInSink, undeletable, unpausable } from "../actions/sink.ts"
+import type { BacktestItem } from "../backtest/items.ts"
+import type { BacktestRange } from "../backtest/range.ts"
+import type { BacktestError } from "../backtest/run.ts"
 import { firstFew } from "../base/text.ts"
 import { checkConflicts } from "../definitions/check-conflicts.ts"
 import { checkDefinitions, type CheckedSet, type DefinitionSet } from "../definitions/check-definitions.ts"
@@ -18,6 +21,7 @@ import type { Secrets } from "../plugin/secrets.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import type { Stored } from "../storage/stored.ts"
+import { makeBacktests } from "./backtests.ts"
 import type { RuleIds } from "./deletions.ts"
 import { Engine } from "./engine.ts"
 import { type ListCommands, makeListCommands } from "./lists.ts"
@@ -87,12 +91,17 @@ export class Resources extends Context.Service<
       id: string,
       range: RecheckRange,
     ) => Effect.Effect<RecheckReport, Refused | Conflict | NotFound | NotOwner | StorageError>
+    /**
+     * Runs a monitor over past blocks, with its gate; nothing is stored or sent. `monitor` is a definition, the id of a
+     * stored one, or an array of these, which then share one read of their network.
+     */
+    readonly backtest: (monitor: unknown, range: BacktestRange) => Stream.Stream<BacktestItem, BacktestError | NotFound>
     /** What a monitor would match in one primary (block), before its gate; nothing is stored or sent. */
     readonly testMonitor: (
       input: unknown,
       primary: number,
     ) => Effect.Effect<ReadonlyArray<MatchView>, Refused | NotFound | StorageError | SourceFailure>
-    /** A match as people read it, with the definitions as they are now. A result of `testMonitor` uses the tested one. */
+    /** A match as people read it, with the definitions as they are now. That of a test or backtest uses the tested one. */
     readonly message: (match: Match, options?: { readonly retracted?: boolean }) => Effect.Effect<Message>
   }
 >()("blockwatcher/Resources") {
@@ -114,6 +123,7 @@ const makeResources = Effect.fnUntraced(function* () {
   const context = yield* Effect.context<Storage | Plugins | Egress | Secrets>()
   const rewind = yield* makeRewind()
   const recheck = yield* makeRecheck()
+  const backtests = yield* makeBacktests()
   const { catalog, sinks } = engine
   const check = (set: DefinitionSet) =>
     Effect.provideContext(checkDefinitions(engine, set, { isStrict: true }), context)
@@ -332,6 +342,11 @@ const makeResources = Effect.fnUntraced(function* () {
       yield* known(id)
       return yield* recheck(id, range)
     }),
+    backtest: (monitor, range) =>
+      Stream.mapArray(backtests.request(monitor, range), (items) => {
+        for (const item of items) if (item._tag === "BacktestMatch") tested.set(item.match, item.definition)
+        return items
+      }),
     testMonitor: Effect.fn("Resources.testMonitor")(function* (input, primary) {
       const checked = yield* check(setOf("monitor", input))
       if (Result.isFailure(checked)) {

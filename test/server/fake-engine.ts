@@ -288,6 +288,7 @@ export class FakeEngine {
         deleteList: () => Effect.die("lists need a real engine"),
         recheckNetwork: () => Effect.die("a recheck needs a real engine"),
         message: (one) => Effect.sync(() => renderMessage([one], {})),
+        backtest: () => Stream.die("a backtest needs a real engine"),
         testMonitor: (input, primary) =>
           Effect.sync(() => {
             this.calls.push({ name: "testMonitor", input, options: primary })

@@ -104,6 +104,14 @@ export const findOwner = {
   error: Schema.Never,
 }
 
+/** Waits until a network can spare requests to a node. Null if its source is not running there. */
+export const spareRequests = {
+  name: "spareRequests",
+  input: Schema.Struct({ network: Schema.String, node: Schema.Int, wanted: Schema.Int }),
+  output: Schema.NullOr(Schema.Int),
+  error: Schema.Never,
+}
+
 /** What a server knows about those of these networks that it owns, and about its sinks. */
 export const report = {
   name: "report",

@@ -1,4 +1,5 @@
-import { Context, Effect } from "effect"
+import { Context, Effect, Stream } from "effect"
+import { OwnerSpares, spareHere } from "../backtests.ts"
 import { Engine } from "../engine.ts"
 import { type PutOptions, Resources } from "../resources.ts"
 import { Seeds } from "../seeds.ts"
@@ -53,6 +54,12 @@ export const forwardResources = Effect.gen(function* () {
   const deleteNetwork = owners.serve(operations.deleteNetwork, local.deleteNetwork)
   const discardMonitor = owners.serve(operations.discardMonitor, (_, id) => local.deleteMonitor(id, { discard: true }))
 
+  const askToSpare = forwarder.serve(operations.spareRequests, ({ network, node, wanted }) =>
+    spareHere(engine, network, node, wanted),
+  )
+  const ownerSpares: OwnerSpares = (network, node, wanted) =>
+    askToSpare({ ownerOf: network }, { network, node, wanted }).pipe(Effect.orElseSucceed(() => null))
+
   const completeSink = Effect.flatMap(completeOne(status.sinks))
 
   const resources = Resources.of({
@@ -66,6 +73,11 @@ export const forwardResources = Effect.gen(function* () {
     // It reads with a source of its own, so it needs no owner.
     testMonitor: local.testMonitor,
     message: local.message,
+    // It runs here, and only asks the owner before each request. So it outlasts a move, and costs the owner no CPU.
+    backtest: (monitor, range) =>
+      Stream.unwrap(Effect.as(engine.sync, local.backtest(monitor, range))).pipe(
+        Stream.provideService(OwnerSpares, ownerSpares),
+      ),
     putNetwork: (input, options) =>
       put(local.putNetwork(input, options), options, ({ id }) => ({ kind: "network", id })).pipe(
         Effect.flatMap(completeOne(status.networks)),

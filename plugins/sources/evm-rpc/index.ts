@@ -1,10 +1,11 @@
 import { Effect, Fiber } from "effect"
-import { type Answers, Egress, SourcePlugin } from "../../../core/plugin/index.ts"
+import { type Answers, Egress, SourcePlugin, SpareRequests } from "../../../core/plugin/index.ts"
 import { evmAddress } from "../../shared/evm-address.ts"
 import { recheckChain } from "./audit/recheck.ts"
 import { Config, resolveEndpoints } from "./config.ts"
 import { Rereads } from "./deferred/deferrals.ts"
 import { HeadAnnouncements, headListener } from "./head/announcements.ts"
+import { readConfirmedHead } from "./head/confirmations.ts"
 import { warnOfReplacedChain } from "./head/standstill.ts"
 import { readBlockTime } from "./reading/block-times.ts"
 import { makeChain } from "./reading/chain.ts"
@@ -37,7 +38,7 @@ export default SourcePlugin.make({
   make: Effect.fn("evm-rpc.make")(function* (config) {
     const egress = yield* Egress
     const { nodes: endpoints, socket } = yield* resolveEndpoints(config)
-    const clients = makeClients(egress, endpoints, config.requests_per_second)
+    const clients = makeClients(egress, endpoints, config.requests_per_second, yield* SpareRequests)
     const nodes = yield* makeNodes(clients, config.chain_id, config.max_block_range)
     const chain = makeChain(nodes, config.requests_per_second)
     const chainWith = (answers: Answers = chain.answers) => ({ ...chain, answers })
@@ -65,6 +66,8 @@ export default SourcePlugin.make({
       }),
       blockAt: (number, end) => readBlockTime(chain, number, end),
       scan: (range) => rereads.afterDeferrals(range, scanChain(chainWith(range.answers), config, range)),
+      head: readConfirmedHead(chain, config.confirmations),
+      spareRequests: (node, wanted) => clients[node]?.rate.takeSpare(wanted) ?? Effect.succeed(wanted),
       fingerprint,
       recheck: (request) => rereads.afterDeferrals(request, recheckChain(chainWith(request.answers), request)),
     }

@@ -1,4 +1,4 @@
-import { Effect, FiberSet, type Scope } from "effect"
+import { Clock, Effect, FiberSet, type Scope } from "effect"
 import type { SourceOutcome, SourceRefused, SourceRun } from "../../../core/plugin/index.ts"
 import type { Config } from "./config.ts"
 import type { Rereads } from "./deferred/deferrals.ts"
@@ -57,7 +57,10 @@ export const runChain = Effect.fnUntraced(function* (
       yield* background.fork(chain.readCheck.tryDue)
       if (step._tag === "Invalidated" || step._tag === "Completed") return step
       yield* report(step.error)
-      if (step._tag === "Idle") yield* Effect.raceFirst(follower.wait, watch.due)
+      if (step._tag !== "Idle") continue
+      const now = yield* Clock.currentTimeMillis
+      for (const { client } of chain.nodes.list) client.rate.idle(now)
+      yield* Effect.raceFirst(follower.wait, watch.due)
     }
   }).pipe(Effect.provideService(OnSlowFailover, report))
   return yield* Effect.raceAllFirst([

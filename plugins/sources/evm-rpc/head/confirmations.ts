@@ -1,7 +1,9 @@
 import { Effect } from "effect"
-import type { RecordId } from "../../../../core/plugin/index.ts"
+import type { RecordId, SourceError, SourceHead } from "../../../../core/plugin/index.ts"
 import type { Config } from "../config.ts"
+import type { Chain } from "../reading/chain.ts"
 import type { Head } from "../reading/head-read.ts"
+import { unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 
 /** The depth that replaces a tag on chains that do not have it, in blocks. */
@@ -15,6 +17,20 @@ const EMPTY_ANSWERS = 240
 
 /** The key of the records that say which tags the chain is known to have. */
 export const KNOWN_TAGS = "known tags"
+
+/** Asks once which blocks are confirmed. Nothing is delivered on this basis, so a missing tag is replaced at once. */
+export const readConfirmedHead = (
+  chain: Chain,
+  wanted: Config["confirmations"],
+): Effect.Effect<SourceHead, SourceError> =>
+  chain.tagged(typeof wanted === "number" ? [] : [wanted]).pipe(
+    Effect.map(({ latest: { number: latest }, others: [tagged] }) => ({
+      latest,
+      confirmed:
+        typeof wanted === "number" ? latest - wanted : Math.min(latest, tagged?.number ?? latest - DEPTH_OF[wanted]),
+    })),
+    Effect.catchTag("RpcFailure", unavailable),
+  )
 
 /**
  * Which blocks are confirmed. A tag is replaced by a depth only if no node ever reported it, in this run or an earlier one.

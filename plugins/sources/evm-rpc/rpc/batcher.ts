@@ -1,7 +1,7 @@
 import { Clock, Effect, Result } from "effect"
 import { isLongQuota, isTooLarge, mayBeOutage, type RpcFailure, wordsOf } from "./errors.ts"
 import { half, LearnedLimit, RepeatedFailures } from "./learned-limit.ts"
-import { RateLimit, UnnamedQuota } from "./rate-limit.ts"
+import { type RateLimit, UnnamedQuota } from "./rate-limit.ts"
 import { type Answer, type Call, spansBlocks, type Transport, type Unread } from "./transport.ts"
 
 const MAX_BATCH = 100
@@ -66,9 +66,9 @@ export class Batcher {
   #largestServed = 1
   #confirmed = { key: "", words: "", until: 0 }
 
-  constructor(send: Transport["send"], perSecond: number | undefined, isOnlyNode: boolean) {
+  constructor(send: Transport["send"], rate: RateLimit, isOnlyNode: boolean) {
     this.#send = send
-    this.#rate = new RateLimit(perSecond)
+    this.#rate = rate
     this.#unnamed = new UnnamedQuota(
       this.#rate.take(1).pipe(
         Effect.flatMap(() => Effect.flatten(send([{ method: "eth_chainId", params: [] }]))),

@@ -1,9 +1,10 @@
 import { Effect } from "effect"
-import type { Egress } from "../../../../core/plugin/index.ts"
+import type { Egress, SpareRequests } from "../../../../core/plugin/index.ts"
 import type { Endpoint } from "../config.ts"
 import { MalformedAnswer } from "../wire/values.ts"
 import { Batcher } from "./batcher.ts"
 import type { RpcFailure } from "./errors.ts"
+import { RateLimit } from "./rate-limit.ts"
 import { type Call, makeTransport, type Unread } from "./transport.ts"
 
 export type { Answer, Call, Unread } from "./transport.ts"
@@ -11,6 +12,7 @@ export type { Answer, Call, Unread } from "./transport.ts"
 /** One node. A call is sent again only if a batch limit or a rate limit may have made it fail. */
 export interface RpcClient {
   readonly label: string
+  readonly rate: RateLimit
   /** How many calls go into one HTTP request at present. */
   readonly batchSize: number
   readonly call: (call: Call) => Effect.Effect<unknown, RpcFailure>
@@ -27,15 +29,17 @@ export interface RpcClient {
   readonly read: <A>(read: () => A) => Effect.Effect<A, RpcFailure>
 }
 
-/** Makes the clients of a network's nodes. Each sends at most `perSecond` calls a second. */
+/** Makes the clients of a network's nodes. Each sends at most `perSecond` calls a second, or only what `spare` grants. */
 export const makeClients = (
   egress: Egress["Service"],
   endpoints: ReadonlyArray<Endpoint>,
   perSecond: number | undefined,
+  spare: SpareRequests | null = null,
 ): ReadonlyArray<RpcClient> =>
-  endpoints.map((endpoint) => {
+  endpoints.map((endpoint, node) => {
     const { send, failure } = makeTransport(egress, endpoint)
-    const batcher = new Batcher(send, perSecond, endpoints.length === 1)
+    const rate = spare === null ? new RateLimit(perSecond) : RateLimit.within((wanted) => spare(node, wanted))
+    const batcher = new Batcher(send, rate, endpoints.length === 1)
 
     const read = <A>(read: () => A): Effect.Effect<A, RpcFailure> =>
       Effect.suspend(() => {
@@ -49,6 +53,7 @@ export const makeClients = (
 
     return {
       label: endpoint.label,
+      rate,
       get batchSize() {
         return batcher.size
       },

@@ -11,6 +11,19 @@ const KEEP_MS = 4000
 const DOUBLE_MS = 5000
 const FORGET_MS = 30_000
 
+/** The share of the rate that is never lent, so that a burst of the network finds room. */
+const RESERVE = 1 / 5
+
+/** The network's busiest window is reserved for it for this long, which covers the time between blocks. */
+const PEAK_MS = 15_000
+
+/** A network that was idle this recently fills its rate with polls, if at all. It lends at least `SPARE_WHILE_IDLE`. */
+const IDLE_MS = 3000
+const SPARE_WHILE_IDLE = 1 / 4
+
+/** How often a borrower looks whether its share has grown. */
+const SPARE_CHECK_MS = 100
+
 /** Counts the calls of the last window. */
 class RecentCalls {
   readonly #requests: Array<{ readonly expires: number; readonly calls: number }> = []
@@ -42,6 +55,20 @@ export class RateLimit {
   #hasAnswered = true
   #isExhausted = false
   #notBefore = 0
+  #lender: ((wanted: number) => Effect.Effect<number>) | null = null
+  readonly #spareTurn = Semaphore.makeUnsafe(1)
+  /** The part of `#sent` that was lent. */
+  readonly #lent = new RecentCalls()
+  #spareNotBefore = 0
+  #peak = { calls: 0, until: 0 }
+  #idleUntil = 0
+
+  /** A limit that sends only what the `takeSpare` of another grants. */
+  static within(lender: (wanted: number) => Effect.Effect<number>): RateLimit {
+    const limit = new RateLimit()
+    limit.#lender = lender
+    return limit
+  }
 
   constructor(perSecond = Number.POSITIVE_INFINITY) {
     this.#configured = perSecond
@@ -70,13 +97,55 @@ export class RateLimit {
 
   /** Waits until a request may be sent, and returns how many of the `wanted` calls it may contain. */
   take(wanted: number): Effect.Effect<number> {
-    return this.#turn.withPermit(this.#take(wanted))
+    const taken = this.#take(wanted, false)
+    return this.#turn.withPermit(this.#lender === null ? taken : Effect.flatMap(taken, this.#lender))
   }
 
-  readonly #take = Effect.fnUntraced(function* (this: RateLimit, wanted: number) {
+  /** Like `take`, for a backtest. It gets what the network has not needed lately, and nothing while that catches up. */
+  takeSpare(wanted: number): Effect.Effect<number> {
+    return this.#spareTurn.withPermit(this.#takeSpare(wanted))
+  }
+
+  /** Notes that the network has read all that there is. */
+  idle(now: number): void {
+    this.#idleUntil = now + IDLE_MS
+  }
+
+  #limitAt(now: number): number {
+    return Math.min(this.maxBatch, this.#learnedAt(now))
+  }
+
+  #peakAt(now: number): number {
+    const calls = this.#sent.count(now) - this.#lent.count(now)
+    if (calls >= this.#peak.calls || now >= this.#peak.until) this.#peak = { calls, until: now + PEAK_MS }
+    return this.#peak.calls
+  }
+
+  /** How many calls of a window may be lent. */
+  #spareAt(now: number): number {
+    const limit = this.#limitAt(now)
+    if (!Number.isFinite(limit)) return limit
+    const unused = limit - Math.max(Math.floor(limit * RESERVE), this.#peakAt(now))
+    return now < this.#idleUntil ? Math.max(unused, 1, Math.floor(limit * SPARE_WHILE_IDLE)) : unused
+  }
+
+  readonly #takeSpare = Effect.fnUntraced(function* (this: RateLimit, wanted: number) {
     for (;;) {
       const now = yield* Clock.currentTimeMillis
-      const limit = Math.min(this.maxBatch, this.#learnedAt(now))
+      const spare = this.#spareAt(now)
+      const calls = Math.min(wanted, spare)
+      const dueIn = this.#spareNotBefore - now
+      if (dueIn > 0) yield* Effect.sleep(dueIn)
+      else if (calls > 0 && this.#lent.count(now) + calls <= spare)
+        return yield* this.#turn.withPermit(this.#take(calls, true))
+      else yield* Effect.sleep(Math.min(SPARE_CHECK_MS, this.#lent.nextExpiry - now))
+    }
+  })
+
+  readonly #take = Effect.fnUntraced(function* (this: RateLimit, wanted: number, isLent: boolean) {
+    for (;;) {
+      const now = yield* Clock.currentTimeMillis
+      const limit = this.#limitAt(now)
       const room = limit - this.#sent.count(now)
       // Calls that fit into one request wait until they can go together.
       const calls = wanted <= limit ? wanted : Math.max(1, room)
@@ -85,7 +154,13 @@ export class RateLimit {
       else {
         this.#sent.add(calls, now)
         // Without a configured rate nothing may depend on the clock, which can be set back.
-        this.#notBefore = Number.isFinite(this.#configured) ? now + (1000 * calls) / this.#configured : 0
+        const next = Number.isFinite(this.#configured) ? now + (1000 * calls) / this.#configured : 0
+        if (isLent) {
+          this.#lent.add(calls, now)
+          this.#spareNotBefore = next
+        } else this.#peakAt(now)
+        // Lent calls do not postpone the network's, unless the rate is too low for a window to enforce it.
+        if (!isLent || this.#configured < 1) this.#notBefore = next
         return calls
       }
     }

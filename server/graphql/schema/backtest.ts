@@ -1,0 +1,94 @@
+import { Effect } from "effect"
+import type { BacktestItem, BacktestMatch, BacktestProgress, BacktestSkipped } from "../../../core/backtest/items.ts"
+import { Resources } from "../../../core/services/resources.ts"
+import { builder } from "../builder.ts"
+import { invalid } from "../errors.ts"
+import { blockNumber, defined, toDefinition } from "../input.ts"
+import { subscribe } from "../run.ts"
+import { MatchType } from "./match.ts"
+import { MonitorInput } from "./monitor.ts"
+
+const BacktestItemType = builder.interfaceRef<BacktestItem>("BacktestItem").implement({
+  description: "What a backtest reports, in the order of the chain. The first and the last item are its progress.",
+  resolveType: (item) => item._tag,
+  fields: (t) => ({
+    scanned: t.expose("scanned", { type: "BigInt", description: "How many blocks were read or skipped so far." }),
+  }),
+})
+
+builder.objectRef<BacktestMatch>("BacktestMatch").implement({
+  description: "A match that the monitor would have had.",
+  interfaces: [BacktestItemType],
+  fields: (t) => ({
+    match: t.field({ type: MatchType, description: "The match.", resolve: (item) => item.match }),
+    emission: t.exposeID("emission", { nullable: true, description: "Shared by matches that passed a gate together." }),
+    payload: t.exposeString("payload", { description: "The match as canonical JSON." }),
+  }),
+})
+
+builder.objectRef<BacktestSkipped>("BacktestSkipped").implement({
+  description: "Blocks that could not be read, so that matches may be missing.",
+  interfaces: [BacktestItemType],
+  fields: (t) => ({
+    from: t.expose("from", { type: "BigInt", description: "The first of these blocks." }),
+    to: t.expose("to", { type: "BigInt", description: "The last of these blocks." }),
+    count: t.exposeInt("count", { description: "How many of the blocks `from` to `to` it concerns." }),
+    reason: t.exposeString("reason", { description: "Why." }),
+  }),
+})
+
+builder.objectRef<BacktestProgress>("BacktestProgress").implement({
+  description: "The totals so far. A backtest is complete when `scanned` equals `total`.",
+  interfaces: [BacktestItemType],
+  fields: (t) => ({
+    total: t.expose("total", { type: "BigInt", description: "The number of blocks in all." }),
+    from: t.expose("from", { type: "BigInt", description: "The first block." }),
+    to: t.expose("to", { type: "BigInt", description: "The last block." }),
+    fromTime: t.expose("fromTime", { type: "DateTime", nullable: true, description: "The first block's time." }),
+    toTime: t.expose("toTime", { type: "DateTime", nullable: true, description: "The last block's time." }),
+    events: t.exposeInt("events", { description: "Events that the selector selected." }),
+    hits: t.exposeInt("hits", { description: "Events that passed the predicate." }),
+    matches: t.exposeInt("matches", { description: "Matches, after the gate." }),
+    failures: t.exposeInt("failures", { description: "Events on which the predicate or the gate failed." }),
+    problems: t.exposeStringList("problems", {
+      description: "The first few reasons why the result may not be what was meant, such as those of the failures.",
+    }),
+    waitingFor: t.exposeString("waitingFor", {
+      nullable: true,
+      description: "The failure of the nodes that is being retried.",
+    }),
+  }),
+})
+
+builder.subscriptionField("backtest", (t) =>
+  t.field({
+    type: BacktestItemType,
+    description:
+      "Runs a monitor over past blocks, with its gate and with lists as they are now. Nothing is stored or sent. " +
+      "CONFLICT if too many are running, or a reorganisation replaces blocks that it has read.",
+    args: {
+      input: t.arg({ type: MonitorInput, required: false, description: "A monitor, which need not exist." }),
+      monitor: t.arg.id({ required: false, description: "Instead of `input`: the id of a stored monitor." }),
+      from: t.arg({ type: "BigInt", required: false, description: "The first block." }),
+      to: t.arg({ type: "BigInt", required: false, description: "The last block; by default the newest confirmed." }),
+      last: t.arg.string({
+        required: false,
+        description: 'Instead of `from` and `to`: the newest confirmed blocks, as a number ("5000") or a time ("7d").',
+      }),
+    },
+    subscribe: (_, { input, monitor, from, to, last }, context) => {
+      if ((input == null) === (monitor == null)) throw invalid([{ path: "", message: "give either input or monitor" }])
+      const range = defined({
+        last,
+        from: from == null ? null : blockNumber("from", from),
+        to: to == null ? null : blockNumber("to", to),
+      })
+      const tested = input == null ? monitor : toDefinition(input)
+      return subscribe(
+        context,
+        Effect.map(Resources, (resources) => resources.backtest(tested, range)),
+      )
+    },
+    resolve: (item) => item,
+  }),
+)

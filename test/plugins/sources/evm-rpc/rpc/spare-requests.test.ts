@@ -1,0 +1,55 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Clock, Effect } from "effect"
+import { TestClock } from "effect/testing"
+import { RateLimit } from "../../../../../plugins/sources/evm-rpc/rpc/rate-limit.ts"
+
+/** Runs a network for 20 s, with or without a greedy borrower. Returns the time of each call of both. */
+const run = Effect.fnUntraced(function* (
+  perSecond: number,
+  network: { readonly pauseMs: number; readonly isIdle: boolean },
+  hasBorrower: boolean,
+) {
+  const limit = new RateLimit(perSecond)
+  const start = yield* Clock.currentTimeMillis
+  const times = { own: [] as Array<number>, lent: [] as Array<number> }
+  const note = (into: Array<number>) => (calls: number) =>
+    Effect.map(Clock.currentTimeMillis, (now) => {
+      for (let i = 0; i < calls; i++) into.push(now - start)
+      if (into === times.own && network.isIdle) limit.idle(now)
+    })
+  const own = Effect.andThen(Effect.flatMap(limit.take(3), note(times.own)), Effect.sleep(network.pauseMs))
+  const lent = Effect.flatMap(limit.takeSpare(2), note(times.lent))
+  yield* Effect.forkScoped(Effect.forever(own))
+  yield* TestClock.adjust("2 seconds")
+  if (hasBorrower) yield* Effect.forkScoped(Effect.forever(lent))
+  yield* TestClock.adjust("20 seconds")
+  const all = [...times.own, ...times.lent].toSorted((a, b) => a - b)
+  for (const [i, time] of all.slice(perSecond).entries()) assert.isAtLeast(time - all[i]!, 1000)
+  return times
+}, Effect.scoped)
+
+describe("the requests that a network spares", () => {
+  it.effect("are most of its rate while it follows the head, and delay none of its own", () =>
+    Effect.gen(function* () {
+      const following = { pauseMs: 1000, isIdle: true }
+      const { own, lent } = yield* run(50, following, true)
+      assert.deepStrictEqual(own, (yield* run(50, following, false)).own)
+      assert.isAbove(lent.length, 0.7 * 50 * 20)
+    }),
+  )
+
+  it.effect("are none while it catches up", () =>
+    Effect.gen(function* () {
+      const catchingUp = { pauseMs: 0, isIdle: false }
+      const { own, lent } = yield* run(30, catchingUp, true)
+      assert.deepStrictEqual(own, (yield* run(30, catchingUp, false)).own)
+      assert.isEmpty(lent)
+    }),
+  )
+
+  it.effect("are a part of its rate if mere polls fill that", () =>
+    Effect.gen(function* () {
+      assert.isAbove((yield* run(30, { pauseMs: 0, isIdle: true }, true)).lent.length, 0.1 * 30 * 20)
+    }),
+  )
+})
