@@ -247,6 +247,6 @@ const keepExactText = (document: Document): void =>
     Scalar: (_, node, parents) => {
       if (typeof node.value !== "number" || node.source === undefined) return
       const isInexact = !DECIMAL.test(node.source) || Math.abs(node.value) > Number.MAX_SAFE_INTEGER
-      if (isInexact || isWording(parents)) node.value = node.source
+      if (isInexact || (String(node.value) !== node.source && isWording(parents))) node.value = node.source
     },
   })
