@@ -14,8 +14,8 @@ export interface Post<Id> {
   readonly plain: boolean
   /** The message that this one corrects, to be replied to. */
   readonly parent: Id | null
-  /** The key of the match or alert. Null for a combined message. */
-  readonly key: string | null
+  /** What the message is about. Null for a combined one. */
+  readonly item: DeliveryItem | null
 }
 
 /** A service's calls. Each runs within `rate.spend`, and fails with `Permanent` or `TooLarge` if that message is refused. */
@@ -91,11 +91,11 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
     return done
   })
 
-  const post = (card: Card, parent: Id | null, key: string | null) => {
+  const post = (card: Card, parent: Id | null, item: DeliveryItem | null) => {
     const text = JSON.stringify(card)
-    const plain = Effect.suspend(() => channel.post({ card, plain: true, parent: null, key }))
+    const plain = Effect.suspend(() => channel.post({ card, plain: true, parent: null, item }))
     if (text === refused) return plain
-    return Effect.catchIf(channel.post({ card, plain: false, parent, key }), isRefusal, ({ reason }) => {
+    return Effect.catchIf(channel.post({ card, plain: false, parent, item }), isRefusal, ({ reason }) => {
       refused = text
       return Effect.andThen(Effect.logWarning(`a message is sent as plain text: ${reason}`), plain)
     })
@@ -115,7 +115,7 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
     const isSingle = stories.length === 1
     const card = isSingle ? cardOfStory(stories[0]!) : combined(stories)
     const isShort = isSingle && parent !== null && upToDate.has(parent)
-    const id = yield* post(isShort ? { ...card, fields: [] } : card, parent, isSingle ? stories[0]![0].key : null)
+    const id = yield* post(isShort ? { ...card, fields: [] } : card, parent, isSingle ? stories[0]![0] : null)
     edited.clear()
     refused = null
     behindSince.delete(items[0]!.message.network)

@@ -1,6 +1,6 @@
 import { Option, Schema } from "effect"
-import { type Json, MAX_RECEIPT_BYTES, type Message } from "../../../core/plugin/index.ts"
-import { type Card, cardOf, fitted } from "../../shared/destination/card.ts"
+import { type Json, type Labels, MAX_RECEIPT_BYTES, type Message } from "../../../core/plugin/index.ts"
+import { type Card, cardOf, fitted, shorten } from "../../shared/destination/card.ts"
 import { recordOf } from "../../shared/destination/incident.ts"
 
 const Texts = Schema.Record(Schema.String, Schema.String)
@@ -27,15 +27,27 @@ export const ID_LABEL = "alert_id"
 
 const validName = (name: string): string => name.replace(/\W/g, "_").replace(/^(?=\d|$)/, "_")
 
+/** Leaves the other half of a receipt to the annotations. */
+const MAX_LABEL_BYTES = MAX_RECEIPT_BYTES / 2
+
+/** The labels that fit, by name. Those that routing needs are short, so the longest are left out. */
+const fittingLabels = (labels: Labels) => {
+  const sized = Object.entries(labels).map((label) => ({ label, size: Buffer.byteLength(JSON.stringify(label)) }))
+  let total = 0
+  return sized
+    .toSorted((a, b) => a.size - b.size)
+    .filter(({ size }) => (total += size) <= MAX_LABEL_BYTES)
+    .map(({ label }) => label)
+    .toSorted(([a], [b]) => (a < b ? -1 : 1))
+}
+
 const labelsOf = (key: string, { monitor, network, severity, labels }: Message) => {
   const ours = { alertname: monitor, network, severity, [ID_LABEL]: key }
   // Prometheus renames a label that it sets itself in the same way.
   const theirs = (name: string) => (Object.hasOwn(ours, name) ? `exported_${name}` : name)
   return recordOf([
     ...Object.entries(ours),
-    ...Object.keys(labels)
-      .toSorted()
-      .map((name) => [theirs(validName(name)), labels[name]!] as const),
+    ...fittingLabels(labels).map(([name, value]) => [theirs(validName(name)), value] as const),
   ])
 }
 
@@ -70,6 +82,6 @@ export const opened = (alert: Alert, kind: keyof typeof LIFETIMES_MS, now: numbe
 /** Alertmanager keeps the later of two ends if both are in its future, so an end allows for a clock that is behind. */
 export const ended = (alert: Alert, why: string, now: number): Posted => ({
   ...alert,
-  annotations: { ...alert.annotations, resolution: why },
+  annotations: { ...alert.annotations, resolution: shorten(why, 1_000) },
   endsAt: new Date(Math.max(Date.parse(alert.startsAt), now - MINUTE_MS)).toISOString(),
 })

@@ -1,16 +1,13 @@
 import { Effect, Schema } from "effect"
 import { headersSchema, SinkPlugin } from "../../../core/plugin/index.ts"
 
-const Config = Schema.Struct({
-  urls: Schema.Array(Schema.String).check(Schema.isBetweenLength(1, 10)),
-  headers: Schema.optionalKey(headersSchema(["content-type"])),
-})
-export type Config = typeof Config.Type
-
 /** Posts each match or alert to every member of an Alertmanager cluster, and ends it when that is retracted or resolved. */
 export default SinkPlugin.make({
   name: "alertmanager",
-  config: Config,
+  config: Schema.Struct({
+    urls: Schema.Array(Schema.String).check(Schema.isBetweenLength(1, 10)),
+    headers: Schema.optionalKey(headersSchema(["content-type"])),
+  }),
   sensitive: ["urls.*", "headers.*"],
   masksSecrets: true,
   destination: true,

@@ -6,7 +6,6 @@ import { type Check, httpUrl, resolveSettings } from "../../shared/destination/s
 import { itemsOf, TIMEOUT_MS } from "../../shared/destination/sink.ts"
 import { type Alert, alertIn, alertOf, ended, opened, type Posted } from "./alert.ts"
 import { makeCluster } from "./cluster.ts"
-import type { Config } from "./index.ts"
 import { makeMember } from "./member.ts"
 
 const ITEMS_PER_ATTEMPT = 250
@@ -15,7 +14,11 @@ const SEARCH_MS = 3_000
 const headerValue: Check = (value) =>
   isHeaderValue(value) ? null : "it holds characters that a header may not hold, such as a line break"
 
-export const make = Effect.fnUntraced(function* ({ urls, headers: written = {} }: Config) {
+export const make = Effect.fnUntraced(function* (config: {
+  readonly urls: ReadonlyArray<string>
+  readonly headers?: Readonly<Record<string, string>>
+}) {
+  const { urls, headers: written = {} } = config
   const settings = yield* resolveSettings<string>({
     ...Record.fromIterableWith(urls.entries(), ([i, url]) => [`urls.${i}`, [url, httpUrl] as const]),
     ...Record.mapEntries(written, (value, name) => [`headers.${name}`, [value, headerValue] as const]),

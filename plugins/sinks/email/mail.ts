@@ -1,12 +1,13 @@
 /* Lays a card out as a mail. Mail clients drop style sheets, so styles are inline. */
-import { type Card, fitted, footerOf, headingOf, plainLines, shorten, VIEW } from "../../shared/destination/card.ts"
+import { identity } from "effect"
+import { type Card, countText, fitted, headingOf, plainLines, shorten, VIEW } from "../../shared/destination/card.ts"
 
 const MAX_SUBJECT_LENGTH = 160
 /** Gmail hides what is beyond 102 kB. */
 const MAX_HTML_BYTES = 100_000
 
 const COLORS = { info: "#0b5cad", warning: "#a04f00", critical: "#c01c28", resolved: "#1a7f37", retracted: "#57606a" }
-const MUTED = "#57606a"
+const SMALL = "color:#57606a;font-size:13px"
 const RULE = "1px solid #e3e6ea"
 const FONT = "-apple-system,'Segoe UI',Roboto,Helvetica,Arial,sans-serif"
 
@@ -18,7 +19,7 @@ const fieldHtml = ({ name, value, url }: Card["fields"][number]): string => {
       ? ""
       : ` <a href="${escape(url)}" style="color:${COLORS.info};font-size:13px;white-space:nowrap">${VIEW}</a>`
   return `<div style="padding:8px 0;border-top:${RULE}">
-<div style="color:${MUTED};font-size:13px">${escape(name)}</div>
+<div style="${SMALL}">${escape(name)}</div>
 <div>${escape(value)}${link}</div>
 </div>`
 }
@@ -36,14 +37,22 @@ const htmlOf = (card: Card): string => {
 <tr><td style="padding:20px;color:#1f2328;font:15px/1.45 ${FONT};overflow-wrap:anywhere;word-break:break-word">
 <div style="color:${COLORS[label]};font-size:12px;font-weight:700;letter-spacing:.06em">${label.toUpperCase()}</div>
 <h1 style="margin:2px 0 8px;font-size:20px;line-height:1.3">${escape(card.title)}</h1>
-<p style="margin:0 0 16px;font-size:17px">${escape(card.text)}</p>
+<p style="margin:0 0 6px;font-size:17px">${escape(card.text)}</p>
+<p style="margin:0;${SMALL}">${escape(card.context)}</p>
+<div style="margin-bottom:16px">${card.links.map(linkHtml).join("")}</div>
 ${card.fields.map(fieldHtml).join("\n")}
-${card.links.map(linkHtml).join("\n")}
-<p style="margin:16px 0 0;color:${MUTED};font-size:13px">${escape(footerOf(card))}</p>
+${card.omitted === 0 ? "" : `<p style="margin:8px 0 0;${SMALL}">${countText(card.omitted)} more not shown</p>`}
 </td></tr>
 </table>
 </body>
 </html>`
+}
+
+/** The renderer has defused links from a chain. Those of the operator, such as to a runbook, should work. */
+const textOf = (card: Card): string => {
+  const links = card.links.filter((link) => card.fields.every(({ url }) => url !== link.url))
+  const lines = plainLines({ ...card, links }, identity)
+  return [headingOf(card), lines[0], lines.slice(1, -1).join("\n"), lines.at(-1)].filter(Boolean).join("\n\n")
 }
 
 export const mailOf = (card: Card) =>
@@ -52,7 +61,7 @@ export const mailOf = (card: Card) =>
     (card) => ({
       // A client would decode `=?…?=` as an encoded word, which can hold any character.
       subject: shorten(`${headingOf(card)}: ${card.text}`.replaceAll("=?", "= ?"), MAX_SUBJECT_LENGTH),
-      text: [headingOf(card), "", ...plainLines(card)].join("\n"),
+      text: textOf(card),
       html: htmlOf(card),
     }),
     ({ html }) => Buffer.byteLength(html) <= MAX_HTML_BYTES,

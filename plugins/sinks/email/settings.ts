@@ -4,7 +4,12 @@ import { Array, Effect, Record } from "effect"
 import parseAddresses from "nodemailer/lib/addressparser"
 import { secretsOf } from "../../../core/plugin/index.ts"
 import { type Check, resolveSettings } from "../../shared/destination/settings.ts"
-import type { Config } from "./index.ts"
+
+export interface Config {
+  readonly url: string
+  readonly from: string
+  readonly to: string | ReadonlyArray<string>
+}
 
 export const CLEAR_TEXT = "?allow_clear_text_login=true"
 

@@ -2,13 +2,11 @@ import { randomUUID } from "node:crypto"
 import { domainToASCII } from "node:url"
 import { Effect, FiberSet, Schema } from "effect"
 import type { SendMailOptions } from "nodemailer"
-import type { Sink } from "../../../core/plugin/index.ts"
 import { blocked, checkBy } from "../../shared/destination/client.ts"
 import { makeRate } from "../../shared/destination/rate.ts"
-import { channelSink, itemsOf, type Post } from "../../shared/destination/sink.ts"
-import type { Config } from "./index.ts"
+import { channelSink, type Post } from "../../shared/destination/sink.ts"
 import { mailOf } from "./mail.ts"
-import { resolveConfig } from "./settings.ts"
+import { type Config, resolveConfig } from "./settings.ts"
 import { makeSmtp, type Refusal } from "./smtp.ts"
 
 /** Providers differ. This is the limit of Microsoft 365, which is among the lowest. */
@@ -45,7 +43,12 @@ export const make = Effect.fnUntraced(function* (config: Config) {
     yield* giveUp(refusal)
   })
 
-  const post = Effect.fnUntraced(function* ({ card, plain, parent }: Post<Thread>) {
+  const failIfRefused = Effect.suspend(() => {
+    const reasons = refusals.filter(({ isTemporary }) => !isTemporary).map(({ reason }) => reason)
+    return reasons.length === 0 ? Effect.void : Effect.fail(blocked(reasons.join(". "), TO_ADVICE))
+  })
+
+  const post = Effect.fnUntraced(function* ({ card, plain, parent, item }: Post<Thread>) {
     const { subject, text, html } = mailOf(card)
     const messageId = `<${randomUUID()}@${domain}>`
     const mail: SendMailOptions = {
@@ -63,28 +66,16 @@ export const make = Effect.fnUntraced(function* (config: Config) {
       const isResent = refusal.isTemporary && (yield* FiberSet.size(resending)) < MAX_RESENDING
       yield* isResent ? FiberSet.run(resending, resend(mail, refusal)) : giveUp(refusal)
     }
+    // A test is not repeated, and must show a mistyped address.
+    if (item?.message.test) yield* failIfRefused
     return { id: messageId, subject }
   })
 
-  const failIfRefused = Effect.suspend(() => {
-    const reasons = refusals.filter(({ isTemporary }) => !isTemporary).map(({ reason }) => reason)
-    return reasons.length === 0 ? Effect.void : Effect.fail(blocked(reasons.join(". "), TO_ADVICE))
-  })
-
-  const sink = channelSink({
+  return channelSink({
     rate,
     address: to.map(({ address }) => address).join(),
     id: Thread,
     post,
     check: checkBy(Effect.andThen(smtp.verify, failIfRefused)),
   })
-
-  // A test is not repeated, and must show a mistyped address.
-  const deliver: Sink["deliver"] = Effect.fnUntraced(function* (event, delivery) {
-    const items = yield* itemsOf(delivery)
-    yield* sink.deliver(event, { ...delivery, items: Effect.succeed(items) })
-    if (items.some(({ message }) => message.test)) yield* failIfRefused
-  })
-
-  return { ...sink, deliver } satisfies Sink
 })

@@ -1,13 +1,10 @@
 import { Effect, Schema } from "effect"
 import { SinkPlugin } from "../../../core/plugin/index.ts"
 
-const Config = Schema.Struct({ url: Schema.String, token: Schema.optionalKey(Schema.String) })
-export type Config = typeof Config.Type
-
 /** Publishes to an ntfy topic. A retraction or resolution replaces its notification. */
 export default SinkPlugin.make({
   name: "ntfy",
-  config: Config,
+  config: Schema.Struct({ url: Schema.String, token: Schema.optionalKey(Schema.String) }),
   sensitive: ["url", "token"],
   masksSecrets: true,
   destination: true,

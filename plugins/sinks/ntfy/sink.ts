@@ -1,12 +1,11 @@
 import { hash } from "node:crypto"
-import { Effect, Schema } from "effect"
+import { Effect, identity, Schema } from "effect"
 import { secretsOf } from "../../../core/plugin/index.ts"
 import { type Card, fitted, headingOf, plainLines } from "../../shared/destination/card.ts"
 import { type Answer, blocked, checkBy, makeClient } from "../../shared/destination/client.ts"
 import { makeRate } from "../../shared/destination/rate.ts"
 import { below, type Check, httpUrl, resolveSettings, token } from "../../shared/destination/settings.ts"
 import { channelSink, type Post } from "../../shared/destination/sink.ts"
-import type { Config } from "./index.ts"
 
 const REFILL_MS = 5_000
 /** ntfy allows 60 at once, and then one in 5 s. A smaller burst leaves room for a restart and for other senders. */
@@ -49,7 +48,11 @@ const topicUrl: Check = (value) =>
 
 const notificationOf = (card: Card, plain: boolean) => ({
   title: headingOf(card),
-  message: plainLines({ ...card, fields: card.fields.map((field) => ({ ...field, url: null })), links: [] }).join("\n"),
+  // The renderer has defused links from a chain. Those of the operator, such as to a runbook, should work.
+  message: plainLines(
+    { ...card, fields: card.fields.map((field) => ({ ...field, url: null })), links: [] },
+    identity,
+  ).join("\n"),
   priority: PRIORITIES[card.state === "active" ? card.severity : "info"],
   ...(!plain &&
     card.links[0] !== undefined && {
@@ -58,7 +61,7 @@ const notificationOf = (card: Card, plain: boolean) => ({
     }),
 })
 
-export const make = Effect.fnUntraced(function* (config: Config) {
+export const make = Effect.fnUntraced(function* (config: { readonly url: string; readonly token?: string }) {
   const settings = yield* resolveSettings<string>({
     url: [config.url, topicUrl],
     ...(config.token !== undefined && { token: [config.token, token] }),
@@ -80,9 +83,9 @@ export const make = Effect.fnUntraced(function* (config: Config) {
     })
   }
 
-  const post = Effect.fnUntraced(function* ({ card, plain, key }: Post<string>) {
+  const post = Effect.fnUntraced(function* ({ card, plain, item }: Post<string>) {
     // Clients show only the latest notification of a sequence.
-    const sequence = key === null ? {} : { sequence_id: NAME.test(key) ? key : hash("sha256", key) }
+    const sequence = item && { sequence_id: NAME.test(item.key) ? item.key : hash("sha256", item.key) }
     const json = fitted(
       card,
       (card) => ({ topic, ...sequence, ...notificationOf(card, plain) }),

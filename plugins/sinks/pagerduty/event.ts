@@ -1,8 +1,10 @@
+import { Array, Record } from "effect"
 import type { Message } from "../../../core/plugin/index.ts"
-import { type Card, cardOf, countText, fitted, shorten, VIEW } from "../../shared/destination/card.ts"
+import { type Card, cardOf, countText, fitted, shorten } from "../../shared/destination/card.ts"
 import { recordOf } from "../../shared/destination/incident.ts"
 
 const MAX_SUMMARY_BYTES = 1_024
+const MAX_LABEL_LENGTH = 500
 const MAX_EVENT_BYTES = 500_000
 
 const summaryOf = ({ title, text }: Card): string => {
@@ -29,13 +31,13 @@ export const triggerOf = (message: Message) => {
         message: card.text,
         fields: recordOf(card.fields.map(({ name, value }) => [name, value])),
         ...(card.omitted > 0 && { omitted: `${countText(card.omitted)} more fields` }),
-        labels: message.labels,
+        labels: Record.map(message.labels, (value) => shorten(value, MAX_LABEL_LENGTH)),
       },
     },
-    links: [
-      ...card.links.map(({ name, url }) => ({ href: url, text: name })),
-      ...card.fields.flatMap(({ name, url }) => (url === null ? [] : [{ href: url, text: `${VIEW} ${name}` }])),
-    ],
+    links: Array.dedupeWith(
+      [...card.links, ...card.fields].flatMap(({ name, url }) => (url === null ? [] : [{ href: url, text: name }])),
+      (a, b) => a.href === b.href,
+    ),
   })
   return fitted(cardOf(message), format, (event) => Buffer.byteLength(JSON.stringify(event)) <= MAX_EVENT_BYTES)
 }

@@ -1,13 +1,10 @@
 import { Effect, Schema } from "effect"
 import { SinkPlugin } from "../../../core/plugin/index.ts"
 
-const Config = Schema.Struct({ routing_key: Schema.String, api_url: Schema.optionalKey(Schema.String) })
-export type Config = typeof Config.Type
-
 /** Opens a PagerDuty incident for each match or alert, and resolves it when that is retracted or resolved. */
 export default SinkPlugin.make({
   name: "pagerduty",
-  config: Config,
+  config: Schema.Struct({ routing_key: Schema.String, api_url: Schema.optionalKey(Schema.String) }),
   sensitive: ["routing_key", "api_url"],
   masksSecrets: true,
   destination: true,

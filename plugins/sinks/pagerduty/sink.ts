@@ -6,7 +6,6 @@ import { makeRate } from "../../shared/destination/rate.ts"
 import { below, type Check, httpUrl, resolveSettings } from "../../shared/destination/settings.ts"
 import { itemsOf, TIMEOUT_MS } from "../../shared/destination/sink.ts"
 import { triggerOf } from "./event.ts"
-import type { Config } from "./index.ts"
 
 const API_URL = "https://events.pagerduty.com"
 const LIMIT = { requests: 120, windowMs: 60_000, burst: 20 }
@@ -20,7 +19,7 @@ const KEY_ADVICE = "set routing_key to the integration key of an Events API v2 i
 const routingKey: Check = (value) =>
   /^[!-~]{32}$/.test(value) ? null : `it does not have 32 characters; ${KEY_ADVICE}`
 
-export const make = Effect.fnUntraced(function* (config: Config) {
+export const make = Effect.fnUntraced(function* (config: { readonly routing_key: string; readonly api_url?: string }) {
   const { routing_key, api_url } = yield* resolveSettings({
     routing_key: [config.routing_key, routingKey],
     api_url: [config.api_url ?? API_URL, httpUrl],

@@ -30,9 +30,17 @@ export const startAlertmanager = Effect.fnUntraced(function* (options: { readonl
     { cwd: folder, env: {} },
   )
   yield* server.waitUntil("Alertmanager listens", () => server.output.stderr.includes("Listening on"))
-  /** The alerts that have not ended. */
-  const open = Effect.promise(
-    async () => (await (await fetch(`${url}/api/v2/alerts`)).json()) as ReadonlyArray<ListedAlert>,
-  )
-  return { server, port, url, open, config: { urls: [url] } }
+  const list = (query: string) =>
+    Effect.promise(
+      async () => (await (await fetch(`${url}/api/v2/alerts${query}`)).json()) as ReadonlyArray<ListedAlert>,
+    )
+  return {
+    server,
+    port,
+    url,
+    /** The alerts that have not ended. */
+    open: list(""),
+    find: (key: string) => list(`?filter=alert_id="${key}"`),
+    config: { urls: [url] },
+  }
 })

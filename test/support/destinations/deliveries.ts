@@ -39,21 +39,28 @@ export const resolutionOf = ({ key, message }: Said): Said => ({
 
 export const reopeningOf = (firing: Said): Said => ({ ...retractionOf(resolutionOf(firing)), reopens: firing.message })
 
-/** Sends a backlog to a sink as the runtime does, without retries. Receipts are kept by key. */
-export const sendAll = Effect.fnUntraced(function* (sink: Sink, receipts: Map<string, Json>, all: ReadonlyArray<Said>) {
-  const waitingOf = ({ key, message, reopens, matches = 1 }: Said): Waiting => {
+/** One delivery. Several items are a digest of `aggregate`. */
+export const waitingOf = (receipts: Map<string, Json>, ...all: ReadonlyArray<Said>): Waiting => {
+  const items = all.map(({ key, message, reopens, matches = 1 }) => {
     const match = { id: key, monitor: message.monitor, network: message.network, event: {} }
     const keep = (receipt: Json) => Effect.sync(() => void receipts.set(key, JSON.parse(JSON.stringify(receipt))))
     const receipt = message.retracted || message.status === "resolved" ? receipts.get(key) : undefined
-    const item = { key, matches: Array.from({ length: matches }, () => match), message, reopens, receipt, keep }
-    return {
-      event: message.retracted ? { type: "retracted", match_id: key } : { type: "match", ...match },
-      delivery: { id: key, body: "{}", attempt: 1, nonce: null, receipt, keep, items: Effect.succeed([item]) },
-    }
+    return { key, matches: Array.from({ length: matches }, () => match), message, reopens, receipt, keep }
+  })
+  const { key, message, matches, receipt, keep } = items[0]!
+  const delivery = { id: key, body: "{}", attempt: 1, nonce: null, receipt, keep, items: Effect.succeed(items) }
+  if (items.length > 1) return { event: { type: "digest", matches: items.flatMap((item) => item.matches) }, delivery }
+  return {
+    event: message.retracted ? { type: "retracted", match_id: key } : { type: "match", ...matches[0]! },
+    delivery,
   }
+}
+
+/** Sends a backlog to a sink as the runtime does, without retries. Receipts are kept by key. */
+export const sendAll = Effect.fnUntraced(function* (sink: Sink, receipts: Map<string, Json>, all: ReadonlyArray<Said>) {
   for (let sent = 0; sent < all.length;) {
     yield* sink.ready ?? Effect.void
-    const backlog = all.slice(sent).map(waitingOf)
+    const backlog = all.slice(sent).map((said) => waitingOf(receipts, said))
     sent += yield* backlog.length > 1 && sink.deliverMany !== undefined
       ? sink.deliverMany(backlog)
       : Effect.as(sink.deliver(backlog[0]!.event, backlog[0]!.delivery), 1)

@@ -5,8 +5,8 @@ import alertmanager from "../../../../plugins/sinks/alertmanager/index.ts"
 import { startAlertmanager } from "../../../support/destinations/alertmanager.ts"
 import { respond, startReceiver } from "../../../support/receiver.ts"
 import { tickUntil } from "../../../support/test-clock.ts"
-import { FIRING, recordLog, refusalOf, RESOLVED, RETRACTED, startDestination } from "../destination.ts"
-import { type Told, TRANSACTION_URL } from "../destination.ts"
+import { FIRING, recordLog, refusalOf, RESOLVED, RETRACTED, startDestination } from "./driver.ts"
+import { type Told, TRANSACTION_URL } from "./driver.ts"
 import { pluginServices } from "../sink.ts"
 
 const start = Effect.gen(function* () {
@@ -31,8 +31,8 @@ describe("the alertmanager sink", () => {
         _1st: "z",
       })
       assert.include(alert?.annotations, {
-        summary: "Large treasury outflow",
-        field_value: "250,000 USDC",
+        summary: "Large outflow",
+        field_Block: "19,000,000",
         transaction_url: TRANSACTION_URL,
       })
     }),

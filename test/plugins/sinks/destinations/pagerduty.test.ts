@@ -5,7 +5,7 @@ import pagerduty from "../../../../plugins/sinks/pagerduty/index.ts"
 import { ROUTING_KEY, startPagerDuty } from "../../../support/destinations/pagerduty.ts"
 import { respond } from "../../../support/receiver.ts"
 import { tickUntil } from "../../../support/test-clock.ts"
-import { FIRING, refusalOf, RESOLVED, RETRACTED, startDestination, type Told, TRANSACTION_URL } from "../destination.ts"
+import { FIRING, refusalOf, RESOLVED, RETRACTED, startDestination, type Told, TRANSACTION_URL } from "./driver.ts"
 import { pluginServices } from "../sink.ts"
 
 const start = Effect.gen(function* () {
@@ -19,15 +19,15 @@ describe("the pagerduty sink", () => {
   it.effect("opens an incident that says what happened, and resolves it after a retraction", () =>
     Effect.gen(function* () {
       const { service, deliver } = yield* start
-      yield* deliver(["a", { severity: "critical", time: 1_700_000_000_000 }])
+      yield* deliver(["a", { severity: "critical", time: 1_700_000_000_000, labels: { team: "security" } }])
       const { payload, links } = service.open.get("a")!
       assert.deepInclude(payload, {
-        summary: "Large treasury outflow: 250,000 USDC from Treasury to 0x7099…79C8",
+        summary: "Large outflow: 250,000 USDC from Treasury to 0x7099…79C8",
         severity: "critical",
         source: "mainnet",
         timestamp: "2023-11-14T22:13:20.000Z",
       })
-      assert.nestedInclude(payload.custom_details, { "fields.value": "250,000 USDC", "labels.team": "security" })
+      assert.nestedInclude(payload.custom_details, { "fields.Block": "19,000,000", "labels.team": "security" })
       assert.deepStrictEqual(links?.[0], { href: TRANSACTION_URL, text: "Transaction" })
       yield* deliver(["a", RETRACTED])
       assert.isEmpty(service.open)

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import ntfy from "../../../../plugins/sinks/ntfy/index.ts"
 import { NTFY_PASSWORD, NTFY_TOPIC, startNtfy } from "../../../support/destinations/ntfy.ts"
 import { respond, startReceiver } from "../../../support/receiver.ts"
-import { FIRING, refusalOf, RESOLVED, RETRACTED, startDestination, type Told, TRANSACTION_URL } from "../destination.ts"
+import { FIRING, refusalOf, RESOLVED, RETRACTED, startDestination, type Told, TRANSACTION_URL } from "./driver.ts"
 
 const start = Effect.gen(function* () {
   const service = yield* startNtfy()
@@ -17,8 +17,8 @@ describe("the ntfy sink", () => {
       yield* deliver(["a", { severity: "critical" }])
       yield* deliver(["b:not a sequence id", FIRING])
       const [match, firing] = yield* service.shown
-      assert.include(match, { title: "🔴 Large treasury outflow", priority: 5, click: TRANSACTION_URL })
-      assert.include(match?.message, "250,000 USDC from Treasury to 0x7099…79C8\nto: 0x70997970")
+      assert.include(match, { title: "🔴 Large outflow", priority: 5, click: TRANSACTION_URL })
+      assert.include(match?.message, "250,000 USDC from Treasury to 0x7099…79C8\nBlock: 19,000,000")
       assert.strictEqual(firing?.priority, 4)
       receipts.clear()
       yield* deliver(["a", { severity: "critical", ...RETRACTED }])

@@ -6,8 +6,8 @@ import { type DeliveryError, Egress } from "../../../../core/plugin/index.ts"
 import email from "../../../../plugins/sinks/email/index.ts"
 import { makeCertificate, SMTP_PASSWORD, smtpError, startSmtp, trust } from "../../../support/destinations/email.ts"
 import { waitUntil } from "../../../support/wait.ts"
-import { FIRING, recordLog, refusalOf, RESOLVED, RETRACTED, startDestination } from "../destination.ts"
-import { type Told, TRANSACTION_URL } from "../destination.ts"
+import { FIRING, recordLog, refusalOf, RESOLVED, RETRACTED, startDestination } from "./driver.ts"
+import { type Told, TRANSACTION_URL } from "./driver.ts"
 import { pluginServices } from "../sink.ts"
 
 const start = Effect.fnUntraced(function* (options: SMTPServerOptions = {}, config: object = {}) {
@@ -47,7 +47,7 @@ describe("the email sink", () => {
       const [first, resolved, reopened, lost] = mails
       assert.deepStrictEqual(first?.recipients, ["a@example.com", "b@example.com", "c@example.com"])
       const { subject, "message-id": id } = first!.headers
-      assert.strictEqual(subject, "🟠 Large treasury outflow: 250,000 USDC from Treasury to 0x7099…79C8")
+      assert.strictEqual(subject, "🟠 Large outflow: 250,000 USDC from Treasury to 0x7099…79C8")
       for (const part of [first!.text, first!.html]) assert.include(part, TRANSACTION_URL)
       for (const reply of [resolved, reopened]) {
         assert.include(reply?.headers, { "in-reply-to": id, references: id, subject: `Re: ${subject}` })
