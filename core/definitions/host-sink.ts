@@ -1,8 +1,9 @@
-import { Cause, Context, Effect, Predicate, Schema } from "effect"
+import { Cause, Context, Effect, Predicate, Schema, Struct } from "effect"
+import type { Json } from "../model/fields.ts"
 import type { SinkDefinition } from "../model/resource.ts"
 import type { ResetEvent, SinkEvent } from "../model/sink-event.ts"
 import { type DeliveryError, Transient } from "../plugin/error.ts"
-import { type Delivery, SinkPlugin } from "../plugin/sink.ts"
+import { type Delivery, SinkPlugin, type Waiting } from "../plugin/sink.ts"
 
 /** A sink's delivery policies as input. Omitted fields use their defaults. */
 type Policies = Pick<
@@ -20,6 +21,12 @@ export interface HostSink<R = never> extends Policies {
   readonly deliver: (event: SinkEvent, delivery: Delivery) => Effect.Effect<unknown, DeliveryError | Error, R>
   /** Gets the reset after a restore, if `resets` is true. */
   readonly reset?: (event: ResetEvent, delivery: Delivery) => Effect.Effect<unknown, DeliveryError | Error, R>
+  /** As in a plugin's `Sink`: takes the start of a backlog, and returns how many of the first were delivered. */
+  readonly deliverMany?: (backlog: ReadonlyArray<Waiting>) => Effect.Effect<number, DeliveryError | Error, R>
+  /** As in a plugin's `Sink`: completes when the receiver's rate allows an attempt. */
+  readonly ready?: Effect.Effect<unknown, never, R>
+  /** As in a plugin's `Sink`: gets the receipts of the firing alerts about once a minute. */
+  readonly refresh?: (receipts: ReadonlyArray<Json>) => Effect.Effect<unknown, DeliveryError | Error, R>
   /** The timeout of one call. Default 30,000. */
   readonly timeoutMs?: number
 }
@@ -57,11 +64,8 @@ const makeAttempt = Effect.map(Effect.context(), (services) => {
     }
     return context
   }
-  return (call: Effect.Effect<unknown, Error>): Effect.Effect<void, DeliveryError> =>
-    Effect.matchEffect(Effect.updateContext(call, withServices), {
-      onSuccess: () => Effect.void,
-      onFailure: failAsDelivery,
-    })
+  return <A>(call: Effect.Effect<A, Error>): Effect.Effect<A, DeliveryError> =>
+    Effect.updateContext(call, withServices).pipe(Effect.catch(failAsDelivery))
 })
 
 /** Wraps a host sink as a plugin. A runtime that lacks the function shows the stored sink as FAILED. */
@@ -73,11 +77,14 @@ export const hostPlugin = (sink: HostSink): SinkPlugin =>
       Effect.map(makeAttempt, (attempt) => ({
         deliver: (event, delivery) => attempt(sink.deliver(event, delivery)),
         ...(sink.reset === undefined ? {} : { reset: (event, delivery) => attempt(sink.reset!(event, delivery)) }),
+        ...(sink.deliverMany && { deliverMany: (backlog) => attempt(sink.deliverMany!(backlog)) }),
+        ...(sink.ready && { ready: Effect.orDie(attempt(sink.ready)) }),
+        ...(sink.refresh && { refresh: (receipts) => attempt(sink.refresh!(receipts)) }),
         timeoutMs: sink.timeoutMs ?? 30_000,
       })),
   })
 
 export const hostDefinition = (sink: HostSink): unknown => {
-  const { deliver: _, reset: __, timeoutMs: ___, ...definition } = sink
+  const definition = Struct.omit(sink, ["deliver", "reset", "deliverMany", "ready", "refresh", "timeoutMs"])
   return { ...definition, module: moduleOf(sink), config: {} }
 }

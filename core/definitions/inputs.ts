@@ -16,14 +16,20 @@ type Widened<T> = T extends string
 /** A definition whose keys TypeScript does not know, such as one read from a file. */
 type Untyped = object & { readonly id?: never }
 
-type Callback = "deliver" | "reset"
+type Callback = "deliver" | "reset" | "deliverMany" | "ready" | "refresh"
 
 type PluginSink = Widened<typeof SinkDefinition.Encoded> & { readonly [K in Callback | "timeoutMs"]?: never }
 
 type FunctionSink<R> = Widened<Omit<HostSink, Callback>> &
   Pick<HostSink<R>, Callback> & { readonly module?: never; readonly config?: never }
 
-type ServicesOf<F> = F extends (...args: never) => infer Result ? Effect.Services<Result> : never
+type ServicesOf<F> = unknown extends F
+  ? never
+  : F extends Effect.Effect<unknown, unknown, infer R>
+    ? R
+    : F extends (...args: never) => infer Result
+      ? Effect.Services<Result>
+      : never
 
 /** The services that the host sinks among `S` use. */
 export type SinkServices<S> = S extends object ? ServicesOf<S[keyof S & Callback]> : never

@@ -70,7 +70,7 @@ export interface Sender {
   ) => Effect.Effect<DeliveryResult, NetworkFault>
   /** An empty offer, for a collector. */
   readonly newOffer: () => Offer
-  /** Gives the sink the receipts of the firing alerts, in pages, up to the first failure. Returns null on success. */
+  /** Gives the sink the receipts of the firing alerts, in pages. Returns null on success. */
   readonly refresh: (runtime: SinkRuntime) => Effect.Effect<DeliveryError | null, NetworkFault>
   /** Makes one attempt to deliver a reset. Returns null on success. */
   readonly reset: (event: ResetEvent, attempt: number) => Effect.Effect<DeliveryError | null>
@@ -367,11 +367,14 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
         timeoutMs,
       )
     })
+    let refusal: DeliveryError | null = null
     while (place.after !== null) {
       const failure = yield* inTurn(runtime, refreshPage)
-      if (failure !== null) return failure
+      if (failure?._tag === "Transient" || failure?._tag === "RateLimited") return failure
+      // One page that is refused must not let the alerts of the others expire.
+      refusal ??= failure
     }
-    return null
+    return refusal
   })
 
   const settleLetter: Sender["settleLetter"] = Effect.fnUntraced(function* (kind, outcome) {

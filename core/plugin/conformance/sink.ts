@@ -1,12 +1,5 @@
-import { Effect, Layer, Ref } from "effect"
-import {
-  digestBody,
-  encodePayload,
-  type Match,
-  matchBody,
-  retractedBody,
-  type SinkEvent,
-} from "../../model/sink-event.ts"
+import { Effect, Equal, Layer, Ref } from "effect"
+import type { SinkEvent } from "../../model/sink-event.ts"
 import {
   accepted,
   broken,
@@ -20,9 +13,10 @@ import {
   promptly,
   refusesConfigs,
 } from "./check.ts"
+import { Deliveries, firingOf, matchOf, resolving } from "./deliveries.ts"
 import { Egress } from "../egress.ts"
 import type { DeliveryError } from "../error.ts"
-import type { Delivery, SinkPlugin } from "../sink.ts"
+import { MAX_RECEIPT_BYTES, type Sink, type SinkPlugin, type Waiting } from "../sink.ts"
 
 export interface SinkConformance {
   readonly plugin: SinkPlugin
@@ -50,8 +44,25 @@ export const sinkConformance = (options: SinkConformance): ReadonlyArray<Conform
   const build = (json: unknown) =>
     accepted("the config", plugin.config, json, plugin.sensitive).pipe(Effect.flatMap((value) => plugin.make(value)))
 
-  const deliverTo = (json: unknown) =>
-    Effect.flatMap(build(json), (sink) => sink.deliver(events.match.event, events.match.delivery))
+  const showsNoSecret = (what: string, text: string) =>
+    must(
+      secrets.every((secret) => !text.includes(secret)),
+      `${what} shows a secret`,
+    )
+
+  const failsAs = Effect.fnUntraced(function* (
+    expected: DeliveryError["_tag"],
+    attempt: Effect.Effect<unknown, DeliveryError>,
+    what: string,
+  ) {
+    const error = yield* attempt.pipe(
+      Effect.flip,
+      Effect.mapError(() => broken(`${what} succeeded`)),
+    )
+    yield* must(error._tag === expected, `${what} failed as ${describe(error)}`)
+    yield* must(error.message.trim() !== "", "the failure gives no reason")
+    yield* showsNoSecret("the reason of the failure", error.message)
+  })
 
   const delivers = (kind: SinkEvent["type"]) =>
     check(
@@ -59,7 +70,7 @@ export const sinkConformance = (options: SinkConformance): ReadonlyArray<Conform
       environment,
       Effect.gen(function* () {
         const sink = yield* build(config)
-        const { event, delivery } = events[kind]
+        const { event, delivery } = examples()[kind]
         yield* sink.deliver(event, delivery)
         yield* sink.deliver(event, { ...delivery, attempt: 2, nonce: "replay-1" })
       }),
@@ -98,21 +109,53 @@ export const sinkConformance = (options: SinkConformance): ReadonlyArray<Conform
     delivers("match"),
     delivers("retracted"),
     delivers("digest"),
-    ...failures.map(({ name, config, expected }) =>
+    check(
+      "keeps small receipts, and corrects a message with its own receipt or that of another plugin",
+      environment,
+      Effect.gen(function* () {
+        const sink = yield* build(config)
+        const deliveries = new Deliveries()
+        const { receipts } = deliveries
+        const firing = firingOf("e")
+        yield* deliverOne(sink, deliveries.match(firing))
+        for (const receipt of receipts.values()) {
+          const json = JSON.stringify(receipt) ?? "undefined"
+          yield* must(Buffer.byteLength(json) <= MAX_RECEIPT_BYTES, `a receipt has over ${MAX_RECEIPT_BYTES} bytes`)
+          yield* must(isJson(receipt), "a receipt changes when it is stored as JSON")
+          yield* showsNoSecret("a receipt", json)
+        }
+        if (receipts.size === 0) return yield* must(!sink.refresh, "it has refresh, but keeps no receipt for an alert")
+        yield* sink.refresh?.([FOREIGN, ...receipts.values()]) ?? Effect.void
+        yield* deliverOne(sink, deliveries.match(resolving("f", firing)))
+        receipts.set(firing.id, FOREIGN)
+        yield* deliverOne(sink, deliveries.retraction(firing))
+      }),
+    ),
+    check(
+      "takes at least one delivery of a backlog, and no more than it has",
+      environment,
+      Effect.gen(function* () {
+        const sink = yield* build(config)
+        if (sink.deliverMany === undefined) return
+        for (let backlog = Object.values(examples()); backlog.length > 1;) {
+          yield* sink.ready ?? Effect.void
+          const count = yield* sink.deliverMany(backlog)
+          const isValid = Number.isInteger(count) && count >= 1 && count <= backlog.length
+          yield* must(isValid, `deliverMany returned ${count} for ${backlog.length} deliveries`)
+          backlog = backlog.slice(count)
+        }
+      }),
+    ),
+    ...failures.map(({ name, config: json, expected }) =>
       check(
         `fails as ${expected}: ${name}`,
         environment,
         Effect.gen(function* () {
-          const error = yield* deliverTo(config).pipe(
-            Effect.flip,
-            Effect.mapError(() => broken("the delivery succeeded")),
-          )
-          yield* must(error._tag === expected, `the delivery failed as ${describe(error)}`)
-          yield* must(error.message.trim() !== "", "the failure gives no reason")
-          yield* must(
-            secrets.every((secret) => !error.message.includes(secret)),
-            "the reason of the failure shows a secret",
-          )
+          const { match, digest } = examples()
+          yield* failsAs(expected, deliverOne(yield* build(json), match), "the delivery")
+          const sink = yield* build(json)
+          if (sink.deliverMany) yield* failsAs(expected, sink.deliverMany([match, digest]), "deliverMany")
+          if (sink.check) yield* showsNoSecret("the reason of the check", (yield* sink.check).reason ?? "")
         }),
       ),
     ),
@@ -124,7 +167,7 @@ export const sinkConformance = (options: SinkConformance): ReadonlyArray<Conform
             environment,
             Effect.gen(function* () {
               const sink = yield* build(stalled)
-              const fiber = yield* Effect.forkChild(sink.deliver(events.match.event, events.match.delivery), {
+              const fiber = yield* Effect.forkChild(deliverOne(sink, examples().match), {
                 startImmediately: true,
               })
               yield* Effect.sleep("100 millis")
@@ -136,26 +179,20 @@ export const sinkConformance = (options: SinkConformance): ReadonlyArray<Conform
   ]
 }
 
-const matchOf = (id: string): Match => ({
-  id: id.repeat(64),
-  monitor: "conformance",
-  network: "conformance",
-  event: { kind: "event", text: 'quotes " and \n lines, \u{1f9ea}', amount: "115792089237316195423570985008687907853" },
-})
+/** What a sink finds after its `module` was changed. */
+const FOREIGN = { of: "another plugin" }
 
-const deliveryOf = (id: string, body: string): Delivery => ({ id, body, attempt: 1, nonce: null })
+const isJson = (value: unknown): boolean =>
+  value !== undefined && Equal.equals(JSON.parse(JSON.stringify(value)), value)
 
-const events: Record<SinkEvent["type"], { readonly event: SinkEvent; readonly delivery: Delivery }> = {
-  match: {
-    event: { type: "match", ...matchOf("a") },
-    delivery: deliveryOf("a".repeat(64), matchBody(encodePayload(matchOf("a")))),
-  },
-  retracted: {
-    event: { type: "retracted", match_id: "a".repeat(64) },
-    delivery: deliveryOf(`${"a".repeat(64)}-r`, retractedBody("a".repeat(64))),
-  },
-  digest: {
-    event: { type: "digest", matches: [matchOf("b"), matchOf("c")] },
-    delivery: deliveryOf("d".repeat(64), digestBody([matchOf("b"), matchOf("c")].map(encodePayload))),
-  },
+const deliverOne = (sink: Sink, { event, delivery }: Waiting) =>
+  Effect.flatMap(sink.ready ?? Effect.void, () => sink.deliver(event, delivery))
+
+const examples = (): Record<SinkEvent["type"], Waiting> => {
+  const deliveries = new Deliveries()
+  return {
+    match: deliveries.match(matchOf("a")),
+    retracted: deliveries.retraction(matchOf("a")),
+    digest: deliveries.digest([matchOf("b"), matchOf("c")]),
+  }
 }

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Latch, Layer } from "effect"
-import { layerPostgres, Storage } from "../../../core/index.ts"
+import { Context, Effect, Latch, Layer, Schema } from "effect"
+import { layerPostgres, ServerCount, SinkPlugin, Storage, Transient } from "../../../core/index.ts"
 import { HeldLease, instant } from "../../../core/ownership/held-lease.ts"
 import { ThisProcessOnly } from "../../../core/services/health.ts"
 import { isForeign } from "../../../core/storage/backup/tables.ts"
@@ -12,7 +12,7 @@ import { FAR_FUTURE } from "../../support/routing.ts"
 import { startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { choices, isSoak, seed } from "../../support/seed.ts"
-import { waitUntil } from "../../support/wait.ts"
+import { waitFor, waitUntil } from "../../support/wait.ts"
 import { makeHarness, SECRET, type TestServer } from "./harness.ts"
 
 const postgres = postgresServer()
@@ -32,6 +32,43 @@ const lists = (server: TestServer, expected: ReadonlyArray<TestServer>) =>
   )
 
 describe.concurrent("a cluster", () => {
+  it.live("tells sinks how many servers there are, and shows on each that a sink is blocked on one", () =>
+    Effect.gen(function* () {
+      const { start, feed, mine, spreadOver } = yield* makeHarness(postgres.server, 2)
+      const counts: Array<() => number> = []
+      const blocked = SinkPlugin.make({
+        name: "blocked",
+        config: Schema.Struct({}),
+        make: () =>
+          Effect.map(ServerCount, (count) => {
+            counts.push(count)
+            return { timeoutMs: 1_000, deliver: () => new Transient({ reason: "wrong token", blocked: true }) }
+          }),
+      })
+      const plugins = [scriptedSource(feed), blocked]
+      const [a, b] = [yield* start({ plugins }), yield* start({ plugins })]
+      yield* spreadOver(a, b)
+      const retry = { initialBackoffMs: 5, maxBackoffMs: 20 }
+      yield* a.resources.putSink({ id: "chat", module: "blocked", config: {}, buffer: "DURABLE", retry })
+      yield* a.resources.putMonitor({
+        id: "m",
+        network: b.owned()[0]!,
+        selector: { name: "Transfer" },
+        sinks: ["chat"],
+      })
+      mine(3)
+      const error = Effect.map(Effect.orDie(a.resources.sinks), (all) => all.find(({ id }) => id === "chat")!.error)
+      yield* waitFor("a shows it", error, (shown) => shown === `on server ${b.address}: wrong token`)
+      yield* waitUntil("both count two", () => counts.every((count) => count() === 2))
+      assert.deepStrictEqual(
+        b.log.filter((line) => line.includes("wrong token")),
+        ["sink chat cannot deliver: wrong token"],
+      )
+      yield* b.stop
+      yield* waitUntil("one is left", () => counts[0]!() === 1)
+    }),
+  )
+
   it.live("has a route or silence in effect on every server when its change returns", () =>
     Effect.gen(function* () {
       const { start, mine, spreadOver, delivered } = yield* makeHarness(postgres.server, 2)

@@ -267,6 +267,31 @@ describe("sinkConformance", () => {
     }),
   )
 
+  const keeping =
+    (receipt: unknown): Deliver =>
+    (_, { keep }) =>
+      keep!(receipt as never)
+  const trusting: Deliver = (_, { keep, receipt }) =>
+    receipt === undefined || receipt === 1 ? keep!(1) : new Permanent({ reason: "unknown message" })
+  const faults: ReadonlyArray<readonly [Deliver, Partial<Sink>, RegExp]> = [
+    [keeping("x".repeat(20_000)), {}, /a receipt has over 16384 bytes/],
+    [keeping({ at: new Date(0) }), {}, /a receipt changes when it is stored as JSON/],
+    [keeping("hidden"), {}, /a receipt shows a secret/],
+    [trusting, {}, /that of another plugin: it failed: Permanent: unknown message/],
+    [good, { refresh: () => Effect.void }, /keeps no receipt for an alert/],
+    [good, { deliverMany: () => Effect.succeed(0) }, /deliverMany returned 0 for 3 deliveries/],
+    [good, { deliverMany: () => Effect.succeed(1) }, /the receiver is down: deliverMany succeeded/],
+    [good, { check: Effect.succeed({ result: "REFUSED", reason: "hidden" }) }, /the check shows a secret/],
+  ]
+  for (const [deliver, hooks, message] of faults)
+    it.live(`finds that ${message.source}`, () =>
+      Effect.gen(function* () {
+        const plugin = sinkOf(deliver)
+        const make: typeof plugin.make = (config) => Effect.map(plugin.make(config), (sink) => ({ ...sink, ...hooks }))
+        assert.match((yield* checkSink({ ...plugin, make }, ["hidden"])).join(), message)
+      }),
+    )
+
   it.live("finds what does not keep it", () =>
     Effect.gen(function* () {
       assert.match(

@@ -81,11 +81,15 @@ describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables th
   for (const name of Object.keys(statements)) {
     it(`${name} reads no whole table of rows`, () => {
       const plan = plans[tables].get(name)!
-      assert.notMatch(plan, /Seq Scan on (matches|deliveries|anchors|gate_hits|source_\w+|blockwatcher_\w+)/)
+      assert.notMatch(plan, /Seq Scan on (matches|deliveries|receipts|anchors|gate_hits|source_\w+|blockwatcher_\w+)/)
       // An index without a condition is read from end to end.
       const lines = plan.split("\n")
       lines.forEach((line, i) => {
-        if (/Index (Only )?Scan .*on (matches|deliveries|anchors|gate_hits|source_\w+|blockwatcher_\w+)/.test(line)) {
+        if (
+          /Index (Only )?Scan .*on (matches|deliveries|receipts|anchors|gate_hits|source_\w+|blockwatcher_\w+)/.test(
+            line,
+          )
+        ) {
           assert.match(lines[i + 1] ?? "", /Index Cond/, plan)
         }
       })
@@ -93,7 +97,7 @@ describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables th
   }
 
   const indexes: ReadonlyArray<readonly [string, string, string]> = [
-    ...["newest", "deleteRows", "deleteOldest", "moveKey"].map(
+    ...["newest", "withAlert", "deleteRows", "deleteOldest", "moveKey"].map(
       (name) => [name, "alert_states_pkey", "AND (gate_key = "] as const,
     ),
     ["active", "alert_states_pkey", "network = $1) AND (series = $2) AND (gate_key >= $3)"],
@@ -111,6 +115,16 @@ describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables th
     ["after", "alert_states_last", "network = $1) AND (ROW(last_primary, last_secondary) > ROW($2, $3))"],
     ["expired", "alert_states_expires", "network = $1) AND (expires < $2)"],
     ["owed", "deliveries_owed", "network = $1) AND (sink = $2) AND (seq > $3)"],
+    ...["receipts", "endEarlierLives"].map((name) => [name, "receipts_pkey", "AND (receipt_key = u.key)"] as const),
+    ["anyReceipt", "receipts_pkey", "network = $1) AND (sink = $2)"],
+    ["firingReceipts", "receipts_firing", "network = $1) AND (sink = $2) AND (receipt_key > $3)"],
+    ["putReceipts", "deliveries_pkey", "seq = u.seq)"],
+    ["sweepReceipts", "receipts_journal", "network = $1) AND (primary_pos < $2) AND (ROW(primary_pos, match_pk, seq)"],
+    ["sweepReceipts", "deliveries_journal", "(primary_pos = r.primary_pos) AND (match_pk = r.match_pk)"],
+    ["deleteReceipts", "receipts_journal", "network = $1) AND (primary_pos = u.p) AND (match_pk = u.pk)"],
+    ["nextOwedKind", "deliveries_owed", "network = $1) AND (sink = $2)"],
+    ["originals", "deliveries_pkey", "seq = ANY ($1))"],
+    ["takeBackOffers", "deliveries_pkey", "seq = ANY ($2))"],
     ["openSlots", "deliveries_owed", "network = $1)"],
     ["nextOwedSink", "deliveries_owed", "network = $1) AND (sink > $2)"],
     [

@@ -31,7 +31,9 @@ describe("hot statements", () => {
   for (const name of Object.keys(statements)) {
     it(`${name} reads no whole table of rows`, () => {
       const scans = planOf(name).filter((step) =>
-        /^SCAN (matches|deliveries|m|d|e|s|alert_states|anchors|gate_hits|source_\w+|blockwatcher_\w+)\b/.test(step),
+        /^SCAN (matches|deliveries|m|d|e|s|r|receipts|alert_states|anchors|gate_hits|source_\w+|blockwatcher_\w+)\b/.test(
+          step,
+        ),
       )
       assert.deepStrictEqual(scans, [])
     })
@@ -55,6 +57,8 @@ describe("hot statements", () => {
     "sweepEvents",
     "matchState",
     "owedToActions",
+    "firingReceipts",
+    "sweepReceipts",
     "nextSilenced",
     "silenced",
   ]
@@ -71,6 +75,14 @@ describe("hot statements", () => {
 
   const indexes: ReadonlyArray<readonly [string, string]> = [
     ["owed", "deliveries_owed (network=? AND sink=? AND seq>?)"],
+    ["receipts", "receipts_1 (network=? AND sink=? AND receipt_key=?)"],
+    ["endEarlierLives", "receipts_1 (network=? AND sink=? AND receipt_key=? AND life<?)"],
+    ["anyReceipt", "receipts_1 (network=? AND sink=?)"],
+    ["firingReceipts", "receipts_firing (network=? AND sink=? AND receipt_key>?)"],
+    ["putReceipts", "d USING INTEGER PRIMARY KEY (rowid=?)"],
+    ["sweepReceipts", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
+    ["deleteReceipts", "receipts_journal (network=? AND primary_pos=? AND match_pk=? AND seq=?)"],
+    ["takeBackOffers", "INTEGER PRIMARY KEY (rowid=?)"],
     ["openSlots", "deliveries_owed (network=?)"],
     ["nextOwedSink", "deliveries_owed (network=? AND sink>?)"],
     ["newestLife", "matches_identity (network=? AND primary_pos=? AND secondary_pos=? AND id=?)"],
