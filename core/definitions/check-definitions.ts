@@ -116,7 +116,8 @@ const checkSink = Effect.fnUntraced(function* (context: CheckContext, input: unk
   if (definition === null || Result.isFailure(config) || problems.length > 0) {
     return Result.fail([...problems, ...(Result.isFailure(config) ? config.failure : [])])
   }
-  const complete = { ...definition, config: config.success }
+  const isDurable = plugins.sink(definition.module)?.destination === true && fieldOf(input, "buffer") === undefined
+  const complete = { ...definition, config: config.success, buffer: isDurable ? "DURABLE" : definition.buffer }
   return Result.succeed<Stored<SinkDefinition>>({ definition: complete, revision: revisionOf(complete) })
 })
 

@@ -4,7 +4,7 @@ import { type ResetEvent, resetId, type SinkEvent } from "../model/sink-event.ts
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { type DeliveryError, Transient } from "../plugin/error.ts"
 import type { Json } from "../model/fields.ts"
-import type { Delivery } from "../plugin/sink.ts"
+import type { Delivery, DeliveryItem } from "../plugin/sink.ts"
 import type { SpanOptions } from "../plugin/tracing.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
 import { isUnauthorized } from "../sinks/sink-secret.ts"
@@ -118,6 +118,27 @@ const deadOf = (failure: DeliveryError, { secret }: SinkRuntime): Dead => {
   return { ...dead, cause: secret !== undefined && isUnauthorized(failure) ? secret.cause : "permanent" }
 }
 
+const deliverOne = ({ sink }: SinkRuntime, event: SinkEvent, delivery: Delivery) => sink.deliver(event, delivery)
+
+/** How long a test message waits for its turn and for the sink's rate. */
+const TEST_WAIT_MS = 20_000
+
+/** Makes one attempt for a message that belongs to no network. Returns null on success. */
+export const sendTest = (runtime: SinkRuntime, item: DeliveryItem): Effect.Effect<DeliveryError | null> => {
+  const { ready = Effect.void, timeoutMs } = runtime.sink
+  const event = { type: "match", ...item.matches[0]! } as const
+  const { key: id, keep } = item
+  const delivery = { id, body: JSON.stringify(event), attempt: 1, nonce: null, keep, items: Effect.succeed([item]) }
+  const busy = new Transient({ reason: "nothing was sent, because the service's rate is used up; try again later" })
+  return runtime.turns.take((turn) =>
+    Effect.flatMap(
+      attemptOnce(() => Effect.andThen(turn, ready), TEST_WAIT_MS),
+      (late) =>
+        late === null ? attemptOnce(() => deliverOne(runtime, event, delivery), timeoutMs) : Effect.succeed(busy),
+    ),
+  )
+}
+
 export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>): Sender => {
   const clock = Context.get(context, Clock.Clock)
   const owned = Context.get(context, OwnedNetwork)
@@ -169,7 +190,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
     const call = () => {
       const sending =
         size === 1
-          ? runtime.sink.deliver(event, delivery)
+          ? deliverOne(runtime, event, delivery)
           : runtime.sink.deliverMany!(offer.backlog(delivery, size)).pipe(
               Effect.flatMap((taken) => checkCount(taken, size)),
               Effect.map((taken) => void (count = taken)),

@@ -17,6 +17,8 @@ export interface LoadedEntry {
   readonly name: string
   /** The plugin, or why there is none. */
   readonly plugin: Plugin | { readonly reason: string }
+  /** Set for a built-in plugin that gives way to a user's with the same name. */
+  readonly yields?: boolean
 }
 
 const native = createRequire(import.meta.url)(

@@ -1,9 +1,9 @@
 import { Context, Effect, Layer } from "effect"
 import { type LoadedEntry, loadDirectory, type PluginDirectory, reloadableDirectory } from "./loader.ts"
-import { builtInDirectories } from "./loader/builtin.ts"
+import { builtInDirectories, RESERVED_NAMES } from "./loader/builtin.ts"
 import { changesOf } from "./loader/changes.ts"
 import { checkPlugin } from "./loader/check.ts"
-import { keyOf, type PluginReport, register } from "./loader/register.ts"
+import { keyOf, type PluginReport, register, type Registered } from "./loader/register.ts"
 import type { Plugin, SinkPlugin } from "./sink.ts"
 import type { SourcePlugin } from "./source.ts"
 
@@ -41,21 +41,27 @@ export class Plugins extends Context.Service<
   }
 >()("blockwatcher/Plugins") {
   /**
-   * Loads all plugins. If two have the same kind and name, the first is used. Never fails: a plugin that does not load
-   * is logged once and listed in `reports`.
+   * Loads all plugins. If two have the same kind and name, the first is used, unless it is built in and its name is not
+   * reserved. Never fails: a plugin that does not load is logged once and listed in `reports`.
    */
   static readonly layer = (origins: PluginOrigins): Layer.Layer<Plugins> => Layer.effect(Plugins, make(origins))
 }
 
 const IMPORT_LIMIT = "10 seconds"
 
+const isBuiltIn = (directory: string | URL) => builtInDirectories.some((builtIn) => builtIn === directory)
+
+const loadFixed = (directory: string | URL) =>
+  Effect.map(loadDirectory(directory, IMPORT_LIMIT), (entries) =>
+    entries.map((entry) => ({ ...entry, yields: isBuiltIn(directory) && !RESERVED_NAMES.includes(entry.name) })),
+  )
+
 const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
-  const isFollowed = (directory: string | URL) =>
-    origins.reload === true && !builtInDirectories.some((builtIn) => builtIn === directory)
+  const isFollowed = (directory: string | URL) => origins.reload === true && !isBuiltIn(directory)
   const directories = yield* Effect.forEach(origins.directories, (directory): Effect.Effect<PluginDirectory> =>
     isFollowed(directory)
       ? Effect.succeed(reloadableDirectory(directory, IMPORT_LIMIT))
-      : Effect.map(Effect.cached(loadDirectory(directory, IMPORT_LIMIT)), (load) => ({ load, snapshot: () => "" })),
+      : Effect.map(Effect.cached(loadFixed(directory)), (load) => ({ load, snapshot: () => "" })),
   )
   const loadAll = Effect.map(
     Effect.forEach(directories, ({ load }) => load),
@@ -63,7 +69,7 @@ const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
   )
   let current = register(yield* loadAll, [])
   let version = 0
-  yield* logNewErrors(current.reports, [])
+  yield* logNewProblems(current, { reports: [], warnings: [] })
 
   const updateOf = (entries: ReadonlyArray<LoadedEntry>, isUsed: (plugin: Plugin) => boolean): PluginUpdate => {
     const before = current
@@ -83,7 +89,7 @@ const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
       for (const plugin of added) yield* logChange(plugin, "loaded")
       for (const plugin of replacing) yield* logChange(plugin, "replaced")
       for (const [key, { plugin }] of before.active) if (!next.active.has(key)) yield* logChange(plugin, "removed")
-      yield* logNewErrors(next.reports, before.reports)
+      yield* logNewProblems(next, before)
     })
     return { added, replacing, commit }
   }
@@ -116,15 +122,16 @@ const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
 
 const logChange = ({ kind, name }: Plugin, change: string) => Effect.logInfo(`${kind} plugin ${name} was ${change}`)
 
-const logNewErrors = (reports: ReadonlyArray<PluginReport>, known: ReadonlyArray<PluginReport>) =>
-  Effect.forEach(
-    reports.filter(
-      ({ source, error }) => error !== null && !known.some((old) => old.source === source && old.error === error),
-    ),
-    ({ name, source, error }) =>
-      Effect.logWarning(`plugin ${name} was not loaded: ${error}`).pipe(Effect.annotateLogs({ plugin: name, source })),
-    { discard: true },
-  )
+const logNewProblems = Effect.fnUntraced(function* (
+  { reports, warnings }: Registered,
+  known: Omit<Registered, "active">,
+) {
+  for (const { name, source, error } of reports) {
+    if (error === null || known.reports.some((old) => old.source === source && old.error === error)) continue
+    yield* Effect.annotateLogs(Effect.logWarning(`plugin ${name} was not loaded: ${error}`), { plugin: name, source })
+  }
+  for (const warning of warnings) if (!known.warnings.includes(warning)) yield* Effect.logWarning(warning)
+})
 
 const embedded = (plugin: Plugin): LoadedEntry => {
   const checked = checkPlugin(plugin, "a value that was passed in plugins")

@@ -29,6 +29,7 @@ import { makeRecheck, type RecheckRange } from "./recheck/recheck.ts"
 import type { RecheckReport } from "./recheck/report.ts"
 import { makeRewind, type RewindOptions } from "./rewind.ts"
 import { testMonitor } from "./test-monitor.ts"
+import { makeSinkTrials, type SinkTrials } from "./try-sink.ts"
 import { monitorView, networkView, ruleViews, sinkView } from "./views-of.ts"
 
 export type * from "../definitions/views.ts"
@@ -76,6 +77,8 @@ export class Resources extends Context.Service<
     readonly pauseSink: (id: string) => Effect.Effect<SinkView, Conflict | NotFound | StorageError>
     /** Resumes a sink, whatever paused it, or restarts a FAILED one. */
     readonly resumeSink: (id: string) => Effect.Effect<SinkView, Conflict | NotFound | StorageError>
+    readonly checkSink: SinkTrials["checkSink"]
+    readonly testSink: SinkTrials["testSink"]
     /** Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog. */
     readonly pauseNetwork: (id: string) => Change<NetworkView>
     /** Resumes a paused network, or restarts a FAILED one. */
@@ -230,6 +233,7 @@ const makeResources = Effect.fnUntraced(function* () {
 
   return Resources.of({
     ...(yield* makeListCommands()),
+    ...(yield* makeSinkTrials),
     networks: Effect.suspend(() => Effect.forEach(catalog.networks.values(), networkOf)),
     monitors: Effect.map(Clock.currentTimeMillis, (now) =>
       [...catalog.monitors.values()].map((entry) => monitorView(engine, entry, now)),

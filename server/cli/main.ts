@@ -13,6 +13,7 @@ import { recheck } from "./recheck.ts"
 import { rewind } from "./rewind.ts"
 import { runMain } from "./run-main.ts"
 import { check, serve } from "./serve.ts"
+import { testSink } from "./test-sink.ts"
 
 // Not through the log: the file can configure the log, and some commands print JSON.
 for (const warning of loadDotEnv()) console.error(`blockwatcher: ${warning}`)
@@ -35,6 +36,7 @@ Command.make("blockwatcher").pipe(
     plugin,
     deadLetters,
     actions,
+    testSink,
     recheck,
     rewind,
     backup,

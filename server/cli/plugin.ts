@@ -3,7 +3,7 @@ import { existsSync, globSync } from "node:fs"
 import { extname, join } from "node:path"
 import { Config, Console, Effect, FileSystem, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
+import { RESERVED_NAMES } from "../../core/plugin/loader/builtin.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { filesOf } from "./plugin/templates.ts"
 
@@ -44,8 +44,7 @@ const nameProblem = (name: string, folder: string): string | null => {
   if (!/^[A-Za-z0-9][\w.-]{0,127}$/.test(name)) {
     return `the name ${JSON.stringify(name)} must be 1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit; use --dir for the directory`
   }
-  if (builtInDirectories.some((directory) => existsSync(new URL(name, directory))))
-    return `${name} is a built-in plugin; choose another name`
+  if (RESERVED_NAMES.includes(name)) return `${name} is a built-in plugin; choose another name`
   const existing = ["", ".ts", ".js", ".mjs"].map((extension) => folder + extension).find((path) => existsSync(path))
   return existing === undefined ? null : `${existing} already exists; choose another name`
 }

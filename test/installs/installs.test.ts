@@ -13,7 +13,7 @@ import { clone, installFromGit, installTarball, installWithPnpm, OLDEST_EFFECT, 
 import { PATH, Project, root } from "./project.ts"
 
 const COMMAND = "node_modules/.bin/blockwatcher"
-const AMOUNT = 12_345_678_901
+const AMOUNT = 312_345_678_901
 const GRAPHQL_URL = /http:\S+\/graphql/
 
 const tarball = new Project("tarball")
@@ -36,7 +36,7 @@ const PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, language, 
 
 /** Makes documented code use a free port and the local chain, without waiting for confirmations. */
 const forTestChain = (code: string) =>
-  code.replaceAll(/(?<=\b(port|confirmations)"?: )\d+/g, "0").replace('"chain_id": 1,', '"chain_id": 31337,')
+  code.replaceAll(/(?<=\b(port|confirmations)"?: )\d+/g, "0").replace(/(?<=chain_id"?: )1,/, "31337,")
 
 let repository: Project
 let anvil: Anvil
@@ -132,7 +132,7 @@ describe("the package", () => {
 describe("the README's first monitor", () => {
   afterInstalling(tarball)
 
-  it.live("posts a large transfer to the webhook", () =>
+  it.live("posts a large transfer to Slack", () =>
     Effect.gen(function* () {
       const receiver = yield* startReceiver()
       const script = codeBlocks("sh")
@@ -143,8 +143,10 @@ describe("the README's first monitor", () => {
         .replace("npm run", `exec "${tarball.path(COMMAND)}"`)
       const server = new Project("first-monitor").start(["bash", "-ec", forTestChain(script)])
       yield* Effect.promise(() => server.until(GRAPHQL_URL))
-      yield* waitUntil("the webhook is called", () => receiver.requests.length > 0)
-      assert.include(String(receiver.requests[0]!.body), `"value":"${AMOUNT}"`)
+      yield* waitUntil("Slack's webhook is called", () => receiver.requests.length > 0)
+      const { text } = JSON.parse(String(receiver.requests[0]!.body))
+      assert.include(text, "Large USDC transfer")
+      assert.include(text, BigInt(AMOUNT).toLocaleString("en-US"))
       assert.strictEqual(yield* Effect.promise(server.stop), 0)
     }),
   )

@@ -286,6 +286,8 @@ export class FakeEngine {
         putList: () => Effect.die("lists need a real engine"),
         changeList: () => Effect.die("lists need a real engine"),
         deleteList: () => Effect.die("lists need a real engine"),
+        checkSink: () => Effect.die("a check needs a real sink"),
+        testSink: () => Effect.die("a test needs a real sink"),
         recheckNetwork: () => Effect.die("a recheck needs a real engine"),
         message: (one) => Effect.sync(() => renderMessage([one], {})),
         backtest: () => Stream.die("a backtest needs a real engine"),

@@ -6,3 +6,6 @@ export const builtInDirectories: ReadonlyArray<URL> = [
   new URL("../../../plugins/sources/", import.meta.url),
   new URL("../../../plugins/sinks/", import.meta.url),
 ]
+
+/** Users may have given any other name to a plugin of their own before it became that of a built-in one. */
+export const RESERVED_NAMES: ReadonlyArray<string> = ["evm-rpc", "evm-mempool", "http-json", "webhook", "script", "log"]

@@ -23,7 +23,11 @@ export interface Registered {
   /** By `keyOf`. */
   readonly active: ReadonlyMap<string, ActivePlugin>
   readonly reports: ReadonlyArray<PluginReport>
+  /** About built-in plugins that gave way. They have no report. */
+  readonly warnings: ReadonlyArray<string>
 }
+
+type Running = ActivePlugin & { readonly isUsed: boolean }
 
 export const keyOf = ({ kind, name }: Pick<Plugin, "kind" | "name">): string => `${kind} ${name}`
 
@@ -36,15 +40,44 @@ const REMOVED =
   "it was removed or renamed, but is still in use; it keeps running until the next restart, so restore it or change the resources that use it"
 
 /**
+ * The source of the user's plugin that a built-in one gives way to. One that is broken or removed counts too, so that the
+ * built-in plugin does not get its resources.
+ */
+const rivalOf = (
+  { source, plugin, yields }: LoadedEntry,
+  entries: ReadonlyArray<LoadedEntry>,
+  running: ReadonlyArray<Running>,
+): string | undefined => {
+  if (yields !== true || "reason" in plugin) return undefined
+  const inUse = running.find((old) => old.isUsed && keyOf(old.plugin) === keyOf(plugin))
+  if (inUse !== undefined && inUse.source !== source) return inUse.source
+  const hasName = (other: LoadedEntry) =>
+    "reason" in other.plugin ? inUse === undefined && other.name === plugin.name : keyOf(other.plugin) === keyOf(plugin)
+  return entries.find((other) => other.yields !== true && hasName(other))?.source
+}
+
+/**
  * Decides which plugin gets each name, and reports on the entries in their order.
  *
  * @param running each keeps its name against other files, and stays active if its file fails to load, or is gone while
  *   the plugin `isUsed`
  */
-export const register = (
+export const register = (entries: ReadonlyArray<LoadedEntry>, running: ReadonlyArray<Running>): Registered => {
+  const displaced = new Map<string, string>()
+  for (const entry of entries) {
+    const rival = rivalOf(entry, entries, running)
+    if (rival === undefined) continue
+    const warning = `your plugin ${entry.name} (${rival}) hides the built-in one of that name; rename yours to use both`
+    displaced.set(entry.source, warning)
+  }
+  const remains = ({ source }: { readonly source: string }) => !displaced.has(source)
+  return { ...assignNames(entries.filter(remains), running.filter(remains)), warnings: [...displaced.values()] }
+}
+
+const assignNames = (
   entries: ReadonlyArray<LoadedEntry>,
-  running: ReadonlyArray<ActivePlugin & { readonly isUsed: boolean }>,
-): Registered => {
+  running: ReadonlyArray<Running>,
+): Omit<Registered, "warnings"> => {
   const active = new Map<string, ActivePlugin>()
   const winners = new Map<LoadedEntry, ActivePlugin>()
   const activate = (entry: LoadedEntry, plugin: Plugin) => {

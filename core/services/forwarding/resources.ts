@@ -78,6 +78,8 @@ export const forwardResources = Effect.gen(function* () {
       Stream.unwrap(Effect.as(engine.sync, local.backtest(monitor, range))).pipe(
         Stream.provideService(OwnerSpares, ownerSpares),
       ),
+    checkSink: local.checkSink,
+    testSink: local.testSink,
     putNetwork: (input, options) =>
       put(local.putNetwork(input, options), options, ({ id }) => ({ kind: "network", id })).pipe(
         Effect.flatMap(completeOne(status.networks)),

@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import type { Aggregate, Retry, Throttle } from "../../../core/model/policy.ts"
+import type { SinkCheck } from "../../../core/plugin/sink.ts"
 import { Resources, type SinkState, type SinkView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { DISCARD, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
@@ -181,8 +182,8 @@ const SinkInput = builder.inputType("SinkInput", {
     buffer: t.field({
       type: BufferTypeType,
       required: false,
-      defaultValue: "MEMORY",
-      description: "Where deliveries wait.",
+      description:
+        "Where deliveries wait. Default DURABLE for destinations such as `slack`, and MEMORY for other sinks.",
     }),
     resets: t.boolean({
       required: false,
@@ -216,6 +217,40 @@ mutation("resumeSink", {
     "FAILED sink.",
   args: { id: arg.id({ description: "The sink's id." }) },
   resolve: ({ id }) => Resources.use((resources) => resources.resumeSink(id)),
+})
+
+const SinkCheckResultType = builder.enumType("SinkCheckResult", {
+  description: "Whether a sink works.",
+  values: {
+    GOOD: { description: "The service accepted it." },
+    REFUSED: { description: "It cannot work until something is changed." },
+    UNKNOWN: { description: "The service was not asked, or gave no clear answer." },
+  } as const,
+})
+
+const SinkCheckType = builder.objectRef<SinkCheck>("SinkCheck").implement({
+  description: "The result of checking or testing a sink.",
+  fields: (t) => ({
+    result: t.expose("result", { type: SinkCheckResultType, description: "Whether the sink works." }),
+    reason: t.exposeString("reason", { nullable: true, description: "What happened, and what to do." }),
+  }),
+})
+
+mutation("checkSink", {
+  type: SinkCheckType,
+  description: "Asks a sink's service whether it accepts the credentials, without posting.",
+  args: { id: arg.id({ description: "The sink's id." }) },
+  resolve: ({ id }) => Resources.use((resources) => resources.checkSink(id)),
+})
+
+mutation("testSink", {
+  type: SinkCheckType,
+  description: "Posts one message that is marked as a test to a destination. Other sinks are sent nothing.",
+  args: {
+    id: arg.id({ description: "The sink's id." }),
+    monitor: arg.id({ required: false, description: "Gives the message this monitor's title, severity and labels." }),
+  },
+  resolve: ({ id, monitor }) => Resources.use((resources) => resources.testSink(id, monitor ?? undefined)),
 })
 
 mutation("deleteSink", {

@@ -1,0 +1,28 @@
+import { Effect, Option, Schema } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { CommandFailed } from "./client/command-failed.ts"
+import { common, operation, print, send } from "./client/command.ts"
+import { oneLine } from "./client/table.ts"
+
+const TEST_SINK = operation(
+  `mutation ($id: ID!, $monitor: ID) { testSink(id: $id, monitor: $monitor) { result reason } }`,
+  Schema.Struct({ testSink: Schema.Struct({ result: Schema.String, reason: Schema.NullOr(Schema.String) }) }),
+)
+
+export const testSink = Command.make(
+  "test-sink",
+  {
+    ...common,
+    id: Argument.String("id").pipe(Argument.withDescription("The sink's id.")),
+    monitor: Flag.String("monitor").pipe(
+      Flag.withDescription("Gives the message this monitor's title, severity and labels."),
+      Flag.optional,
+    ),
+  },
+  Effect.fnUntraced(function* ({ url, json, id, monitor }) {
+    const { testSink: check } = yield* send(url, TEST_SINK, { id: Option.some(id), monitor })
+    if (json || check.result === "GOOD") yield* print(json, check, `sink ${id} accepted a test message`)
+    if (check.result === "GOOD") return
+    return yield* new CommandFailed({ reason: oneLine(`sink ${id}: ${check.reason} (${check.result})`) })
+  }),
+).pipe(Command.withDescription("Makes a running server post a test message to a destination, such as Slack."))
