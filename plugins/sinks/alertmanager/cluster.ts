@@ -44,6 +44,7 @@ export const makeCluster = Effect.fnUntraced(function* (members: ReadonlyArray<M
   }
 
   return Effect.fnUntraced(function* (alerts: ReadonlyArray<Posted>) {
+    if (alerts.length === 0) return
     const now = new Date(yield* Clock.currentTimeMillis).toISOString()
     const accepted = yield* Deferred.make<void>()
     const tooSlow = ({ name }: Member) =>

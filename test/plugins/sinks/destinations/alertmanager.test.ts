@@ -3,7 +3,11 @@ import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import alertmanager from "../../../../plugins/sinks/alertmanager/index.ts"
 import { startAlertmanager } from "../../../support/destinations/alertmanager.ts"
+import { makeTime } from "../../../support/destinations/time.ts"
 import { respond, startReceiver } from "../../../support/receiver.ts"
+import { startRuntime } from "../../../support/runtime.ts"
+import { transfer } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { tickUntil } from "../../../support/test-clock.ts"
 import { FIRING, recordLog, refusalOf, RESOLVED, RETRACTED, startDestination } from "./driver.ts"
 import { type Told, TRANSACTION_URL } from "./driver.ts"
@@ -87,6 +91,45 @@ describe("the alertmanager sink", () => {
       assert.isEmpty(yield* restarted.open)
       yield* sink.refresh!(keys.slice(1, -1).map((key) => receipts.get(key)!))
       assert.lengthOf(yield* restarted.open, 298)
+    }),
+  )
+
+  it.effect("gets back only the alerts that still fire, when a runtime finds it restarted", () =>
+    Effect.gen(function* () {
+      const service = yield* startAlertmanager()
+      yield* TestClock.setTime(Date.now())
+      const [feed, time] = [new ScriptedFeed(), makeTime()]
+      const monitor = { network: "net", selector: { name: "Transfer" }, sinks: ["manager"] }
+      yield* startRuntime({
+        plugins: [scriptedSource(feed, "source"), time.watch(alertmanager)],
+        resources: {
+          networks: [{ id: "net", module: "source", config: {} }],
+          sinks: [{ id: "manager", module: "alertmanager", config: service.config }],
+          monitors: [
+            { ...monitor, id: "plain", predicate: "args.value == 2" },
+            { ...monitor, id: "resolves", predicate: "args.value == 1", gate: { type: "edge" } },
+            { ...monitor, id: "fires", gate: { type: "edge" } },
+          ],
+        },
+      })
+      const shows = ({ open }: typeof service, names: string) =>
+        time.until(
+          `it shows ${names}`,
+          Effect.map(
+            open,
+            (alerts) =>
+              alerts
+                .map(({ labels }) => labels["alertname"])
+                .toSorted()
+                .join() === names,
+          ),
+        )
+      feed.append([], [transfer(1)])
+      yield* shows(service, "fires,resolves")
+      feed.append([transfer(2)])
+      yield* shows(service, "fires,plain")
+      yield* service.server.kill
+      yield* shows(yield* startAlertmanager({ port: service.port }), "fires")
     }),
   )
 

@@ -4,7 +4,9 @@ import { TestClock } from "effect/testing"
 import type { SMTPServerOptions } from "smtp-server"
 import { type DeliveryError, Egress } from "../../../../core/plugin/index.ts"
 import email from "../../../../plugins/sinks/email/index.ts"
+import { launchBrowser } from "../../../support/browser.ts"
 import { makeCertificate, SMTP_PASSWORD, smtpError, startSmtp, trust } from "../../../support/destinations/email.ts"
+import { MAX_UINT } from "../../../support/destinations/hostile.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { FIRING, recordLog, refusalOf, RESOLVED, RETRACTED, startDestination } from "./driver.ts"
 import { type Told, TRANSACTION_URL } from "./driver.ts"
@@ -69,6 +71,23 @@ describe("the email sink", () => {
       assert.include(mails[0]?.headers["subject"], "🔴 1,000 matches: Owner changed: 1 match")
       assert.include(mails[1]?.text, "1,000 matches removed by a reorganisation")
       assert.strictEqual(mails[1]?.headers["in-reply-to"], mails[0]?.headers["message-id"])
+    }),
+  )
+
+  it.live("fits a phone's screen, and loads nothing", () =>
+    Effect.gen(function* () {
+      const { mails, deliver } = yield* start()
+      const text = `<img src="pixel.png"> ${MAX_UINT}`
+      yield* deliver(["a", { title: MAX_UINT, text, fields: [{ name: text, value: text, url: TRANSACTION_URL }] }])
+      const { context } = yield* launchBrowser
+      yield* Effect.promise(async () => {
+        const page = await context.newPage()
+        await page.setViewportSize({ width: 320, height: 640 })
+        await page.setContent(mails[0]!.html)
+        assert.strictEqual(await page.evaluate("document.documentElement.scrollWidth"), 320)
+        assert.strictEqual(await page.locator("[src], link, script").count(), 0)
+        assert.include(await page.innerText("body"), text)
+      })
     }),
   )
 
