@@ -2,6 +2,9 @@ import { existsSync, readFileSync } from "node:fs"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { ConfigProvider, Effect, Layer } from "effect"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
+import discord from "../../plugins/sinks/discord/index.ts"
+import slack from "../../plugins/sinks/slack/index.ts"
+import telegram from "../../plugins/sinks/telegram/index.ts"
 import webhook from "../../plugins/sinks/webhook/index.ts"
 import { engineLayer, runtimeOptions } from "../../server/cli/engine.ts"
 import { loggingLayer } from "../../server/cli/logging.ts"
@@ -27,7 +30,7 @@ Effect.gen(function* () {
     ...options,
     storage: failpoints.storage(options.storage),
     // The first plugin with a name wins.
-    plugins: [process.env["FINDS_LATE"] === undefined ? evmRpc : lateFinding(evmRpc), failpoints.sink(webhook)],
+    plugins: [process.env["FINDS_LATE"] === undefined ? evmRpc : lateFinding(evmRpc), ...[webhook, slack, discord, telegram].map(failpoints.sink)],
   }
   return yield* runServer(environment, engineLayer(environment, decorated))
 }).pipe(

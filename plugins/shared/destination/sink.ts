@@ -1,7 +1,7 @@
 /* Makes a sink of a service's calls: decides what is posted, edited, replied to and combined. */
 import { Array, Clock, Effect, type Schema } from "effect"
 import type { Delivery, DeliveryError, DeliveryItem, Json, Sink, SinkCheck } from "../../../core/plugin/index.ts"
-import { Permanent } from "../../../core/plugin/index.ts"
+import { Permanent, Transient } from "../../../core/plugin/index.ts"
 import { type Card, cardOf } from "./card.ts"
 import { cardOfStory, combined, corrected, isCorrection, storiesOf, type Story } from "./combine.ts"
 import { MAX_WAIT_MS, type Rate } from "./rate.ts"
@@ -56,6 +56,7 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
   const isEditable = (original: Original<Id> | null) => original?.card !== undefined && channel.edit !== undefined
   /** The notes of the edits since the last post, by message. A retry goes on where the failed attempt stopped. */
   const edited = new Map<string, string | null>()
+  let edits = 0
   /** The card whose formatting was refused last. Its retry must not spend the rate on that again. */
   let refused: string | null = null
   /** Since when each network has been working off its backlog in parts. */
@@ -68,8 +69,11 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
         (failure) => failure._tag === "TooLarge",
         () => channel.edit!(id, card, true),
       ),
-      Effect.map(() => edited.set(JSON.stringify(id), card.note)),
-      Effect.as(true),
+      Effect.map(() => {
+        edited.set(JSON.stringify(id), card.note)
+        edits++
+        return true
+      }),
       Effect.catchIf(isRefusal, ({ reason }) =>
         Effect.as(Effect.logInfo(`a message was not edited: ${reason}`), false),
       ),
@@ -127,7 +131,7 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
       // Later corrections go to this message, unless an earlier one is still there for them.
       if (isCorrection(first) && (last.reopens === undefined || parents[i] !== null)) continue
       const isOwn = isSingle && first.matches.length <= 1
-      yield* last.keep(receipts.write(isOwn ? { id, card: cardOf(last.reopens ?? first.message) } : { id }))
+      yield* (isCorrection(first) ? last : first).keep(receipts.write(isOwn ? { id, card: cardOf(last.reopens ?? first.message) } : { id }))
     }
   })
 
@@ -151,7 +155,11 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
     const since = behindSince.get(network) ?? now
     const isUrgent = items.some((item) => !isCorrection(item) && item.message.severity === "critical")
     const count = shareOf({ kinds: deliveries.map(kindOf), isUrgent, behindMs: now - since }, rate)
-    yield* send(deliveries.slice(0, count).flat())
+    const editsBefore = edits
+    // Only after a plain `Transient` does the runtime assume that people may have seen more than the first delivery.
+    yield* Effect.mapError(send(deliveries.slice(0, count).flat()), (failure) =>
+      count > 1 && edits > editsBefore ? new Transient({ reason: failure.reason }) : failure,
+    )
     if (count < deliveries.length) behindSince.set(network, since)
     return count
   })

@@ -4,6 +4,8 @@ import { BARE_LINK, type Channel, type ChatService, json, nothingShown, type Sho
 
 const SECRET = "AAHf7Kq2Zx9Wt4Nv6Rb1Yd8Mc3Lp5Js0Ge"
 const CHAT = -1_001_234_567_890
+/** It has no limit per minute. */
+export const PRIVATE_CHAT = 4_242
 
 const optional = Schema.optionalKey
 const Entity = Schema.Struct({
@@ -70,7 +72,7 @@ export const telegram: ChatService = {
     if (wait !== null) return refuse(429, "Too Many Requests", { retry_after: Math.ceil(wait) })
     if (fault === "token" || token !== `123456:${SECRET}`) return refuse(401, "Unauthorized")
     if (fault === "permission") return refuse(403, "Forbidden: bot was kicked from the supergroup chat")
-    if (fault === "channel" || Number(JSON.parse(`${request.body}`).chat_id) !== CHAT) {
+    if (fault === "channel" || ![CHAT, PRIVATE_CHAT].includes(JSON.parse(`${request.body}`).chat_id)) {
       return refuse(400, "Bad Request: chat not found")
     }
     if (method === "getChat") return json(200, { ok: true, result: { id: CHAT, type: "supergroup" } })

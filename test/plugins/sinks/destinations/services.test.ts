@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
+import { TestClock } from "effect/testing"
 import { type Chat, type ChatService, json, startChat } from "../../../support/destinations/chat.ts"
 import { aMessage, retractionOf, sendAll } from "../../../support/destinations/deliveries.ts"
 import { discord } from "../../../support/destinations/discord.ts"
@@ -106,6 +107,19 @@ describe("discord", () => {
         chat.receiver.requests.map(({ method, path }) => `${method} ${path.split(discord.secret)[1]}`),
         ["POST ?thread_id=77&wait=true", "PATCH /messages/1?thread_id=77", "POST ?thread_id=77&wait=true"],
       )
+    }).pipe(services),
+  )
+
+  it.effect("admits to the edits of a failed attempt, and does not repeat them", () =>
+    Effect.gen(function* () {
+      const { chat, send } = yield* start(discord)
+      const all = ["a", "b", "c", "d"].map((key) => ({ ...match, key }))
+      yield* send(...all)
+      yield* TestClock.adjust("1 minute")
+      chat.receiver.next(...all.map(() => json(200, {})), json(429, { retry_after: 1 }))
+      assert.propertyVal(yield* Effect.flip(send(...all.map(retractionOf))), "_tag", "Transient")
+      yield* send(...all.map(retractionOf))
+      assert.lengthOf(chat.receiver.requests.filter(({ method }) => method === "PATCH"), 4)
     }).pipe(services),
   )
 

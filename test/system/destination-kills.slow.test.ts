@@ -1,0 +1,172 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, type Scope } from "effect"
+import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
+import { simulatedNode } from "../../server/devnet/simulated/node.ts"
+import { addressOf, transfer, TRANSFER } from "../../server/devnet/simulated/transfer.ts"
+import { type ChatService, startChat } from "../support/destinations/chat.ts"
+import { discord } from "../support/destinations/discord.ts"
+import { slackApp } from "../support/destinations/slack.ts"
+import { PRIVATE_CHAT, telegram } from "../support/destinations/telegram.ts"
+import { news } from "../support/failpoints.ts"
+import { freePort } from "../support/free-port.ts"
+import { waitForCheckpoint } from "../support/network.ts"
+import { type Server, temporaryFolder, writeFiles } from "../support/process.ts"
+import { newDatabase } from "../support/shared-postgres.ts"
+import { waitFor, waitUntil } from "../support/wait.ts"
+import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
+
+const TIMEOUT_MS = 900_000
+
+type State = "open" | "retracted" | "resolved"
+
+/** A destination with its service. Its plugin must be in failpoint-server.ts. */
+interface Destination {
+  readonly sink: { readonly id: string; readonly module: string; readonly config: object }
+  /** The states of what the service shows with this text, oldest first. Corrections themselves do not count. */
+  readonly statesOf: (text: string) => ReadonlyArray<State>
+  readonly violations: () => ReadonlyArray<string>
+}
+
+const chat = Effect.fnUntraced(function* (service: ChatService, config: object = {}) {
+  // A new process does not know what its predecessor has just sent.
+  const mock = yield* startChat({ ...service, limits: [] })
+  return {
+    sink: { id: service.name, module: service.plugin.name, config: { ...mock.config, ...config } },
+    statesOf: (wanted) =>
+      mock.messages
+        .filter(({ text, edits }) => text.includes(wanted) && (edits > 0 || !/^[↩✅]/u.test(text)))
+        .map(({ text, struck }) => (struck !== "" ? "retracted" : text.startsWith("✅") ? "resolved" : "open")),
+    violations: () => mock.violations,
+  } satisfies Destination
+})
+
+const DESTINATIONS: ReadonlyArray<Effect.Effect<Destination, Error, Scope.Scope>> = [
+  chat(slackApp),
+  chat(discord),
+  chat(telegram, { chat_id: PRIVATE_CHAT }),
+]
+
+const [PAYMENTS, GAUGE] = [1, 2]
+
+const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {
+  const folder = yield* temporaryFolder
+  const chain = new SimulatedChain().mine(2)
+  const node = yield* simulatedNode(chain)
+  const destinations = yield* Effect.all(DESTINATIONS)
+  const monitor = (id: string, token: number, rest: object = {}) => ({
+    id,
+    network: "net",
+    message: `${id} {{ event.args.value }}!`,
+    selector: { kind: "event", address: addressOf(token), event: TRANSFER },
+    sinks: destinations.map(({ sink }) => sink.id),
+    ...rest,
+  })
+  yield* writeFiles(folder, {
+    "networks/net.json": {
+      id: "net",
+      module: "evm-rpc",
+      config: { chain_id: 1, url: node.url, confirmations: 0, start: 1, poll_interval_ms: 200 },
+    },
+    "monitors/all.json": [
+      monitor("paid", PAYMENTS),
+      monitor("level", GAUGE, { predicate: "args.value < 10", gate: { type: "edge" } }),
+    ],
+    "sinks/all.json": destinations.map(({ sink }) => sink),
+  })
+  const variables = { DATABASE_URL: databaseUrl ?? `sqlite:${folder}/rows.db`, SEEDS_DIR: folder, JOURNAL_DEPTH: "100" }
+  return {
+    folder,
+    variables,
+    chain,
+    launch: Effect.fnUntraced(function* (more: Readonly<Record<string, string>> = {}) {
+      const server = yield* launchWithFailpoint({ folder, variables: { ...variables, ...more } }, null)
+      yield* server.url
+      return server
+    }),
+    /** Waits until every destination shows a text in this state. Before it, there may be so many open duplicates. */
+    shows: Effect.fnUntraced(function* (text: string, state: State, duplicates = 0) {
+      const states = Effect.sync(() => destinations.map(({ statesOf }) => statesOf(text)))
+      const all = yield* waitFor(`"${text}" is ${state}`, states, (all) => all.every((own) => own.at(-1) === state))
+      for (const own of all) assert.isAtMost(own.length, 1 + duplicates, `"${text}": ${own}`)
+      assert.isEmpty(destinations.flatMap(({ violations }) => violations()))
+    }),
+  }
+})
+
+type World = Effect.Success<ReturnType<typeof setUp>>
+
+/** Kills a server at a point of what `cause` sets off, and returns the next one. */
+const killAt = Effect.fnUntraced(function* (world: World, server: Server, point: string, cause: () => void) {
+  const failpoint = { point, passing: 1, fate: "kill" } as const
+  yield* arm(world, server, failpoint)
+  cause()
+  yield* waitUntil(`it comes to ${point}`, () => server.output.stderr.includes(news.reached(failpoint)))
+  assert.strictEqual(yield* server.ended, "SIGKILL")
+  return yield* world.launch()
+})
+
+const both = (...steps: ReadonlyArray<string>) => steps.flatMap((step) => [`${step}:before`, `${step}:after`])
+
+/** A kill while a match goes out, and one while it is retracted. */
+const OF_MATCH = both("mint", "offer", "deliver", "settle", "checkpoint")
+const OF_RETRACTION = both("invalidate", "retract", "rewind", "deliver", "settle")
+const KILLS = OF_MATCH.map((point, i) => [point, OF_RETRACTION[i]!] as const)
+
+describe.concurrent("the original message is corrected", () => {
+  for (const kills of [KILLS.slice(0, 5), KILLS.slice(5)]) {
+    it.live(
+      `after a SIGKILL at each of ${kills.flat().join(", ")}`,
+      () =>
+        Effect.gen(function* () {
+          const world = yield* setUp()
+          let server = yield* world.launch()
+          for (const [i, [first, second]] of kills.entries()) {
+            const text = `paid ${i}!`
+            // The kill may come between another destination's answer and its commit.
+            const duplicates = /^(?:mint|offer:before)/.test(first) ? 0 : 1
+            yield* waitForCheckpoint(yield* server.url, "net", world.chain.head.number)
+            server = yield* killAt(world, server, first, () => world.chain.mine(1, [transfer(PAYMENTS, 3, 4, i)]))
+            yield* world.shows(text, "open", duplicates)
+            yield* isIdle(server)
+            server = yield* killAt(world, server, second, () => world.chain.reorg(1, { length: 2 }))
+            yield* world.shows(text, "retracted", duplicates)
+            yield* isIdle(server)
+          }
+        }),
+      TIMEOUT_MS,
+    )
+  }
+
+  it.live(
+    "by the server that takes over on PostgreSQL, also for an alert that resolves 10,000 blocks later",
+    () =>
+      Effect.gen(function* () {
+        const world = yield* setUp(yield* newDatabase)
+        const { chain } = world
+        const join = Effect.flatMap(freePort, (port) =>
+          world.launch({ CLUSTER_ADDRESS: `127.0.0.1:${port}`, CLUSTER_SECRET: "a secret that all servers of this test share" }),
+        )
+        const first = yield* join
+        chain.mine(1, [transfer(GAUGE, 3, 4, 9)])
+        yield* world.shows("level 9!", "open")
+        yield* waitForCheckpoint(yield* first.url, "net", chain.mine(10_000).head.number)
+        chain.mine(1, [transfer(PAYMENTS, 3, 4, 7)])
+        yield* world.shows("paid 7!", "open")
+        yield* isIdle(first)
+
+        const second = yield* join
+        yield* first.kill
+        chain.reorg(1, { length: 2 })
+        yield* world.shows("paid 7!", "retracted")
+        // The journal is pruned, and the firing match with it.
+        yield* arm(world, second, { point: "prune:after", passing: 2, fate: "kill" })
+        assert.strictEqual(yield* second.ended, "SIGKILL")
+        yield* join
+        chain.mine(1, [transfer(GAUGE, 3, 4, 50)])
+        yield* world.shows("level 9!", "resolved")
+        chain.reorg(1, { length: 2 })
+        yield* world.shows("level 9!", "open")
+      }),
+    TIMEOUT_MS,
+  )
+})
