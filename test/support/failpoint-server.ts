@@ -30,7 +30,10 @@ Effect.gen(function* () {
     ...options,
     storage: failpoints.storage(options.storage),
     // The first plugin with a name wins.
-    plugins: [process.env["FINDS_LATE"] === undefined ? evmRpc : lateFinding(evmRpc), ...[webhook, slack, discord, telegram].map(failpoints.sink)],
+    plugins: [
+      process.env["FINDS_LATE"] === undefined ? evmRpc : lateFinding(evmRpc),
+      ...[webhook, slack, discord, telegram].map(failpoints.sink),
+    ],
   }
   return yield* runServer(environment, engineLayer(environment, decorated))
 }).pipe(

@@ -1,3 +1,4 @@
+import { DatabaseSync } from "node:sqlite"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, type Scope } from "effect"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
@@ -10,6 +11,7 @@ import { PRIVATE_CHAT, telegram } from "../support/destinations/telegram.ts"
 import { news } from "../support/failpoints.ts"
 import { freePort } from "../support/free-port.ts"
 import { waitForCheckpoint } from "../support/network.ts"
+import { Client } from "../support/postgres.ts"
 import { type Server, temporaryFolder, writeFiles } from "../support/process.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
@@ -34,7 +36,7 @@ const chat = Effect.fnUntraced(function* (service: ChatService, config: object =
     sink: { id: service.name, module: service.plugin.name, config: { ...mock.config, ...config } },
     statesOf: (wanted) =>
       mock.messages
-        .filter(({ text, edits }) => text.includes(wanted) && (edits > 0 || !/^[↩✅]/u.test(text)))
+        .filter(({ text, edits }) => text.includes(wanted) && (edits > 0 || !/^[↩✅]|Firing again/u.test(text)))
         .map(({ text, struck }) => (struck !== "" ? "retracted" : text.startsWith("✅") ? "resolved" : "open")),
     violations: () => mock.violations,
   } satisfies Destination
@@ -47,6 +49,20 @@ const DESTINATIONS: ReadonlyArray<Effect.Effect<Destination, Error, Scope.Scope>
 ]
 
 const [PAYMENTS, GAUGE] = [1, 2]
+
+const undeliveredIn = async (url: string): Promise<ReadonlyArray<unknown>> => {
+  const query = "SELECT sink, kind FROM deliveries WHERE settled_at IS NULL"
+  if (url.startsWith("sqlite:")) {
+    using database = new DatabaseSync(url.slice("sqlite:".length), { readOnly: true })
+    return database.prepare(query).all()
+  }
+  const client = new Client({ connectionString: url })
+  await client.connect()
+  return client
+    .query(query)
+    .then(({ rows }) => rows)
+    .finally(() => client.end())
+}
 
 const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {
   const folder = yield* temporaryFolder
@@ -71,13 +87,19 @@ const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {
       monitor("paid", PAYMENTS),
       monitor("level", GAUGE, { predicate: "args.value < 10", gate: { type: "edge" } }),
     ],
-    "sinks/all.json": destinations.map(({ sink }) => sink),
+    "sinks/all.json": destinations.map(({ sink }) => ({ ...sink, buffer: "DURABLE" })),
   })
   const variables = { DATABASE_URL: databaseUrl ?? `sqlite:${folder}/rows.db`, SEEDS_DIR: folder, JOURNAL_DEPTH: "100" }
   return {
     folder,
     variables,
     chain,
+    /** Waits until every outcome is stored, and with it the receipts. */
+    settled: waitFor(
+      "nothing is undelivered",
+      Effect.promise(() => undeliveredIn(variables.DATABASE_URL)),
+      (rows) => rows.length === 0,
+    ),
     launch: Effect.fnUntraced(function* (more: Readonly<Record<string, string>> = {}) {
       const server = yield* launchWithFailpoint({ folder, variables: { ...variables, ...more } }, null)
       yield* server.url
@@ -127,10 +149,10 @@ describe.concurrent("the original message is corrected", () => {
             yield* waitForCheckpoint(yield* server.url, "net", world.chain.head.number)
             server = yield* killAt(world, server, first, () => world.chain.mine(1, [transfer(PAYMENTS, 3, 4, i)]))
             yield* world.shows(text, "open", duplicates)
-            yield* isIdle(server)
+            yield* world.settled
             server = yield* killAt(world, server, second, () => world.chain.reorg(1, { length: 2 }))
             yield* world.shows(text, "retracted", duplicates)
-            yield* isIdle(server)
+            yield* world.settled
           }
         }),
       TIMEOUT_MS,
@@ -143,8 +165,11 @@ describe.concurrent("the original message is corrected", () => {
       Effect.gen(function* () {
         const world = yield* setUp(yield* newDatabase)
         const { chain } = world
-        const join = Effect.flatMap(freePort, (port) =>
-          world.launch({ CLUSTER_ADDRESS: `127.0.0.1:${port}`, CLUSTER_SECRET: "a secret that all servers of this test share" }),
+        const join = Effect.flatMap(Effect.promise(freePort), (port) =>
+          world.launch({
+            CLUSTER_ADDRESS: `127.0.0.1:${port}`,
+            CLUSTER_SECRET: "a secret that all servers of this test share",
+          }),
         )
         const first = yield* join
         chain.mine(1, [transfer(GAUGE, 3, 4, 9)])
@@ -152,7 +177,7 @@ describe.concurrent("the original message is corrected", () => {
         yield* waitForCheckpoint(yield* first.url, "net", chain.mine(10_000).head.number)
         chain.mine(1, [transfer(PAYMENTS, 3, 4, 7)])
         yield* world.shows("paid 7!", "open")
-        yield* isIdle(first)
+        yield* world.settled
 
         const second = yield* join
         yield* first.kill
@@ -164,6 +189,7 @@ describe.concurrent("the original message is corrected", () => {
         yield* join
         chain.mine(1, [transfer(GAUGE, 3, 4, 50)])
         yield* world.shows("level 9!", "resolved")
+        yield* world.settled
         chain.reorg(1, { length: 2 })
         yield* world.shows("level 9!", "open")
       }),

@@ -1,25 +1,25 @@
-/* Tells many items in one message. */
+/* Shows many items in one message. */
 import { Array, Order } from "effect"
 import { type DeliveryItem, Severity } from "../../../core/plugin/index.ts"
 import { type Card, cardOf, countText, headingOf, shorten, stateOf } from "./card.ts"
 
 /** The items of a backlog that are about the same match or alert, in order. */
-export type Story = Array.NonEmptyReadonlyArray<DeliveryItem>
+export type Group = Array.NonEmptyReadonlyArray<DeliveryItem>
 
 /** Whether an item is a retraction or a resolution. */
 export const isCorrection = ({ message }: DeliveryItem): boolean => stateOf(message) !== "active"
 
 /** Joins each correction to the item before it with the same key. A digest stays alone, as one retraction undoes only a part. */
-export const storiesOf = (items: ReadonlyArray<DeliveryItem>): ReadonlyArray<Story> => {
-  const stories: Array<Array.NonEmptyArray<DeliveryItem>> = []
+export const groupsOf = (items: ReadonlyArray<DeliveryItem>): ReadonlyArray<Group> => {
+  const groups: Array<Array.NonEmptyArray<DeliveryItem>> = []
   const latest = new Map<string, Array<DeliveryItem>>()
   for (const item of items) {
     const earlier = isCorrection(item) ? latest.get(item.key) : undefined
-    if (earlier === undefined) stories.push([item])
+    if (earlier === undefined) groups.push([item])
     else earlier.push(item)
-    if (earlier === undefined && item.matches.length <= 1) latest.set(item.key, stories.at(-1)!)
+    if (earlier === undefined && item.matches.length <= 1) latest.set(item.key, groups.at(-1)!)
   }
-  return stories
+  return groups
 }
 
 const FIRING_AGAIN = "Firing again, because a reorganisation removed the resolution"
@@ -28,13 +28,13 @@ const FIRING_AGAIN = "Firing again, because a reorganisation removed the resolut
 const isAside = ({ message, reopens }: DeliveryItem): boolean =>
   message.retracted && message.status === "resolved" && reopens === undefined
 
-/** The item that says how a story ends. */
-const endOf = (story: Story): DeliveryItem => story.findLast((item) => !isAside(item)) ?? Array.lastNonEmpty(story)
+/** The item that says how a group ends. */
+const endOf = (group: Group): DeliveryItem => group.findLast((item) => !isAside(item)) ?? Array.lastNonEmpty(group)
 
-/** Tells a story as a new message. */
-export const cardOfStory = (story: Story): Card => {
-  const [first] = story
-  const { message, reopens } = endOf(story)
+/** Shows a group as a new message. */
+export const cardOfGroup = (group: Group): Card => {
+  const [first] = group
+  const { message, reopens } = endOf(group)
   if (reopens !== undefined) return { ...cardOf(reopens), text: `${FIRING_AGAIN}: ${reopens.text}` }
   const card = cardOf(message)
   // Nobody has seen this alert fire, and a resolution need not say what it was about.
@@ -42,9 +42,9 @@ export const cardOfStory = (story: Story): Card => {
   return { ...card, text: `${shorten(first.message.text, 250)} → ${card.text}` }
 }
 
-/** What the original message of a story should show now. Null if it stays as it is. */
-export const corrected = (original: Card, story: Story): Card | null => {
-  const end = endOf(story)
+/** What the original message of a group should show now. Null if it stays as it is. */
+export const corrected = (original: Card, group: Group): Card | null => {
+  const end = endOf(group)
   if (isAside(end)) return null
   if (end.reopens !== undefined) return { ...original, state: "active", note: FIRING_AGAIN }
   if (end.message.retracted) return { ...original, state: "retracted", note: "Removed by a reorganisation" }
@@ -92,13 +92,13 @@ const countsOf = (monitors: ReadonlyArray<Array.NonEmptyArray<Entry>>): string =
 
 const SHOWN = 10
 
-/** One card for several stories. It counts them by monitor, and has the most urgent ones as fields. */
-export const combined = (stories: ReadonlyArray<Story>): Card => {
+/** One card for several groups. It counts them by monitor, and has the most urgent ones as fields. */
+export const combined = (groups: ReadonlyArray<Group>): Card => {
   const entries = Array.sort(
-    stories.map((story): Entry => {
-      const [{ message, matches }] = story
+    groups.map((group): Entry => {
+      const [{ message, matches }] = group
       const { monitor, network } = message
-      return { card: cardOfStory(story), monitor, network, matches: Math.max(1, matches.length) }
+      return { card: cardOfGroup(group), monitor, network, matches: Math.max(1, matches.length) }
     }),
     byUrgency,
   )

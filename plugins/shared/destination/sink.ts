@@ -3,7 +3,7 @@ import { Array, Clock, Effect, type Schema } from "effect"
 import type { Delivery, DeliveryError, DeliveryItem, Json, Sink, SinkCheck } from "../../../core/plugin/index.ts"
 import { Permanent, Transient } from "../../../core/plugin/index.ts"
 import { type Card, cardOf } from "./card.ts"
-import { cardOfStory, combined, corrected, isCorrection, storiesOf, type Story } from "./combine.ts"
+import { cardOfGroup, combined, corrected, isCorrection, groupsOf, type Group } from "./combine.ts"
 import { MAX_WAIT_MS, type Rate } from "./rate.ts"
 import { type Kind, shareOf } from "./share.ts"
 import { type Original, receiptsOf } from "./receipt.ts"
@@ -37,8 +37,9 @@ const AFTER_COMBINED_MS = 1_000
 /** A network's lease, and so its take-over, lasts twice as long as the longest attempt. */
 export const TIMEOUT_MS = 15_000
 
-interface Told<Id> {
-  readonly story: Story
+/** A group of items, with the message that it corrects. */
+interface Planned<Id> {
+  readonly group: Group
   readonly original: Original<Id> | null
 }
 
@@ -54,40 +55,52 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
   const receipts = receiptsOf(channel.address, channel.id)
   const originalOf = (item: DeliveryItem) => (isCorrection(item) ? receipts.read(item.receipt) : null)
   const isEditable = (original: Original<Id> | null) => original?.card !== undefined && channel.edit !== undefined
-  /** The notes of the edits since the last post, by message. A retry goes on where the failed attempt stopped. */
+  /** The notes of the edits whose post is still to come, by message. A retry goes on where the failed attempt stopped. */
   const edited = new Map<string, string | null>()
   let edits = 0
-  /** The card whose formatting was refused last. Its retry must not spend the rate on that again. */
-  let refused: string | null = null
+  /** The requests that were refused since the last post. A retry that spent the rate on them again might never get further. */
+  const refused = new Set<string>()
   /** Since when each network has been working off its backlog in parts. */
   const behindSince = new Map<string, number>()
 
+  const orIfRefused = <A>(
+    request: ReadonlyArray<Json>,
+    attempt: Effect.Effect<A, DeliveryError>,
+    fallback: { readonly what: string; readonly effect: Effect.Effect<A, DeliveryError> },
+  ): Effect.Effect<A, DeliveryError> =>
+    Effect.suspend(() => {
+      const key = JSON.stringify(request)
+      if (refused.has(key)) return fallback.effect
+      return Effect.catchIf(attempt, isRefusal, ({ reason }) => {
+        refused.add(key)
+        return Effect.andThen(Effect.logWarning(`${fallback.what}: ${reason}`), fallback.effect)
+      })
+    })
+
   /** Returns false if the service refuses, as for a message that is deleted or too old. */
-  const edit = (id: Id, card: Card) =>
-    channel.edit!(id, card, false).pipe(
-      Effect.catchIf(
-        (failure) => failure._tag === "TooLarge",
-        () => channel.edit!(id, card, true),
-      ),
-      Effect.map(() => {
-        edited.set(JSON.stringify(id), card.note)
-        edits++
-        return true
-      }),
-      Effect.catchIf(isRefusal, ({ reason }) =>
-        Effect.as(Effect.logInfo(`a message was not edited: ${reason}`), false),
-      ),
-    )
+  const edit = (id: Id, card: Card) => {
+    const attempt = (plain: boolean) =>
+      Effect.suspend(() => channel.edit!(id, card, plain)).pipe(
+        Effect.map(() => {
+          edited.set(JSON.stringify(id), card.note)
+          edits++
+          return true
+        }),
+      )
+    const giveUp = { what: "a message stays unedited", effect: Effect.succeed(false) }
+    const effect = orIfRefused([id, card, "plain"], attempt(true), giveUp)
+    return orIfRefused([id, card], attempt(false), { what: "an edit is tried as plain text", effect })
+  }
 
   /** Edits one original, and as many more as leave time for a post, the critical ones first. Returns those that are up to date. */
-  const editAll = Effect.fnUntraced(function* (told: ReadonlyArray<Told<Id>>) {
+  const editAll = Effect.fnUntraced(function* (planned: ReadonlyArray<Planned<Id>>) {
     const deadline = (yield* Clock.currentTimeMillis) + MAX_WAIT_MS
     const done = new Set<Id>()
     let tried = 0
-    const isCritical = ({ original }: Told<Id>) => Number(original?.card?.severity === "critical")
-    for (const { story, original } of told.toSorted((a, b) => isCritical(b) - isCritical(a))) {
+    const isCritical = ({ original }: Planned<Id>) => Number(original?.card?.severity === "critical")
+    for (const { group, original } of planned.toSorted((a, b) => isCritical(b) - isCritical(a))) {
       if (original === null || !isEditable(original)) continue
-      const card = corrected(original.card!, story)
+      const card = corrected(original.card!, group)
       if (card === null || edited.get(JSON.stringify(original.id)) === card.note) done.add(original.id)
       else if (tried++ > 0 && (yield* Clock.currentTimeMillis) + rate.waitFor(2) > deadline) break
       else if (yield* edit(original.id, card)) done.add(original.id)
@@ -96,42 +109,40 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
   })
 
   const post = (card: Card, parent: Id | null, item: DeliveryItem | null) => {
-    const text = JSON.stringify(card)
-    const plain = Effect.suspend(() => channel.post({ card, plain: true, parent: null, item }))
-    if (text === refused) return plain
-    return Effect.catchIf(channel.post({ card, plain: false, parent, item }), isRefusal, ({ reason }) => {
-      refused = text
-      return Effect.andThen(Effect.logWarning(`a message is sent as plain text: ${reason}`), plain)
-    })
+    const attempt = (plain: boolean) =>
+      Effect.suspend(() => channel.post({ card, plain, parent: plain ? null : parent, item }))
+    return orIfRefused([card], attempt(false), { what: "a message is sent as plain text", effect: attempt(true) })
   }
 
   /** Posts exactly one message, and does so last. Edits can be repeated, so a failure leaves nothing half done. */
   const send = Effect.fnUntraced(function* (items: ReadonlyArray<DeliveryItem>) {
-    const stories = storiesOf(items)
-    if (stories.length === 0) return
-    const told = stories.map((story): Told<Id> => ({ story, original: originalOf(story[0]) }))
-    const upToDate = yield* editAll(told)
+    const groups = groupsOf(items)
+    if (groups.length === 0) return
+    const planned = groups.map((group): Planned<Id> => ({ group, original: originalOf(group[0]) }))
+    const upToDate = yield* editAll(planned)
     // An original that could not be edited may be gone.
-    const parents = told.map(({ original }) =>
+    const parents = planned.map(({ original }) =>
       original !== null && (!isEditable(original) || upToDate.has(original.id)) ? original.id : null,
     )
     const parent = new Set(parents.map((id) => JSON.stringify(id))).size === 1 ? parents[0]! : null
-    const isSingle = stories.length === 1
-    const card = isSingle ? cardOfStory(stories[0]!) : combined(stories)
+    const isSingle = groups.length === 1
+    const card = isSingle ? cardOfGroup(groups[0]!) : combined(groups)
     const isShort = isSingle && parent !== null && upToDate.has(parent)
-    const id = yield* post(isShort ? { ...card, fields: [] } : card, parent, isSingle ? stories[0]![0] : null)
-    edited.clear()
-    refused = null
+    const id = yield* post(isShort ? { ...card, fields: [] } : card, parent, isSingle ? groups[0]![0] : null)
+    for (const id of upToDate) edited.delete(JSON.stringify(id))
+    refused.clear()
     behindSince.delete(items[0]!.message.network)
     if (!isSingle) rate.pause(AFTER_COMBINED_MS)
     if (id === null) return
-    for (const [i, story] of stories.entries()) {
-      const [first] = story
-      const last = Array.lastNonEmpty(story)
+    for (const [i, group] of groups.entries()) {
+      const [first] = group
+      const last = Array.lastNonEmpty(group)
       // Later corrections go to this message, unless an earlier one is still there for them.
       if (isCorrection(first) && (last.reopens === undefined || parents[i] !== null)) continue
       const isOwn = isSingle && first.matches.length <= 1
-      yield* (isCorrection(first) ? last : first).keep(receipts.write(isOwn ? { id, card: cardOf(last.reopens ?? first.message) } : { id }))
+      yield* (isCorrection(first) ? last : first).keep(
+        receipts.write(isOwn ? { id, card: cardOf(last.reopens ?? first.message) } : { id }),
+      )
     }
   })
 

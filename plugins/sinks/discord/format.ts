@@ -21,8 +21,7 @@ const formatted = (card: Card) => ({
       color: COLOURS[card.state === "active" ? card.severity : card.state],
       description: [
         ...card.fields.map(
-          ({ name, value, url }) =>
-            `**${escape(`${name}:`)}** ${escape(value)}${url === null ? "" : ` [${VIEW}](${url})`}`,
+          ({ name, value, url }) => `**${escape(name)}:** ${escape(value)}${url === null ? "" : ` [${VIEW}](${url})`}`,
         ),
         ...(card.links.length === 0
           ? []

@@ -46,9 +46,12 @@ const blocksOf = (card: Card) => [
   { type: "context", elements: [...card.links.map(({ name, url }) => mrkdwn(link(url, name))), plain(footerOf(card))] },
 ]
 
-type Blocks = ReturnType<typeof blocksOf>
+interface Body {
+  readonly text: string
+  readonly blocks?: ReturnType<typeof blocksOf>
+}
 
-const fits = ({ text, blocks }: { readonly text: string; readonly blocks: Blocks }): boolean =>
+const fits = ({ text, blocks = [] }: Body): boolean =>
   text.length <= 4_000 &&
   JSON.stringify(blocks).length <= 12_000 &&
   blocks.every((block) =>
@@ -63,14 +66,12 @@ const formatted = (card: Card) => ({
   blocks: blocksOf(card),
 })
 
-/** An edit keeps the old blocks unless it has an empty list. */
 const unformatted = (card: Card) => ({
   text: escape([defanged(headingOf(card)), ...plainLines(card)].join("\n")),
-  blocks: [],
 })
 
 export const bodyOf = (card: Card, isPlain: boolean) => ({
-  ...fitted(card, isPlain ? unformatted : formatted, fits),
+  ...fitted<Body>(card, isPlain ? unformatted : formatted, fits),
   mrkdwn: false,
   parse: "none",
   unfurl_links: false,

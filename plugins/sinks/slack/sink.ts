@@ -79,7 +79,7 @@ const appSink = Effect.fnUntraced(function* (config: Config, rate: Rate) {
     channel: [config.channel!, (value) => (/^#?[^\s#]+$/.test(value) ? null : "write a channel's id or #name")],
     api_url: [config.api_url ?? "https://slack.com/api", httpUrl],
   })
-  const channel = settings.channel.replace(/^#/, "")
+  const { channel } = settings
   const secrets = secretsOf({ url: new URL(settings.api_url), secrets: [settings.token] })
   const client = yield* makeClient({ service: "Slack", advice: "check api_url and token", secrets, rate })
   const headers = { authorization: `Bearer ${settings.token}` }
@@ -103,7 +103,7 @@ const appSink = Effect.fnUntraced(function* (config: Config, rate: Rate) {
 
   return channelSink({
     rate,
-    address: `${below(settings.api_url, "/").href} ${channel}`,
+    address: `${below(settings.api_url, "/").href} ${channel.replace(/^#/, "")}`,
     id: Posted,
     post: ({ card, plain, parent }) => {
       // A reply that stays in its thread would notify nobody.
@@ -112,7 +112,8 @@ const appSink = Effect.fnUntraced(function* (config: Config, rate: Rate) {
         json(Posted),
       )
     },
-    edit: (id, card, plain) => Effect.asVoid(call("chat.update", { ...id, ...bodyOf(card, plain) })),
+    // An edit without `blocks` would keep the old ones.
+    edit: (id, card, plain) => Effect.asVoid(call("chat.update", { ...id, blocks: [], ...bodyOf(card, plain) })),
     check: checkBy(
       Effect.flatMap(call("auth.test", {}), (answer) =>
         answer.headers["x-oauth-scopes"]?.includes("chat:write") === false

@@ -24,7 +24,7 @@ export const makeTime = () => {
 
   const until = Effect.fnUntraced(function* (what: string, holds: Effect.Effect<boolean> | (() => boolean)) {
     const check = typeof holds === "function" ? Effect.sync(holds) : holds
-    const deadline = performance.now() + 60_000
+    const deadline = performance.now() + 30_000
     for (;;) {
       yield* turns(4)
       if (performance.now() > deadline) return yield* Effect.die(new Error(`never came true: ${what}`))

@@ -268,6 +268,28 @@ describe.each(CHATS)("$name", (service) => {
       }),
     )
 
+    it.effect(
+      "edits as plain text, and gets past a refused edit, even if each request must wait for the next attempt",
+      () =>
+        Effect.gen(function* () {
+          const { chat, send } = yield* Effect.provideService(start(service), ServerCount, () => 12)
+          yield* send(match)
+          yield* send(firing)
+          for (const [fault, said] of [
+            ["formatting", match],
+            ["old", firing],
+          ] as const) {
+            chat.fault = fault
+            yield* Effect.retry(send(retractionOf(said)), { times: 3, while: ({ _tag }) => _tag === "RateLimited" })
+          }
+          assert.deepStrictEqual(
+            chat.messages.map(({ edits }) => edits),
+            [1, 0, 0, 0],
+          )
+          assert.match(chat.messages[0]!.text, /^↩️ Large outflow\nRemoved by a reorganisation\n250,000/)
+        }),
+    )
+
     it.effect("does not let edits hold up a critical match", () =>
       Effect.gen(function* () {
         const { chat, send } = yield* start(service)

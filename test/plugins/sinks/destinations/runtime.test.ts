@@ -25,10 +25,22 @@ const start = Effect.fnUntraced(function* (services: ReadonlyArray<ChatService>)
     ],
     resources: {
       networks: feeds.map((_, i) => ({ id: `net-${i}`, module: `source-${i}`, config: {} })),
-      sinks: chats.map(({ service, config }) => ({ id: service.name, module: service.plugin.name, config })),
+      sinks: chats.map(({ service, config }) => ({
+        id: service.name,
+        module: service.plugin.name,
+        buffer: "DURABLE" as const,
+        config,
+      })),
       monitors: feeds.flatMap((_, i) => [
         { id: `transfers-${i}`, network: `net-${i}`, selector: { name: "Transfer" }, sinks },
-        { id: `drains-${i}`, network: `net-${i}`, selector: { name: "Drain" }, sinks, title: "Vault drained", severity: "critical" as const },
+        {
+          id: `drains-${i}`,
+          network: `net-${i}`,
+          selector: { name: "Drain" },
+          sinks,
+          title: "Vault drained",
+          severity: "critical" as const,
+        },
       ]),
     },
   }).pipe(Effect.provide(Logger.layer([logger])))
@@ -47,32 +59,50 @@ const POSTED = /^[🟠🔴]/u
 const RETRACTED = /^↩️/u
 
 describe("through the runtime,", () => {
-  it.effect.each([1, 2])("every chat accounts for 1,000 matches in a block of %i networks, and their retractions, within a minute", (networks) =>
-    Effect.gen(function* () {
-      const { time, chats, feeds } = yield* start(CHATS)
-      const total = networks * 1_000
-      const inAMinute = Effect.fnUntraced(function* (what: string, holds: (chat: Chat, i: number) => boolean) {
-        const deadline = (yield* Clock.currentTimeMillis) + 60_000
-        yield* time.until(what, Effect.map(Clock.currentTimeMillis, (now) => now > deadline || chats.every(holds)))
-        for (const [i, chat] of chats.entries()) {
-          assert.isTrue(holds(chat, i), `${chat.service.name}: ${what}: ${chat.messages.map(({ text }) => text.split("\n")[0])}`)
+  it.effect.each([1, 2])(
+    "every chat accounts for 1,000 matches in a block of %i networks, and their retractions, within a minute",
+    (networks) =>
+      Effect.gen(function* () {
+        const { time, chats, feeds } = yield* start(CHATS)
+        const total = networks * 1_000
+        const inAMinute = Effect.fnUntraced(function* (what: string, holds: (chat: Chat, i: number) => boolean) {
+          const deadline = (yield* Clock.currentTimeMillis) + 60_000
+          yield* time.until(
+            what,
+            Effect.map(Clock.currentTimeMillis, (now) => now > deadline || chats.every(holds)),
+          )
+          for (const [i, chat] of chats.entries()) {
+            assert.isTrue(
+              holds(chat, i),
+              `${chat.service.name}: ${what}: ${chat.messages.map(({ text }) => text.split("\n")[0])}`,
+            )
+          }
+        })
+
+        const block = [...Array.from({ length: 999 }, (_, i) => transfer(i)), DRAIN]
+        for (const feed of feeds.slice(0, networks)) feed.append([], block)
+        yield* inAMinute("all matches", (chat) => countIn(chat, POSTED) === total)
+        for (const { messages } of chats)
+          assert.match(
+            messages
+              .slice(0, 2)
+              .map(({ text }) => text)
+              .join(),
+            /🔴 Vault drained/,
+          )
+
+        const posted = chats.map(({ messages }) => messages.length)
+        for (const feed of feeds.slice(0, networks)) feed.fork(1, "b", [], [])
+        yield* inAMinute("all retractions", (chat, i) => countIn(chat, RETRACTED, posted[i]) === total)
+        for (const [i, { service, messages, violations, excess }] of chats.entries()) {
+          assert.deepStrictEqual([violations, excess], [[], 0], service.name)
+          if (!service.replies) continue
+          assert.sameMembers(
+            messages.slice(posted[i]).map(({ parent }) => parent),
+            messages.slice(0, posted[i]).map(({ id }) => id),
+          )
         }
-      })
-
-      const block = [...Array.from({ length: 999 }, (_, i) => transfer(i)), DRAIN]
-      for (const feed of feeds.slice(0, networks)) feed.append([], block)
-      yield* inAMinute("all matches", (chat) => countIn(chat, POSTED) === total)
-      for (const { messages } of chats) assert.match(messages.slice(0, 2).map(({ text }) => text).join(), /🔴 Vault drained/)
-
-      const posted = chats.map(({ messages }) => messages.length)
-      for (const feed of feeds.slice(0, networks)) feed.fork(1, "b", [], [])
-      yield* inAMinute("all retractions", (chat, i) => countIn(chat, RETRACTED, posted[i]) === total)
-      for (const [i, { service, messages, violations, excess }] of chats.entries()) {
-        assert.deepStrictEqual([violations, excess], [[], 0], service.name)
-        if (!service.replies) continue
-        assert.sameMembers(messages.slice(posted[i]).map(({ parent }) => parent), messages.slice(0, posted[i]).map(({ id }) => id))
-      }
-    }),
+      }),
   )
 
   it.effect("a reorganisation edits the original message", () =>
@@ -107,7 +137,10 @@ describe("through the runtime,", () => {
         assert.notInclude(JSON.stringify(shown), service.secret)
         chat.fault = null
         yield* time.until("all is delivered", () => countIn(chat, POSTED) === total)
-        yield* time.until("the error is gone", Effect.map(sink, ({ error }) => error === null))
+        yield* time.until(
+          "the error is gone",
+          Effect.map(sink, ({ error }) => error === null),
+        )
       }
       assert.match(logged.join(), service.advice.token!)
       assert.notInclude(logged.join(), service.secret)
@@ -119,7 +152,10 @@ describe("through the runtime,", () => {
       const { time, chats, feeds, sink } = yield* start([discord])
       chats[0]!.fault = "channel"
       feeds[0].append([transfer(1)], [transfer(2)])
-      yield* time.until("it is paused", Effect.map(sink, ({ state }) => state === "PAUSED"))
+      yield* time.until(
+        "it is paused",
+        Effect.map(sink, ({ state }) => state === "PAUSED"),
+      )
       assert.include((yield* sink).error, "the webhook was deleted")
       assert.lengthOf(chats[0]!.receiver.requests, 1)
     }),

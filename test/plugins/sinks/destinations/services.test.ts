@@ -119,7 +119,10 @@ describe("discord", () => {
       chat.receiver.next(...all.map(() => json(200, {})), json(429, { retry_after: 1 }))
       assert.propertyVal(yield* Effect.flip(send(...all.map(retractionOf))), "_tag", "Transient")
       yield* send(...all.map(retractionOf))
-      assert.lengthOf(chat.receiver.requests.filter(({ method }) => method === "PATCH"), 4)
+      assert.lengthOf(
+        chat.receiver.requests.filter(({ method }) => method === "PATCH"),
+        4,
+      )
     }).pipe(services),
   )
 
