@@ -1,0 +1,126 @@
+import { lstatSync } from "node:fs"
+import { dirname, join } from "node:path"
+import { Effect, FileSystem } from "effect"
+import { Document, isPair, isScalar, visit } from "yaml"
+import { CommandFailed } from "./client/command-failed.ts"
+
+/** A file that a command creates. */
+export interface NewFile {
+  /** Relative to the directory that is written. */
+  readonly path: string
+  readonly text: string
+  /** Only its owner may read it. */
+  readonly isSecret?: boolean
+}
+
+/** Text that cannot end a comment or steer a terminal. */
+export const oneLine = (text: string): string =>
+  text.replaceAll(/\s+/g, " ").replaceAll(/[\p{Cc}\p{Cf}\p{Cs}]/gu, "\ufffd")
+
+const COMMENT_WIDTH = 110
+
+/** The lines of a comment, without their `#`. Each paragraph starts a line. */
+const commentLines = (paragraphs: ReadonlyArray<string>): ReadonlyArray<string> =>
+  paragraphs.flatMap((paragraph) => {
+    const lines = [""]
+    for (const word of oneLine(paragraph).trim().split(" ")) {
+      const line = lines.at(-1)!
+      if (line !== "" && line.length + word.length > COMMENT_WIDTH) lines.push(` ${word}`)
+      else lines[lines.length - 1] = `${line} ${word}`
+    }
+    return lines
+  })
+
+/** A definition with comments for the people who edit it. */
+export interface CommentedSeed {
+  /** Keys whose value is undefined are left out. */
+  readonly definition: Readonly<Record<string, unknown>>
+  /** Paragraphs above the definition. */
+  readonly header?: ReadonlyArray<string>
+  /** Comments above keys, by path: `"config.confirmations"`. */
+  readonly comments?: Readonly<Record<string, string>>
+}
+
+const yamlOf = ({ definition, header = [], comments = {} }: CommentedSeed): string => {
+  const document = new Document(definition, { aliasDuplicateObjects: false })
+  const byPath = new Map(Object.entries(comments))
+  visit(document, {
+    Pair: (_, pair, parents) => {
+      const path = [...parents.filter(isPair), pair].map(({ key }) => String(key)).join(".")
+      const comment = byPath.get(path)
+      if (comment !== undefined && isScalar(pair.key)) pair.key.commentBefore = commentLines([comment]).join("\n")
+    },
+    Seq: (_, list) => {
+      list.flow = list.items.every(isScalar) && list.items.join().length < 50
+    },
+    // The library's blocks lose some leading spaces, and a plain `<<` would be a merge key.
+    Scalar: (_, scalar) => {
+      if (typeof scalar.value === "string" && /^(\s|<<$)/.test(scalar.value)) scalar.type = "QUOTE_DOUBLE"
+    },
+  })
+  const yaml = document.toString({ lineWidth: 0, blockQuote: "literal", flowCollectionPadding: false })
+  return [...commentLines(header).map((line) => `#${line}`.trimEnd()), yaml].join("\n")
+}
+
+/** A YAML seed file, with a document for each definition. */
+export const seedFile = (path: string, seeds: ReadonlyArray<CommentedSeed>): NewFile => ({
+  path,
+  text: seeds.map(yamlOf).join("---\n"),
+})
+
+export interface Variable {
+  readonly name: string
+  /** Without a carriage return or NUL, which no `.env` can hold. Undefined writes a comment for the user to complete. */
+  readonly value: string | undefined
+  readonly comment?: string
+}
+
+const quoted = (value: string): string =>
+  value.includes("'") ? `"${value.replaceAll(/["\\$]/g, "\\$&")}"` : `'${value}'`
+
+/** A `.env` file from which `parseDotEnv` reads exactly these values. */
+export const dotEnvFile = (variables: ReadonlyArray<Variable>): NewFile => ({
+  path: ".env",
+  isSecret: true,
+  text: variables
+    .flatMap(({ name, value, comment }) => [
+      ...commentLines(comment === undefined ? [] : [comment]).map((line) => `#${line}\n`),
+      value === undefined ? `# ${name}=\n` : `${name}=${quoted(value)}\n`,
+    ])
+    .join(""),
+})
+
+const exists = (path: string): boolean => {
+  try {
+    return lstatSync(path) !== undefined
+  } catch {
+    return false
+  }
+}
+
+/** Creates all of the files or none, and never replaces one. */
+export const writeNewFiles = Effect.fnUntraced(function* (directory: string, files: ReadonlyArray<NewFile>) {
+  const fileSystem = yield* FileSystem.FileSystem
+  const taken = files.map(({ path }) => join(directory, path)).filter(exists)
+  if (taken.length > 0) {
+    const which = taken.length === 1 ? "exists" : `and ${taken.length - 1} more of the new files exist`
+    const reason = `${taken[0]} ${which} already, so nothing was written; move what exists, or choose another directory`
+    return yield* new CommandFailed({ reason })
+  }
+  const written: Array<string> = []
+  const write = Effect.fnUntraced(function* ({ path, text, isSecret }: NewFile) {
+    const target = join(directory, path)
+    yield* fileSystem.makeDirectory(dirname(target), { recursive: true })
+    const file = yield* fileSystem.open(target, { flag: "wx", mode: isSecret ? 0o600 : 0o666 })
+    written.push(target)
+    if (text !== "") yield* file.writeAll(new TextEncoder().encode(text))
+  }, Effect.scoped)
+  return yield* Effect.forEach(files, write, { discard: true }).pipe(
+    Effect.onError(() => Effect.forEach(written, (path) => Effect.ignore(fileSystem.remove(path)))),
+    Effect.mapError(
+      (cause) =>
+        new CommandFailed({ reason: `cannot write to ${directory}: ${cause.message}; no file was kept`, cause }),
+    ),
+    Effect.uninterruptible,
+  )
+})
