@@ -90,21 +90,8 @@ export class Catalog {
     return silence !== undefined && silence.end > now && this.isDestination(sink) ? silence : undefined
   }
 
-  /** Those of a monitor's sinks that are silenced at a time in ms. */
-  silencedSinks(monitor: string, now: number): ReadonlyArray<string> {
-    const definition = this.silences.all.size === 0 ? undefined : this.monitors.get(monitor)?.stored.definition
-    if (definition === undefined) return NONE
-    return this.effectiveSinks(definition).filter((sink) => this.silenceOf(definition, sink, now) !== undefined)
-  }
-
   /** The silences that have not expired at a time in ms. */
   silencesAt(now: number): ReadonlyArray<Stored<SilenceDefinition>> {
     return [...this.silences.all.values()].filter(({ definition }) => endOf(definition) > now)
-  }
-
-  /** The first time after `now` at which a silence ends, in ms; null if there is none. */
-  nextSilenceEnd(now: number): number | null {
-    const ends = this.silencesAt(now).map(({ definition }) => endOf(definition))
-    return ends.length === 0 ? null : ends.reduce((a, b) => Math.min(a, b))
   }
 }

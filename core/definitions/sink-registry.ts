@@ -62,7 +62,11 @@ const buildRuntime = Effect.fnUntraced(function* (
   const metrics = yield* makeSinkMetrics(definition, sink.timeoutMs)
   // A backlog keeps its order, and a refresh must not overlap with a delivery.
   const concurrency = sink.deliverMany || sink.ready || sink.refresh ? 1 : definition.concurrency
-  return { runtime: { sink, metrics, retry, throttle, aggregate, concurrency, turns: new Turns() }, error: null }
+  const isDestination = plugin.destination === true
+  return {
+    runtime: { sink, isDestination, metrics, retry, throttle, aggregate, concurrency, turns: new Turns() },
+    error: null,
+  }
 })
 
 export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return<

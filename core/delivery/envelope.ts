@@ -16,7 +16,7 @@ import type { DeliveryItem } from "../plugin/sink.ts"
 import type { StorageError } from "../storage/error.ts"
 import { generationOfRow } from "../storage/generation.ts"
 import { keysOfAlert } from "../storage/operations/alerts.ts"
-import type { DeliveryRow, Original } from "../storage/storage.ts"
+import type { DeliveryRow, Firing, Original } from "../storage/storage.ts"
 
 /** What an envelope is made of: an undelivered row or a dead letter. */
 export type Row = Pick<DeliveryRow, "seq" | "network" | "monitor" | "matchId" | "life" | "kind" | "payload" | "event"> &
@@ -83,17 +83,25 @@ const PAGE = 256
 /**
  * Sets `reopens`: the firing match of the alert that is open again because its resolving match is retracted. There is none
  * if the firing match was retracted too, or if the alert has resolved again since.
+ *
+ * An alert with the same id may have fired anew. A destination learns that from its own delivery, or not at all: that may be
+ * silenced or cancelled, and nothing would then close what the retraction opened.
  */
 export const readReopened = Effect.fnUntraced(function* (
-  { network, storage }: OwnedNetwork["Service"],
+  { network, storage, sinkHandle }: OwnedNetwork["Service"],
+  sink: string,
   envelopes: ReadonlyArray<Envelope>,
 ): Effect.fn.Return<void, StorageError> {
   if (envelopes.length === 0) return
   const series = yield* storage.alertSeries(network)
+  const isDestination = sinkHandle(sink).runtime?.isDestination === true
+  const reopens = ({ isReopened, sinks }: Firing) => !isDestination || (isReopened === true && sinks.includes(sink))
   for (const page of Arr.chunksOf(envelopes, PAGE)) {
     const keys = page.flatMap(({ rows: [row] }) => keysOfAlert(series, row!.monitor, alertOf(row!)!.key))
     const states = yield* storage.keyStates(network, keys)
-    const firings = new Map(states.flatMap(({ firing }) => (firing === null ? [] : [[firing.alert.id, firing]])))
+    const firings = new Map(
+      states.flatMap(({ firing }) => (firing !== null && reopens(firing) ? [[firing.alert.id, firing]] : [])),
+    )
     for (const envelope of page) {
       const row = envelope.rows[0]!
       const { id } = alertOf(row)!

@@ -120,7 +120,7 @@ export class Offer {
     const keys = receipts.isUsed === false ? [] : fresh.flatMap(({ rows }) => rows.filter(concernsReceipt).map(keyOf))
     const reopening = fresh.filter(({ rows }) => mayReopen(rows[0]!))
     return receipts.read([...new Set(keys)], (this.#known ??= new Map())).pipe(
-      Effect.andThen(readReopened(owned, reopening)),
+      Effect.andThen(readReopened(owned, receipts.sink, reopening)),
       Effect.map(() => {
         this.#prepared = this.#envelopes.length
       }),

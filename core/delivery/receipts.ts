@@ -42,7 +42,7 @@ const statusAfter = ({ row, reopens }: Told, before: Receipt | undefined): Recei
   if (row.kind === "match") return alert?.status ?? "plain"
   if (alert?.status !== "resolved") return before === undefined || before.status === "plain" ? "plain" : "retracted"
   if (before?.status === "retracted") return "retracted"
-  return reopens ? "firing" : "unresolved"
+  return reopens || before?.status === "firing" ? "firing" : "unresolved"
 }
 
 /** What is stored with the outcome of a delivered row; null if nothing changes. */

@@ -18,6 +18,8 @@ export interface NewMatch {
   readonly sinks: ReadonlyArray<string>
   /** Further sinks, which a silence keeps it from. Their deliveries are stored with that outcome. */
   readonly silenced?: ReadonlyArray<string> | undefined
+  /** Those of `sinks` that must get its retraction even if it was not attempted. Their deliveries start as offered. */
+  readonly offeredTo?: ReadonlyArray<string> | undefined
   /**
    * Set when the predicate failed on this event: the rows are minted dead with this reason and the match is not shown
    * in the feed.

@@ -30,11 +30,9 @@ export const catalogMonitors = (
       return active?._tag === "Success" ? active.success.compiled : undefined
     },
     sinksOf: (monitor) => catalog.sinksOf(network, monitor),
-    plainSinksOf: (monitor) => {
-      const isLive = catalog.sinksOf(network, monitor) !== null
-      const listed = isLive ? (catalog.monitors.get(monitor)!.stored.definition.sinks ?? []) : []
-      return listed.filter((sink) => !catalog.isDestination(sink))
-    },
+    ownSinksOf: (monitor) =>
+      catalog.sinksOf(network, monitor) === null ? [] : (catalog.monitors.get(monitor)!.stored.definition.sinks ?? []),
+    isDestination: catalog.isDestination,
     silencesAt: (now) => (catalog.silences.all.size === 0 ? null : silencedAt(now)),
     hasSink: (sink) => sinks.get(sink) !== undefined,
     isEffective: (monitor) => entryOf(monitor)?.effectiveFrom !== null,

@@ -12,10 +12,11 @@ export class NetworkMonitors extends Context.Service<
     /** The newest revision of an enabled monitor, which may not be among the interests yet. */
     readonly currentOf: (monitor: string) => CompiledMonitor | undefined
     readonly sinksOf: SinksOf
-    /** The sinks that a monitor lists itself and that are no destinations. */
-    readonly plainSinksOf: (monitor: string) => ReadonlyArray<string>
+    /** The sinks that a monitor lists itself, without those of routes. */
+    readonly ownSinksOf: (monitor: string) => ReadonlyArray<string>
     /** The silences that hold at a time in ms; null if there are none. */
     readonly silencesAt: (now: number) => Silences | null
+    readonly isDestination: (sink: string) => boolean
     readonly hasSink: (sink: string) => boolean
     /** False while a monitor waits for its first batch. A revision that was edited or deleted waits for none. */
     readonly isEffective: (monitor: CompiledMonitor) => boolean

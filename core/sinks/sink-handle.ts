@@ -9,6 +9,7 @@ import type { Turns } from "./turns.ts"
 /** A built sink with its policies, shared by the workers of all networks. */
 export interface SinkRuntime {
   readonly sink: Sink
+  readonly isDestination: boolean
   readonly retry: Retry
   readonly throttle: Throttle | null
   readonly aggregate: Aggregate | null

@@ -120,7 +120,7 @@ export const rowsOf = (
         }
         const left = offers.get(sink) ?? 0
         if (left > 0) offers.set(sink, left - 1)
-        const state = left > 0 ? "offered" : "pending"
+        const state = left > 0 || match.offeredTo?.includes(sink) === true ? "offered" : "pending"
         deliveries.push({ seq, sink, pk, cursor, state, slot: holds, digest: emission, dead: null })
         const row: Types.Mutable<DeliveryRow> = {
           seq,

@@ -30,7 +30,7 @@ export interface Changes {
   readonly states?: StateChanges | undefined
 }
 
-type Sinks = Pick<NetworkMonitors["Service"], "sinksOf" | "plainSinksOf" | "silencesAt" | "hasSink">
+type Sinks = Pick<NetworkMonitors["Service"], "sinksOf" | "ownSinksOf" | "isDestination" | "silencesAt" | "hasSink">
 
 type Shown = { readonly id: string; readonly event: JsonObject }
 
@@ -181,13 +181,18 @@ export class Fold {
     if (last.firing !== null) {
       const shown = observation.show()
       if (shown === null) return {}
-      const { alert, sinks: told } = last.firing
-      // Whoever was told must not be left with an open alert. People and routed sinks hear of no other's end.
-      const sinks = [...new Set([...this.#sinks.plainSinksOf(series.monitor), ...told.filter(this.#sinks.hasSink)])]
+      const { alert, sinks: told, isReopened } = last.firing
+      const { ownSinksOf, isDestination, hasSink } = this.#sinks
+      // Whoever was told must not be left with an open alert. Of the others, destinations and routed sinks are left out.
+      const own = ownSinksOf(series.monitor).filter((sink) => !isDestination(sink))
+      const sinks = [...new Set([...own, ...told.filter(hasSink)])]
+      // The retraction of the last resolution may still wait, and from now on it will not reopen the alert.
+      const offeredTo = isReopened === true ? sinks.filter(isDestination) : undefined
       const [id, cursor] = isAfter(last.cursor, observation.cursor)
         ? [idOf("resolved", alert.id), last.cursor]
         : [this.#usableId(shown.id), observation.cursor]
-      this.#emit(series, id, cursor, { alert: { ...alert, status: "resolved" }, event: shown.event, time, sinks })
+      const resolved = { alert: { ...alert, status: "resolved" as const }, event: shown.event, time, sinks }
+      this.#matches.push({ ...this.#match(series, id, cursor, resolved), offeredTo })
     }
     return { ...EMPTY, since: signal === "restart" ? time : null }
   }

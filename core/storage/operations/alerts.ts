@@ -36,6 +36,8 @@ export interface Firing {
    * have closed the alert. It must be the first field of the stored JSON.
    */
   readonly unsent?: "new" | "repeat"
+  /** Set once a rollback has taken back a resolution of it. */
+  readonly isReopened?: boolean
   readonly alert: Alert
   readonly event: JsonObject
   readonly time: number
@@ -351,13 +353,18 @@ export function* storeStates<M extends NewMatch>(
 export function* rollBackStates(network: string, from: Cursor, limit: number): Queries<number> {
   const found = (yield* all<StateTuple>(alertSql.after, network, from.primary, from.secondary, limit)).map(decode)
   if (found.length === 0) return 0
-  yield* runForRows(alertSql.deleteRows, network, found.filter(({ cursor }) => isAfter(cursor, from)).map(idOf))
+  const deleted = found.filter(({ cursor }) => isAfter(cursor, from))
+  yield* runForRows(alertSql.deleteRows, network, deleted.map(idOf))
+  const changed = new Set(deleted.map(nameOfKey))
   const keys = [...new Map(found.map((state) => [nameOfKey(state), state])).values()]
   const remaining = new Map((yield* newestStates(network, keys)).map((state) => [nameOfKey(state), state]))
   const expecting = new Set((yield* readSeries(network)).flatMap(({ id, expectsKeys }) => (expectsKeys ? [id] : [])))
   const restored = keys.flatMap((key): ReadonlyArray<KeyState> => {
     const state = remaining.get(nameOfKey(key))
-    if (state !== undefined) return isAfter(state.cursor, from) ? [] : [{ ...state, seen: minCursor(state.seen, from) }]
+    if (state !== undefined) {
+      const firing = state.firing && changed.has(nameOfKey(key)) ? { ...state.firing, isReopened: true } : state.firing
+      return isAfter(state.cursor, from) ? [] : [{ ...state, firing, seen: minCursor(state.seen, from) }]
+    }
     return expecting.has(key.series) ? [{ ...key, cursor: from, seen: from, since: UNSTARTED, firing: null }] : []
   })
   yield* runForRows(alertSql.put, network, restored.map(encode))

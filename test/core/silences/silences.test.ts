@@ -2,7 +2,6 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Metric } from "effect"
 import { PrometheusMetrics } from "effect/observability"
 import { layerSqlite } from "../../../core/index.ts"
-import { endOf } from "../../../core/model/cursor.ts"
 import { restore } from "../../../core/storage/backup/restore.ts"
 import { waitForState } from "../../support/network.ts"
 import { isMissing } from "../../support/programs.ts"
@@ -84,7 +83,7 @@ for (const [name, newDatabase] of Object.entries(DATABASES)) {
         yield* world.mine()
         yield* world.mine(1)
         yield* world.silence("quiet", { sinks: ["pager"] })
-        yield* world.resources().rewindNetwork("test", endOf(1))
+        yield* world.rewind(1)
         yield* world.tells({ ...all("+1", "-1", "+1"), pager: ["+1", "-1"] })
         yield* world.mine()
         yield* world.prune
@@ -265,6 +264,52 @@ describe("a silenced alert", () => {
       yield* world.resources().deleteSilence("both")
       yield* world.tells({ pager: keys.map((key) => `+${key}`) })
       assert.deepStrictEqual(world.running().mints, Array(20).fill(100))
+    }),
+  )
+})
+
+describe("a retracted resolution leaves a destination right", () => {
+  const resolved = Effect.gen(function* () {
+    const world = yield* makeWorld(inMemory, EDGE, { hasRate: true })
+    yield* world.mine()
+    yield* world.mine(1)
+    yield* world.mine(calm(1))
+    yield* world.holdPager
+    return world
+  })
+
+  it.live("if its alert fires anew in a silence", () =>
+    Effect.gen(function* () {
+      const world = yield* resolved
+      yield* world.silence("quiet")
+      world.feed.blocks[2] = []
+      yield* world.rewind(1)
+      yield* world.releasePager()
+      yield* world.mine(calm(1))
+      assert.strictEqual(world.incidents.size, 0)
+    }),
+  )
+
+  it.live("if its alert fires anew, and that is retracted before it is sent", () =>
+    Effect.gen(function* () {
+      const world = yield* resolved
+      world.feed.blocks[2] = []
+      yield* world.rewind(1)
+      yield* world.releasePager("-ok 1")
+      yield* world.fork(1)
+      yield* world.releasePager()
+      assert.strictEqual(world.incidents.size, 0)
+    }),
+  )
+
+  it.live("if its alert resolves again, and that is retracted before it is sent", () =>
+    Effect.gen(function* () {
+      const world = yield* resolved
+      yield* world.fork(2, calm(1))
+      yield* world.releasePager("-ok 1")
+      yield* world.fork(2)
+      yield* world.releasePager()
+      assert.strictEqual(world.incidents.size, 1)
     }),
   )
 })

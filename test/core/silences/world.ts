@@ -1,11 +1,20 @@
 import { assert } from "@effect/vitest"
-import { Clock, Context, Effect, Exit, Layer, Schema, Scope } from "effect"
-import { Blockwatcher, Feed, Resources, type SinkEvent, SinkPlugin, Storage } from "../../../core/index.ts"
+import { Clock, Context, Effect, Exit, Latch, Layer, Schema, Scope } from "effect"
+import {
+  Blockwatcher,
+  type Delivery,
+  Feed,
+  Resources,
+  type SinkEvent,
+  SinkPlugin,
+  Storage,
+} from "../../../core/index.ts"
+import { endOf } from "../../../core/model/cursor.ts"
 import { valueOf } from "../../support/host-sinks.ts"
 import { waitForEnd } from "../../support/network.ts"
 import { allTransfers, sourceThatRuns, transfer } from "../../support/scripted-network.ts"
 import { ScriptedFeed } from "../../support/scripted-source.ts"
-import { waitFor } from "../../support/wait.ts"
+import { waitFor, waitUntil } from "../../support/wait.ts"
 import type { TestDatabase } from "../storage/backup/databases.ts"
 
 export const HOUR = 3_600_000
@@ -20,7 +29,11 @@ const SINKS = { pager: "people", chat: "people", hook: "machine", other: "machin
 type Sink = keyof typeof SINKS
 
 /** A scripted network with two destinations and two other sinks. It can be restarted, and its wall clock can jump. */
-export const makeWorld = Effect.fnUntraced(function* (database: Pick<TestDatabase, "storage">, monitor: object = {}) {
+export const makeWorld = Effect.fnUntraced(function* (
+  database: Pick<TestDatabase, "storage">,
+  monitor: object = {},
+  { hasRate } = { hasRate: false },
+) {
   const feed = new ScriptedFeed()
   const real = yield* Clock.Clock
   let ahead = 0
@@ -40,6 +53,17 @@ export const makeWorld = Effect.fnUntraced(function* (database: Pick<TestDatabas
     return matches.map(({ id }) => words.get(id)).join(" ")
   }
   const told: Array<{ readonly sink: string; readonly word: string; readonly id: string; readonly body: string }> = []
+  /** The alerts that the pager has open. */
+  const incidents = new Set<string>()
+  const pagerReady = Latch.makeUnsafe(true)
+  let stopsAfter: string | null = null
+  const page = (event: SinkEvent, word: string, { reopens }: Delivery) => {
+    if (word === stopsAfter) pagerReady.closeUnsafe()
+    if (reopens !== undefined) incidents.add(reopens.id)
+    else if (event.type === "retracted") incidents.delete(event.match_id)
+    else if (event.type === "match" && event.alert?.status === "firing") incidents.add(event.id)
+    else if (event.type === "match" && event.alert !== undefined) incidents.delete(event.alert.id)
+  }
   const plugin = (name: string) =>
     SinkPlugin.make({
       name,
@@ -48,7 +72,13 @@ export const makeWorld = Effect.fnUntraced(function* (database: Pick<TestDatabas
       make: ({ sink }) =>
         Effect.succeed({
           timeoutMs: 1_000,
-          deliver: (event, { id, body }) => Effect.sync(() => void told.push({ sink, word: wordOf(event), id, body })),
+          ...(sink === "pager" && hasRate && { ready: pagerReady.await }),
+          deliver: (event, delivery) =>
+            Effect.sync(() => {
+              const word = wordOf(event)
+              told.push({ sink, word, id: delivery.id, body: delivery.body })
+              if (sink === "pager") page(event, word, delivery)
+            }),
         }),
     })
 
@@ -62,7 +92,12 @@ export const makeWorld = Effect.fnUntraced(function* (database: Pick<TestDatabas
       const storage = Context.get(yield* Layer.build(on.storage).pipe(Scope.provide(scope)), Storage)
       const resources = {
         networks: [{ id: "test", module: "scripted", config: {} }],
-        sinks: Object.entries(SINKS).map(([id, module]) => ({ id, module, config: { sink: id } })),
+        sinks: Object.entries(SINKS).map(([id, module]) => ({
+          id,
+          module,
+          config: { sink: id },
+          buffer: module === "people" ? ("DURABLE" as const) : ("MEMORY" as const),
+        })),
         monitors: [allTransfers(["hook"], monitor)],
         routes: [{ id: "everything", match: {}, sinks: ["pager", "chat"] }],
       }
@@ -91,12 +126,25 @@ export const makeWorld = Effect.fnUntraced(function* (database: Pick<TestDatabas
   const isDelivered = Effect.suspend(() =>
     waitFor("nothing is undelivered", running.storage.debts({ network: "test" }), ({ owed }) => owed === 0),
   )
-  const finish = Effect.suspend(() => Effect.andThen(waitForEnd(running.runtime, feed.blocks.length), isDelivered))
+  const finish = Effect.suspend(() =>
+    Effect.andThen(waitForEnd(running.runtime, feed.blocks.length), () =>
+      pagerReady.isOpen() ? isDelivered : Effect.void,
+    ),
+  )
   let taken = 0
 
   return {
     feed,
     told,
+    incidents,
+    /** With `hasRate`: the pager takes nothing for now. */
+    holdPager: pagerReady.close,
+    /** Lets the pager take its backlog, or only up to a delivery. */
+    releasePager: Effect.fnUntraced(function* (upTo: string | null = null) {
+      stopsAfter = upTo
+      yield* pagerReady.open
+      yield* upTo === null ? isDelivered : waitUntil(`the pager has ${upTo}`, () => !pagerReady.isOpen())
+    }),
     resources,
     running: () => running,
     stop: Effect.suspend(() => Scope.close(running.scope, Exit.void)),
@@ -120,6 +168,13 @@ export const makeWorld = Effect.fnUntraced(function* (database: Pick<TestDatabas
         feed.fork(after, `${feed.blocks.length}`, values.map(transfer), ...feed.blocks.slice(after).map(() => []))
         return finish
       }),
+    /** Reads the blocks after one again, with a new one after them. */
+    rewind: Effect.fnUntraced(function* (after: number) {
+      yield* resources().rewindNetwork("test", endOf(after))
+      yield* waitFor("it has rolled back", running.storage.invalidation("test"), (stored) => stored === null)
+      feed.append([])
+      yield* finish
+    }),
     /** Removes all rows that the checkpoint has passed. */
     prune: Effect.gen(function* () {
       const input = { journalDepth: 0, feedRetention: 0, actionRetention: 0, limit: 100 }
