@@ -5,6 +5,7 @@ import { keyOfLetter, listLetters } from "./letters.ts"
 import type { Life, Parts } from "./life.ts"
 import { away, calm } from "./moods.ts"
 import type { Random } from "../../server/devnet/simulated/random.ts"
+import { editRouting } from "./routing/edits.ts"
 import { edit, EDIT_KINDS } from "./rules/edits.ts"
 import type { ChainEvent, Event, LetterOperation, Round } from "./schedule.ts"
 import { CHANGING, monitorDefinition, NETWORK, sinkDefinition, SINKS } from "./setup.ts"
@@ -86,9 +87,10 @@ export class Driver {
       )
   })
 
-  /** Changes lists and gated monitors while new blocks are being read. */
+  /** Changes routes and silences, or lists and gated monitors, while new blocks are being read. */
   readonly #editRules = Effect.fnUntraced(function* (this: Driver) {
     const [world, random] = [this.#world, this.#random]
+    if (world.routing !== null) yield* editRouting(world, this)
     if (world.rules === null) return
     mine(world, random, random.between(1, 4))
     for (let left = random.between(1, 3); left > 0; left--) {

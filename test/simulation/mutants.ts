@@ -5,6 +5,7 @@ import type { SourceRecord } from "../../core/plugin/source.ts"
 import type { DeliveryRow, NewMatch, Owner } from "../../core/storage/storage.ts"
 import type { Life } from "./life.ts"
 import { firstNodeDown, omittedPast, orphanedCreation } from "./provider-scripts.ts"
+import { ROUTING_MUTANTS } from "./routing/mutants.ts"
 import { RULE_MUTANTS } from "./rules/mutants.ts"
 import type { Options } from "./run-seed.ts"
 import type { Event } from "./schedule.ts"
@@ -27,6 +28,8 @@ export interface Mutant {
   readonly needsProviders?: boolean
   /** Needs a world with rules. */
   readonly needsRules?: boolean
+  /** Needs a world with routes and silences. */
+  readonly needsRouting?: boolean
   readonly script?: Options["script"]
   /** The search starts at this seed, which usually catches it quickly. */
   readonly firstSeed?: number
@@ -298,4 +301,5 @@ export const MUTANTS: ReadonlyArray<Mutant> = [
   oneNode,
   neverResent,
   ...RULE_MUTANTS,
+  ...ROUTING_MUTANTS,
 ]

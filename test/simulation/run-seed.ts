@@ -13,6 +13,8 @@ import type { Life } from "./life.ts"
 import { calm } from "./moods.ts"
 import type { Mutant } from "./mutants.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
+import { checkRouting } from "./routing/checks.ts"
+import { endSilences, UNSILENCING } from "./routing/edits.ts"
 import { finishLists } from "./rules/checks.ts"
 import { killAt, killPoints } from "./rules/scripts.ts"
 import { BLOCKS, type Event, scheduleAbout, scheduleOf } from "./schedule.ts"
@@ -24,6 +26,8 @@ export interface Options {
   readonly mutant?: Mutant
   /** Plays on this server instead of SQLite. */
   readonly postgres?: Postgres | undefined
+  /** Adds routes and silences to a seed that allows them. */
+  readonly routing?: boolean
   /** Plays rounds of these kinds only. */
   readonly only?: ReadonlySet<Event["_tag"]>
   /** Replaces the seed's rounds; it has to start the driver. */
@@ -31,7 +35,7 @@ export interface Options {
   readonly trace?: (text: string) => void
 }
 
-/** Not played with several nodes or with rules: these rounds involve neither, and cost more there. */
+/** Not played with several nodes, rules or routes: these rounds involve none of them, and cost more there. */
 const ABOUT_SINKS: ReadonlySet<string> = new Set(["PutSink", "PauseSink", "Letters"])
 
 /** Blocks of which some are too far from the head to be read one by one. */
@@ -113,6 +117,7 @@ const checkAll = Effect.fnUntraced(function* (world: World, driver: Driver) {
     })
   }
   yield* checkLedger(world, driver.life)
+  if (world.routing !== null) yield* checkRouting(world, driver.life)
   const monitor = (yield* driver.life.parts!.resources.monitors).find(({ id }) => id === CHANGING.id)
   checkChanging(world, world.receivers.get(CHANGING_SINK.id)!, driver.versions, {
     above: driver.versions.at(-1)!,
@@ -123,14 +128,19 @@ const checkAll = Effect.fnUntraced(function* (world: World, driver: Driver) {
 const playRounds = Effect.fnUntraced(function* (world: World, driver: Driver, random: Random, about: Options["only"]) {
   yield* driver.start
   const schedule = about === undefined ? scheduleOf(world.seed) : scheduleAbout(world.seed, about)
-  const { providers, rules } = world
+  const { providers, rules, routing } = world
   const kills = rules !== null && providers === null && about === undefined ? killPoints(world.seed) : []
+  const endings = routing !== null && about === undefined ? routing.random.shuffle(UNSILENCING) : []
+  const playsAll = providers === null && rules === null && routing === null
   for (const [i, round] of schedule.entries()) {
-    if ((providers === null && rules === null) || !ABOUT_SINKS.has(round.event._tag)) yield* driver.round(round)
+    if (playsAll || !ABOUT_SINKS.has(round.event._tag)) yield* driver.round(round)
     if (i < kills.length) yield* killAt(world, driver, random, kills[i]!)
+    if (i % 4 === 3 && endings.length > 0) yield* endSilences(world, driver, endings.pop()!)
   }
   world.moods = calm
   mine(world, random, Math.max(1, BLOCKS - world.chain.head.number))
+  // No block follows the end of this one.
+  if (routing?.random.chance(0.5)) yield* endSilences(world, driver, null)
 })
 
 const play = Effect.fnUntraced(function* (world: World, { only, script = world.mutant?.script }: Options) {
@@ -166,6 +176,7 @@ export const runSeed = (seed: number, { mutant, trace, ...options }: Options = {
     const world = yield* makeWorld({
       seed,
       database: yield* temporaryDatabase(options.postgres),
+      hasRouting: options.routing === true || mutant?.needsRouting === true,
       mutant: mutant ?? null,
       trace: trace ?? null,
     })

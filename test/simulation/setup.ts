@@ -172,6 +172,8 @@ export const CHANGING: MonitorSetup = {
   sinks: [CHANGING_SINK.id],
 }
 
+export const transfersOf = (token: number) => ({ kind: "event", address: addressOf(token), event: TRANSFER })
+
 const addressesOf = ({ tokens }: Pick<MonitorSetup, "tokens">) =>
   tokens === "children" ? { factory: { address: FACTORY, event: CREATED, param: "pool" } } : tokens.map(addressOf)
 

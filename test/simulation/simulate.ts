@@ -3,6 +3,7 @@ import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
 import { Postgres } from "../support/postgres.ts"
 import { MUTANTS } from "./mutants.ts"
+import { allowsRouting } from "./routing/routing.ts"
 import { hasRules } from "./rules/rules.ts"
 import { runSeed } from "./run-seed.ts"
 import { parseKind } from "./schedule.ts"
@@ -12,8 +13,8 @@ import { parseKind } from "./schedule.ts"
  * node test/simulation/simulate.ts --seed K               plays one, with a trace
  *
  * --mutant I breaks the rule of that mutant; --workers W uses W processes; --only A,B plays rounds of these
- * kinds only; --repeat R plays each of the --seeds R times; --rules plays only seeds with rules; --postgres uses
- * PostgreSQL.
+ * kinds only; --repeat R plays each of the --seeds R times; --rules plays only seeds with rules; --routing plays only
+ * seeds that allow routes and silences, and adds them; --postgres uses PostgreSQL.
  */
 
 const { values } = parseArgs({
@@ -25,6 +26,7 @@ const { values } = parseArgs({
     only: { type: "string" },
     repeat: { type: "string", default: "1" },
     rules: { type: "boolean", default: false },
+    routing: { type: "boolean", default: false },
     postgres: { type: "boolean", default: false },
     workers: { type: "string" },
   },
@@ -32,7 +34,11 @@ const { values } = parseArgs({
 
 const isWorker = process.env["SIMULATION_WORKER"] !== undefined
 
+if (values.routing && (values.rules || (values.seed !== undefined && !allowsRouting(Number(values.seed)))))
+  throw new Error("--routing needs a seed with one node and no rules, such as 1, 6, 7, 8 or 12")
+
 const options = {
+  routing: values.routing,
   postgres: values.postgres && (isWorker || values.seed !== undefined) ? await Postgres.start() : undefined,
   ...(values.mutant === undefined ? {} : { mutant: MUTANTS[Number(values.mutant)]! }),
   ...(values.only === undefined ? {} : { only: new Set(values.only.split(",").map(parseKind)) }),
@@ -67,7 +73,7 @@ const playAll = async (): Promise<void> => {
   const startedAt = performance.now()
   const seeds: Array<number> = []
   for (let seed = Number(values.from); seeds.length < Number(values.seeds); seed++)
-    if (!values.rules || hasRules(seed)) seeds.push(seed)
+    if ((!values.rules || hasRules(seed)) && (!values.routing || allowsRouting(seed))) seeds.push(seed)
   const count = seeds.length * Number(values.repeat)
   let next = 0
   const failed: Array<number> = []

@@ -8,6 +8,7 @@ import {
   Feed,
   Permanent,
   Resources,
+  type Sink,
   type SinkEvent,
   SinkPlugin,
   type SourcePlugin,
@@ -15,12 +16,15 @@ import {
 } from "../../core/index.ts"
 import { Egress } from "../../core/plugin/egress.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
+import pagerduty from "../../plugins/sinks/pagerduty/index.ts"
 import { withTimeout } from "./clock.ts"
 import { type Reaction, makeOutages, reactionOf } from "./faults.ts"
 import { keepLedger, ledgerStore } from "./ledger.ts"
 import { Life } from "./life.ts"
 import type { Providers } from "./providers.ts"
 import { type Content, readBody } from "./receivers.ts"
+import { checkArrival } from "./routing/checks.ts"
+import { PAGER, ROUTED_MONITORS, ROUTED_SINKS } from "./routing/setup.ts"
 import { LISTS, ruleDefinition } from "./rules/monitors.ts"
 import {
   CHANGING,
@@ -48,7 +52,7 @@ const hasty = (egress: Egress["Service"], providers: Providers): Egress["Service
   withTimeout(egress, ({ port }) => (providers.isWrong(Number(port)) ? TIMEOUT_MS.faulty : TIMEOUT_MS.healthy))
 
 /** A source that stops reading once its runtime is dead, and emits nothing while it is frozen. */
-const mortal = (plugin: SourcePlugin, life: Life, { providers, rules }: World): SourcePlugin => ({
+const mortal = (plugin: SourcePlugin, life: Life, { providers, rules, routing }: World): SourcePlugin => ({
   ...plugin,
   make: (config) =>
     plugin.make(config).pipe(
@@ -58,7 +62,7 @@ const mortal = (plugin: SourcePlugin, life: Life, { providers, rules }: World): 
         run: (run) => {
           providers?.runBegins(run.resume.anchors.map(({ primary }) => primary))
           return Effect.flatMap(
-            Effect.raceFirst(source.run(rules?.watchRun(run, life) ?? run), Effect.as(life.died, null)),
+            Effect.raceFirst(source.run((rules ?? routing)?.watchRun(run, life) ?? run), Effect.as(life.died, null)),
             (outcome) => (outcome === null ? Effect.never : Effect.as(life.proceeds, outcome)),
           )
         },
@@ -72,8 +76,14 @@ const wordsOf = ({ id, attempt, nonce }: Delivery, content: Content): string => 
   return `${id.slice(0, 8)}${id.slice(64)} ${words.join(", ")} (attempt ${attempt}${nonce === null ? "" : ", replay"})`
 }
 
-/** Counts the attempts per delivery in one life, so that the seed can decide each outcome. */
-const attempt = (life: Life, world: World, sink: string) => {
+const isRouted = (sink: string): boolean => ROUTED_SINKS.some(({ id }) => id === sink)
+
+/**
+ * Counts the attempts per delivery in one life, so that the seed can decide each outcome.
+ *
+ * @param send passes on what the receiver accepts
+ */
+const attempt = (life: Life, world: World, sink: string, send?: Sink["deliver"]) => {
   const receiver = world.receivers.get(sink)!
   const outage = sink === "hasty" ? makeOutages() : null
   /** Completes only in the runtime that owns the network. Others have no lease to send under. */
@@ -107,6 +117,8 @@ const attempt = (life: Life, world: World, sink: string) => {
     if (accepts) {
       const isLetter = content.kind !== "retracted" && content.members.some((member) => world.isLetter(sink, member.id))
       receiver.accept({ id, body, content, isReplay: nonce !== null || isLetter })
+      if (isRouted(sink)) checkArrival(world, sink, content)
+      if (send !== undefined) yield* Effect.uninterruptible(send(event, delivery))
     }
     yield* pass("deliver:after")
     if (error === null) return
@@ -116,9 +128,10 @@ const attempt = (life: Life, world: World, sink: string) => {
   })
 }
 
-const simulatedSink = (life: Life, world: World): SinkPlugin =>
+const simulatedSink = (life: Life, world: World, destination = false): SinkPlugin =>
   SinkPlugin.make({
-    name: "simulated",
+    name: destination ? "simulated-destination" : "simulated",
+    destination,
     config: Schema.Struct({ id: Schema.String, version: Schema.Number }),
     make: ({ id }) =>
       Effect.sync(() => {
@@ -126,6 +139,13 @@ const simulatedSink = (life: Life, world: World): SinkPlugin =>
         return { deliver: world.mutant?.sink?.(deliver, id, world) ?? deliver, timeoutMs: 20_000 }
       }),
   })
+
+/** The real plugin, behind the same faults as the simulated ones. */
+const simulatedPager = (life: Life, world: World): SinkPlugin => ({
+  ...pagerduty,
+  make: (config) =>
+    Effect.map(pagerduty.make(config), (sink) => ({ ...sink, deliver: attempt(life, world, PAGER, sink.deliver) })),
+})
 
 const logger = (world: World, life: Life) =>
   Logger.make(({ message, cause }) => {
@@ -146,9 +166,14 @@ export const startLife = (world: World): Effect.Effect<Life> =>
       Blockwatcher.layer({
         storage: Layer.succeed(
           Storage,
-          simulatedStorage(world.rules?.watchStorage(storage, life) ?? storage, life, world),
+          simulatedStorage((world.rules ?? world.routing)?.watchStorage(storage, life) ?? storage, life, world),
         ),
-        plugins: [mortal(evmRpc, life, world), simulatedSink(life, world)],
+        plugins: [
+          mortal(evmRpc, life, world),
+          simulatedSink(life, world),
+          simulatedSink(life, world, true),
+          simulatedPager(life, world),
+        ],
         ...(life.number > 1 ? {} : { resources: definitions(world) }),
         ...(world.hasLedger ? { actions: [keepLedger(world)], eventStore: ledgerStore } : {}),
         settings: { drainTimeoutMs: DRAIN_MS, journalDepth: 1024 },
@@ -187,12 +212,19 @@ const nodesOf = ({ nodes, providers, mutant }: World) => {
   return mutant?.nodes?.(config) ?? config
 }
 
-const definitions = (world: World) => ({
+const definitions = (world: World, routed = world.routing?.definitions) => ({
   networks: [networkDefinition(nodesOf(world), world.providers === null ? JOURNAL_DEPTH : PROVIDER_JOURNAL_DEPTH)],
-  sinks: Array.from(world.receivers.values(), ({ setup }) => sinkDefinition(setup)),
+  sinks: [
+    ...world.receivers.values().flatMap(({ setup }) => (isRouted(setup.id) ? [] : [sinkDefinition(setup)])),
+    ...(routed?.sinks ?? []),
+  ],
+  routes: routed?.routes ?? [],
   lists: world.rules === null ? [] : Object.entries(LISTS).map(([id, values]) => ({ id, values })),
   monitors: [
-    ...[...world.monitors, CHANGING].map((monitor) => monitorDefinition(monitor)),
+    ...[...world.monitors, CHANGING]
+      .filter(({ id }) => !ROUTED_MONITORS.includes(id))
+      .map((monitor) => monitorDefinition(monitor)),
     ...(world.rules?.monitors ?? []).map((monitor) => ruleDefinition(monitor)),
+    ...(routed?.monitors ?? []),
   ],
 })

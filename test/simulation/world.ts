@@ -15,6 +15,8 @@ import { Random } from "../../server/devnet/simulated/random.ts"
 import { lineupOf } from "./lineup.ts"
 import { Providers } from "./providers.ts"
 import { type Member, type LogPlace, Receiver } from "./receivers.ts"
+import { makeRouting, type Routing } from "./routing/routing.ts"
+import { ROUTED_PLAIN, ROUTED_SINKS } from "./routing/setup.ts"
 import { RULES_SINK } from "./rules/monitors.ts"
 import { hasRules, Rules } from "./rules/rules.ts"
 import { CHAIN_WITH_STATE } from "./rules/traffic.ts"
@@ -44,6 +46,8 @@ export class World {
   readonly monitors: ReadonlyArray<MonitorSetup>
   /** The monitors with state, native transfers, lists and gates over time; null in a world without them. */
   readonly rules: Rules | null
+  /** Null in a world without routes and silences. */
+  readonly routing: Routing | null
   /** Whether an action keeps a table of canonical matches. */
   readonly hasLedger: boolean
   /** Monitors that have a gate. */
@@ -83,14 +87,16 @@ export class World {
     readonly database: Database
     readonly nodes: ReadonlyArray<SimulatedNode>
     readonly chain: SimulatedChain
+    readonly routing: Routing | null
     readonly mutant: Mutant | null
     readonly trace: ((text: string) => void) | null
   }) {
-    const { seed, database, nodes, chain, mutant, trace } = options
+    const { seed, database, nodes, chain, routing, mutant, trace } = options
     this.seed = seed
     this.database = database
     this.nodes = nodes
     this.chain = chain
+    this.routing = routing
     this.mutant = mutant
     this.#trace = trace
     const lineup = lineupOf(seed)
@@ -98,8 +104,9 @@ export class World {
       lineup === null ? null : new Providers({ seed, lineup, chain, nodes, log: (text) => this.log(text) })
     this.rules = hasRules(seed) ? new Rules(this) : null
     const all = lineup === null ? MONITORS : PROVIDER_MONITORS.filter(({ gate }) => lineup.gates || gate === null)
-    // One is enough next to the many monitors of rules.
-    const monitors = all.filter(({ id }) => this.rules === null || id === "burst")
+    // One is enough next to the many monitors of rules or routes.
+    const own = all.filter(({ id }) => (this.rules === null && routing === null) || id === "burst")
+    const monitors = routing === null ? own : [...own, ...ROUTED_PLAIN]
     this.hasLedger = hasLedger(seed)
     this.monitors = this.hasLedger ? withLedger(monitors) : monitors
     this.gated = new Set(this.monitors.filter(({ gate }) => gate !== null).map(({ id }) => id))
@@ -109,10 +116,12 @@ export class World {
       for (const node of nodes) node.fault = () => rpcFault(this.moods, random)
     }
     this.receivers = new Map(
-      [...SINKS, CHANGING_SINK, ...(this.rules === null ? [] : [RULES_SINK])].map((setup) => [
-        setup.id,
-        new Receiver(setup, this, (text) => this.violation(text)),
-      ]),
+      [
+        ...SINKS,
+        CHANGING_SINK,
+        ...(this.rules === null ? [] : [RULES_SINK]),
+        ...(routing === null ? [] : ROUTED_SINKS),
+      ].map((setup) => [setup.id, new Receiver(setup, this, (text) => this.violation(text))]),
     )
   }
 
@@ -226,6 +235,7 @@ export class World {
 export const makeWorld = (options: {
   readonly seed: number
   readonly database: Database
+  readonly hasRouting: boolean
   readonly mutant: Mutant | null
   readonly trace: ((text: string) => void) | null
 }): Effect.Effect<World, never, Scope.Scope> =>
@@ -241,5 +251,6 @@ export const makeWorld = (options: {
     if (lineup?.finalized)
       chain.watch(() => (chain.finalized = Math.max(chain.finalized ?? 0, headOf({ chain, lag: FINALITY }))))
     const nodes = yield* Effect.forEach(Array(lineup?.nodes ?? 1).keys(), () => simulatedNode(chain))
-    return new World({ ...options, chain, nodes })
+    const routing = options.hasRouting ? yield* makeRouting(options.seed) : null
+    return new World({ ...options, chain, nodes, routing })
   })

@@ -19,7 +19,7 @@ export const finishLists = Effect.fnUntraced(function* (world: World, life: Life
   if (!(yield* comesTrue(isFinished, quietMs(world)))) world.violation("the changes of lists are not finished")
 })
 
-function* differences(held: ReadonlyArray<Member>, expected: ReadonlyArray<Expected>) {
+export function* differences(held: ReadonlyArray<Member>, expected: ReadonlyArray<Expected>) {
   const left = Map.groupBy(held, ({ key }) => key)
   for (const { text, isOptional } of expected.toSorted((a, b) => Number(a.isOptional) - Number(b.isOptional)))
     if (left.get(text)?.pop() === undefined && !isOptional) yield `lost: ${text}`

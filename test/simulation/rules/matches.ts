@@ -1,9 +1,10 @@
 import { indexInBlock } from "../../../server/devnet/simulated/faults/numbering.ts"
 import type { Member } from "../receivers.ts"
+import { ROUTED_ALERTS } from "../routing/setup.ts"
 import { describe } from "./expected.ts"
 import { RULE_MONITORS } from "./monitors.ts"
 
-const BY_ID = new Map(RULE_MONITORS.map((monitor) => [monitor.id, monitor]))
+const BY_ID = new Map([...RULE_MONITORS, ...ROUTED_ALERTS].map((monitor) => [monitor.id, monitor]))
 
 export const isRuleMonitor = (id: string): boolean => BY_ID.has(id)
 
@@ -32,7 +33,7 @@ const secondaryOf = ({ kind, transaction }: any): number => {
   return transaction === null ? 2 ** 29 : 1 + transaction.index
 }
 
-/** Reads a match of one of `RULE_MONITORS`. Its `key` holds everything that the oracle predicts. */
+/** Reads a match of one of these monitors. Its `key` holds everything that the oracle predicts. */
 export const readRuleMatch = ({ id, monitor, event, alert, sum, count }: any): Member => {
   const logIndex = event.log?.index ?? secondaryOf(event) - 2 ** 20
   return {

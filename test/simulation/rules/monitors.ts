@@ -1,7 +1,7 @@
 import type { Gate } from "../../../core/model/policy.ts"
-import { addressOf, TRANSFER } from "../../../server/devnet/simulated/transfer.ts"
+import { addressOf } from "../../../server/devnet/simulated/transfer.ts"
 import type { ChainView, SimulatedBlock } from "../../../server/devnet/simulated/view.ts"
-import { CHANGING_SINK, NETWORK, type SinkSetup, TOKENS } from "../setup.ts"
+import { CHANGING_SINK, NETWORK, type SinkSetup, TOKENS, transfersOf } from "../setup.ts"
 import { balanceAt, everyBlocks, everySeconds, payments, supplyAt, tokenTransfers, withdrawCalls } from "./events.ts"
 import { during, type Expected, folded, matching } from "./expected.ts"
 import type { History } from "./history.ts"
@@ -28,7 +28,6 @@ export const RULES_SINK: SinkSetup = { ...CHANGING_SINK, id: "rules" }
 
 const VAULT = ACCOUNTS[0]!
 
-const transfersOf = (token: number) => ({ kind: "event", address: addressOf(token), event: TRANSFER })
 const supplyOf = (address: string) => ({ x: { address, function: "function totalSupply() view returns (uint256)" } })
 
 const samples = <X>(blocks: ReadonlyArray<SimulatedBlock>, read: (block: SimulatedBlock, address: string) => X) =>

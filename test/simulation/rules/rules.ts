@@ -12,7 +12,7 @@ import { EDITED, LIMITS, LISTS, RULE_MONITORS, type RuleMonitor } from "./monito
 export const hasRules = (seed: number): boolean => [2, 3, 9, 11].includes(seed % 12)
 
 /** The first block that is not completely before a cursor. */
-const nextBlock = ({ primary, secondary }: Cursor): number => primary + Number(secondary === 2 ** 31 - 1)
+export const nextBlock = ({ primary, secondary }: Cursor): number => primary + Number(secondary === 2 ** 31 - 1)
 
 const deferralsIn = (records: ReadonlyArray<SourceRecord> = []) =>
   records.filter(({ key }) => key === DEFERRED).map(deferralOf)

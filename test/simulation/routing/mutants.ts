@@ -1,0 +1,47 @@
+import { Effect } from "effect"
+import type { Driver } from "../drive.ts"
+import type { Mutant } from "../mutants.ts"
+import { mine } from "../chain-events.ts"
+import type { World } from "../world.ts"
+import { endSilences } from "./edits.ts"
+
+/** They need alerts that outlast a silence, and no faults. */
+const silencesOnly = Effect.fnUntraced(function* (world: World, driver: Driver) {
+  yield* driver.start
+  for (let i = 0; i < 4; i++) yield* endSilences(world, driver, null)
+  mine(world, world.routing!.random, 10)
+})
+
+const ROUTED = { needsRouting: true, script: silencesOnly }
+
+export const ROUTING_MUTANTS: ReadonlyArray<Mutant> = [
+  {
+    name: "a silenced match is sent",
+    ...ROUTED,
+    shows: /^(pager|chat): got the (match|digest) .* which was not for it/,
+    storage: ({ mint }) => ({
+      mint: (owner, input) => {
+        const matches = input.matches.map(({ silenced = [], ...it }) => ({ ...it, sinks: [...it.sinks, ...silenced] }))
+        return mint(owner, { ...input, matches })
+      },
+    }),
+  },
+  {
+    name: "an alert is not sent when its silence ends",
+    ...ROUTED,
+    shows: /^pager: lost: routed-(edge|absence|fleeting)/,
+    storage: () => ({ silencedSinks: () => Effect.succeed([]) }),
+  },
+  {
+    name: "an alert that is sent when its silence ends is not resolved",
+    ...ROUTED,
+    shows: /^pager: PagerDuty has an incident that should not be open/,
+    storage: ({ mintLate }) => ({
+      mintLate: (owner, { alerts, ...input }) => {
+        if (alerts?.states === undefined) return mintLate(owner, input)
+        const put = alerts.states.put.map((it) => ({ ...it, firing: it.firing && { ...it.firing, sinks: [] } }))
+        return mintLate(owner, { ...input, alerts: { ...alerts, states: { ...alerts.states, put } } })
+      },
+    }),
+  },
+]
