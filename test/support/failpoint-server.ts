@@ -2,7 +2,9 @@ import { existsSync, readFileSync } from "node:fs"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { ConfigProvider, Effect, Layer } from "effect"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
+import alertmanager from "../../plugins/sinks/alertmanager/index.ts"
 import discord from "../../plugins/sinks/discord/index.ts"
+import pagerduty from "../../plugins/sinks/pagerduty/index.ts"
 import slack from "../../plugins/sinks/slack/index.ts"
 import telegram from "../../plugins/sinks/telegram/index.ts"
 import webhook from "../../plugins/sinks/webhook/index.ts"
@@ -32,7 +34,7 @@ Effect.gen(function* () {
     // The first plugin with a name wins.
     plugins: [
       process.env["FINDS_LATE"] === undefined ? evmRpc : lateFinding(evmRpc),
-      ...[webhook, slack, discord, telegram].map(failpoints.sink),
+      ...[webhook, slack, discord, telegram, pagerduty, alertmanager].map(failpoints.sink),
     ],
   }
   return yield* runServer(environment, engineLayer(environment, decorated))

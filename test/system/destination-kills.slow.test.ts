@@ -4,8 +4,10 @@ import { Effect, type Scope } from "effect"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, transfer, TRANSFER } from "../../server/devnet/simulated/transfer.ts"
+import { startAlertmanager } from "../support/destinations/alertmanager.ts"
 import { type ChatService, startChat } from "../support/destinations/chat.ts"
 import { discord } from "../support/destinations/discord.ts"
+import { startPagerDuty } from "../support/destinations/pagerduty.ts"
 import { slackApp } from "../support/destinations/slack.ts"
 import { PRIVATE_CHAT, telegram } from "../support/destinations/telegram.ts"
 import { news } from "../support/failpoints.ts"
@@ -13,19 +15,21 @@ import { freePort } from "../support/free-port.ts"
 import { waitForCheckpoint } from "../support/network.ts"
 import { Client } from "../support/postgres.ts"
 import { type Server, temporaryFolder, writeFiles } from "../support/process.ts"
+import { isMissing } from "../support/programs.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
 
 const TIMEOUT_MS = 900_000
 
-type State = "open" | "retracted" | "resolved"
+/** An incident is `closed` by a retraction and a resolution alike. */
+type State = "open" | "retracted" | "resolved" | "closed"
 
 /** A destination with its service. Its plugin must be in failpoint-server.ts. */
 interface Destination {
   readonly sink: { readonly id: string; readonly module: string; readonly config: object }
   /** The states of what the service shows with this text, oldest first. Corrections themselves do not count. */
-  readonly statesOf: (text: string) => ReadonlyArray<State>
+  readonly statesOf: (text: string) => Effect.Effect<ReadonlyArray<State>>
   readonly violations: () => ReadonlyArray<string>
 }
 
@@ -35,17 +39,38 @@ const chat = Effect.fnUntraced(function* (service: ChatService, config: object =
   return {
     sink: { id: service.name, module: service.plugin.name, config: { ...mock.config, ...config } },
     statesOf: (wanted) =>
-      mock.messages
-        .filter(({ text, edits }) => text.includes(wanted) && (edits > 0 || !/^[↩✅]|Firing again/u.test(text)))
-        .map(({ text, struck }) => (struck !== "" ? "retracted" : text.startsWith("✅") ? "resolved" : "open")),
+      Effect.sync(() =>
+        mock.messages
+          .filter(({ text, edits }) => text.includes(wanted) && (edits > 0 || !/^[↩✅]|Firing again/u.test(text)))
+          .map(({ text, struck }) => (struck !== "" ? "retracted" : text.startsWith("✅") ? "resolved" : "open")),
+      ),
     violations: () => mock.violations,
   } satisfies Destination
 })
+
+const incidentStates = (open: Iterable<object>, text: string): ReadonlyArray<State> => {
+  const own = [...open].filter((incident) => JSON.stringify(incident).includes(text))
+  return own.length === 0 ? ["closed"] : own.map(() => "open")
+}
+
+const pagerduty = Effect.map(startPagerDuty(Infinity), ({ config, open, violations }): Destination => ({
+  sink: { id: "pagerduty", module: "pagerduty", config },
+  statesOf: (text) => Effect.sync(() => incidentStates(open.values(), text)),
+  violations: () => violations,
+}))
+
+const alertmanager = Effect.map(startAlertmanager(), ({ config, open }): Destination => ({
+  sink: { id: "alertmanager", module: "alertmanager", config },
+  statesOf: (text) => Effect.map(open, (alerts) => incidentStates(alerts, text)),
+  violations: () => [],
+}))
 
 const DESTINATIONS: ReadonlyArray<Effect.Effect<Destination, Error, Scope.Scope>> = [
   chat(slackApp),
   chat(discord),
   chat(telegram, { chat_id: PRIVATE_CHAT }),
+  pagerduty,
+  ...(isMissing("alertmanager") ? [] : [alertmanager]),
 ]
 
 const [PAYMENTS, GAUGE] = [1, 2]
@@ -107,8 +132,11 @@ const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {
     }),
     /** Waits until every destination shows a text in this state. Before it, there may be so many open duplicates. */
     shows: Effect.fnUntraced(function* (text: string, state: State, duplicates = 0) {
-      const states = Effect.sync(() => destinations.map(({ statesOf }) => statesOf(text)))
-      const all = yield* waitFor(`"${text}" is ${state}`, states, (all) => all.every((own) => own.at(-1) === state))
+      const states = Effect.forEach(destinations, ({ statesOf }) => statesOf(text))
+      const wanted = state === "open" ? [state] : [state, "closed"]
+      const all = yield* waitFor(`"${text}" is ${state}`, states, (all) =>
+        all.every((own) => wanted.includes(own.at(-1)!)),
+      )
       for (const own of all) assert.isAtMost(own.length, 1 + duplicates, `"${text}": ${own}`)
       assert.isEmpty(destinations.flatMap(({ violations }) => violations()))
     }),
