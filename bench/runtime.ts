@@ -67,6 +67,7 @@ export const startRuntime = Effect.fnUntraced(function* (
   const feed = Context.get(runtime, Feed)
   return {
     putMonitor: resources.putMonitor,
+    backtest: resources.backtest,
     /** Waits until the durable checkpoint of a network is at the end of a block. */
     reached: (network: string, block: number) =>
       feed.checkpoints(network).pipe(

@@ -3,6 +3,7 @@ import { ConfigProvider, Console, Effect, Layer } from "effect"
 import { CliOutput, Command } from "effect/cli"
 import { version } from "../package.ts"
 import { actions } from "./actions.ts"
+import { backtest } from "./backtest.ts"
 import { deadLetters } from "./dead-letters.ts"
 import { devnet } from "./devnet.ts"
 import { loadDotEnv } from "./dot-env.ts"
@@ -33,6 +34,7 @@ Command.make("blockwatcher").pipe(
     serve,
     devnet,
     check,
+    backtest,
     plugin,
     deadLetters,
     actions,

@@ -114,6 +114,8 @@ export const open = Effect.fn("Storage.open")(function* (
 ): Effect.fn.Return<Opened, OpenError, Scope.Scope> {
   yield* makeFolder(path)
   const opened = yield* connect(path)
+  // Each step takes many ms without I/O, and a backtest opens a database while networks run.
+  yield* Effect.yieldNow
   yield* migrate(opened, path).pipe(
     whileLocked("open"),
     Effect.catchTag("StorageError", (cause) =>
@@ -121,5 +123,6 @@ export const open = Effect.fn("Storage.open")(function* (
     ),
     Effect.uninterruptible,
   )
+  yield* Effect.yieldNow
   return opened
 })

@@ -1,5 +1,6 @@
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
-import { Effect, Redacted, Schema } from "effect"
+import { Effect, Redacted, Schema, Stream } from "effect"
+import { Sse } from "effect/encoding"
 import { HttpClient, HttpClientRequest } from "effect/http"
 import { rootCause } from "../../../core/base/error-text.ts"
 import type { Address } from "./address.ts"
@@ -17,27 +18,29 @@ const Answer = Schema.Struct({
   ),
 })
 
-/** Sends one operation, without a timeout, and decodes its data with `shape`. */
-export const ask = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>>(
-  { url, token }: Address,
-  operation: { readonly query: string; readonly variables: Readonly<Record<string, unknown>> },
-  shape: S,
-): Effect.fn.Return<S["Type"], CommandFailed> {
-  const request = HttpClientRequest.post(url).pipe(
+interface Request {
+  readonly query: string
+  readonly variables: Readonly<Record<string, unknown>>
+}
+
+const requestOf = ({ url, token }: Address, operation: Request) =>
+  HttpClientRequest.post(url).pipe(
     HttpClientRequest.bodyJsonUnsafe(operation),
     token === null ? (same) => same : HttpClientRequest.bearerToken(Redacted.value(token)),
   )
-  const response = yield* HttpClient.execute(request).pipe(
-    Effect.flatMap(({ status, text }) => Effect.map(text, (body) => ({ status, body }))),
-    Effect.provide(NodeHttpClient.layerUndici),
-    Effect.mapError(
-      (cause) =>
-        new CommandFailed({
-          cause,
-          reason: `no answer from ${url}: ${rootCause(cause)}; is the server running there? Start it with \`blockwatcher serve\`, or choose another with --url, or with BLOCKWATCHER_HOST and BLOCKWATCHER_PORT`,
-        }),
-    ),
-  )
+
+const noAnswer = (url: string) => (cause: unknown) =>
+  new CommandFailed({
+    cause,
+    reason: `no answer from ${url}: ${rootCause(cause)}; is the server running there? Start it with \`blockwatcher serve\`, or choose another with --url, or with BLOCKWATCHER_HOST and BLOCKWATCHER_PORT`,
+  })
+
+/** Decodes the data of one GraphQL result with `shape`, or fails with its first error. */
+const readResult = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>>(
+  { url, token }: Address,
+  response: { readonly status: number; readonly body: string },
+  shape: S,
+): Effect.fn.Return<S["Type"], CommandFailed> {
   const answer = yield* Schema.decodeUnknownEffect(Schema.fromJsonString(Answer))(response.body).pipe(
     Effect.filterOrFail(({ data, errors }) => data !== undefined || errors !== undefined),
     Effect.mapError(
@@ -68,3 +71,42 @@ export const ask = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>
     ),
   )
 })
+
+/** Sends one operation, without a timeout, and decodes its data with `shape`. */
+export const ask = <S extends Schema.Codec<any, any>>(
+  address: Address,
+  operation: Request,
+  shape: S,
+): Effect.Effect<S["Type"], CommandFailed> =>
+  HttpClient.execute(requestOf(address, operation)).pipe(
+    Effect.flatMap(({ status, text }) => Effect.map(text, (body) => ({ status, body }))),
+    Effect.provide(NodeHttpClient.layerUndici),
+    Effect.mapError(noAnswer(address.url)),
+    Effect.flatMap((response) => readResult(address, response, shape)),
+  )
+
+/** The same for a subscription, over server-sent events. The server waits while the stream is not read. */
+export const follow = <S extends Schema.Codec<any, any>>(
+  address: Address,
+  operation: Request,
+  shape: S,
+): Stream.Stream<S["Type"], CommandFailed> =>
+  Effect.gen(function* () {
+    const request = HttpClientRequest.accept(requestOf(address, operation), "text/event-stream")
+    const response = yield* Effect.mapError(HttpClient.execute(request), noAnswer(address.url))
+    const bodies = response.headers["content-type"]?.startsWith("text/event-stream")
+      ? response.stream.pipe(
+          Stream.decodeText,
+          Stream.pipeThroughChannel(Sse.decode()),
+          Stream.filter(({ event }) => event === "next"),
+          Stream.map(({ data }) => data),
+        )
+      : Stream.fromEffect(response.text)
+    return bodies.pipe(
+      Stream.mapError(
+        (cause) =>
+          new CommandFailed({ cause, reason: `the connection to ${address.url} was lost: ${rootCause(cause)}` }),
+      ),
+      Stream.mapEffect((body) => readResult(address, { status: response.status, body }, shape)),
+    )
+  }).pipe(Stream.unwrap, Stream.provide(NodeHttpClient.layerUndici))

@@ -6,12 +6,12 @@ import httpJson from "../../../plugins/sources/http-json/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { pruned } from "../../../server/devnet/simulated/faults/chain.ts"
 import { noArchive } from "../../../server/devnet/simulated/faults/state.ts"
-import { type SimulatedNode, simulatedNode } from "../../../server/devnet/simulated/node.ts"
+import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
 import { databaseFile, resourcesOf, startRuntime } from "../../support/runtime.ts"
 import { waitUntil } from "../../support/wait.ts"
-import { backtest, type sortItems, startNetwork, transfers } from "./support.ts"
+import { assertWithin, backtest, recordCalls, type sortItems, startNetwork, transfers } from "./support.ts"
 
 /** Block N has one transfer of N. */
 const chainOf = (blocks: number) => new SimulatedChain().mine(blocks, (block) => [transfer(1, 2, 3, block)])
@@ -24,13 +24,6 @@ const start = Effect.fnUntraced(function* (blocks: number, config: object = {}) 
 
 const blocksOf = ({ matches }: ReturnType<typeof sortItems>) => matches.map(({ match }) => match.cursor.primary)
 const numbers = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
-
-/** The times at which the node got calls. */
-const recordCalls = (node: SimulatedNode) => {
-  const times: Array<number> = []
-  node.fault = () => void times.push(performance.now())
-  return times
-}
 
 describe("a backtest", () => {
   it.live("counts events, hits and matches, groups digests, and words them as the tested monitor says", () =>
@@ -193,9 +186,7 @@ describe("a backtest", () => {
       yield* waitForCheckpoint(runtime, "net", 403)
       assert.isUndefined(both.pollUnsafe())
       for (const result of yield* Fiber.join(both)) assert.deepStrictEqual(blocksOf(result), numbers(1, 300))
-      assert.isAbove(times.length, 120)
-      // A stalled event loop makes calls arrive closer together than they were sent.
-      for (const [i, time] of times.slice(60).entries()) assert.isAbove(time - times[i]!, 800)
+      assertWithin(60, times)
     }),
   )
 })

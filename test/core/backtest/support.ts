@@ -1,6 +1,8 @@
+import { assert } from "@effect/vitest"
 import { Context, Effect, Stream } from "effect"
 import { type BacktestItem, type BacktestRange, Feed, type MatchView, type Resources } from "../../../core/index.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
+import type { SimulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER } from "../../../server/devnet/simulated/transfer.ts"
 import { resourcesOf, type Runtime, startRuntime } from "../../support/runtime.ts"
 
@@ -54,3 +56,16 @@ export const feedOf = Effect.fnUntraced(function* (runtime: Runtime, monitor: st
     after = page.endCursor
   }
 })
+
+/** The times at which the node got calls. */
+export const recordCalls = (node: SimulatedNode) => {
+  const times: Array<number> = []
+  node.fault = () => void times.push(performance.now())
+  return times
+}
+
+/** With a margin, because a stalled event loop makes calls arrive closer together than they were sent. */
+export const assertWithin = (perSecond: number, times: ReadonlyArray<number>): void => {
+  assert.isAbove(times.length, 2 * perSecond)
+  for (const [i, time] of times.slice(perSecond).entries()) assert.isAbove(time - times[i]!, 800)
+}

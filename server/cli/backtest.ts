@@ -1,0 +1,39 @@
+import { Effect, Option } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { CommandFailed } from "./client/command-failed.ts"
+import { common } from "./client/command.ts"
+
+const optional = <A>(flag: Flag.Flag<A>, description: string) =>
+  flag.pipe(Flag.withDescription(description), Flag.optional)
+
+export const backtest = Command.make(
+  "backtest",
+  {
+    monitor: Argument.String("FILE|ID").pipe(Argument.withDescription("A monitor's seed file, or its id.")),
+    last: optional(Flag.String("last"), "The newest confirmed blocks: a time (7d, 12h, 30m) or a number (5000)."),
+    from: optional(Flag.Int("from"), "Instead of --last: the first block."),
+    to: optional(Flag.Int("to"), "With --from: the last block; by default the newest confirmed one."),
+    seeds: optional(Flag.String("seeds"), "Needs no server: takes the network and lists from this seeds directory."),
+    url: common.url,
+    json: Flag.Boolean("json").pipe(Flag.withDescription("Prints one match per line."), Flag.withDefault(false)),
+  },
+  Effect.fnUntraced(function* ({ monitor, seeds, url, json, ...blocks }) {
+    const { last, from, to } = blocks
+    if (Option.isSome(last) ? Option.isSome(from) || Option.isSome(to) : Option.isNone(from)) {
+      return yield* new CommandFailed({
+        reason: "give either --last (such as 7d or 5000), or --from with an optional --to",
+      })
+    }
+    if (Option.isSome(seeds) && Option.isSome(url)) {
+      return yield* new CommandFailed({ reason: "give either --seeds, which needs no server, or --url" })
+    }
+    const range = {
+      ...(Option.isSome(last) && { last: last.value }),
+      ...(Option.isSome(from) && { from: from.value }),
+      ...(Option.isSome(to) && { to: to.value }),
+    }
+    // Loaded lazily to keep --help fast.
+    const { runCommand } = yield* Effect.promise(() => import("./backtest/run.ts"))
+    yield* runCommand({ monitor, range, seeds: Option.getOrNull(seeds), url, json })
+  }),
+).pipe(Command.withDescription("Shows what a monitor would have matched in past blocks. Stores and sends nothing."))

@@ -1,0 +1,58 @@
+import { Clock, Effect } from "effect"
+import type { BacktestProgress } from "../../../core/backtest/items.ts"
+import { oneLine } from "../client/table.ts"
+import { countText } from "./histogram.ts"
+
+const CLEAR_LINE = "\r\u001B[K"
+
+const REDRAW_MS = 100
+
+/** An estimate from less than this would jump about. */
+const ESTIMATE_AFTER_MS = 1000
+
+const durationText = (ms: number): string => {
+  const seconds = Math.ceil(ms / 1000)
+  if (seconds < 90) return `${seconds} s`
+  return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`
+}
+
+export const progressText = ({ scanned, total, matches, waitingFor }: BacktestProgress, elapsedMs: number): string => {
+  const share = `${Math.floor((100 * scanned) / total)}%`
+  if (waitingFor !== null) return `${share}, retrying: ${oneLine(waitingFor)}`
+  const isKnown = scanned > 0 && elapsedMs >= ESTIMATE_AFTER_MS
+  const left = isKnown ? `, ${durationText((elapsedMs * (total - scanned)) / scanned)} left` : ""
+  return `${share}, ${countText(scanned)} of ${countText(total)} blocks, ${countText(matches)} matches${left}`
+}
+
+/**
+ * Shows progress on standard error until the scope closes: in one line on a terminal, and elsewhere only why the
+ * backtest waits. `hide` makes room for other output.
+ */
+export const makeProgressLine = Effect.gen(function* () {
+  const { stderr } = process
+  let began: number | undefined
+  let drawnAt = -Infinity
+  let isShown = false
+  let waitingFor: string | null = null
+  const draw = (text: string) => {
+    stderr.write(CLEAR_LINE + text.slice(0, (stderr.columns || 80) - 1))
+    isShown = text !== ""
+  }
+  const hide = Effect.sync(() => void (isShown && draw("")))
+  yield* Effect.addFinalizer(() => hide)
+  if (stderr.isTTY) draw("finding the blocks")
+
+  const show = Effect.fnUntraced(function* (progress: BacktestProgress) {
+    const now = yield* Clock.currentTimeMillis
+    began ??= now
+    const isChanged = (progress.waitingFor === null) !== (waitingFor === null)
+    ;({ waitingFor } = progress)
+    if (!stderr.isTTY) {
+      if (isChanged && waitingFor !== null) stderr.write(`blockwatcher: ${progressText(progress, 0)}\n`)
+    } else if (isChanged || now - drawnAt >= REDRAW_MS) {
+      drawnAt = now
+      draw(progressText(progress, now - began))
+    }
+  })
+  return { show, hide }
+})

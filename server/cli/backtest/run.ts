@@ -1,0 +1,70 @@
+import { Console, Effect, type Option, Stream } from "effect"
+import { type BacktestRange, checkRange } from "../../../core/backtest/range.ts"
+import { CommandFailed } from "../client/command-failed.ts"
+import type { Run } from "./items.ts"
+import { readMonitorFile } from "./monitor-file.ts"
+import { makeProgressLine } from "./progress.ts"
+import { Summary } from "./summary.ts"
+
+/** Waits until the reader has taken the text. If it has left, as `head` does, the command stops. */
+const write = (text: string) =>
+  Effect.callback<void>((resume) => {
+    process.stdout.write(text, (error) => resume(error == null ? Effect.void : Effect.interrupt))
+  })
+
+/** Follows a backtest and prints its result. Returns whether it could read every block. */
+const show = Effect.fnUntraced(function* ({ id, items }: Run, json: boolean) {
+  const summary = new Summary()
+  const follow = Effect.gen(function* () {
+    const line = yield* makeProgressLine
+    yield* Stream.runForEachArray(
+      items,
+      Effect.fnUntraced(function* (chunk) {
+        for (const item of chunk) summary.add(item)
+        const lines = json ? chunk.flatMap((item) => (item._tag === "BacktestMatch" ? `${item.payload}\n` : [])) : []
+        if (lines.length > 0)
+          yield* Effect.andThen(process.stdout.isTTY ? line.hide : Effect.void, write(lines.join("")))
+        if (summary.progress !== null) yield* line.show(summary.progress)
+      }),
+    )
+  })
+  const print = Effect.gen(function* () {
+    const { warnings } = summary
+    if (!json) yield* Console.log([...(yield* summary.result(id)), ...warnings].join("\n\n"))
+    else if (warnings.length > 0) yield* Console.error(warnings.join("\n\n"))
+  })
+  const printPart = Effect.suspend(() => {
+    if (summary.progress === null || json) return Effect.void
+    const next = summary.progress.from + summary.progress.scanned
+    return Effect.andThen(print, Console.log(`\nStopped before block ${next}: this is not the whole result.`))
+  })
+  yield* Effect.onInterrupt(Effect.scoped(follow), () => printPart)
+  if (summary.progress === null || summary.progress.scanned < summary.progress.total) {
+    return yield* new CommandFailed({ reason: "the server ended the backtest early; it may be shutting down" })
+  }
+  yield* print
+  return !summary.hasUnread
+})
+
+export const runCommand = Effect.fnUntraced(function* (options: {
+  readonly monitor: string
+  readonly range: BacktestRange
+  readonly seeds: string | null
+  readonly url: Option.Option<string>
+  readonly json: boolean
+}) {
+  const { range, seeds, url, json } = options
+  yield* checkRange(range)
+  const monitors = (yield* readMonitorFile(options.monitor, seeds)) ?? [options.monitor]
+  const runs: ReadonlyArray<Run> =
+    seeds === null
+      ? yield* (yield* Effect.promise(() => import("./on-server.ts"))).onServer(url, monitors, range, json)
+      : yield* (yield* Effect.promise(() => import("./with-seeds.ts"))).withSeeds(seeds, monitors, range)
+  let isComplete = true
+  for (const run of runs) {
+    if (run !== runs[0] && !json) yield* Console.log("")
+    if (!(yield* show(run, json))) isComplete = false
+  }
+  if (!isComplete)
+    return yield* new CommandFailed({ reason: "some blocks could not be read, so matches may be missing" })
+}, Effect.scoped)
