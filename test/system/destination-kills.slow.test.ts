@@ -211,7 +211,7 @@ describe.concurrent("the original message is corrected", () => {
         yield* first.kill
         chain.reorg(1, { length: 2 })
         yield* world.shows("paid 7!", "retracted")
-        // The journal is pruned, and the firing match with it.
+        // The receipt must outlive the pruning of the journal.
         yield* arm(world, second, { point: "prune:after", passing: 2, fate: "kill" })
         assert.strictEqual(yield* second.ended, "SIGKILL")
         yield* join
