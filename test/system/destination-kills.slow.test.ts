@@ -112,7 +112,7 @@ const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {
       monitor("paid", PAYMENTS),
       monitor("level", GAUGE, { predicate: "args.value < 10", gate: { type: "edge" } }),
     ],
-    "sinks/all.json": destinations.map(({ sink }) => ({ ...sink, buffer: "DURABLE" })),
+    "sinks/all.json": destinations.map(({ sink }) => sink),
   })
   const variables = { DATABASE_URL: databaseUrl ?? `sqlite:${folder}/rows.db`, SEEDS_DIR: folder, JOURNAL_DEPTH: "100" }
   return {

@@ -27,7 +27,7 @@ describe("a destination's rate", () => {
         })
         for (let server = 0; server < servers; server++) {
           const rate = yield* Effect.provideService(makeRate([limit]), ServerCount, () => servers)
-          const idle = Effect.suspend(() => Effect.sleep(random.chance(0.03) ? limit.windowMs : 0))
+          const idle = Effect.suspend(() => Effect.sleep(arrivals.length % 60 === 59 ? limit.windowMs : 0))
           yield* Effect.forkChild(Effect.forever(Effect.all([idle, rate.ready, rate.spend(request)])))
         }
         const windows = 200 / limit.requests

@@ -28,7 +28,6 @@ const start = Effect.fnUntraced(function* (services: ReadonlyArray<ChatService>)
       sinks: chats.map(({ service, config }) => ({
         id: service.name,
         module: service.plugin.name,
-        buffer: "DURABLE" as const,
         config,
       })),
       monitors: feeds.flatMap((_, i) => [

@@ -60,7 +60,7 @@ describe.each(CHATS)("$name", (service) => {
       const fields = Array.from({ length: 50 }, (_, i) => ({
         name: `Field ${i}`,
         value: i === 0 ? MAX_UINT : name,
-        url: null,
+        url: `${EXPLORER}${"x".repeat(350)}`,
       }))
       yield* send({ key: "a", message: aMessage({ text: `${MAX_UINT} ${name}`, fields }) })
       const { text, live } = chat.messages[0]!
