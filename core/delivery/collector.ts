@@ -87,6 +87,8 @@ export const makeCollector = (options: CollectorOptions): Collector => {
   let start = run.next
   let bytes = 0
   let size = 0
+  /** A full offer is filled again only below this length. Otherwise a sink that takes few would cost a write each time. */
+  let refillBelow = Number.POSITIVE_INFINITY
   let wasDraining = draining.isBegun
 
   const drop = (count: number) => {
@@ -101,9 +103,11 @@ export const makeCollector = (options: CollectorOptions): Collector => {
     wasDraining = draining.isBegun
     start = run.next
     const limit = sink.deliverMany === undefined ? 1 : offers.limit
+    if (offer.envelopes.length >= refillBelow) return Math.min(limit, offer.envelopes.length)
     const first = start + offer.envelopes.length
     let end = first
-    for (; end - start < limit && bytes < MAX_BACKLOG.bytes; end++) {
+    const isFull = () => end - start >= limit || bytes >= MAX_BACKLOG.bytes
+    for (; !isFull(); end++) {
       if (end === run.units.length && !(yield* options.takeMore)) break
       const unit = run.units[end]!
       if (isLeft(unit) || !options.admits(end)) break
@@ -111,6 +115,7 @@ export const makeCollector = (options: CollectorOptions): Collector => {
       bytes += envelope.body.length
       offer.add(envelope)
     }
+    refillBelow = isFull() ? 0.9 * (end - start) : Number.POSITIVE_INFINITY
     const added = run.units.slice(first, end)
     // Only a sink with `ready` promises to send nothing beyond its answer. Others may have several requests in flight.
     if (sink.ready !== undefined) offers.willOffer(added)
