@@ -78,6 +78,10 @@ for (const [name, newDatabase] of Object.entries(DATABASES)) {
             yield* world.start()
           }
           yield* world.settled
+          // On a slow database, the rounds may orphan only what was never sent.
+          board.afterPosting = Effect.void
+          yield* world.mine(...range(1_000, 1_010))
+          yield* world.reorganise(feed.blocks.length - 3, ...values())
 
           const canonical = feed.blocks.flat().map(({ value }) => Number(value))
           assert.deepStrictEqual(heldOf(board.posts), expectedOf(canonical, areAlerts!))
