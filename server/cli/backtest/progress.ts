@@ -10,13 +10,17 @@ const REDRAW_MS = 100
 /** An estimate from less than this would jump about. */
 const ESTIMATE_AFTER_MS = 1000
 
+const STALL_MS = 10_000
+
+const STALLED = "waiting: the node is slow, or the network needs its requests_per_second"
+
 const durationText = (ms: number): string => {
   const seconds = Math.ceil(ms / 1000)
   if (seconds < 90) return `${seconds} s`
   return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`
 }
 
-export const progressText = ({ scanned, total, matches, waitingFor }: BacktestProgress, elapsedMs: number): string => {
+const progressText = ({ scanned, total, matches, waitingFor }: BacktestProgress, elapsedMs: number): string => {
   const share = `${Math.floor((100 * scanned) / total)}%`
   if (waitingFor !== null) return `${share}, retrying: ${oneLine(waitingFor)}`
   const isKnown = scanned > 0 && elapsedMs >= ESTIMATE_AFTER_MS
@@ -42,9 +46,22 @@ export const makeProgressLine = Effect.gen(function* () {
   yield* Effect.addFinalizer(() => hide)
   if (stderr.isTTY) draw("finding the blocks")
 
+  /** Null after a stall was reported. */
+  let heardAt: number | null = yield* Clock.currentTimeMillis
+  const reportStall = Effect.map(Clock.currentTimeMillis, (now) => {
+    if (heardAt === null || waitingFor !== null || now - heardAt < STALL_MS) return
+    // A reader such as a pager holds it up on purpose.
+    if (process.stdout.writableLength > 0) return
+    heardAt = null
+    if (stderr.isTTY) draw(STALLED)
+    else stderr.write(`blockwatcher: ${STALLED}\n`)
+  })
+  yield* Effect.forkScoped(Effect.forever(Effect.delay(reportStall, "1 second")))
+
   const show = Effect.fnUntraced(function* (progress: BacktestProgress) {
     const now = yield* Clock.currentTimeMillis
     began ??= now
+    heardAt = now
     const isChanged = (progress.waitingFor === null) !== (waitingFor === null)
     ;({ waitingFor } = progress)
     if (!stderr.isTTY) {
