@@ -63,6 +63,8 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
       "forks",
       "past",
       "audit",
+      "inspection",
+      "presets",
     ],
     PLUGIN_BASE,
   ),

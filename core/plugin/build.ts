@@ -87,6 +87,12 @@ const maskSource = (source: Source<unknown>, mask: Mask): Source<unknown> => ({
   ...(source.head && { head: masked(mask, () => source.head!) }),
   ...(source.spareRequests && { spareRequests: (node, wanted) => source.spareRequests!(node, wanted) }),
   ...(source.recheck && { recheck: (request) => maskedStream(mask, () => source.recheck!(request)) }),
+  ...(source.inspect && {
+    inspect: (address) =>
+      masked(mask, () =>
+        Effect.map(source.inspect!(address), (found) => ({ ...found, notes: mask([...found.notes]) })),
+      ),
+  }),
   ...(source.configuredStart && { configuredStart: source.configuredStart }),
   ...(source.fingerprint && { fingerprint: source.fingerprint }),
   ...(source.reusable && { reusable: true }),

@@ -28,6 +28,7 @@ export {
   TooLarge,
   Transient,
 } from "./error.ts"
+export type { InspectedProxy, Inspection, MonitorDraft, Preset, PresetParameter, PresetValues } from "./preset.ts"
 export { excerpt } from "./secrets-excerpt.ts"
 export { fieldProblems, resolveField, type ResolvedField } from "./secrets-field.ts"
 export { secretsOf, type Sent } from "./secrets-sent.ts"

@@ -8,6 +8,7 @@ import { type Builder, makeOf } from "./builder.ts"
 import type { Egress } from "./egress.ts"
 import { type PluginRefused, type SourceError, SourceRefused } from "./error.ts"
 import type { ListUse, ListViews } from "./lists.ts"
+import type { Inspection, Preset } from "./preset.ts"
 import type { Secrets } from "./secrets.ts"
 import type { Wording } from "./wording.ts"
 
@@ -309,6 +310,8 @@ export interface Source<Selector> {
   readonly blockAt?: (primary: number, end?: Anchor) => Effect.Effect<BlockTime, SourceError>
   /** Reads emitted primaries again, as thoroughly as it can, while `run` continues. Without it, `recheckNetwork` is refused. */
   readonly recheck?: (request: RecheckRequest<Selector>) => Stream.Stream<RecheckedPiece, SourceError>
+  /** Finds out what a canonical address is, for the plugin's presets. */
+  readonly inspect?: (address: string) => Effect.Effect<Inspection, SourceError>
 }
 
 /** What a selector yields: its fields, and which of them identify an event. */
@@ -355,6 +358,8 @@ export interface SourcePlugin<Config = any, Selector = any> {
   readonly warnings?: (selector: Selector, config: Config) => ReadonlyArray<string>
   /** Words its events for people. Without it, a message lists the fields of the event. */
   readonly wording?: Wording<Config, Selector>
+  /** Loads its presets. It runs only when they are asked for. Its sources then need `inspect`. */
+  readonly presets?: Effect.Effect<ReadonlyArray<Preset>>
   /** Builds the source. Validate and acquire resources here, but emit nothing and change nothing external. */
   readonly make: (config: Config) => Effect.Effect<Source<Selector>, PluginRefused, Scope.Scope | Egress | Secrets>
 }
@@ -387,6 +392,7 @@ export const SourcePlugin = {
           | "resumable"
           | "warnings"
           | "wording"
+          | "presets"
         >
       >,
   ): SourcePlugin<Config, Selector> => ({

@@ -25,6 +25,14 @@ import { makeBacktests } from "./backtests.ts"
 import type { RuleIds } from "./deletions.ts"
 import { Engine } from "./engine.ts"
 import { type ListCommands, makeListCommands } from "./lists.ts"
+import {
+  type GeneratedMonitor,
+  generateMonitors,
+  inspectAddress,
+  type InspectionView,
+  listPresets,
+  type PresetView,
+} from "./presets.ts"
 import { makeRecheck, type RecheckRange } from "./recheck/recheck.ts"
 import type { RecheckReport } from "./recheck/report.ts"
 import { makeRewind, type RewindOptions } from "./rewind.ts"
@@ -104,6 +112,19 @@ export class Resources extends Context.Service<
       input: unknown,
       primary: number,
     ) => Effect.Effect<ReadonlyArray<MatchView>, Refused | NotFound | StorageError | SourceFailure>
+    /** The presets of all source plugins. */
+    readonly presets: Effect.Effect<ReadonlyArray<PresetView>>
+    /** What an address is, its ABI if one is found, and the presets that fit it; nothing is stored. */
+    readonly inspectAddress: (
+      network: string,
+      address: string,
+    ) => Effect.Effect<InspectionView, Refused | NotFound | SourceFailure>
+    /** The monitors of one preset, given values such as `{ amount: "250,000" }`; nothing is stored. */
+    readonly generateMonitors: (
+      inspection: InspectionView,
+      preset: string,
+      values?: unknown,
+    ) => Effect.Effect<ReadonlyArray<GeneratedMonitor>, Refused | NotFound | SourceFailure>
     /** A match as people read it, with the definitions as they are now. That of a test or backtest uses the tested one. */
     readonly message: (match: Match, options?: { readonly retracted?: boolean }) => Effect.Effect<Message>
   }
@@ -371,6 +392,15 @@ const makeResources = Effect.fnUntraced(function* () {
       )
       for (const match of matches) tested.set(match, stored.definition)
       return matches
+    }),
+    presets: Effect.provideContext(listPresets, context),
+    inspectAddress: Effect.fn("Resources.inspectAddress")(function* (network, address) {
+      const { definition } = yield* known(network)
+      return yield* Effect.provideContext(inspectAddress(definition, address), context)
+    }),
+    generateMonitors: Effect.fn("Resources.generateMonitors")(function* (inspection, preset, values = {}) {
+      const { definition } = yield* known(inspection.network)
+      return yield* Effect.provideContext(generateMonitors(definition, inspection, preset, values), context)
     }),
     message: (match, options) => engine.messages.of([match], { ...options, monitor: tested.get(match) }),
   })

@@ -289,6 +289,9 @@ export class FakeEngine {
         checkSink: () => Effect.die("a check needs a real sink"),
         testSink: () => Effect.die("a test needs a real sink"),
         recheckNetwork: () => Effect.die("a recheck needs a real engine"),
+        presets: Effect.succeed([]),
+        inspectAddress: () => Effect.die("an inspection needs a real engine"),
+        generateMonitors: () => Effect.die("presets need a real engine"),
         message: (one) => Effect.sync(() => renderMessage([one], {})),
         backtest: () => Stream.die("a backtest needs a real engine"),
         testMonitor: (input, primary) =>

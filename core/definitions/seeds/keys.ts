@@ -43,6 +43,18 @@ export const toDefinition = (seed: Readonly<Record<string, unknown>>) => {
   return { input: normaliseCase(rename(seed, NAMES, "", problems)), problems }
 }
 
+const inSnakeCase = (value: object, names: Names): Record<string, unknown> =>
+  Object.fromEntries(
+    Object.entries(value).map(([key, inner]) => {
+      const [snake = key, name] =
+        Object.entries(names).find(([, one]) => (typeof one === "string" ? one : one.to) === key) ?? []
+      return [snake, typeof name === "object" && Predicate.isObject(inner) ? inSnakeCase(inner, name.below) : inner]
+    }),
+  )
+
+/** Converts a definition to a seed. */
+export const toSeed = (definition: object): Record<string, unknown> => inSnakeCase(definition, NAMES)
+
 /** Seed files may write the buffer and gate types in upper or lower case. */
 const normaliseCase = (input: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> => {
   const { buffer, gate } = input

@@ -72,6 +72,9 @@ export const forwardResources = Effect.gen(function* () {
     lists: local.lists,
     // It reads with a source of its own, so it needs no owner.
     testMonitor: local.testMonitor,
+    presets: local.presets,
+    inspectAddress: local.inspectAddress,
+    generateMonitors: local.generateMonitors,
     message: local.message,
     // It runs here, and only asks the owner before each request. So it outlasts a move, and costs the owner no CPU.
     backtest: (monitor, range) =>

@@ -60,6 +60,16 @@ const Confirmations = Schema.Union([
   Schema.Literals(["safe", "finalized"]).annotate(expectedConfirmations),
 ])
 
+/** Where inspections look ABIs up. Without a URL, the public service is asked. */
+const AbiServices = Schema.Union([
+  Schema.Literal(false),
+  Schema.Struct({
+    sourcify_url: Schema.optionalKey(urlOrReference(HTTP)),
+    etherscan_url: Schema.optionalKey(urlOrReference(HTTP)),
+    etherscan_key: Schema.optionalKey(Schema.NonEmptyString),
+  }),
+])
+
 /**
  * The config of an `evm-rpc` network. `start` is the first block to watch. `ws_url` announces new blocks between polls.
  * `audit` compares emitted logs with the receipts of their blocks.
@@ -77,6 +87,7 @@ export const Config = Schema.Struct({
     Schema.Finite.check(Schema.isGreaterThan(0), Schema.isLessThanOrEqualTo(100_000)),
   ),
   audit: Schema.optionalKey(Schema.Literal("receipts").annotate({ message: 'expected "receipts"' })),
+  abi_services: Schema.optionalKey(AbiServices),
 }).check(hasNodeUrl)
 export type Config = typeof Config.Type
 

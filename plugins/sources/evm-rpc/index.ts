@@ -1,5 +1,12 @@
 import { Effect, Fiber } from "effect"
-import { type Answers, Egress, SourcePlugin, SpareRequests } from "../../../core/plugin/index.ts"
+import {
+  type Answers,
+  Egress,
+  Secrets,
+  SourcePlugin,
+  type SourceRun,
+  SpareRequests,
+} from "../../../core/plugin/index.ts"
 import { evmAddress } from "../../shared/evm-address.ts"
 import { recheckChain } from "./audit/recheck.ts"
 import { Config, resolveEndpoints } from "./config.ts"
@@ -27,16 +34,18 @@ export default SourcePlugin.make({
   name: "evm-rpc",
   config: Config,
   selector: Selector,
-  sensitive: ["url", "urls.*", "ws_url"],
+  sensitive: ["url", "urls.*", "ws_url", "abi_services.*"],
   masksSecrets: true,
   fixed: ["chain_id"],
   address: evmAddress,
   blockTimes: true,
   describe: describeSelector,
   wording: evmWording,
+  presets: Effect.promise(async () => (await import("./presets/presets.ts")).PRESETS),
   warnings: (selector, config) => missedPayments(selector, config.chain_id),
   make: Effect.fn("evm-rpc.make")(function* (config) {
     const egress = yield* Egress
+    const secrets = yield* Secrets
     const { nodes: endpoints, socket } = yield* resolveEndpoints(config)
     const clients = makeClients(egress, endpoints, config.requests_per_second, yield* SpareRequests)
     const nodes = yield* makeNodes(clients, config.chain_id, config.max_block_range)
@@ -50,11 +59,17 @@ export default SourcePlugin.make({
       socket === null ? Effect.never : followSubscription(egress, socket, config.chain_id, headListener(announcements))
     // The socket opens with the first run and stays open between runs.
     const subscribe = yield* Effect.cached(Effect.forkIn(subscription, yield* Effect.scope))
+    const inspect = (address: string) =>
+      Effect.promise(() => import("./inspection/inspect.ts")).pipe(
+        Effect.flatMap((loaded) => loaded.inspect(nodes, config, address)),
+        Effect.provideService(Egress, egress),
+        Effect.provideService(Secrets, secrets),
+      )
     return {
       start: resolveStart(chain, config),
       configuredStart: configuredStart(config),
       reusable: true,
-      run: Effect.fnUntraced(function* (run) {
+      run: Effect.fnUntraced(function* (run: SourceRun<Selector>) {
         const subscribed = yield* subscribe
         const outcome = yield* Effect.raceFirst(
           runChain({ ...chainWith(run.answers), readCheck }, config, announcements, rereads, code, run),
@@ -69,6 +84,7 @@ export default SourcePlugin.make({
       head: readConfirmedHead(chain, config.confirmations),
       spareRequests: (node, wanted) => clients[node]?.rate.takeSpare(wanted) ?? Effect.succeed(wanted),
       fingerprint,
+      inspect,
       recheck: (request) => rereads.afterDeferrals(request, recheckChain(chainWith(request.answers), request)),
     }
   }),

@@ -32,6 +32,12 @@ const scan = (code: Buffer) => {
   return found
 }
 
+export const canDelegate = (code: Buffer): boolean => scan(withoutMetadata(code)).delegates
+
+/** Whether code has a function selector, an event topic or a slot as a constant. Compilers drop its leading zeros. */
+export const holdsHash = (code: Buffer, hash: string): boolean =>
+  code.includes(Buffer.from(hash.slice(2).replace(/^(00)+/, ""), "hex"))
+
 /**
  * Those of these function selectors and event topics that a contract cannot have, because compiled code holds its own as
  * constants. None is known to be lacking if the code delegates, as a proxy does, or does not look compiled.
@@ -42,7 +48,6 @@ export const lackingHashes = (hex: string, hashes: ReadonlySet<string>): Set<str
   if (delegates || !comparesSelectors) return new Set()
   // Code that logs, but has no constant that could be a topic, gets its topics at run time.
   const showsTopics = hasHashes || !logs
-  const lacks = (hash: string) =>
-    (hash.length === 10 || showsTopics) && !code.includes(Buffer.from(hash.slice(2).replace(/^(00)+/, ""), "hex"))
+  const lacks = (hash: string) => (hash.length === 10 || showsTopics) && !holdsHash(code, hash)
   return new Set(hashes.values().filter(lacks))
 }

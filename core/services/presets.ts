@@ -1,0 +1,178 @@
+import { hash } from "node:crypto"
+import { Effect, Predicate } from "effect"
+import { oneLine } from "../base/harmless.ts"
+import { NotFound, Refused } from "../definitions/error.ts"
+import { firstProblems, type Problem } from "../model/problem.ts"
+import type { NetworkDefinition } from "../model/resource.ts"
+import { buildSource } from "../network/source-runner.ts"
+import type { Egress } from "../plugin/egress.ts"
+import { type SourceError, SourceRefused } from "../plugin/error.ts"
+import type { Inspection, MonitorDraft, Preset, PresetParameter, PresetValues } from "../plugin/preset.ts"
+import { Plugins } from "../plugin/registry.ts"
+import type { Secrets } from "../plugin/secrets.ts"
+
+/* Inspects addresses and generates monitors for them. Nothing is stored, so these functions need no engine. */
+
+export interface PresetView extends Pick<Preset, "name" | "description" | "parameters"> {
+  /** The source plugin that has it. */
+  readonly module: string
+}
+
+export interface GeneratedMonitor {
+  /** As `putMonitor` takes it. It names no sinks. */
+  readonly definition: Omit<MonitorDraft, "comments"> & { readonly network: string }
+  /** What a seed file says above each key. The comment of `id` heads the file. */
+  readonly comments: Readonly<Record<string, string>>
+  /** Why it may never match. */
+  readonly warning: string | null
+}
+
+/** A preset that fits an address. */
+export interface Suggestion {
+  readonly preset: PresetView
+  /** The parameters that still need a value. */
+  readonly missing: ReadonlyArray<PresetParameter>
+  /** With the default values; empty if any is missing. */
+  readonly monitors: ReadonlyArray<GeneratedMonitor>
+}
+
+export interface InspectionView extends Inspection {
+  readonly network: string
+  readonly suggestions: ReadonlyArray<Suggestion>
+}
+
+const MAX_ID_LENGTH = 128
+const MAX_VALUE_LENGTH = 10_000
+const MAX_COMMENT_LENGTH = 1_000
+
+const presetsOf = (module: string): Effect.Effect<ReadonlyArray<Preset>, never, Plugins> =>
+  Plugins.use((plugins) => plugins.source(module)?.presets ?? Effect.succeed([]))
+
+const viewOf = (module: string, { name, description, parameters }: Preset): PresetView => ({
+  name,
+  module,
+  description,
+  parameters,
+})
+
+/** The presets of all source plugins. */
+export const listPresets: Effect.Effect<ReadonlyArray<PresetView>, never, Plugins> = Effect.gen(function* () {
+  const { reports } = yield* Plugins
+  const views: Array<PresetView> = []
+  for (const module of new Set(reports.filter(({ kind }) => kind === "source").map(({ name }) => name)))
+    for (const preset of yield* presetsOf(module)) views.push(viewOf(module, preset))
+  return views
+})
+
+const idOf = (network: string, draft: string): string => {
+  const id = `${network}-${draft}`
+  return id.length <= MAX_ID_LENGTH ? id : `${id.slice(0, MAX_ID_LENGTH - 9)}-${hash("sha256", id).slice(0, 8)}`
+}
+
+const complete = (
+  network: string,
+  preset: Preset,
+  inspection: Inspection,
+  warning: string | null,
+  { id, comments, ...draft }: MonitorDraft,
+): GeneratedMonitor => {
+  const heading = [
+    `${preset.description} Written by the preset ${preset.name}; edit it freely.`,
+    inspection.summary,
+    ...(warning === null ? [] : [`Warning: ${warning}.`]),
+  ]
+  return {
+    definition: { id: idOf(network, id), network, ...draft },
+    comments: { id: heading.map((line) => oneLine(line, MAX_COMMENT_LENGTH)).join("\n"), ...comments },
+    warning,
+  }
+}
+
+const defaultsOf = ({ parameters }: Preset): PresetValues =>
+  Object.fromEntries(parameters.flatMap((one) => (one.default === undefined ? [] : [[one.name, one.default]])))
+
+const missingIn = ({ parameters }: Preset, values: PresetValues) =>
+  parameters.filter(({ name, required }) => required === true && !Object.hasOwn(values, name))
+
+/** @param path names the address in a refusal */
+const inspect = Effect.fnUntraced(function* (network: NetworkDefinition, written: string, path: string) {
+  const source = yield* buildSource(network).pipe(
+    Effect.mapError((cause) => new SourceRefused({ reason: cause.reason, cause })),
+  )
+  const refuse = (message: string) => new Refused({ resource: "the address", problems: [{ path, message }] })
+  if (source.inspect === undefined)
+    return yield* refuse(`network "${network.id}" is read by ${network.module}, which cannot inspect addresses`)
+  const { parse } = (yield* Plugins).source(network.module)!.address
+  const address = parse(written.trim())
+  if (address !== null) return yield* source.inspect(address)
+  const fault =
+    parse(written.trim().toLowerCase()) === null
+      ? `is not an address of ${network.module}`
+      : "has a wrong checksum; look for a typing error, or write it in lower case"
+  return yield* refuse(`'${oneLine(written, 100)}' ${fault}`)
+}, Effect.scoped)
+
+/** Finds out what an address is, with a temporary source, and which presets fit it. */
+export const inspectAddress = Effect.fnUntraced(function* (
+  network: NetworkDefinition,
+  address: string,
+): Effect.fn.Return<InspectionView, Refused | SourceError, Plugins | Egress | Secrets> {
+  const inspection = yield* inspect(network, address, "address")
+  const suggestions = (yield* presetsOf(network.module)).flatMap((preset): ReadonlyArray<Suggestion> => {
+    const values = defaultsOf(preset)
+    if (preset.misfit(inspection, values) !== null) return []
+    const missing = missingIn(preset, values)
+    const drafts = missing.length > 0 ? [] : preset.generate(inspection, values, {})
+    if ("problems" in drafts) return []
+    const monitors = drafts.map((draft) => complete(network.id, preset, inspection, null, draft))
+    return [{ preset: viewOf(network.module, preset), missing, monitors }]
+  })
+  return { ...inspection, network: network.id, suggestions }
+})
+
+/** Adds the defaults. A value that is blank or null counts as not given. */
+const readValues = (preset: Preset, written: unknown, problems: Array<Problem>): PresetValues => {
+  const values = { ...defaultsOf(preset) }
+  const names = preset.parameters.map(({ name }) => name)
+  if (!Predicate.isObject(written)) problems.push({ path: "values", message: "expected an object of names and values" })
+  for (const [name, value] of Predicate.isObject(written) ? Object.entries(written) : []) {
+    const report = (message: string) => problems.push({ path: oneLine(name, 100), message })
+    // Other numbers may have lost digits.
+    const text = Number.isSafeInteger(value) ? String(value) : (value ?? "")
+    if (!names.includes(name)) report(`is not a parameter of this preset, which has ${names.join(", ") || "none"}`)
+    else if (typeof text !== "string") report("expected text; put the value in quotes")
+    else if (text.length > MAX_VALUE_LENGTH) report(`has more than ${MAX_VALUE_LENGTH} characters`)
+    else if (text.trim() !== "") values[name] = text.trim()
+  }
+  for (const { name, description } of missingIn(preset, values))
+    if (!problems.some(({ path }) => path === name))
+      problems.push({ path: name, message: `is missing: ${description}` })
+  return values
+}
+
+/** The monitors of one preset for an inspected address, even if it does not seem to fit. */
+export const generateMonitors = Effect.fnUntraced(function* (
+  network: NetworkDefinition,
+  inspection: Inspection,
+  name: string,
+  written: unknown,
+): Effect.fn.Return<ReadonlyArray<GeneratedMonitor>, Refused | NotFound | SourceError, Plugins | Egress | Secrets> {
+  const presets = yield* presetsOf(network.module)
+  const preset = presets.find((one) => one.name === name)
+  if (preset === undefined)
+    return yield* new NotFound({ resource: `preset "${oneLine(name, 100)}"`, known: presets.map((one) => one.name) })
+  const refuse = (problems: ReadonlyArray<Problem>) =>
+    new Refused({ resource: `preset "${name}"`, problems: firstProblems(problems) })
+  const problems: Array<Problem> = []
+  const values = readValues(preset, written, problems)
+  if (problems.length > 0) return yield* refuse(problems)
+  const inspected: Record<string, Inspection> = {}
+  for (const { name: path, type } of preset.parameters) {
+    const address = values[path]
+    if (type === "address" && address !== undefined) inspected[path] = yield* inspect(network, address, path)
+  }
+  const drafts = preset.generate(inspection, values, inspected)
+  if ("problems" in drafts) return yield* refuse(drafts.problems)
+  const warning = preset.misfit(inspection, values)
+  return drafts.map((draft) => complete(network.id, preset, inspection, warning, draft))
+})

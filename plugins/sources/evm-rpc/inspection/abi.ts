@@ -1,0 +1,43 @@
+import { Predicate } from "effect"
+import type { AbiEvent, AbiFunction } from "viem"
+import { toEventSignature, toFunctionSignature } from "viem/utils"
+import type { JsonObject } from "../../../../core/plugin/index.ts"
+import { entriesOf, readJsonItem } from "../selectors/json-abi.ts"
+import { nameParameters, parameterProblems } from "../wire/abi.ts"
+
+/** An event or function that a selector accepts. */
+export interface AbiEntry {
+  /** As the service gave it. */
+  readonly json: JsonObject
+  readonly item: AbiEvent | AbiFunction
+  /** `transfer(address,uint256)`. */
+  readonly signature: string
+}
+
+const entryOf = (json: JsonObject): ReadonlyArray<AbiEntry> => {
+  // Early compilers left out the type of functions.
+  const type = json["type"] ?? "function"
+  if (type !== "event" && type !== "function") return []
+  const item = readJsonItem(type, json)
+  if (typeof item === "string" || parameterProblems(nameParameters(item.inputs)).length > 0) return []
+  return [{ json, item, signature: item.type === "event" ? toEventSignature(item) : toFunctionSignature(item) }]
+}
+
+const isItem = (entry: unknown): entry is JsonObject =>
+  Predicate.isObject(entry) && typeof (entry["type"] ?? entry["name"]) === "string"
+
+/** The usable events and functions of an ABI in JSON; null if it is none. */
+export const readAbi = (written: unknown): ReadonlyArray<AbiEntry> | null => {
+  const entries = written === undefined || written === "" ? "" : entriesOf(written)
+  return typeof entries !== "string" && entries.every(isItem) ? entries.flatMap(entryOf) : null
+}
+
+const indexedIn = ({ item }: AbiEntry) =>
+  item.type === "event" ? item.inputs.filter(({ indexed }) => indexed).length : null
+
+/** Keeps the first of those that logs or calls cannot tell apart, because a selector refuses such pairs. */
+export const mergeAbis = (abis: ReadonlyArray<ReadonlyArray<AbiEntry>>): ReadonlyArray<AbiEntry> =>
+  Array.from(
+    Map.groupBy(abis.flat(), (entry) => `${entry.signature} ${indexedIn(entry)}`).values(),
+    ([first]) => first!,
+  )

@@ -1,0 +1,73 @@
+import { Effect } from "effect"
+import { encodeAbiParameters, parseAbiParameters, toFunctionSelector } from "viem/utils"
+import { type FieldValue, type SourceError, SourceUnavailable } from "../../../../core/plugin/index.ts"
+import { codeAt, fetchLatestHeader } from "../reading/block-reads.ts"
+import { readState } from "../reading/state/reader.ts"
+import { unavailable } from "../rpc/errors.ts"
+import type { Nodes } from "../rpc/nodes.ts"
+import { type StateRequest, stateRequest } from "../selectors/reads/request.ts"
+import { exactFit, outputDecoder, slotDecoder } from "../selectors/reads/values.ts"
+import { nameParameters } from "../wire/abi.ts"
+import { areDigits, MalformedAnswer, show } from "../wire/values.ts"
+
+/** A read, and how to decode its answer. The value is null if the call reverts or the answer has another type. */
+export interface Question {
+  readonly request: StateRequest
+  readonly decode: (answer: string | null) => FieldValue
+}
+
+/** A call of a function, such as `view(token, "balanceOf(address)", "uint256", [owner])`. */
+export const view = (
+  address: string,
+  signature: string,
+  returns: string,
+  args: ReadonlyArray<unknown> = [],
+): Question => {
+  const inputs = signature.slice(signature.indexOf("(") + 1, -1)
+  const data = inputs === "" ? "" : encodeAbiParameters(parseAbiParameters(inputs), args).slice(2)
+  const outputs = nameParameters(parseAbiParameters(returns))
+  const [decode, fits] = [outputDecoder(outputs), exactFit(outputs)]
+  return {
+    request: stateRequest("view", address, toFunctionSelector(signature) + data),
+    decode: (answer) => {
+      const value = decode(answer)
+      return value !== null && fits(answer!) ? value : null
+    },
+  }
+}
+
+export const addressInSlot = (address: string, slot: string): Question => ({
+  request: stateRequest("storage", address, slot),
+  decode: slotDecoder("address"),
+})
+
+/** Reads at the head of the chain. A node's failure is never taken for a contract's refusal. */
+export interface Reader {
+  readonly code: (address: string) => Effect.Effect<Buffer, SourceError>
+  readonly ask: <Name extends string>(
+    questions: Readonly<Record<Name, Question>>,
+  ) => Effect.Effect<Record<Name, FieldValue>, SourceError>
+}
+
+const readCode = (answer: unknown): Buffer => {
+  if (typeof answer === "string" && answer.startsWith("0x") && areDigits(answer, 2))
+    return Buffer.from(answer.slice(2), "hex")
+  throw new MalformedAnswer(`a contract's code should be hex data, but is ${show(answer)}`)
+}
+
+export const makeReader = (nodes: Nodes): Reader => ({
+  code: (address) =>
+    nodes
+      .use(({ client }) => Effect.flatMap(client.call(codeAt(address)), (code) => client.read(() => readCode(code))))
+      .pipe(Effect.catchTag("RpcFailure", unavailable)),
+  ask: Effect.fnUntraced(function* <Name extends string>(questions: Readonly<Record<Name, Question>>) {
+    const head = yield* Effect.catchTag(nodes.use(fetchLatestHeader), "RpcFailure", unavailable)
+    const asked = Object.entries<Question>(questions)
+    const requests = asked.map(([, { request }]) => request)
+    const { answers, unread } = yield* readState(nodes, { ...head, orLater: true }, requests)
+    const failure = unread.values().find(({ exceedsLimits }) => !exceedsLimits)
+    if (failure !== undefined) return yield* new SourceUnavailable({ reason: failure.reason })
+    const values = asked.map(([name, { request, decode }]) => [name, decode(answers.get(request.key) ?? null)])
+    return Object.fromEntries(values) as Record<Name, FieldValue>
+  }),
+})

@@ -1,0 +1,126 @@
+import { Effect } from "effect"
+import { type FieldValue, harmless, type SourceError } from "../../../../core/plugin/index.ts"
+import { holdsHash } from "../wire/code.ts"
+import { ZERO_ADDRESS } from "../wire/values.ts"
+import type { Route } from "./proxies.ts"
+import { type Reader, view } from "./reader.ts"
+
+export type Kind =
+  | "account"
+  | "erc20"
+  | "erc721"
+  | "erc4626"
+  | "safe"
+  | "timelock"
+  | "governor"
+  | "price-feed"
+  | "ownable"
+  | "access-control"
+  | "pausable"
+
+/** What a token says of itself. */
+export interface Unit {
+  readonly symbol: string | null
+  readonly decimals: number | null
+}
+
+export interface Recognised extends Unit {
+  readonly kinds: ReadonlyArray<Kind>
+  /** A token's symbol, a governor's name or a feed's description. */
+  readonly name: string | null
+  /** Of a Safe. */
+  readonly version: string | null
+  /** What a vault holds. */
+  readonly asset: Unit | null
+  readonly answersEverything: boolean
+}
+
+const SOMEBODY = `0x${"1".repeat(40)}`
+const ZERO_WORD = `0x${"0".repeat(64)}`
+const MAX_NAME_LENGTH = 40
+
+const questionsTo = (address: string) => ({
+  nonsense: {
+    ...view(address, "noContractHasThis(uint256)", "bytes32", [0n]),
+    decode: (answer: string | null) => answer !== null && answer !== "0x",
+  },
+  symbol: view(address, "symbol()", "string"),
+  name: view(address, "name()", "string"),
+  decimals: view(address, "decimals()", "uint8"),
+  totalSupply: view(address, "totalSupply()", "uint256"),
+  balanceOf: view(address, "balanceOf(address)", "uint256", [SOMEBODY]),
+  allowance: view(address, "allowance(address,address)", "uint256", [SOMEBODY, SOMEBODY]),
+  isErc721: view(address, "supportsInterface(bytes4)", "bool", ["0x80ac58cd"]),
+  isAnything: view(address, "supportsInterface(bytes4)", "bool", ["0xffffffff"]),
+  asset: view(address, "asset()", "address"),
+  convertToAssets: view(address, "convertToAssets(uint256)", "uint256", [1n]),
+  getThreshold: view(address, "getThreshold()", "uint256"),
+  getOwners: view(address, "getOwners()", "address[]"),
+  version: view(address, "VERSION()", "string"),
+  getMinDelay: view(address, "getMinDelay()", "uint256"),
+  isOperation: view(address, "isOperation(bytes32)", "bool", [ZERO_WORD]),
+  delay: view(address, "delay()", "uint256"),
+  queuedTransactions: view(address, "queuedTransactions(bytes32)", "bool", [ZERO_WORD]),
+  votingDelay: view(address, "votingDelay()", "uint256"),
+  votingPeriod: view(address, "votingPeriod()", "uint256"),
+  latestRoundData: view(address, "latestRoundData()", "uint80, int256, uint256, uint256, uint80"),
+  description: view(address, "description()", "string"),
+  owner: view(address, "owner()", "address"),
+  hasRole: view(address, "hasRole(bytes32,address)", "bool", [ZERO_WORD, SOMEBODY]),
+  getRoleAdmin: view(address, "getRoleAdmin(bytes32)", "bytes32", [ZERO_WORD]),
+  paused: view(address, "paused()", "bool"),
+})
+type Name = keyof ReturnType<typeof questionsTo>
+
+const textOf = (value: FieldValue): string | null =>
+  (typeof value === "string" && harmless(value, MAX_NAME_LENGTH)) || null
+const decimalsOf = (value: FieldValue): number | null => (value === null ? null : Number(value))
+
+const unitAt = Effect.fnUntraced(function* (reader: Reader, address: string) {
+  const { nonsense, symbol, decimals } = questionsTo(address)
+  const found = yield* reader.ask({ nonsense, symbol, decimals })
+  return found.nonsense === true ? null : { symbol: textOf(found.symbol), decimals: decimalsOf(found.decimals) }
+})
+
+/** Recognises a contract by its answers. If its fallback answers too, only functions that its code holds count. */
+export const recognise = Effect.fnUntraced(function* (
+  reader: Reader,
+  address: string,
+  { codes, proxies }: Route,
+): Effect.fn.Return<Recognised, SourceError> {
+  const hasCode = codes.get(address)!.length > 0
+  const questions = questionsTo(address)
+  const answers = hasCode ? yield* reader.ask(questions) : null
+  const answersEverything = answers?.nonsense === true
+  const isInCode = (name: Name) =>
+    codes.values().some((code) => holdsHash(code, questions[name].request.data.slice(0, 10)))
+  const value = (name: Name) => (answers === null || (answersEverything && !isInCode(name)) ? null : answers[name])
+  const has = (...names: ReadonlyArray<Name>) => names.every((name) => value(name) !== null)
+
+  const erc721 = value("isErc721") === true && value("isAnything") !== true
+  const erc20 = !erc721 && has("totalSupply", "balanceOf", "allowance")
+  const is: Record<Kind, boolean> = {
+    account: !hasCode || proxies[0]?.kind === "eip-7702",
+    erc20,
+    erc721,
+    erc4626: erc20 && has("asset", "convertToAssets") && value("asset") !== ZERO_ADDRESS,
+    safe: has("getThreshold", "getOwners", "version"),
+    timelock: has("getMinDelay", "isOperation") || has("delay", "queuedTransactions"),
+    governor: has("votingDelay", "votingPeriod"),
+    // A feed without an answer reverts.
+    "price-feed": has("decimals") && (has("latestRoundData") || (has("description") && isInCode("latestRoundData"))),
+    ownable: has("owner"),
+    "access-control": has("hasRole", "getRoleAdmin"),
+    pausable: has("paused"),
+  }
+  const symbol = textOf(value("symbol"))
+  return {
+    kinds: (Object.keys(is) as Array<Kind>).filter((kind) => is[kind]),
+    name: symbol ?? textOf(value(is["price-feed"] ? "description" : "name")),
+    symbol,
+    decimals: decimalsOf(value("decimals")),
+    version: is.safe ? textOf(value("version")) : null,
+    asset: is.erc4626 ? yield* unitAt(reader, value("asset") as string) : null,
+    answersEverything,
+  }
+})

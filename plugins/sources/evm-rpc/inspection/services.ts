@@ -1,0 +1,175 @@
+import { Effect, Predicate, Result } from "effect"
+import {
+  Egress,
+  excerpt,
+  firstFew,
+  harmless,
+  isTextTooDeep,
+  parseHttpUrl,
+  resolveField,
+  type Secrets,
+  secretsOf,
+  shortHex,
+} from "../../../../core/plugin/index.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
+import { type Config, separateCredentials } from "../config.ts"
+import { type AbiEntry, mergeAbis, readAbi } from "./abi.ts"
+
+/* Looks ABIs up at Sourcify and Etherscan. Whatever goes wrong there becomes a note. */
+
+const SOURCIFY = "https://sourcify.dev/server"
+const ETHERSCAN = "https://api.etherscan.io/v2/api"
+
+/** Anvil, Hardhat and Ganache. Public services know nothing of them, and should learn nothing. */
+const LOCAL_CHAINS = new Set([1337, 31337])
+
+const REQUEST_MS = 8_000
+/** For all requests to one service, of which a diamond needs many. */
+const SERVICE_MS = 20_000
+/** Etherscan's answer holds the source code too. */
+const MAX_BYTES = 16 * 2 ** 20
+/** Etherscan's free plan allows three requests a second. */
+const ETHERSCAN_PAUSE_MS = 350
+
+type Abi = ReadonlyArray<AbiEntry>
+
+/** Fails with what went wrong, to follow the service's name. */
+type Asking<A> = Effect.Effect<A, string, Egress>
+
+interface Service {
+  readonly name: string
+  readonly pauseMs: number
+  /** Null if the contract is not verified. */
+  readonly abiOf: (address: string) => Asking<Abi | null>
+}
+
+const NO_ABI = "answered with something that is not an ABI"
+
+const quote = (text: unknown, secrets: ReadonlyArray<string>): string =>
+  typeof text === "string" ? `: ${harmless(excerpt(text, { secrets, limit: 200, keep: "start" }), 200)}` : ""
+
+const parse = (body: Uint8Array): Readonly<Record<string, unknown>> => {
+  const text = new TextDecoder().decode(body)
+  const json: unknown = isTextTooDeep(text) ? null : Result.getOrNull(Result.try(() => JSON.parse(text)))
+  return Predicate.isObject(json) ? json : {}
+}
+
+/** The answer's JSON; null for HTTP 404. */
+const get = Effect.fnUntraced(function* (url: URL, secrets: ReadonlyArray<string>) {
+  const { status, body } = yield* Egress.use((egress) =>
+    egress.request({
+      method: "GET",
+      ...separateCredentials(url),
+      timeoutMs: REQUEST_MS,
+      maxBytes: MAX_BYTES,
+      overflow: "fail",
+    }),
+  ).pipe(Effect.mapError(({ reason }) => `gave no answer: ${excerpt(reason, { secrets, limit: 300, keep: "start" })}`))
+  if (status === 404) return null
+  if (status === 429) return yield* Effect.fail("limits the rate of requests (HTTP 429); try again later")
+  const json = parse(body)
+  return status === 200 ? json : yield* Effect.fail(`answered with HTTP ${status}${quote(json["message"], secrets)}`)
+})
+
+const abiIn = (written: unknown): Asking<Abi> => {
+  const abi = readAbi(written)
+  return abi === null ? Effect.fail(NO_ABI) : Effect.succeed(abi)
+}
+
+const sourcify = (base: URL, chainId: number): Service => ({
+  name: "Sourcify",
+  pauseMs: 0,
+  abiOf: Effect.fnUntraced(function* (address) {
+    const url = new URL(base)
+    url.pathname = `${base.pathname.replace(/(?:\/v2)?\/?$/, "")}/v2/contract/${chainId}/${evmAddress.format(address)}`
+    url.searchParams.set("fields", "abi")
+    const json = yield* get(url, secretsOf({ url: base }))
+    return json === null || json["abi"] === null ? null : yield* abiIn(json["abi"])
+  }),
+})
+
+const etherscan = (base: URL, key: string | undefined, chainId: number): Service => ({
+  name: "Etherscan",
+  pauseMs: ETHERSCAN_PAUSE_MS,
+  abiOf: Effect.fnUntraced(function* (address) {
+    const url = new URL(base)
+    if (url.pathname === "/") url.pathname = new URL(ETHERSCAN).pathname
+    const query = { chainid: `${chainId}`, module: "contract", action: "getsourcecode", address, apikey: key }
+    for (const [name, value] of Object.entries(query)) if (value !== undefined) url.searchParams.set(name, value)
+    const secrets = secretsOf({ url: base, secrets: key === undefined ? [] : [key] })
+    const json = yield* get(url, secrets)
+    if (json === null) return yield* Effect.fail("answered with HTTP 404; check abi_services.etherscan_url")
+    const { status, result } = json
+    const abi: unknown = Array.isArray(result) ? result[0]?.ABI : result
+    if (typeof abi === "string" && /^contract source code not verified/i.test(abi)) return null
+    return status === "0" ? yield* Effect.fail(`refused${quote(result, secrets)}`) : yield* abiIn(abi)
+  }),
+})
+
+/** The secrets are read only now: a network must not stop for want of a key that it does not need to run. */
+const servicesOf = Effect.fnUntraced(function* ({ abi_services = {}, chain_id }: Config, notes: Array<string>) {
+  const services: Array<Service> = []
+  if (abi_services === false) {
+    notes.push("no ABI was looked up, because abi_services is false")
+    return services
+  }
+  const resolve = Effect.fnUntraced(function* (name: keyof typeof abi_services, otherwise?: string) {
+    const written = abi_services[name]
+    if (written === undefined) return otherwise
+    const field = yield* resolveField(name, written, (value) =>
+      name === "etherscan_key" || parseHttpUrl(value.trim()) !== null ? null : "does not hold an http or https URL",
+    )
+    if (!("problem" in field)) return field.value.trim()
+    notes.push(`abi_services.${name} cannot be used: ${field.problem.message}`)
+    return undefined
+  })
+  const isLocal = LOCAL_CHAINS.has(chain_id)
+  const key = yield* resolve("etherscan_key")
+  const sourcifyUrl = yield* resolve("sourcify_url", isLocal ? undefined : SOURCIFY)
+  const etherscanUrl = yield* resolve("etherscan_url", isLocal || key === undefined ? undefined : ETHERSCAN)
+  if (sourcifyUrl !== undefined) services.push(sourcify(new URL(sourcifyUrl), chain_id))
+  if (etherscanUrl !== undefined) services.push(etherscan(new URL(etherscanUrl), key, chain_id))
+  if (isLocal && services.length === 0) notes.push(`no ABI was looked up, because chain ${chain_id} is a local one`)
+  return services
+})
+
+const listed = (addresses: ReadonlyArray<string>): string =>
+  firstFew(addresses, 5, (address) => shortHex(evmAddress.format(address)))
+
+/** Asks for each address in turn. A service that fails is not asked again: Etherscan blocks after a few wrong keys. */
+const askFor = Effect.fnUntraced(
+  function* ({ abiOf, pauseMs }: Service, addresses: ReadonlyArray<string>, found: Map<string, Abi>) {
+    for (const [i, address] of addresses.entries()) {
+      if (i > 0) yield* Effect.sleep(pauseMs)
+      const abi = yield* abiOf(address)
+      if (abi !== null) found.set(address, abi)
+    }
+  },
+  Effect.timeoutOrElse({
+    duration: SERVICE_MS,
+    orElse: () => Effect.fail(`did not answer all requests within ${SERVICE_MS / 1000} s`),
+  }),
+)
+
+/** The ABIs of these contracts as one, in which later ones take precedence; null if none was found. */
+export const lookUpAbi = Effect.fnUntraced(function* (
+  config: Config,
+  addresses: ReadonlyArray<string>,
+): Effect.fn.Return<{ readonly abi: Abi | null; readonly notes: ReadonlyArray<string> }, never, Egress | Secrets> {
+  const notes: Array<string> = []
+  const found = new Map<string, Abi>()
+  const services = yield* servicesOf(config, notes)
+  const open = () => addresses.filter((address) => !found.has(address))
+  for (const service of services) {
+    const asked = open()
+    const result = yield* Effect.result(askFor(service, asked, found))
+    const known = asked.filter((address) => found.has(address))
+    if (known.length > 0) notes.push(`${service.name} has the ABI of ${listed(known)}`)
+    if (Result.isFailure(result)) notes.push(`${service.name} ${result.failure}`)
+    else if (known.length < asked.length) notes.push(`${service.name} has no ABI of ${listed(open())}`)
+  }
+  if (open().length > 0 && services.length === 1 && services[0]!.name === "Sourcify")
+    notes.push("to ask Etherscan too, set abi_services.etherscan_key")
+  const abis = addresses.toReversed().map((address) => found.get(address) ?? [])
+  return { abi: found.size === 0 ? null : mergeAbis(abis), notes }
+})

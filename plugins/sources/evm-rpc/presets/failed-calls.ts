@@ -1,0 +1,50 @@
+import { toFunctionSelector } from "viem/utils"
+import type { Inspected } from "../inspection/inspect.ts"
+import { DEFAULT_SENTENCE, is, labelOf, preset } from "./preset.ts"
+
+/** These keep the template within its limit. */
+const MAX_FUNCTIONS = 120
+const MAX_NAME_LENGTH = 50
+
+/** The default sentence, with the name of the function in place of its first four bytes. */
+const sentenceOf = ({ facts }: Inspected): string => {
+  const names = facts.abi
+    .filter(({ item, json }) => item.type === "function" && !/^(?:view|pure)$/.test(`${json["stateMutability"]}`))
+    .filter(({ item }) => item.name.length <= MAX_NAME_LENGTH)
+    .slice(0, MAX_FUNCTIONS)
+    .map(({ item, signature }) => `"${toFunctionSelector(signature)}": "${item.name}"`)
+  if (names.length === 0) return DEFAULT_SENTENCE
+  return [
+    `{% set names = { ${names.join(", ")} } -%}`,
+    '{% set called = (event.input or "")[:10] -%}',
+    '{{ message.text | replace("function " ~ called, names[called]) if called in names else message.text }}',
+  ].join("\n")
+}
+
+export const failedCalls = preset({
+  name: "failed-calls",
+  description: "A transaction to a contract, or from an account, reverts.",
+  parameters: [
+    { name: "count", description: "how many must fail within window", type: "number", default: "1" },
+    { name: "window", description: "the time in which they are counted", type: "duration", default: "10m" },
+  ],
+  misfit: () => null,
+  generate: (subject, values) => {
+    const [count, window] = [values.count("count", 1000), values.duration("window", 24)]
+    const side = is(subject, "account") ? "from" : "to"
+    return [
+      {
+        title: `Failed transaction ${side} ${labelOf(subject)}`,
+        severity: "warning",
+        selector: { kind: "transaction", [side]: subject.address },
+        predicate: "has(status) && status == 'reverted'",
+        ...(count > 1 && { gate: { type: "threshold", count, windowMs: window.ms } }),
+        message: sentenceOf(subject),
+        comments: {
+          selector:
+            "Reads every block in full, which costs more requests than events do. Calls by other contracts are not seen.",
+        },
+      },
+    ]
+  },
+})

@@ -1,0 +1,94 @@
+import type { Inspected } from "../inspection/inspect.ts"
+import { declares, eventSelector, orUnindexed } from "./events.ts"
+import { DEFAULT_SENTENCE, is, labelOf, preset, unless } from "./preset.ts"
+
+const needsSafe = (subject: Inspected) => unless(is(subject, "safe"), subject, "a Safe")
+
+const BOTH_VERSIONS =
+  "Safe 1.4.1 indexes arguments that 1.3.0 does not. Both forms are listed, because a Safe can migrate."
+
+export const safeExecuted = preset({
+  name: "safe-executed",
+  description: "A Safe runs a transaction of its owners or of a module, with or without success.",
+  misfit: needsSafe,
+  generate: (safe) => [
+    {
+      title: `${labelOf(safe)} ran a transaction`,
+      severity: "info",
+      selector: eventSelector(safe, [
+        ...orUnindexed("ExecutionSuccess(bytes32 indexed txHash, uint256 payment)"),
+        ...orUnindexed("ExecutionFailure(bytes32 indexed txHash, uint256 payment)"),
+        "ExecutionFromModuleSuccess(address indexed module)",
+        "ExecutionFromModuleFailure(address indexed module)",
+      ]),
+      message: `${DEFAULT_SENTENCE}{% if event.args.module is defined %}. A module needs no signatures.{% endif %}`,
+      comments: { selector: BOTH_VERSIONS },
+    },
+  ],
+})
+
+export const safeChanged = preset({
+  name: "safe-changed",
+  description: "The owners, threshold, modules, guards or fallback handler of a Safe change.",
+  misfit: needsSafe,
+  generate: (safe) => [
+    {
+      title: `${labelOf(safe)} changed`,
+      severity: "critical",
+      selector: eventSelector(safe, [
+        ...[
+          "AddedOwner(address indexed owner)",
+          "RemovedOwner(address indexed owner)",
+          "EnabledModule(address indexed module)",
+          "DisabledModule(address indexed module)",
+          "ChangedGuard(address indexed guard)",
+          "ChangedFallbackHandler(address indexed handler)",
+        ].flatMap(orUnindexed),
+        "ChangedThreshold(uint256 threshold)",
+        "ChangedModuleGuard(address indexed guard)",
+        "ChangedMasterCopy(address singleton)",
+      ]),
+      message: `${DEFAULT_SENTENCE}{% if event.name == "EnabledModule" %}. It can move all funds without signatures.{% endif %}`,
+      comments: { selector: BOTH_VERSIONS },
+    },
+  ],
+})
+
+/** OpenZeppelin's and Compound's. */
+const SCHEDULED = [
+  "CallScheduled(bytes32 indexed id, uint256 indexed index, address target, uint256 value, bytes data, bytes32 predecessor, uint256 delay)",
+  "QueueTransaction(bytes32 indexed txHash, address indexed target, uint256 value, string signature, bytes data, uint256 eta)",
+]
+
+export const timelockScheduled = preset({
+  name: "timelock-scheduled",
+  description: "A call is scheduled in a timelock.",
+  misfit: (subject) => unless(is(subject, "timelock") || declares(subject, SCHEDULED), subject, "a timelock"),
+  generate: (timelock) => [
+    {
+      title: `Call scheduled in ${labelOf(timelock)}`,
+      severity: "warning",
+      selector: eventSelector(timelock, SCHEDULED),
+      message: `${DEFAULT_SENTENCE}{% if event.args.delay is defined and event.block.timestamp %}, from {{ (event.block.timestamp + event.args.delay) | date("%F %T") }} UTC{% endif %}`,
+    },
+  ],
+})
+
+const PROPOSED = [
+  "ProposalCreated(uint256 proposalId, address proposer, address[] targets, uint256[] values, string[] signatures, bytes[] calldatas, uint256 voteStart, uint256 voteEnd, string description)",
+]
+
+export const proposalCreated = preset({
+  name: "proposal-created",
+  description: "A proposal is made to a governor.",
+  misfit: (subject) => unless(is(subject, "governor") || declares(subject, PROPOSED), subject, "a governor"),
+  generate: (governor) => [
+    {
+      title: `New proposal in ${labelOf(governor)}`,
+      severity: "info",
+      selector: eventSelector(governor, PROPOSED),
+      message:
+        "{{ event.args.proposer }} proposes {{ event.args.targets | length }} call{{ event.args.targets | length | pluralize }}: {{ event.args.description[:300] }}",
+    },
+  ],
+})

@@ -1,0 +1,70 @@
+import { type MonitorDraft, type Preset, type PresetParameter, shortHex } from "../../../../core/plugin/index.ts"
+import type { Facts, Inspected } from "../inspection/inspect.ts"
+import type { Kind, Unit } from "../inspection/recognise.ts"
+import { Values } from "./values.ts"
+
+/* What the presets have in common. */
+
+/** A monitor whose id is still to be made. `variant` tells it from others of its preset and address. */
+export type Draft = Omit<MonitorDraft, "id"> & { readonly variant?: string }
+
+interface Definition extends Pick<Preset<Facts>, "name" | "description" | "misfit"> {
+  readonly parameters?: ReadonlyArray<PresetParameter>
+  readonly generate: (
+    subject: Inspected,
+    values: Values,
+    inspected: Readonly<Record<string, Inspected>>,
+  ) => ReadonlyArray<Draft>
+}
+
+/** The digits that messages show of an address. Those at the start alone are often all zeros. */
+export const idPart = ({ address }: Inspected): string => (address.slice(2, 6) + address.slice(-4)).toLowerCase()
+
+export const preset = ({ generate, parameters = [], ...rest }: Definition): Preset<Facts> => ({
+  ...rest,
+  parameters,
+  generate: (subject, written, inspected) => {
+    const values = new Values(written)
+    const drafts = generate(subject, values, inspected)
+    if (values.problems.length > 0) return { problems: values.problems }
+    return drafts.map(({ variant, ...draft }) => ({
+      id: [idPart(subject), rest.name, variant].filter(Boolean).join("-"),
+      ...draft,
+    }))
+  },
+})
+
+export const is = ({ facts }: Inspected, ...kinds: ReadonlyArray<Kind>): boolean =>
+  kinds.some((kind) => facts.kinds.includes(kind))
+
+export const unless = (fits: boolean, { address }: Inspected, what: string): string | null =>
+  fits ? null : `${address} was not recognised as ${what}`
+
+/** For a title, which is plain text. */
+export const labelOf = ({ facts, address }: Inspected): string =>
+  facts.name ?? `${facts.kinds.includes("safe") ? "Safe " : ""}${shortHex(address)}`
+
+/** For a template. A symbol that is more than a word could be taken for code, or for a part of the sentence. */
+export const unitOf = ({ symbol }: Unit): string =>
+  symbol !== null && /^\$?[A-Za-z0-9][\w.+₮-]*$/.test(symbol) ? symbol : "tokens"
+
+/** Refuses the parameter that names a token, unless the token tells its decimals. */
+export const decimalsOf = ({ facts, address }: Inspected, values: Values, path: string): number => {
+  if (facts.decimals === null) {
+    const message = `${address} does not answer decimals(), so whole tokens cannot be converted; check the address and the network`
+    values.problems.push({ path, message })
+  }
+  return facts.decimals ?? COIN_DECIMALS
+}
+
+/** Nodes count every chain's coin in wei. */
+export const COIN_DECIMALS = 18
+
+export const DEFAULT_SENTENCE = "{{ message.text }}"
+
+export const EVERY: PresetParameter = {
+  name: "every",
+  description: "how often to read the value",
+  type: "duration",
+  default: "60s",
+}

@@ -1,0 +1,25 @@
+import { ownerChanged, paused, proxyUpgraded, roleChanged } from "./control.ts"
+import { failedCalls } from "./failed-calls.ts"
+import { proposalCreated, safeChanged, safeExecuted, timelockScheduled } from "./governance.ts"
+import { feedStale, sharePriceFell } from "./prices.ts"
+import { largeMint, largeTransfer, unlimitedApproval } from "./tokens.ts"
+import { balanceBelow, deposits } from "./wallets.ts"
+
+export const PRESETS = [
+  largeTransfer,
+  largeMint,
+  unlimitedApproval,
+  ownerChanged,
+  roleChanged,
+  proxyUpgraded,
+  paused,
+  safeExecuted,
+  safeChanged,
+  timelockScheduled,
+  proposalCreated,
+  balanceBelow,
+  feedStale,
+  sharePriceFell,
+  failedCalls,
+  deposits,
+]

@@ -1,0 +1,72 @@
+import { durationMs, formatAmount, oneLine, type PresetValues, type Problem } from "../../../../core/plugin/index.ts"
+
+const NUMBER = /^(\d*|[1-9]\d{0,2}(?:,\d{3})+|\d+(?:_\d+)+)(?:\.(\d+))?(?:e([+-]?\d{1,3}))?$/i
+
+/** Decimal text times 10^`decimals`, or why that is no exact integer. */
+const scaled = (text: string, decimals: number): bigint | string => {
+  const [, whole = "", fraction = "", exponent = "0"] = NUMBER.exec(text) ?? []
+  const digits = whole.replaceAll(/[,_]/g, "") + fraction
+  if (digits === "") {
+    if (text.startsWith("-")) return "is negative"
+    return /^[\d.,]+$/.test(text) && text.includes(",")
+      ? "is ambiguous; a comma separates thousands, and a point the decimals, as in 250,000.5"
+      : "is not a number such as 250,000, 1.5 or 1e6"
+  }
+  const shift = decimals + Number(exponent) - fraction.length
+  const power = 10n ** BigInt(Math.abs(shift))
+  if (shift < 0 && BigInt(digits) % power !== 0n) return `has more than the ${decimals} decimals that are possible here`
+  const value = shift < 0 ? BigInt(digits) / power : BigInt(digits) * power
+  return value < 2n ** 256n ? value : "is larger than any amount can be"
+}
+
+export interface Amount {
+  /** In the smallest unit. */
+  readonly value: bigint
+  /** For people: `250,000`. */
+  readonly shown: string
+  /** For a predicate: `units('250000', 6)`. */
+  readonly expression: string
+}
+
+/** Reads the values of a preset. A wrong one adds to `problems` and gives a stand-in, so that all are reported at once. */
+export class Values {
+  readonly problems: Array<Problem> = []
+  readonly #values: PresetValues
+
+  constructor(values: PresetValues) {
+    this.#values = values
+  }
+
+  text(name: string): string | undefined {
+    return this.#values[name]
+  }
+
+  refuse(name: string, fault: string): void {
+    this.problems.push({ path: name, message: `'${oneLine(this.#values[name] ?? "", 60)}' ${fault}` })
+  }
+
+  /** Zero if it is not given. */
+  amount(name: string, decimals: number): Amount {
+    const read = scaled(this.#values[name] ?? "0", decimals)
+    if (typeof read === "string") this.refuse(name, read)
+    const value = typeof read === "string" ? 1n : read
+    const shown = formatAmount(value, decimals)
+    return { value, shown, expression: `units('${shown.replaceAll(",", "")}', ${decimals})` }
+  }
+
+  count(name: string, most: number): number {
+    const count = scaled(this.#values[name]!, 0)
+    if (typeof count === "bigint" && count >= 1 && count <= most) return Number(count)
+    this.refuse(name, `is not a whole number from 1 to ${most}`)
+    return 1
+  }
+
+  /** As selectors write it, and in ms. */
+  duration(name: string, mostDays = 365): { readonly text: string; readonly ms: number } {
+    const text = this.#values[name]!.replace(" ", "").replace(/min$/, "m")
+    const ms = text.endsWith("ms") ? Number.NaN : durationMs(text)
+    if (ms > 0 && ms <= mostDays * 86_400_000) return { text, ms }
+    this.refuse(name, `is not a time such as 90s, 15m, 25h or 7d, of at most ${mostDays} days`)
+    return { text: "1s", ms: 1000 }
+  }
+}

@@ -1,0 +1,156 @@
+import type { JsonObject, PresetParameter } from "../../../../core/plugin/index.ts"
+import type { Inspected } from "../inspection/inspect.ts"
+import {
+  COIN_DECIMALS,
+  decimalsOf,
+  DEFAULT_SENTENCE,
+  type Draft,
+  EVERY,
+  idPart,
+  is,
+  labelOf,
+  preset,
+  unitOf,
+  unless,
+} from "./preset.ts"
+import { TRANSFER } from "./tokens.ts"
+import type { Values } from "./values.ts"
+
+const TOKEN: PresetParameter = { name: "token", description: "the address of an ERC-20 token", type: "address" }
+
+const needsWallet = (subject: Inspected) => unless(is(subject, "account", "safe"), subject, "a wallet")
+
+export const balanceBelow = preset({
+  name: "balance-below",
+  description: "A balance falls below an amount.",
+  parameters: [
+    {
+      name: "amount",
+      description: "the lowest balance that is fine, in whole coins, or in whole tokens with token",
+      type: "amount",
+      required: true,
+    },
+    TOKEN,
+    EVERY,
+  ],
+  // Any contract can hold a token that the user names.
+  misfit: (subject, values) => (values["token"] === undefined ? needsWallet(subject) : null),
+  generate: (wallet, values, { token }) => {
+    const decimals = token === undefined ? COIN_DECIMALS : decimalsOf(token, values, "token")
+    const amount = values.amount("amount", decimals)
+    if (amount.value === 0n) values.refuse("amount", "is zero, and no balance is below that")
+    const balance: JsonObject =
+      token === undefined
+        ? { balance: wallet.address }
+        : {
+            address: token.address,
+            function: "function balanceOf(address owner) view returns (uint256)",
+            args: [wallet.address],
+          }
+    const sentence =
+      token === undefined
+        ? `The ${DEFAULT_SENTENCE}`
+        : `${wallet.address} holds {{ event.reads.balance | units(${decimals}) }} ${unitOf(token.facts)}`
+    return [
+      {
+        ...(token && { variant: idPart(token) }),
+        title: `Low ${token === undefined ? "" : `${labelOf(token)} `}balance of ${labelOf(wallet)}`,
+        severity: "warning",
+        selector: { kind: "state", every: values.duration("every").text, reads: { balance } },
+        predicate: `reads.balance < ${amount.expression}`,
+        gate: { type: "edge" },
+        message: `${sentence}. The limit is ${amount.shown}.`,
+        comments: { gate: "One alert when the balance falls below the limit, which resolves when it is refilled." },
+      },
+    ]
+  },
+})
+
+const DEPOSIT = { severity: "info", message: `Deposit: ${DEFAULT_SENTENCE}` } as const
+
+const coinDeposits = (wallet: Inspected, values: Values): Draft => {
+  const { value } = values.amount("amount", COIN_DECIMALS)
+  const depth = values.text("depth")!
+  if (depth !== "transaction" && depth !== "any") values.refuse("depth", "is neither transaction nor any")
+  return {
+    variant: "coin",
+    title: `Deposit to ${labelOf(wallet)}`,
+    ...DEPOSIT,
+    selector: { kind: "native_transfer", depth, to: wallet.address, ...(value > 0n && { min_value: `${value}` }) },
+    comments: {
+      selector:
+        depth === "any"
+          ? "Finds payments by contracts too, and so needs a node with call traces."
+          : "Payments by contracts, such as a Safe or a bridge, are NOT found. For them, set depth to any, which needs a node with call traces.",
+    },
+  }
+}
+
+const transfersTo = (to: string | JsonObject) => ({ event: `event ${TRANSFER}`, args: { to }, include: ["token"] })
+
+const NO_DEPOSITS = "A transfer of nothing, or to oneself, is no deposit."
+
+const tokenDeposits = (token: Inspected, path: string, to: string | JsonObject, values: Values) => {
+  const least =
+    values.text("amount") === undefined && is(token, "erc20")
+      ? null
+      : values.amount("amount", decimalsOf(token, values, path))
+  return {
+    ...DEPOSIT,
+    selector: { kind: "event", address: token.address, ...transfersTo(to) },
+    predicate: `args.value ${least?.value ? `>= ${least.expression}` : "> 0"} && args.from != args.to`,
+    comments: { predicate: NO_DEPOSITS },
+  }
+}
+
+export const deposits = preset({
+  name: "deposits",
+  description: "A wallet receives the chain's coin or a token.",
+  parameters: [
+    { ...TOKEN, description: "the only token to watch; without it and amount, the coin and all tokens are watched" },
+    {
+      name: "amount",
+      description: "the smallest deposit to report, in whole coins, or in whole tokens with token",
+      type: "amount",
+    },
+    {
+      name: "depth",
+      description: "any also finds coin that contracts pay, and needs a node with call traces",
+      type: "text",
+      default: "transaction",
+    },
+    { name: "list", description: "the id of a list of wallets; the address is then the token", type: "text" },
+  ],
+  misfit: (subject, values) =>
+    values["list"] === undefined ? needsWallet(subject) : unless(is(subject, "erc20"), subject, "an ERC-20 token"),
+  generate: (subject, values, { token }) => {
+    const list = values.text("list")
+    if (list !== undefined) {
+      if (!/^[A-Za-z0-9][\w.-]{0,127}$/.test(list)) values.refuse("list", "is not the id of a list")
+      if (token !== undefined) values.refuse("token", "cannot be combined with list; give the token as the address")
+      const title = `Deposit of ${labelOf(subject)}`
+      return [{ variant: list, title, ...tokenDeposits(subject, "address", { list }, values) }]
+    }
+    if (token !== undefined) {
+      const title = `Deposit of ${labelOf(token)} to ${labelOf(subject)}`
+      return [{ variant: idPart(token), title, ...tokenDeposits(token, "token", subject.address, values) }]
+    }
+    const coin = coinDeposits(subject, values)
+    if (values.text("amount") !== undefined) return [coin]
+    return [
+      coin,
+      {
+        variant: "tokens",
+        title: `Token deposit to ${labelOf(subject)}`,
+        ...DEPOSIT,
+        selector: { kind: "event", ...transfersTo(subject.address) },
+        predicate: "args.value > 0 && args.from != args.to",
+        comments: {
+          selector:
+            "Anyone can make a token with any symbol. Before you credit deposits, list your tokens under address.",
+          predicate: NO_DEPOSITS,
+        },
+      },
+    ]
+  },
+})
