@@ -6,6 +6,7 @@ export const SOURCES = [
   "../plugins/sources/evm-rpc/reading/state/shared-call.yul",
   "../test/support/contracts/Manual.sol",
   "../test/support/contracts/Payments.sol",
+  "../test/support/contracts/Standard.sol",
   "../test/support/contracts/State.sol",
   "../test/support/contracts/Trees.sol",
 ]
@@ -17,23 +18,28 @@ interface Output {
   }
 }
 
-const solc: { readonly compile: (input: string) => string } = createRequire(import.meta.url)("solc")
+const require = createRequire(import.meta.url)
+
+const readImport = (path: string) => ({ contents: readFileSync(require.resolve(path), "utf8") })
+
+const solc: { readonly compile: (input: string, read: { import: typeof readImport }) => string } = require("solc")
 
 /** The JSON file of a source, and what it should contain. */
 export const compile = (path: string): readonly [URL, string] => {
+  const content = readFileSync(new URL(path, import.meta.url), "utf8")
   const input = {
     language: path.endsWith(".yul") ? "Yul" : "Solidity",
-    sources: { source: { content: readFileSync(new URL(path, import.meta.url), "utf8") } },
+    sources: { source: { content } },
     settings: {
-      // Later versions use PUSH0, which some chains lack.
-      evmVersion: "paris",
+      // Later versions use PUSH0, which some chains lack. OpenZeppelin's contracts need MCOPY.
+      evmVersion: content.includes("@openzeppelin/") ? "cancun" : "paris",
       optimizer: { enabled: true, runs: 200 },
       metadata: { bytecodeHash: "none" },
       outputSelection: { source: { "*": ["evm.bytecode.object"] } },
     },
   }
-  const { contracts, errors = [] }: Output = JSON.parse(solc.compile(JSON.stringify(input)))
-  if (contracts === undefined) throw new Error(errors.map((error) => error.formattedMessage).join("\n"))
+  const { contracts, errors = [] }: Output = JSON.parse(solc.compile(JSON.stringify(input), { import: readImport }))
+  if (contracts?.source === undefined) throw new Error(errors.map((error) => error.formattedMessage).join("\n"))
   const compiled = Object.entries(contracts.source).map(([name, { evm }]) => [
     name,
     { bytecode: `0x${evm.bytecode.object}` },
