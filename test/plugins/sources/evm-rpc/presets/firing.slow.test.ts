@@ -37,7 +37,7 @@ const startTrial = Effect.gen(function* () {
   /** Applies a preset's seed files. It must be quiet on the near miss, and then say exactly what is expected. */
   const expect = Effect.fnUntraced(function* (address: string, preset: string, values: object, trial: Case) {
     const monitors = yield* world.generate(address, preset, values)
-    const ids = monitors.map(({ definition }) => definition.id)
+    const ids = new Set(monitors.map(({ definition }) => definition.id))
     assert.deepStrictEqual(
       monitors.flatMap(({ warning }) => warning ?? []),
       [],
@@ -49,13 +49,13 @@ const startTrial = Effect.gen(function* () {
         text: seedYaml({ ...definition, sinks: [] }, comments),
       })),
     )
-    const views = Effect.map(resources.monitors, (all) => all.filter(({ id }) => ids.includes(id)))
+    const views = Effect.map(resources.monitors, (all) => all.filter(({ id }) => ids.has(id)))
     yield* waitFor(`${preset} is in effect`, Effect.andThen(step(), views), (all) =>
       all.every(({ effectiveFrom, error }) => effectiveFrom !== null && error === null),
     )
     const said = Effect.gen(function* () {
       const { items } = yield* Context.get(runtime, Feed).matches({ first: 200, after: null })
-      const matches = items.map(({ match }) => match).filter(({ monitor }) => ids.includes(monitor))
+      const matches = items.map(({ match }) => match).filter(({ monitor }) => ids.has(monitor))
       return yield* Effect.forEach(matches, (match) => Effect.map(resources.message(match), ({ text }) => text))
     })
     yield* step()
