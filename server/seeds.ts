@@ -91,8 +91,12 @@ const startWithJson = Effect.fnUntraced(function* (content: SeedsDirectory, refu
 export const followSeeds = Effect.fnUntraced(function* (directory: string) {
   const resources = yield* Resources
   let plugins = yield* resources.plugins
-  const directoryChanged = changesOf(snapshotOf(directory), yield* snapshotOf(directory))
+  const initial = yield* snapshotOf(directory, [])
   let content = yield* read(directory, [])
+  const directoryChanged = changesOf(
+    Effect.suspend(() => snapshotOf(directory, content.abiFiles)),
+    initial,
+  )
   let isRefused = false
   yield* Effect.catchTag(applyAll(content, directory), "SeedsRefused", (refused) => {
     isRefused = true

@@ -4,19 +4,22 @@ import type { Problem } from "../../core/model/problem.ts"
 import { RESOURCE_KINDS, type ResourceKind } from "../../core/model/resource.ts"
 import { stampOf } from "../../core/plugin/loader/stamp.ts"
 import { decodeText } from "../decode-text.ts"
+import { withAbiFiles } from "./abi-files.ts"
 
 const FOLDERS = new Map(RESOURCE_KINDS.map((kind): [string, ResourceKind] => [`${kind}s`, kind]))
 
 /** Hidden names are skipped silently, except `.json` files that are not from macOS (`._`), Kubernetes (`..`) or Emacs (`.#`). */
 const isHidden = (name: string): boolean => (isJsonSeed({ path: name }) ? /^\.[_.#]/.test(name) : name.startsWith("."))
 
-const list = Effect.fnUntraced(function* (directory: string) {
+/** @param abiFiles the locations of files that are neither seeds nor stray */
+const list = Effect.fnUntraced(function* (directory: string, abiFiles: ReadonlyArray<string>) {
   const fileSystem = yield* FileSystem.FileSystem
-  const { join } = yield* Path.Path
+  const { join, resolve, sep } = yield* Path.Path
+  const holdsAbi = (path: string) => abiFiles.some((file) => (file + sep).startsWith(resolve(directory, path) + sep))
   const found: Array<Omit<SeedFile, "text"> & { readonly location: string }> = []
   const problems: Array<Problem> = []
   const ignored = (yield* Effect.orElseSucceed(fileSystem.readDirectory(directory), () => []))
-    .filter((name) => !FOLDERS.has(name) && !name.startsWith("."))
+    .filter((name) => !FOLDERS.has(name) && !name.startsWith(".") && !holdsAbi(name))
     .map((name) => `${name} in ${directory} is not read: seeds belong in ${[...FOLDERS.keys()].join("/, ")}/`)
   for (const [folder, kind] of FOLDERS) {
     const names = yield* fileSystem.readDirectory(join(directory, folder)).pipe(
@@ -32,6 +35,7 @@ const list = Effect.fnUntraced(function* (directory: string) {
     const types = `${kind === "list" ? ".txt, .csv, " : ""}.json, .jsonc, .yaml or .yml`
     for (const name of names.filter((name) => !isHidden(name)).toSorted()) {
       const path = `${folder}/${name}`
+      if (holdsAbi(path)) continue
       if (/\.(jsonc?|ya?ml)$/i.test(name) || isLinesSeed({ kind, path }))
         found.push({ kind, path, location: join(directory, path) })
       else ignored.push(`${path} is ignored: seeds are ${types} files directly in ${folder}/`)
@@ -47,13 +51,15 @@ export interface SeedsDirectory {
   readonly problems: ReadonlyArray<Problem>
   /** A message for each file or folder that is not a seed file. */
   readonly ignored: ReadonlyArray<string>
+  /** The locations of the files that monitors name as their `abi`. */
+  readonly abiFiles: ReadonlyArray<string>
 }
 
 export const readDirectory = Effect.fnUntraced(function* (
   directory: string,
 ): Effect.fn.Return<SeedsDirectory, never, FileSystem.FileSystem | Path.Path> {
   const fileSystem = yield* FileSystem.FileSystem
-  const { found, problems, ignored } = yield* list(directory)
+  const { found, problems, ...listed } = yield* list(directory, [])
   const files: Array<SeedFile> = []
   for (const { kind, path, location } of found) {
     yield* Effect.gen(function* () {
@@ -64,18 +70,32 @@ export const readDirectory = Effect.fnUntraced(function* (
       Effect.catch((error) => Effect.sync(() => problems.push({ path, message: `cannot be read: ${error.message}` }))),
     )
   }
-  return { files, problems, ignored }
+  const { files: complete, read } = yield* withAbiFiles(directory, files)
+  const abiFiles = [...read.keys()]
+  if (abiFiles.length === 0) return { files, problems, ignored: listed.ignored, abiFiles }
+  // A seed that is named by mistake stays a seed.
+  const { found: seeds, ignored } = yield* list(
+    directory,
+    abiFiles.filter((file) => "abi" in read.get(file)!),
+  )
+  const paths = new Set(seeds.map(({ path }) => path))
+  return { files: complete.filter(({ path }) => paths.has(path)), problems, ignored, abiFiles }
 })
 
 /** The part of a directory that consists of `.json` files. */
-export const jsonPart = ({ files, problems, ignored }: SeedsDirectory): SeedsDirectory => ({
+export const jsonPart = ({ files, problems, ...rest }: SeedsDirectory): SeedsDirectory => ({
   files: files.filter(isJsonSeed),
   problems: problems.filter((problem) => isJsonSeed(problem) || FOLDERS.has(problem.path)),
-  ignored,
+  ...rest,
 })
 
 /** Text that changes whenever the result of `readDirectory` may have. It reads no file. */
-export const snapshotOf = (directory: string) =>
-  Effect.map(list(directory), ({ found, problems, ignored }) =>
-    JSON.stringify([found.map(({ path, location }) => [path, stampOf(location)]), problems, ignored]),
+export const snapshotOf = (directory: string, abiFiles: ReadonlyArray<string>) =>
+  Effect.map(list(directory, []), ({ found, problems, ignored }) =>
+    JSON.stringify([
+      found.map(({ path, location }) => [path, stampOf(location)]),
+      problems,
+      ignored,
+      abiFiles.map(stampOf),
+    ]),
   )

@@ -4,6 +4,7 @@ import { inTurns } from "../../lists/changes.ts"
 import { canonicalJson } from "../../model/canonical.ts"
 import { firstProblems, type Problem, under } from "../../model/problem.ts"
 import { MAX_DEFINITION_BYTES, MAX_LIST_BYTES, type ResourceKind, tooLarge } from "../../model/resource.ts"
+import { type AbiFile, withAbi } from "./abi-file.ts"
 import { type Diagnostic, type SeedDocument, positionsIn } from "./document.ts"
 import { toDefinition } from "./keys.ts"
 import { parseLines } from "./lines.ts"
@@ -14,6 +15,8 @@ export interface SeedFile {
   /** Relative to the seeds directory. A path that ends in `.yaml` or `.yml` is parsed as YAML, a list's `.txt` or `.csv` as lines, any other as JSON. */
   readonly path: string
   readonly text: string
+  /** The content of each file that its monitors name with `abi: { file }`, by the path as it is written. */
+  readonly abis?: Readonly<Record<string, AbiFile>>
 }
 
 /** One definition in a seed file. */
@@ -140,10 +143,16 @@ const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<
       )
       continue
     }
-    const { input, problems: wrongKeys } = toDefinition(item.value)
+    const { input: written, problems: wrongKeys } = toDefinition(item.value)
     problems.push(...locate(wrongKeys))
+    const copied = withAbi(written, file.abis)
+    if (copied !== undefined && "problem" in copied) {
+      problems.push(...locate([copied.problem]))
+      continue
+    }
+    const input = copied?.input ?? written
     // Databases hold the hash of the whole text for a single JSON object. Elsewhere, an edit affects only its own resource.
-    const content = isWholeJsonFile ? file.text : canonicalJson(input)
+    const content = isWholeJsonFile && copied === undefined ? file.text : canonicalJson(input)
     seeds.push({ kind: file.kind, path, hash: hash("sha256", content, "hex"), input, locate })
   }
   return {

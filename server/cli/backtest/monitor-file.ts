@@ -3,6 +3,7 @@ import { seedProblem } from "../../../core/definitions/seeds/keys.ts"
 import { readSeedFiles, type Seed, sizeProblem } from "../../../core/definitions/seeds/read.ts"
 import { type Problem, problemText } from "../../../core/model/problem.ts"
 import { decodeText } from "../../decode-text.ts"
+import { withAbiFiles } from "../../seeds/abi-files.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 
 export const refused = (problems: ReadonlyArray<Problem>) =>
@@ -16,7 +17,7 @@ export const refusedSeed = (seed: Seed, problems: ReadonlyArray<Problem>) =>
 export const readMonitorFile = Effect.fnUntraced(function* (argument: string, seedsDir: string | null) {
   if (!/[/\\]|\.(jsonc?|ya?ml)$/i.test(argument)) return null
   const files = yield* FileSystem.FileSystem
-  const { join } = yield* Path.Path
+  const { join, resolve, basename } = yield* Path.Path
   const places = seedsDir === null ? [argument] : [argument, join(seedsDir, argument)]
   const [path] = yield* Effect.filter(places, (place) => Effect.orElseSucceed(files.exists(place), () => true))
   if (path === undefined) return yield* new CommandFailed({ reason: `there is no file ${argument}` })
@@ -26,7 +27,9 @@ export const readMonitorFile = Effect.fnUntraced(function* (argument: string, se
   const large = sizeProblem(file, Number((yield* Effect.mapError(files.stat(path), unreadable)).size))
   if (large !== null) return yield* refused([large])
   const text = decodeText(yield* Effect.mapError(files.readFile(path), unreadable))
-  const { seeds, problems } = yield* readSeedFiles([{ ...file, text }])
+  const folder = resolve(path, "..")
+  const directory = seedsDir ?? (basename(folder) === "monitors" ? resolve(folder, "..") : folder)
+  const { seeds, problems } = yield* readSeedFiles((yield* withAbiFiles(directory, [{ ...file, text }])).files)
   if (problems.length > 0) return yield* refused(problems)
   return seeds.length > 0 ? seeds : yield* new CommandFailed({ reason: `${path} defines no monitor` })
 })

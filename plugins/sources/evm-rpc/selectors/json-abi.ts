@@ -11,15 +11,17 @@ const WRAPPERS = ["abi", "output", "result"]
 const MAX_WRAPPERS = 8
 
 /** An artifact also holds bytecode, and often a syntax tree. */
-const MAX_BYTES = 16 * 2 ** 20
+export const MAX_ABI_BYTES = 16 * 2 ** 20
 
 /** Whether text is meant as JSON: no declaration begins like this. */
 export const looksLikeJson = (text: string): boolean => /^\s*["[{]/.test(text)
 
 /** The entries of an ABI in any of the forms that tools write, or what is wrong with it. */
 export const entriesOf = (abi: unknown, depth = 0): ReadonlyArray<unknown> | string => {
-  if (depth === 0 && jsonSize(abi, MAX_BYTES) > MAX_BYTES) return `it ${tooLarge(MAX_BYTES)}`
-  if (Array.isArray(abi)) return abi
+  if (depth === 0 && jsonSize(abi, MAX_ABI_BYTES) > MAX_ABI_BYTES) return `it ${tooLarge(MAX_ABI_BYTES)}`
+  // Etherscan's `getsourcecode` answers with a list of one contract.
+  if (Array.isArray(abi))
+    return Predicate.hasProperty(abi[0], "ABI") && depth < MAX_WRAPPERS ? entriesOf(abi[0].ABI, depth + 1) : abi
   if (typeof abi === "string") {
     if (!looksLikeJson(abi)) return splitDeclarations(abi)
     if (isTextTooDeep(abi)) return `it ${tooDeep()}`
@@ -34,6 +36,8 @@ export const entriesOf = (abi: unknown, depth = 0): ReadonlyArray<unknown> | str
     const key = WRAPPERS.find((one) => one in abi)
     if (key !== undefined) return entriesOf(abi[key], depth + 1)
     if ("type" in abi) return [abi]
+    if ("file" in abi)
+      return 'only a seed file of a server can name a file, as { "file": "out/Vault.json" } without other keys; anywhere else, give the content of the file'
   }
   return "expected a list of ABI items or signatures, or an artifact that has one under the key abi"
 }

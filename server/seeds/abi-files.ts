@@ -1,0 +1,59 @@
+import { Effect, FileSystem, Path, Predicate } from "effect"
+import { type AbiFile, abiPathOf } from "../../core/definitions/seeds/abi-file.ts"
+import { positionsIn } from "../../core/definitions/seeds/document.ts"
+import { readSeedFiles, type SeedFile } from "../../core/definitions/seeds/read.ts"
+import { tooLarge } from "../../core/model/resource.ts"
+import { decodeText } from "../decode-text.ts"
+
+const FORMS = "expected an ABI, an artifact of Foundry or Hardhat, or an answer of Etherscan"
+
+/** Its problems quote nothing of the file, which may be a secret that was named by mistake. */
+const readAbi = Effect.fnUntraced(
+  function* (location: string) {
+    const { entriesOf, MAX_ABI_BYTES } = yield* Effect.promise(
+      () => import("../../plugins/sources/evm-rpc/selectors/json-abi.ts"),
+    )
+    const fileSystem = yield* FileSystem.FileSystem
+    const { type, size } = yield* fileSystem.stat(location)
+    if (type !== "File") return { problem: `is not a file; ${FORMS}` }
+    if (size > MAX_ABI_BYTES) return { problem: tooLarge(MAX_ABI_BYTES) }
+    const text = decodeText(yield* fileSystem.readFile(location))
+    const { parse } = yield* Effect.promise(() => import("../../core/definitions/seeds/json.ts"))
+    const { documents, errors } = parse(text)
+    if (errors[0] !== undefined) return { problem: `holds ${positionsIn(text)(errors[0])}` }
+    const abi = documents.length === 0 ? "" : entriesOf(documents[0]!.value)
+    return typeof abi !== "string" && abi.every(isEntry) ? { abi } : { problem: `holds no ABI; ${FORMS}` }
+  },
+  (read, location) =>
+    Effect.catchTag(read, "PlatformError", ({ reason, message }) =>
+      Effect.succeed({
+        problem:
+          reason._tag === "NotFound"
+            ? `does not exist: looked for ${location}; the path is relative to the seeds directory`
+            : `cannot be read: ${message}`,
+      }),
+    ),
+)
+
+const isEntry = (entry: unknown): boolean =>
+  typeof entry === "string" ? /[({]/.test(entry) : Predicate.isObject(entry) && ("type" in entry || "name" in entry)
+
+/** Adds the ABIs that monitors name with `abi: { file }` to their seed files. `read` has them by their location. */
+export const withAbiFiles = Effect.fnUntraced(function* (directory: string, seedFiles: ReadonlyArray<SeedFile>) {
+  const { resolve } = yield* Path.Path
+  const read = new Map<string, AbiFile>()
+  const files: Array<SeedFile> = []
+  for (const file of seedFiles) {
+    // Most files need not be parsed twice.
+    const mayName = file.kind === "monitor" && file.text.includes("abi") && file.text.includes("file")
+    const paths = mayName ? (yield* readSeedFiles([file])).seeds.flatMap(({ input }) => abiPathOf(input) ?? []) : []
+    const abis = new Map<string, AbiFile>()
+    for (const path of paths) {
+      const location = resolve(directory, path.replaceAll("\\", "/"))
+      if (!read.has(location)) read.set(location, yield* readAbi(location))
+      abis.set(path, read.get(location)!)
+    }
+    files.push(abis.size === 0 ? file : { ...file, abis: Object.fromEntries(abis) })
+  }
+  return { files, read }
+})
