@@ -17,8 +17,10 @@ import { lookUpAbi } from "./services.ts"
 
 /** What presets know of an address. */
 export interface Facts extends Recognised, Pick<Route, "proxies"> {
-  /** The bytecode that can run for it, and that of its beacon. */
+  /** The bytecode that can run for it. */
   readonly codes: ReadonlyArray<Buffer>
+  /** Null without a beacon. */
+  readonly beaconCode: Buffer | null
   /** Empty if no ABI was found. */
   readonly abi: ReadonlyArray<AbiEntry>
 }
@@ -80,17 +82,15 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
   const route = yield* followProxies(reader, canonical)
   const { proxies } = route
   const recognised = yield* recognise(reader, canonical, route)
-  const beacons = yield* Effect.forEach(
-    proxies.flatMap(({ beacon }) => beacon ?? []),
-    reader.code,
-  )
+  const beacon = proxies.find(({ kind }) => kind === "beacon")?.beacon
+  const beaconCode = beacon === undefined ? null : yield* reader.code(beacon)
   const address = evmAddress.format(canonical)
   const noCode = `there is no code at ${shortHex(address)} on chain ${config.chain_id}; if you expected a contract, check the network`
   const { abi, notes } =
     route.codes.get(canonical)!.length === 0
       ? { abi: null, notes: [noCode] }
       : yield* lookUpAbi(config, [...route.codes.keys()])
-  const facts: Facts = { ...recognised, proxies, codes: [...route.codes.values(), ...beacons], abi: abi ?? [] }
+  const facts: Facts = { ...recognised, proxies, codes: [...route.codes.values()], beaconCode, abi: abi ?? [] }
   return {
     address,
     summary: summaryOf(address, facts),

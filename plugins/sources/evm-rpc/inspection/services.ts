@@ -168,7 +168,12 @@ export const lookUpAbi = Effect.fnUntraced(function* (
     if (Result.isFailure(result)) notes.push(`${service.name} ${result.failure}`)
     else if (known.length < asked.length) notes.push(`${service.name} has no ABI of ${listed(open())}`)
   }
-  if (open().length > 0 && services.length === 1 && services[0]!.name === "Sourcify")
+  if (
+    open().length > 0 &&
+    services.length === 1 &&
+    services[0]!.name === "Sourcify" &&
+    !LOCAL_CHAINS.has(config.chain_id)
+  )
     notes.push("to ask Etherscan too, set abi_services.etherscan_key")
   const abis = addresses.toReversed().map((address) => found.get(address) ?? [])
   return { abi: found.size === 0 ? null : mergeAbis(abis), notes }

@@ -113,7 +113,10 @@ const implementationOf = ({ address }: Inspected, { kind, beacon }: Proxy): Json
 const upgradesOf = (subject: Inspected): Watch => {
   const proxies = upgradeable(subject)
   const isDiamond = proxies.some(({ kind }) => kind === "diamond")
-  if (proxies.length > 0 && !isDiamond && !mayEmit(subject, UPGRADED)) {
+  const { beaconCode } = subject.facts
+  const upgrader =
+    beaconCode === null ? subject : { ...subject, facts: { ...subject.facts, codes: [beaconCode], abi: [] } }
+  if (proxies.length > 0 && !isDiamond && !mayEmit(upgrader, UPGRADED)) {
     const reads = proxies.map((proxy, i) => [`implementation${i === 0 ? "" : i + 1}`, implementationOf(subject, proxy)])
     return changesOf(Object.fromEntries(reads))
   }

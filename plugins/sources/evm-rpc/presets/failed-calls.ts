@@ -6,10 +6,12 @@ import { DEFAULT_SENTENCE, is, labelOf, preset } from "./preset.ts"
 const MAX_FUNCTIONS = 120
 const MAX_NAME_LENGTH = 50
 
+const READ_ONLY = new Set<unknown>(["view", "pure"])
+
 /** The default sentence, with the name of the function in place of its first four bytes. */
 const sentenceOf = ({ facts }: Inspected): string => {
   const names = facts.abi
-    .filter(({ item, json }) => item.type === "function" && !/^(?:view|pure)$/.test(`${json["stateMutability"]}`))
+    .filter(({ item, json }) => item.type === "function" && !READ_ONLY.has(json["stateMutability"]))
     .filter(({ item }) => item.name.length <= MAX_NAME_LENGTH)
     .slice(0, MAX_FUNCTIONS)
     .map(({ item, signature }) => `"${toFunctionSelector(signature)}": "${item.name}"`)

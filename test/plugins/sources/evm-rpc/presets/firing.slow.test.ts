@@ -314,7 +314,7 @@ it.live("the presets for Safes and governance", () =>
 
 it.live("the presets for prices, balances, deposits and failures", () =>
   Effect.gen(function* () {
-    const { node, chain, resources, expect } = yield* startTrial
+    const { node, chain, resources, generate, expect } = yield* startTrial
     const token = yield* wait(() => chain.token())
     const mint = (to: Address, value: bigint) => chain.send(token, "mint(address,uint256)", to, value)
     const burn = (from: Address, value: bigint) => chain.send(token, "burn(address,uint256)", from, value)
@@ -322,6 +322,12 @@ it.live("the presets for prices, balances, deposits and failures", () =>
     const pass = (seconds: number) => node.client.increaseTime({ seconds }).then(() => node.mine(1))
 
     const feed = yield* wait(() => chain.deploy("Feed"))
+    const [unanswered] = yield* generate(feed, "feed-stale")
+    const [hit] = yield* resources.testMonitor(
+      unanswered!.definition,
+      Number(yield* wait(() => node.client.getBlockNumber())),
+    )
+    assert.strictEqual((yield* resources.message(hit!)).text, "The feed gives no answer.")
     yield* wait(() => chain.send(feed, "update(int256)", 250_050_000_000n))
     yield* expect(
       feed,
