@@ -5,6 +5,8 @@ import { readSeedFiles, type SeedFile } from "../../core/definitions/seeds/read.
 import { tooLarge } from "../../core/model/resource.ts"
 import { decodeText } from "../decode-text.ts"
 
+const TYPES = new Set<unknown>(["event", "function", "error", "constructor", "fallback", "receive"])
+
 const FORMS = "expected an ABI, an artifact of Foundry or Hardhat, or an answer of Etherscan"
 
 /** Its problems quote nothing of the file, which may be a secret that was named by mistake. */
@@ -22,7 +24,11 @@ const readAbi = Effect.fnUntraced(
     const { documents, errors } = parse(text)
     if (errors[0] !== undefined) return { problem: `holds ${positionsIn(text)(errors[0])}` }
     const abi = documents.length === 0 ? "" : entriesOf(documents[0]!.value)
-    return typeof abi !== "string" && abi.every(isEntry) ? { abi } : { problem: `holds no ABI; ${FORMS}` }
+    if (typeof abi === "string" || !abi.every(isEntry)) return { problem: `holds no ABI; ${FORMS}` }
+    // A selector would skip such an item, and so miss its events.
+    const unknown = abi.findIndex((item) => Predicate.hasProperty(item, "type") && !TYPES.has(item.type))
+    if (unknown === -1) return { abi }
+    return { problem: `has an unknown type in item ${unknown + 1} of its ABI; expected ${[...TYPES].join(", ")}` }
   },
   (read, location) =>
     Effect.catchTag(read, "PlatformError", ({ reason, message }) =>

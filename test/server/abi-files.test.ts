@@ -83,6 +83,7 @@ describe("an ABI file", () => {
     ["empty.json", { "empty.json": "" }, /"empty.json" holds invalid JSON/],
     ["Vault.dbg.json", { "Vault.dbg.json": { buildInfo: "hunter2hunter2" } }, /holds no ABI/],
     ["no.json", { "no.json": { status: "0", result: "Contract source code not verified" } }, /holds no ABI/],
+    ["typo.json", { "typo.json": [...ABI, { type: "Event", name: "Lost" }] }, /unknown type in item 2/],
     ["calls.json", { "calls.json": ["function pause()"] }, /selector.abi: it has no event/],
   ] as const)("that is wrong is reported once, with its place: %s", ([path, files, expected]) =>
     Effect.gen(function* () {
