@@ -1,4 +1,4 @@
-import type { WatchedEvent } from "../selectors/log-event.ts"
+import { ANY_EVENT, type WatchedEvent } from "../selectors/log-event.ts"
 import { formName } from "../wire/abi.ts"
 import { compileArguments } from "../wire/decode.ts"
 import { compileFit } from "../wire/fit.ts"
@@ -17,7 +17,7 @@ export const makeShapes = (): ((event: WatchedEvent) => LogShape) => {
         name,
         signature,
         decode: compileArguments({ signature, parameters, firstTopic: anonymous ? 0 : 1 }),
-        fits: anonymous ? compileFit(parameters) : null,
+        fits: anonymous && signature !== ANY_EVENT ? compileFit(parameters) : null,
       }
       shapes.set(key, shape)
     }
@@ -63,7 +63,7 @@ export class LogMatcher {
   #anonymousRoutes(bucket: Bucket, topic0: string | undefined, log: Log): ReadonlyArray<Route<LogShape>> {
     const name = `${topic0} ${log.topics.length}`
     return bucket.routes(log).flatMap(({ shape, interests }) => {
-      if (shape.fits?.(log.topics, log.data) !== true) return []
+      if (shape.fits?.(log.topics, log.data) === false) return []
       const unnamed = interests.filter((id) => this.#alsoNamed.get(id)?.has(name) !== true)
       return unnamed.length === 0 ? [] : [{ shape, interests: unnamed }]
     })

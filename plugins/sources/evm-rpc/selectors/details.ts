@@ -3,7 +3,7 @@ import type { FieldHints, FieldType, Problem, RecordType, SelectorDescription } 
 import { UINT256 } from "../wire/abi.ts"
 import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
 
-const Include = Schema.Array(Schema.Literals(["transaction", "token"]))
+const Include = Schema.Array(Schema.Literals(["transaction", "token", "gas"]))
 
 /** The keys with which a selector asks for details: fields that cost further requests. */
 export const includeKey = { include: Schema.optionalKey(Include) }
@@ -33,6 +33,14 @@ const TRANSACTION: RecordType["fields"] = {
   status: { kind: "string", optional: true },
 }
 
+/** Apart from `TRANSACTION`, so that the matches of monitors which include only that keep their bytes. */
+const GAS: RecordType["fields"] = {
+  gas_limit: { kind: "int", optional: true },
+  gas_price: { kind: "int", optional: true },
+  max_fee_per_gas: { kind: "int", optional: true },
+  max_priority_fee_per_gas: { kind: "int", optional: true },
+}
+
 const TOKEN: RecordType = {
   kind: "record",
   fields: {
@@ -47,6 +55,7 @@ const hintOf = (include: string) => `add "include": ["${include}"] to the select
 const HINTS: FieldHints = {
   token: hintOf("token"),
   ...Object.fromEntries(Object.keys(TRANSACTION).map((name) => [`transaction.${name}`, hintOf("transaction")])),
+  ...Object.fromEntries(Object.keys(GAS).map((name) => [`transaction.${name}`, hintOf("gas")])),
 }
 
 /** Every field is a placeholder: `$address`, `$args.order.maker`. */
@@ -77,8 +86,10 @@ export const describeDetails = (selector: DetailedSelector, described: Described
   }
   const fields = { ...described.fields.fields }
   const { transaction } = fields
-  if (include.includes("transaction") && transaction?.kind === "record")
-    fields["transaction"] = { ...transaction, fields: { ...transaction.fields, ...TRANSACTION } }
+  if (transaction?.kind === "record") {
+    const added = { ...(include.includes("transaction") && TRANSACTION), ...(include.includes("gas") && GAS) }
+    fields["transaction"] = { ...transaction, fields: { ...transaction.fields, ...added } }
+  }
   if (include.includes("token")) fields["token"] = TOKEN
   const problems: Array<Problem> = []
   if (reads !== undefined) fields["reads"] = readsType(readsOf(selector, fields, problems))

@@ -6,7 +6,7 @@ import { Contracts, isFactory, readContracts, type WatchedContracts } from "./fa
 import { blockFields, transactionFields } from "./fields.ts"
 import { Abi, type Item, readItems, Signatures } from "./items.ts"
 import { addressList, type WithLists } from "./addresses-and-lists.ts"
-import { readEvent, type WatchedEvent } from "./log-event.ts"
+import { ANY_EVENT, ANY_LOGS, readEvent, type WatchedEvent } from "./log-event.ts"
 
 /**
  * Selects the events in `event` or `abi`. `address` limits them to given contracts or to a factory's children, and
@@ -50,10 +50,12 @@ const distinct = (
   return [...byTopics.values()]
 }
 
-/** Parses a selector, or returns all its problems. */
-export const readEvents = (selector: EventSelector): WatchedEvents | { readonly problems: ReadonlyArray<Problem> } => {
-  const problems: Array<Problem> = []
-  const contracts = readContracts(selector.address, problems)
+const eventsOf = (selector: EventSelector, problems: Array<Problem>): ReadonlyArray<WatchedEvent> => {
+  if (selector.event === ANY_EVENT && selector.abi === undefined) {
+    if (selector.args !== undefined)
+      problems.push({ path: "args", message: `the event "${ANY_EVENT}" has no arguments; leave them out` })
+    return ANY_LOGS
+  }
   const items = readItems("event", { signatures: selector.event, abi: selector.abi }, problems)
   const read: Array<WatchedEvent> = []
   const before = problems.length
@@ -62,17 +64,25 @@ export const readEvents = (selector: EventSelector): WatchedEvents | { readonly 
     if (problems.length - before > MAX_PROBLEMS && selector.args !== undefined) break
     read.push(readEvent(item, selector.args ?? {}, problems))
   }
-  const events = distinct(items, read, problems)
+  return distinct(items, read, problems)
+}
+
+/** Parses a selector, or returns all its problems. */
+export const readEvents = (selector: EventSelector): WatchedEvents | { readonly problems: ReadonlyArray<Problem> } => {
+  const problems: Array<Problem> = []
+  const contracts = readContracts(selector.address, problems)
+  const events = eventsOf(selector, problems)
   const anonymous = events.find(({ topic0 }) => topic0 === null)
+  const what = events === ANY_LOGS ? `"${ANY_EVENT}" selects any event` : `${anonymous?.name} is anonymous`
   if (anonymous !== undefined && selector.address === undefined)
     problems.push({
       path: "address",
-      message: `is missing: ${anonymous.name} is anonymous, and only the address of its contract distinguishes its logs from others`,
+      message: `is missing: ${what}, and only the address of its contract distinguishes its logs from others`,
     })
   if (anonymous !== undefined && isFactory(selector.address))
     problems.push({
       path: "address",
-      message: `${anonymous.name} is anonymous: once a factory has made many contracts, nothing distinguishes its logs from all others; list addresses`,
+      message: `${what}: once a factory has made many contracts, nothing distinguishes its logs from all others; list addresses`,
     })
   const lists = [...addressList("address", selector.address), ...events.flatMap((event) => event.lists)]
   return problems.length > 0 ? { problems } : { kind: "event", ...contracts, events, lists }

@@ -23,6 +23,20 @@ export interface WatchedEvent {
 /** The first topic is the signature's hash, unless the event is anonymous. */
 const MAX_TOPICS = 4
 
+/** In place of a signature: every log, whatever its topics and data. */
+export const ANY_EVENT = "*"
+
+/** What `ANY_EVENT` stands for: an anonymous event without arguments for each count of topics. */
+export const ANY_LOGS: ReadonlyArray<WatchedEvent> = Array.from({ length: MAX_TOPICS + 1 }, (_, topics) => ({
+  name: "log",
+  signature: ANY_EVENT,
+  parameters: [],
+  topic0: null,
+  topics,
+  filter: Array.from({ length: topics }, () => null),
+  lists: [],
+}))
+
 const readFilter = (
   { path, parameters, abi }: Item<"event">,
   args: ArgumentFilter,

@@ -35,6 +35,9 @@ export interface Transaction {
   /** As the node sent them. They are parsed only for `include`. */
   readonly nonce?: unknown
   readonly gasPrice?: unknown
+  readonly gas?: unknown
+  readonly maxFeePerGas?: unknown
+  readonly maxPriorityFeePerGas?: unknown
 }
 
 /** Higher indexes would run into the cursors of logs. */
@@ -99,6 +102,9 @@ export const readTransaction = (answer: unknown, next: number): ReadonlyArray<Tr
     ...(optionalQuantity(raw["type"]) === ACCOUNT_TYPE && { isRequest: true }),
     nonce: raw["nonce"],
     gasPrice: raw["gasPrice"],
+    gas: raw["gas"],
+    maxFeePerGas: raw["maxFeePerGas"],
+    maxPriorityFeePerGas: raw["maxPriorityFeePerGas"],
   }))
 }
 

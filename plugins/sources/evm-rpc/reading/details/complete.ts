@@ -26,8 +26,8 @@ export const withDetails = <Batch extends Pick<SourceBatch, "events">>(
 
 const mayMatch = ({ interest, fields }: Draft): boolean => interest.mayMatch(fields)
 
-const including = (drafts: ReadonlyArray<Draft>, name: string) =>
-  drafts.filter(({ interest }) => interest.include.includes(name))
+const including = (drafts: ReadonlyArray<Draft>, ...names: ReadonlyArray<string>) =>
+  drafts.filter(({ interest }) => interest.include.some((name) => names.includes(name)))
 
 const complete = Effect.fnUntraced(function* (
   chain: Chain,
@@ -43,7 +43,7 @@ const complete = Effect.fnUntraced(function* (
   const ofTokens = including(drafts, "token")
   if (ofTokens.length > 0) yield* chain.retrying("token", ofTokens, (some) => addTokens(chain, some))
   drafts = drafts.filter(stays)
-  yield* addTransactions(chain, including(drafts, "transaction"), blocks)
+  yield* addTransactions(chain, including(drafts, "transaction", "gas"), blocks)
   drafts = drafts.filter(stays)
   yield* addReads(
     chain,

@@ -17,7 +17,9 @@ const REQUESTS = 4
 
 const hashOf = (draft: Draft) => fieldAt(draft, "transaction.hash") as string
 
-const include = ({ fields }: Draft, { from, to, value, input, nonce, gasPrice }: Transaction, receipt?: Receipt) => {
+/** Sets the fields of both `transaction` and `gas`. A match shows only those that its selector includes. */
+const include = ({ fields }: Draft, transaction: Transaction, receipt?: Receipt) => {
+  const { from, to, value, input, nonce, gasPrice } = transaction
   fields["transaction"] = {
     ...(fields["transaction"] as Fields),
     from,
@@ -29,6 +31,10 @@ const include = ({ fields }: Draft, { from, to, value, input, nonce, gasPrice }:
     effective_gas_price: optionalInteger(receipt?.effectiveGasPrice ?? gasPrice),
     input: areDigits(input, 2) ? input.toLowerCase() : null,
     status: receipt?.status ?? null,
+    gas_limit: optionalInteger(transaction.gas),
+    gas_price: optionalInteger(gasPrice),
+    max_fee_per_gas: optionalInteger(transaction.maxFeePerGas),
+    max_priority_fee_per_gas: optionalInteger(transaction.maxPriorityFeePerGas),
   }
 }
 

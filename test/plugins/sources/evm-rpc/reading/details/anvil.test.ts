@@ -172,6 +172,38 @@ describe("contracts on a real node", { concurrent: false }, () => {
   )
 
   inRealTime(
+    "give the gas limit and fee caps only to a selector that includes gas, also with any log of an address",
+    Effect.gen(function* () {
+      const sent = { account: ACCOUNT, gas: 200_000n, ...call(VAULT, "withdraw", 0) } as const
+      const [first, last] = yield* Effect.forEach(
+        [{ gasPrice: 9_000_000_000n }, { maxFeePerGas: 8_000_000_000n, maxPriorityFeePerGas: 2n }],
+        (fees) =>
+          Effect.promise(async () => {
+            const hash = await node.client.sendTransaction({ ...sent, ...fees })
+            return node.client.waitForTransactionReceipt({ hash, pollingInterval: 20 })
+          }),
+      )
+      const { reach, events } = yield* watchFrom(Number(first!.blockNumber), [
+        monitor("gas", { kind: "event", address: VAULT, event: "*", include: ["gas"] }),
+        monitor("transaction", { ...withdrawals, include: ["transaction"] }),
+      ])
+      yield* reach(Number(last!.blockNumber))
+      const expected = [
+        [first!, null, null],
+        [last!, "8000000000", "2"],
+      ] as const
+      assert.deepStrictEqual(
+        events("gas").map(({ name, signature, args, transaction }) => [name, signature, args, transaction]),
+        expected.map(([{ transactionHash: hash, effectiveGasPrice }, fee, tip]) => {
+          const gas = { gas_limit: "200000", gas_price: `${effectiveGasPrice}` }
+          return ["log", "*", {}, { hash, index: 0, ...gas, max_fee_per_gas: fee, max_priority_fee_per_gas: tip }]
+        }),
+      )
+      assert.notProperty(events("transaction")[1].transaction, "gas_limit")
+    }),
+  )
+
+  inRealTime(
     "match the examples of include and reads, and a fork with other state retracts only its own match",
     Effect.gen(function* () {
       const start = yield* send(call(VAULT, "setAssets", 1e12), call(VAULT, "withdraw", 1000.5e6))
