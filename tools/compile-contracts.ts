@@ -7,6 +7,7 @@ export const SOURCES = [
   "../test/support/contracts/Manual.sol",
   "../test/support/contracts/Payments.sol",
   "../test/support/contracts/Standard.sol",
+  "../test/support/contracts/Scripted.sol",
   "../test/support/contracts/State.sol",
   "../test/support/contracts/Trees.sol",
 ]

@@ -187,6 +187,7 @@ const found = (place: Place): string => {
   const value = valueAt(place)
   if (Array.isArray(value)) return value.length === 0 ? "an empty list" : "a list"
   if (value === undefined) return "missing"
+  if (value === null) return "null"
   if (Predicate.isObject(value)) return "an object"
   if (place.hidden || isSecret(place.ast) || isSensitive(place.path, place.sensitive))
     return typeof value === "string" ? "this string (hidden)" : `this ${typeof value} (hidden)`

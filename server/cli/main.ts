@@ -7,6 +7,7 @@ import { backtest } from "./backtest.ts"
 import { deadLetters } from "./dead-letters.ts"
 import { devnet } from "./devnet.ts"
 import { loadDotEnv } from "./dot-env.ts"
+import { importCommand } from "./import.ts"
 import { loggingLayer } from "./logging.ts"
 import { backup, downgrade, restore, vacuum } from "./maintenance.ts"
 import { plugin } from "./plugin.ts"
@@ -35,6 +36,7 @@ Command.make("blockwatcher").pipe(
     devnet,
     check,
     backtest,
+    importCommand,
     plugin,
     deadLetters,
     actions,
