@@ -31,3 +31,15 @@ export const harmless = (text: string, length: number): string => {
   const start = visible(text.replace(/[\ufe0e\ufe0f]/g, ""), "\ufffd").slice(0, length + 8)
   return cut(start.replace(LIVE, "[$&]"), length)
 }
+
+/** Like `harmless`, but where one of an operator's `names` stands alone, it gets no brackets. */
+export const harmlessExcept = (names: Iterable<string>, text: string, length: number): string => {
+  let shown = harmless(text, length)
+  for (const name of names) {
+    const bracketed = harmless(name, Infinity)
+    if (bracketed === name) continue
+    const alone = new RegExp(`(?<=^|[ [(])${RegExp.escape(bracketed)}(?=$|[ \\])]|[,;:](?: |$))`, "g")
+    shown = shown.replace(alone, () => name)
+  }
+  return shown
+}

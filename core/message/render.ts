@@ -5,7 +5,7 @@ import { severityOf } from "../model/resource.ts"
 import type { Alert, Match } from "../model/sink-event.ts"
 import type { WordedEvent } from "../plugin/wording.ts"
 import { wordMatches } from "./gates.ts"
-import { type Origin, wordsOf } from "./words.ts"
+import { type Origin, type Words, wordsOf } from "./words.ts"
 
 export type { Origin }
 
@@ -50,12 +50,12 @@ const webUrl = (text: string | null | undefined): string | null => {
   return url.href.length <= LIMITS.url ? url.href : null
 }
 
-const fieldsOf = ({ fields = [] }: WordedEvent): ReadonlyArray<MessageField> => {
+const fieldsOf = ({ fields = [] }: WordedEvent, words: Words): ReadonlyArray<MessageField> => {
   const count = fields.length > LIMITS.fields ? LIMITS.fields - 1 : fields.length
   // Chat services refuse a field with an empty name or value.
   const shown = fields.slice(0, count).map(({ name, value, url }) => ({
     name: harmless(name, LIMITS.name) || "(empty)",
-    value: harmless(value, LIMITS.value) || "(empty)",
+    value: words.harmless(value, LIMITS.value) || "(empty)",
     url: webUrl(url),
   }))
   return count === fields.length
@@ -63,32 +63,52 @@ const fieldsOf = ({ fields = [] }: WordedEvent): ReadonlyArray<MessageField> => 
     : [...shown, { name: "Left out", value: `${fields.length - count} more fields`, url: null }]
 }
 
-const linksOf = ({ links = [] }: WordedEvent): ReadonlyArray<MessageLink> =>
-  links
-    .flatMap((link) => {
-      const url = webUrl(link.url)
-      return url === null ? [] : [{ name: harmless(link.name, LIMITS.name) || "Link", url }]
-    })
-    .slice(0, LIMITS.links)
+/** A URL in a sentence, without the punctuation after it. */
+const WRITTEN_URL = /https?:\/\/(?:[^\s<>|"()]|\([^\s()]*\))+(?<![.,;:!?'*\]])/gi
+
+const urlsIn = (text: string): ReadonlyArray<URL> =>
+  (text.match(WRITTEN_URL) ?? []).flatMap((written) => {
+    const url = written.includes("…") ? null : webUrl(written)
+    return url === null ? [] : [new URL(url)]
+  })
+
+/** Only those to a host that the operator wrote, because `{{ a }}/{{ b }}` can print a URL too. */
+const ownUrlsIn = (sentence: string, monitor: Origin["monitor"]): ReadonlyArray<URL> => {
+  const urls = urlsIn(sentence)
+  if (urls.length === 0) return urls
+  const written = [monitor?.message ?? "", ...Object.values(monitor?.labels ?? {})].flatMap(urlsIn)
+  return urls.filter(({ origin }) => written.some((own) => own.origin === origin))
+}
+
+/** The event's links, and then those in the operator's sentence, because no chat makes a link of text. */
+const linksOf = ({ links = [] }: WordedEvent, own: ReadonlyArray<URL>): ReadonlyArray<MessageLink> => {
+  const all = links.flatMap((link) => {
+    const url = webUrl(link.url)
+    return url === null ? [] : [{ name: harmless(link.name, LIMITS.name) || "Link", url }]
+  })
+  for (const { href, hostname } of own) {
+    if (all.every(({ url }) => url !== href)) all.push({ name: oneLine(hostname, LIMITS.name), url: href })
+  }
+  return all.slice(0, LIMITS.links)
+}
 
 /** Renders one match, or the members of a gate's digest (at least one). It is pure and never throws. */
 export const renderMessage = (matches: ReadonlyArray<Match>, origin: Origin, options: RenderOptions = {}): Message => {
   const { alert, monitor: id, network } = matches.at(-1)!
-  const { retracted = false, test = false, sentence = "" } = options
+  const { retracted = false, test = false } = options
+  const sentence = oneLine(options.sentence ?? "", LIMITS.text)
   // The selector and gate of an edited monitor say nothing about its earlier alert.
   const monitor = alert?.reason === "monitor_edited" ? undefined : origin.monitor
-  const worded = wordMatches(matches, monitor, wordsOf({ ...origin, monitor }))
+  const words = wordsOf({ ...origin, monitor })
+  const worded = wordMatches(matches, monitor, words)
   const time = typeof worded.time === "number" && Math.abs(worded.time) <= MAX_TIME ? worded.time : null
   const testMark = test ? "Test: " : ""
   return {
     title: testMark + (oneLine(origin.monitor?.title ?? "", LIMITS.title) || id),
     severity: severityOf(origin.monitor),
-    text:
-      testMark +
-      marksOf(alert, time, retracted) +
-      (oneLine(sentence, LIMITS.text) || harmless(worded.text, LIMITS.text)),
-    fields: fieldsOf(worded),
-    links: linksOf(worded),
+    text: testMark + marksOf(alert, time, retracted) + (sentence || words.harmless(worded.text, LIMITS.text)),
+    fields: fieldsOf(worded, words),
+    links: linksOf(worded, ownUrlsIn(sentence, origin.monitor)),
     time,
     status: alert?.status ?? "match",
     retracted,

@@ -1,6 +1,6 @@
 import { Predicate, Result, Schema } from "effect"
 import { shortHex } from "../base/format.ts"
-import { harmless } from "../base/harmless.ts"
+import { harmless, harmlessExcept, oneLine } from "../base/harmless.ts"
 import { firstFew } from "../base/text.ts"
 import type { Json, JsonObject } from "../model/fields.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
@@ -21,6 +21,8 @@ export interface Words {
   readonly selector: () => WordedSelector
   /** A value for a sentence: the name of an address, or else a short form. */
   readonly label: (value: string) => string
+  /** Makes a text of these words harmless. The names in it are the operator's, and stay as they are. */
+  readonly harmless: (text: string, length: number) => string
 }
 
 /** Runs a plugin's code. An alert is never lost to its wording. */
@@ -58,7 +60,7 @@ const selectorOf = cached((source, json) => Result.getOrUndefined(decodeConfig<u
 const configOf = cached((source, json) => Result.getOrUndefined(decodeConfig<unknown>(source.config, json)))
 const namesOf = cached(
   ({ address }, names: Readonly<Record<string, string>>) =>
-    new Map(Object.entries(names).map(([text, name]) => [address.parse(text) ?? text, harmless(name, 100)])),
+    new Map(Object.entries(names).map(([text, name]) => [address.parse(text) ?? text, oneLine(name, 100)])),
 )
 
 const plainFields = (value: Json, name: string): ReadonlyArray<WordedField> => {
@@ -80,7 +82,12 @@ const plainEvent = (event: JsonObject): WordedEvent => {
 export const wordsOf = ({ monitor, network, source }: Origin): Words => {
   const wording = source?.wording
   const names = namesOf(source, network?.names)
-  const nameOf = (address: string) => names?.get(attempt(() => source!.address.parse(address)) ?? address) || undefined
+  const used = new Set<string>()
+  const nameOf = (address: string) => {
+    const name = names?.get(attempt(() => source!.address.parse(address)) ?? address) || undefined
+    if (name !== undefined) used.add(name)
+    return name
+  }
   const context: WordingContext<unknown, unknown> = {
     selector: wording && selectorOf(source, monitor?.selector),
     config: wording && configOf(source, network?.config),
@@ -94,5 +101,6 @@ export const wordsOf = ({ monitor, network, source }: Origin): Words => {
         ? undefined
         : checkedSelector(() => wording?.selector?.(context.selector, context))) ?? { one: "event", many: "events" },
     label: (value) => nameOf(value) ?? harmless(shortHex(value), 80),
+    harmless: (text, length) => harmlessExcept(used, text, length),
   }
 }

@@ -32,7 +32,7 @@ const runsOf = (text: string, type?: Run["type"]): ReadonlyArray<Run> => {
   ]
 }
 
-const link = (text: string, url: string): Run => ({ text: defanged(text), type: "text_link", url })
+const link = (text: string, url: string): Run => ({ text, type: "text_link", url })
 
 const linesOf = (card: Card): ReadonlyArray<ReadonlyArray<Run>> => [
   runsOf(headingOf(card), "bold"),

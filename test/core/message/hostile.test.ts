@@ -6,7 +6,19 @@ import type { SourcePlugin } from "../../../core/plugin/index.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
 import httpJson from "../../../plugins/sources/http-json/index.ts"
 import { choices } from "../../support/seed.ts"
-import { fieldsOf, HASH, logOf, messageOf, NOW, position, textOf, transferOf, USDC } from "./rendering.ts"
+import {
+  fieldsOf,
+  HASH,
+  logOf,
+  messageOf,
+  NOW,
+  position,
+  textOf,
+  transferOf,
+  TREASURY,
+  USDC,
+  VAULT,
+} from "./rendering.ts"
 
 const PIECES = [
   ...'https :// : / . evil com www @ everyone here [ ] ( ) < > ! … 1 10 .0 。 рф ™ \\ * ` " 😀 USDC'.split(" "),
@@ -118,6 +130,31 @@ describe("text from a chain", () => {
     assertHarmless(message)
     assert.include(fieldsOf(message), { Transaction: HASH, "Left out": "4980 more fields" })
     assert.match(fieldsOf(message)["sizes"]!, /^0; 1; .*; and \d+ more$/)
+  })
+})
+
+describe("an operator's text", () => {
+  it.each(["treasury.eth", "Ops (v2.1)", "ops@acme.io", "Safe /main"])("keeps the name %j", (name) => {
+    const message = messageOf(transferOf(1_000_000n), { network: { names: { [TREASURY]: `${name}\u202e` } } })
+    assert.include(message.text, `from ${name} to`)
+    assert.strictEqual(fieldsOf(message)["from"], `${name} (${TREASURY})`)
+  })
+
+  it("lends a name to no other link", () => {
+    const note = logOf("Note(string)", { a: "evilacme.co acme.com acme.co.uk acme.co/claim" })
+    const message = messageOf(note, { network: { names: { [VAULT]: "acme.co" } } })
+    assert.match(message.text, /^Note on acme\.co: /)
+    assert.strictEqual(fieldsOf(message)["a"], "evilacme[.]co acme[.]com acme[.]co[.]uk acme[.]co/claim")
+  })
+
+  it("offers a sentence's links to the hosts that it names, once and after those of the event", () => {
+    const { links } = messageOf(transferOf(1n))
+    const sentence = `${links[0]!.url} (see https://wiki.example/a_(b)?c=1). Or https://wiki.example/a_(b)?c=1, not https://evil%2Ecom`
+    const monitor = { message: "https://wiki.example/{{ id }} {{ event.args.a }}/{{ event.args.b }}" }
+    assert.deepStrictEqual(messageOf(transferOf(1n), { sentence, monitor }).links, [
+      ...links,
+      { name: "wiki.example", url: "https://wiki.example/a_(b)?c=1" },
+    ])
   })
 })
 
