@@ -53,6 +53,9 @@ export const renderItems = Effect.fnUntraced(function* (
   }
   const emission = originals[0]?.emission ?? null
   const isOfGate = emission !== null && originals.every((original) => original.emission === emission)
-  if (isOfGate) return [yield* itemOf(event.matches, rows)]
+  if (isOfGate) {
+    const members = Effect.forEach(event.matches, (match) => messages.of([match]))
+    return [Object.assign(yield* itemOf(event.matches, rows), { members })]
+  }
   return yield* Effect.forEach(event.matches, (match, i) => itemOf([match], [rows[i]!]))
 })

@@ -32,6 +32,8 @@ export interface DeliveryItem extends Receipts {
   /** One match, or those of a gate's digest. For a retraction, the match that it undoes. */
   readonly matches: ReadonlyArray<Match>
   readonly message: Message
+  /** For a gate's digest, renders the message of each of its matches. */
+  readonly members?: Effect.Effect<ReadonlyArray<Message>> | undefined
   /** The message of `Delivery.reopens`. */
   readonly reopens?: Message | undefined
 }

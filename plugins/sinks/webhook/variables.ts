@@ -16,6 +16,10 @@ export const variablesFor = Effect.fnUntraced(function* (
 ) {
   const rendered = items !== undefined && (messageUse.own || messageUse.ofMatches) ? yield* items : []
   const byMatch = new Map(rendered.flatMap(({ matches, message }) => matches.map(({ id }) => [id, message])))
+  const ofMembers = new Map<string, Message>()
+  for (const { matches, members } of messageUse.ofMatches ? rendered : []) {
+    if (members !== undefined) (yield* members).forEach((message, i) => ofMembers.set(matches[i]!.id, message))
+  }
   const own = (message: Message | undefined) => (messageUse.own ? message : undefined)
   const member = (match: Match, message: Message | undefined) =>
     withMessage(match, messageUse.ofMatches ? message : undefined)
@@ -27,7 +31,7 @@ export const variablesFor = Effect.fnUntraced(function* (
       return JSON.stringify(withMessage(variables, own(rendered[0]?.message)))
     }
     const messages = event.matches.map(({ id }) => byMatch.get(id))
-    const matches = event.matches.map((match, i) => member(match, messages[i]))
+    const matches = event.matches.map((match, i) => member(match, ofMembers.get(match.id) ?? messages[i]))
     // One message must not stand for matches that it says nothing about.
     const shared = messages.every((message) => message === messages[0]) ? messages[0] : undefined
     return JSON.stringify(withMessage({ ...event, matches }, own(shared)))

@@ -62,6 +62,7 @@ describe("a webhook's template", () => {
         ["{{ matches | map(attribute='message.text') | join(';') }}", { aggregate }, {}, ["Got 1;Got 2"]],
         ["{{ message.text }}", { aggregate }, {}, ["Got 1", "Got 2"]],
         ["{{ message.text }}", {}, { gate }, ["Got 2 (the last of 2 matches)"]],
+        ["{% for m in matches %}{{ m.message.text }};{% endfor %}", {}, { gate }, ["Got 1;Got 2;"]],
       ] as const) {
         const { feed, bodies } = yield* startWebhook(template, policy, keys)
         feed.append([transfer(1), transfer(2)])
