@@ -131,11 +131,17 @@ export const fitted = <Body>(card: Card, format: (card: Card) => Body, fits: (bo
   }
 }
 
-/** Breaks up what clients turn into a link, mention or command even in plain text: `evil[.]com`, `[@]everyone`. */
+/**
+ * Breaks up what clients turn into a link, mention or command even in plain text: `evil[.]com`, `[@]everyone`. `USDC.e`
+ * and `treasury.eth` are no host names.
+ */
 export const defanged = (text: string): string =>
   text
     .replace(/\b\d{1,3}(?:\.\d{1,3}){3}\b/g, (address) => address.replaceAll(".", "[.]"))
-    .replace(/:(?=\/\/)|(?<=\S)[.。](?=\p{L})|[@#](?=[\p{L}\d_])|(?<!\S)\/(?=\w)/gu, "[$&]")
+    .replace(
+      /:(?=\/\/)|(?<=\S)[.。](?=\p{L}[\p{L}\p{M}])(?!eth\b)|@(?=[\p{L}\d_])|#(?=\d*[\p{L}_])|(?<!\S)\/(?=\w)/gu,
+      "[$&]",
+    )
 
 /** A card without markup, except its heading. `escape` is applied to every text, but not to the URLs. */
 export const plainLines = (card: Card, escape: (text: string) => string = defanged): ReadonlyArray<string> => [

@@ -40,7 +40,7 @@ export interface Diagnosis {
 }
 
 export interface Client {
-  /** Sends a request within the rate. Fails only if no answer comes. */
+  /** Sends a request within the rate. Fails if no answer comes, or a web page. */
   readonly send: (request: Request) => Effect.Effect<Answer, DeliveryError>
   /** Fails with the error that an answer stands for, and obeys the wait that it asks for. */
   readonly fail: (answer: Answer, diagnosis?: Diagnosis) => Effect.Effect<never, DeliveryError>
@@ -52,6 +52,9 @@ export const blocked = (reason: string, advice: string): Transient =>
 
 /** These statuses are about the address or the credentials, whatever the message. */
 const isAboutSink = (status: number): boolean => status < 400 || [401, 402, 403, 404, 405, 407, 410].includes(status)
+
+/** A link to a channel, or a proxy's login, answers any request with 200. Slack's `ok` has the type `text/html` too. */
+const WEB_PAGE = /^\s*<(?:!doctype html|html|head|!--)/i
 
 const parseJson = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Unknown))
 
@@ -87,8 +90,10 @@ export const makeClient = Effect.fnUntraced(function* (options: {
     const { status } = response
     yield* Effect.annotateCurrentSpan("http.response.status_code", status)
     const text = Buffer.from(response.body).toString()
+    const ok = status >= 200 && status < 300
+    if (ok && WEB_PAGE.test(text)) return yield* blocked(`${service} answered with a web page`, options.advice)
     return {
-      ok: status >= 200 && status < 300,
+      ok,
       status,
       headers: response.headers,
       text,

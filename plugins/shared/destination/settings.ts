@@ -15,11 +15,15 @@ export type Check = (value: string) => string | null
 /** Removes what comes along when a value is pasted: whitespace and quotes around it. */
 const cleaned = (text: string): string => text.trim().replace(/^(["'])\s*(.*?)\s*\1$/s, "$2")
 
+/** `${NAME}` or `$NAME`, which would pass for a token. */
+const VARIABLE = /^\$(?:\{.*\}|[A-Z_][A-Z\d_]*)$/
+
 const resolveSetting = Effect.fnUntraced(function* (path: string, written: string, check: Check) {
   const problemOf = (value: string) => (value === "" ? "it is empty; give it a value" : check(value))
   const refused = (message: string): ResolvedField => ({ problem: { path, message } })
   const text = cleaned(written)
   if (isBrokenReference(text)) return refused("this is not a valid reference; write env:NAME or file:PATH")
+  if (VARIABLE.test(text)) return refused("variables are not expanded; write env:NAME")
   const field = yield* resolveField(path, text, (secret) => problemOf(cleaned(secret)))
   if ("problem" in field) return field
   const value = cleaned(field.value)
@@ -39,8 +43,10 @@ export const resolveSettings = Effect.fnUntraced(function* <Key extends string>(
   return Object.fromEntries(fields.map(([key, field]) => [key, valueOf(field)])) as Record<Key, string>
 })
 
-export const httpUrl: Check = (value) =>
-  parseHttpUrl(value) === null ? "it is not an absolute http:// or https:// URL" : null
+export const httpUrl: Check = (value) => {
+  if (/[\s,;]https?:\/\//i.test(value)) return "it holds several URLs, and must be one"
+  return parseHttpUrl(value) === null ? "it is not an absolute http:// or https:// URL" : null
+}
 
 export const token: Check = (value) =>
   /^[!-~]+$/.test(value) ? null : "it holds a space or another character that no token has; copy it again"

@@ -6,7 +6,7 @@ export default SinkPlugin.make({
   name: "alertmanager",
   config: Schema.Struct({
     urls: Schema.Array(Schema.String).check(Schema.isBetweenLength(1, 10)),
-    headers: Schema.optionalKey(headersSchema(["content-type"])),
+    headers: Schema.optionalKey(Schema.NullOr(headersSchema(["content-type"]))),
   }),
   sensitive: ["urls.*", "headers.*"],
   masksSecrets: true,

@@ -16,9 +16,10 @@ const headerValue: Check = (value) =>
 
 export const make = Effect.fnUntraced(function* (config: {
   readonly urls: ReadonlyArray<string>
-  readonly headers?: Readonly<Record<string, string>>
+  readonly headers?: Readonly<Record<string, string>> | null
 }) {
-  const { urls, headers: written = {} } = config
+  const { urls } = config
+  const written = config.headers ?? {}
   const settings = yield* resolveSettings<string>({
     ...Record.fromIterableWith(urls.entries(), ([i, url]) => [`urls.${i}`, [url, httpUrl] as const]),
     ...Record.mapEntries(written, (value, name) => [`headers.${name}`, [value, headerValue] as const]),

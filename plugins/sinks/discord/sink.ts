@@ -68,7 +68,6 @@ export const make = Effect.fnUntraced(function* (config: { readonly url: string 
       Effect.asVoid(
         call({ method: "PATCH", url: below(url, `/messages/${encodeURIComponent(id)}`), json: bodyOf(card, plain) }),
       ),
-    // The link of a channel or an invitation answers 200 too, with a page.
     check: checkBy(
       Effect.flatMap(call({ method: "GET", url }), (answer) =>
         answer.json(Posted) === null ? client.fail(answer, { said: "something that is no webhook" }) : Effect.void,

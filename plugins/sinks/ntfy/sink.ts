@@ -61,10 +61,10 @@ const notificationOf = (card: Card, plain: boolean) => ({
     }),
 })
 
-export const make = Effect.fnUntraced(function* (config: { readonly url: string; readonly token?: string }) {
+export const make = Effect.fnUntraced(function* (config: { readonly url: string; readonly token?: string | null }) {
   const settings = yield* resolveSettings<string>({
     url: [config.url, topicUrl],
-    ...(config.token !== undefined && { token: [config.token, token] }),
+    ...(typeof config.token === "string" && { token: [config.token, token] }),
   })
   const url = settings["url"]!
   const { server, topic } = locate(url)

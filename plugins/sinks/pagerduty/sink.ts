@@ -19,7 +19,10 @@ const KEY_ADVICE = "set routing_key to the integration key of an Events API v2 i
 const routingKey: Check = (value) =>
   /^[!-~]{32}$/.test(value) ? null : `it does not have 32 characters; ${KEY_ADVICE}`
 
-export const make = Effect.fnUntraced(function* (config: { readonly routing_key: string; readonly api_url?: string }) {
+export const make = Effect.fnUntraced(function* (config: {
+  readonly routing_key: string
+  readonly api_url?: string | null
+}) {
   const { routing_key, api_url } = yield* resolveSettings({
     routing_key: [config.routing_key, routingKey],
     api_url: [config.api_url ?? API_URL, httpUrl],

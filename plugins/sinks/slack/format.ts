@@ -38,10 +38,17 @@ const fieldOf = ({ name, value, url }: Card["fields"][number]): ReadonlyArray<Te
 
 const section = (text: Text) => ({ type: "section", text })
 
+const sentencesOf = (card: Card): ReadonlyArray<Text> => {
+  const { text, note } = card
+  if (note === null) return [plain(text)]
+  if (!isStruck(card)) return [plain(text), styled("*", note)]
+  // A sentence that cannot be struck out must not be read before the words that take it back.
+  return hasSigns(text) ? [styled("*", `${note}:`), plain(text)] : [styled("~", text), styled("*", note)]
+}
+
 const blocksOf = (card: Card) => [
   section(styled("*", headingOf(card))),
-  section(isStruck(card) ? styled("~", card.text) : plain(card.text)),
-  ...(card.note === null ? [] : [section(styled("*", card.note))]),
+  ...sentencesOf(card).map(section),
   ...Array.chunksOf(card.fields.flatMap(fieldOf), 10).map((fields) => ({ type: "section", fields })),
   { type: "context", elements: [...card.links.map(({ name, url }) => mrkdwn(link(url, name))), plain(footerOf(card))] },
 ]

@@ -1,21 +1,29 @@
 import { Effect, Schema } from "effect"
 import { SinkPlugin } from "../../../core/plugin/index.ts"
 
-const Text = Schema.optionalKey(Schema.String)
+const Text = Schema.optionalKey(Schema.NullOr(Schema.String))
+
+const MISSING = "missing; give token and channel, or the url of an incoming webhook"
 
 const Config = Schema.Struct({ url: Text, token: Text, channel: Text, api_url: Text }).check(
   Schema.makeFilter((config) => {
-    if (config.url !== undefined) {
+    if (typeof config.url === "string") {
       return (["token", "channel", "api_url"] as const)
-        .filter((key) => config[key] !== undefined)
+        .filter((key) => typeof config[key] === "string")
         .map((key) => ({
           path: [key],
           issue: "is not for a webhook, which has its own channel; remove this key or url",
         }))
     }
     return (["token", "channel"] as const)
-      .filter((key) => config[key] === undefined)
-      .map((key) => ({ path: [key], issue: "missing; give token and channel, or the url of an incoming webhook" }))
+      .filter((key) => typeof config[key] !== "string")
+      .map((key) => ({
+        path: [key],
+        issue:
+          key === "channel" && config.channel === null
+            ? 'is empty. In YAML, write "#name" in quotes, because # starts a comment'
+            : MISSING,
+      }))
   }),
 )
 

@@ -56,7 +56,10 @@ const webhookSink = Effect.fnUntraced(function* (written: string, rate: Rate) {
     address: url.href,
     id: Schema.Never,
     post: ({ card, plain }) =>
-      Effect.flatMap(send(bodyOf(card, plain)), (answer) => (answer.ok ? Effect.succeed(null) : fail(answer))),
+      Effect.flatMap(send(bodyOf(card, plain)), (answer) =>
+        // A method of the API that was taken for a webhook refuses with status 200.
+        answer.ok && answer.json(Outcome)?.ok !== false ? Effect.succeed(null) : fail(answer),
+      ),
     // Only a webhook that works gets as far as refusing an empty message.
     check: checkBy(
       Effect.flatMap(send({ text: "" }), (answer) =>
@@ -66,12 +69,7 @@ const webhookSink = Effect.fnUntraced(function* (written: string, rate: Rate) {
   })
 })
 
-interface Config {
-  readonly url?: string
-  readonly token?: string
-  readonly channel?: string
-  readonly api_url?: string
-}
+type Config = Readonly<Partial<Record<"url" | "token" | "channel" | "api_url", string | null>>>
 
 const appSink = Effect.fnUntraced(function* (config: Config, rate: Rate) {
   const settings = yield* resolveSettings({
@@ -126,5 +124,5 @@ const appSink = Effect.fnUntraced(function* (config: Config, rate: Rate) {
 
 export const make = (config: Config) =>
   Effect.flatMap(makeRate(LIMITS), (rate) =>
-    config.url === undefined ? appSink(config, rate) : webhookSink(config.url, rate),
+    typeof config.url === "string" ? webhookSink(config.url, rate) : appSink(config, rate),
   )

@@ -9,8 +9,8 @@ export default SinkPlugin.make({
   config: Schema.Struct({
     token: Schema.String,
     chat_id: Id,
-    thread_id: Schema.optionalKey(Id),
-    api_url: Schema.optionalKey(Schema.String),
+    thread_id: Schema.optionalKey(Schema.NullOr(Id)),
+    api_url: Schema.optionalKey(Schema.NullOr(Schema.String)),
   }),
   sensitive: ["token", "api_url"],
   masksSecrets: true,

@@ -45,8 +45,8 @@ const threadId: Check = (value) => (/^\d{1,10}$/.test(value) ? null : "write the
 export const make = Effect.fnUntraced(function* (config: {
   readonly token: string
   readonly chat_id: string | number
-  readonly thread_id?: string | number
-  readonly api_url?: string
+  readonly thread_id?: string | number | null
+  readonly api_url?: string | null
 }) {
   const settings = yield* resolveSettings({
     token: [config.token, botToken],

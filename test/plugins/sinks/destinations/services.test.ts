@@ -1,14 +1,18 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
+import alertmanager from "../../../../plugins/sinks/alertmanager/index.ts"
+import pagerduty from "../../../../plugins/sinks/pagerduty/index.ts"
 import { type Chat, type ChatService, json, startChat } from "../../../support/destinations/chat.ts"
+import { CHATS } from "../../../support/destinations/chats.ts"
 import { aMessage, retractionOf, sendAll } from "../../../support/destinations/deliveries.ts"
 import { discord } from "../../../support/destinations/discord.ts"
 import { slackApp, slackWebhook } from "../../../support/destinations/slack.ts"
 import { teams } from "../../../support/destinations/teams.ts"
 import { telegram } from "../../../support/destinations/telegram.ts"
-import { respond } from "../../../support/receiver.ts"
+import { respond, startReceiver } from "../../../support/receiver.ts"
 import { makeSink, pluginServices } from "../sink.ts"
+import { startDestination } from "./driver.ts"
 import { start } from "./start.ts"
 
 const match = { key: "m", message: aMessage() }
@@ -34,6 +38,9 @@ describe("a config", () => {
       telegram,
       (c) => ({ token: " env:TOKEN", chat_id: "env:CHAT", api_url: `${c["api_url"]}/` }),
     ],
+    ["null for the keys of an app", slackWebhook, () => ({ token: null, channel: null, api_url: null })],
+    ["null for the key of a webhook", slackApp, () => ({ url: null })],
+    ["null for a topic", telegram, () => ({ thread_id: null })],
     ["whitespace", teams, (c) => ({ url: `${c["url"]}\r\n` })],
   ]
   it.effect.each(untidy)("works with %s", ([, service, change]) =>
@@ -56,6 +63,11 @@ describe("a config", () => {
       slackApp,
       (c) => ({ token: `Bearer ${c["token"]}`, channel: " " }),
     ],
+    [/channel.*In YAML, write .*#name.* in quotes/, slackApp, () => ({ channel: null })],
+    [/token: variables are not expanded; write env:NAME/, slackApp, () => ({ token: "${SLACK_TOKEN}" })],
+    [/token: variables are not expanded; write env:NAME/, telegram, () => ({ token: "$BOT_TOKEN" })],
+    [/url.*must be a string, not null/, discord, () => ({ url: null })],
+    [/url: it holds several URLs/, discord, (c) => ({ url: `${c["url"]}, ${c["url"]}` })],
     [/url: it is not an absolute/, discord, () => ({ url: `discord/${discord.secret}` })],
     [/url: this is not a valid reference/, teams, () => ({ url: "env:TEAMS URL" })],
     [/url: secret env:UNSET/, teams, () => ({ url: "env:UNSET" })],
@@ -80,7 +92,61 @@ describe("a config", () => {
   )
 })
 
+describe("a URL that answers 200, but is not the service's", () => {
+  const page = respond(200, { body: "\n<!DOCTYPE html><html><title>Sign in</title>" })
+
+  it.effect.each(CHATS)("loses no message for $name", (service) =>
+    Effect.gen(function* () {
+      const { chat, send } = yield* start(service)
+      chat.receiver.next(page)
+      const failure = yield* Effect.flip(send(match))
+      assert.include<object>(failure, { _tag: "Transient", blocked: true })
+      assert.include(failure.reason, "answered with a web page; ")
+    }).pipe(services),
+  )
+
+  it.effect.each([
+    [pagerduty, (url: string) => ({ routing_key: "k".repeat(32), api_url: url })],
+    [alertmanager, (url: string) => ({ urls: [url] })],
+  ] as const)("loses no incident", ([plugin, configOf]) =>
+    Effect.gen(function* () {
+      const receiver = yield* startReceiver()
+      receiver.always(page)
+      const { deliver, check } = yield* startDestination(plugin, configOf(receiver.origin))
+      assert.include<object>(yield* Effect.flip(deliver(["a"])), { _tag: "Transient", blocked: true })
+      assert.propertyVal(yield* check, "result", "REFUSED")
+    }),
+  )
+
+  it.effect("loses no message if a method of Slack's API is given as a webhook", () =>
+    Effect.gen(function* () {
+      const { chat, send } = yield* start(slackWebhook)
+      chat.receiver.next(json(200, { ok: false, error: "not_authed" }))
+      assert.include<object>(yield* Effect.flip(send(match)), { _tag: "Transient", blocked: true })
+    }).pipe(services),
+  )
+})
+
 describe("slack", () => {
+  it.effect("leaves ordinary names as they are in a notification", () =>
+    Effect.gen(function* () {
+      const { chat, send } = yield* start(slackApp)
+      const text = "5 USDC.e from treasury.eth to Safe #2"
+      yield* send({ key: "m", message: aMessage({ text }) })
+      assert.include(JSON.parse(`${chat.receiver.requests[0]!.body}`).text, text)
+    }).pipe(services),
+  )
+
+  it.effect("takes a sentence back in words first if it cannot be struck out", () =>
+    Effect.gen(function* () {
+      const { chat, send } = yield* start(slackApp)
+      const said = { key: "m", message: aMessage({ text: "Deposit on Vault: _amount 5" }) }
+      yield* send(said)
+      yield* send(retractionOf(said))
+      assert.include(chat.messages[0]!.text, "Removed by a reorganisation:\nDeposit on Vault: _amount 5")
+    }).pipe(services),
+  )
+
   it.effect("finds a missing scope in a check, and retries what may be Slack's own fault", () =>
     Effect.gen(function* () {
       const { chat, check, send } = yield* start(slackApp)
