@@ -12,6 +12,7 @@ import { slackApp } from "../support/destinations/slack.ts"
 import { PRIVATE_CHAT, telegram } from "../support/destinations/telegram.ts"
 import { news } from "../support/failpoints.ts"
 import { freePort } from "../support/free-port.ts"
+import { graphqlData } from "../support/graphql.ts"
 import { waitForCheckpoint } from "../support/network.ts"
 import { Client } from "../support/postgres.ts"
 import { type Server, temporaryFolder, writeFiles } from "../support/process.ts"
@@ -220,6 +221,36 @@ describe.concurrent("the original message is corrected", () => {
         yield* world.settled
         chain.reorg(1, { length: 2 })
         yield* world.shows("level 9!", "open")
+      }),
+    TIMEOUT_MS,
+  )
+})
+
+describe("an alert that a silence kept back", () => {
+  it.live(
+    "is sent and later corrected after a SIGKILL at each step of the silence's end, without another block",
+    () =>
+      Effect.gen(function* () {
+        const world = yield* setUp()
+        const { chain } = world
+        let server = yield* world.launch()
+        for (const [i, point] of [...both("mintLate"), "offer:after", "deliver:after"].entries()) {
+          const [url, text] = [yield* server.url, `level ${i}!`]
+          const put = (until: number) =>
+            graphqlData(url, "mutation ($input: SilenceInput!) { putSilence(input: $input) { id } }", {
+              input: { id: "quiet", match: {}, until: new Date(until).toISOString() },
+            })
+          yield* Effect.promise(() => put(Date.now() + 3_600_000))
+          yield* waitForCheckpoint(url, "net", chain.mine(1, [transfer(GAUGE, 3, 4, i)]).head.number)
+          server = yield* killAt(world, server, point, () => void put(Date.now() + 2_000))
+          const duplicates = point.startsWith("mintLate") ? 0 : 1
+          yield* world.shows(text, "open", duplicates)
+          yield* world.settled
+          if (i % 2 === 0) chain.mine(1, [transfer(GAUGE, 3, 4, 50)])
+          else chain.reorg(1, { length: 2 })
+          yield* world.shows(text, i % 2 === 0 ? "resolved" : "retracted", duplicates)
+          yield* world.settled
+        }
       }),
     TIMEOUT_MS,
   )
