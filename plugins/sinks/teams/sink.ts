@@ -7,8 +7,13 @@ import { channelSink } from "../../shared/destination/sink.ts"
 import { statusInTeamsBody } from "../../shared/http.ts"
 import { bodyOf } from "./format.ts"
 
-/** The Flow bot's limit. What exceeds it is accepted, and then lost. */
-const LIMITS = [{ requests: 25, windowMs: 300_000, burst: 3 }]
+const BURST = 3
+
+/**
+ * The Flow bot posts 25 cards in five minutes. What exceeds that is accepted, and then lost. A restart or a change of the sink
+ * allows a new burst, so there is room for two more.
+ */
+const LIMITS = [{ requests: 25 - 2 * BURST, windowMs: 300_000, burst: BURST }]
 
 const ADVICE = "turn the workflow on, let anyone trigger it, and set url to its whole current URL"
 
