@@ -6,10 +6,12 @@ import { isRetraction, type Unit } from "./unit.ts"
 /**
  * The units that a worker is delivering concurrently. Matches may overlap, and so may retractions of different matches.
  * A retraction never overlaps with a match: it waits for earlier matches, and later matches wait for it. A resolution
- * and its retraction wait for the earlier deliveries of their alert, whose receipts they need.
+ * and its retraction wait for the earlier deliveries of their alert, whose receipts they need. They take a place meanwhile,
+ * so that later units can pass them.
  */
 export class InFlight {
-  readonly #units = new Set<Unit>()
+  /** Each with a latch that opens at its end. */
+  readonly #units = new Map<Unit, Latch.Latch>()
   readonly #ended = Latch.makeUnsafe(true)
 
   get isEmpty(): boolean {
@@ -18,24 +20,27 @@ export class InFlight {
 
   #mayBegin(unit: Unit, limit: number): boolean {
     if (this.#units.size >= limit) return false
-    const [other] = this.#units
+    const [other] = this.#units.keys()
     if (other === undefined) return true
     if (isRetraction(unit) !== isRetraction(other)) return false
-    if (this.#hasAlertOf(unit)) return false
-    return !isRetraction(unit) || ![...this.#units].some((each) => isOfSameMatch(each, unit))
+    return !isRetraction(unit) || !this.#units.keys().some((each) => isOfSameMatch(each, unit))
   }
 
-  #hasAlertOf({ items }: Unit): boolean {
-    if (!items.some(({ row }) => isResolving(row))) return false
-    const alerts = new Set(items.map(({ row }) => alertOf(row)?.id))
-    return this.#units.values().some((other) => other.items.some(({ row }) => alerts.has(keyOf(row))))
+  /** The wait for the other units of the alerts that this one resolves. Call it before the next unit begins. */
+  afterItsAlert(unit: Unit): Effect.Effect<void> {
+    if (!unit.items.some(({ row }) => isResolving(row))) return Effect.void
+    const alerts = new Set(unit.items.map(({ row }) => alertOf(row)?.id))
+    const earlier = [...this.#units].filter(
+      ([other]) => other !== unit && other.items.some(({ row }) => alerts.has(keyOf(row))),
+    )
+    return Effect.forEach(earlier, ([, ended]) => ended.await, { discard: true })
   }
 
   /** Waits until the unit may start, then registers it. */
   begin(unit: Unit, limit: () => number): Effect.Effect<void> {
     return Effect.suspend(() => {
       if (this.#mayBegin(unit, limit())) {
-        this.#units.add(unit)
+        this.#units.set(unit, Latch.makeUnsafe(false))
         return Effect.void
       }
       return Effect.andThen(this.#next(), this.begin(unit, limit))
@@ -43,7 +48,9 @@ export class InFlight {
   }
 
   end(unit: Unit): void {
+    const ended = this.#units.get(unit)
     this.#units.delete(unit)
+    ended?.openUnsafe()
     this.#ended.openUnsafe()
   }
 

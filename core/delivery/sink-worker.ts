@@ -149,7 +149,9 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
         yield* inFlight.begin(unit, limit)
         const end = Effect.sync(() => inFlight.end(unit))
         if (gaveUp) return yield* end
-        yield* fork(Effect.ensuring(deliver([unit]), end))
+        // If its firing match was given up, it must stay behind that.
+        const delivering = Effect.flatMap(inFlight.afterItsAlert(unit), () => (gaveUp ? Effect.void : deliver([unit])))
+        yield* fork(Effect.ensuring(delivering, end))
       }
     })
 
