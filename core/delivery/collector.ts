@@ -75,7 +75,7 @@ export interface CollectorOptions {
 }
 
 /** Whether another delivery than the first may be what the receiver refuses. */
-const mayBlameAnother = (failure: DeliveryError): boolean =>
+export const mayBlameAnother = (failure: DeliveryError): boolean =>
   failure._tag === "TooLarge" || (failure._tag === "Permanent" && !failure.gone && !failure.unauthorized)
 
 /** Whether the receiver may have what an attempt was offered, as after a timeout. */

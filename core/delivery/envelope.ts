@@ -30,8 +30,9 @@ export interface Envelope {
   readonly body: string
   /** These are added when they are needed. */
   reopens?: Match | undefined
+  hasEnded?: boolean
   originals?: ReadonlyArray<Original>
-  items?: ReadonlyArray<DeliveryItem>
+  items?: ReadonlyArray<DeliveryItem> | undefined
 }
 
 const matchOf = ({ matchId, monitor, network, payload, event }: Row): Match =>
@@ -77,36 +78,63 @@ export const isResolving = (row: Row): boolean =>
 /** Whether the row retracts a match that resolved an alert. */
 export const mayReopen = (row: Row): boolean => row.kind === "retracted" && isResolving(row)
 
+/** Whether the row's match fires an alert. */
+export const isFiring = (row: Row): boolean => row.kind === "match" && alertOf(row)?.status === "firing"
+
 /** Alerts per read, which keeps it to a few ms. */
 const PAGE = 256
+
+/** The alerts that fire now for these keys of monitors, by id. */
+export const readFirings = Effect.fnUntraced(function* (
+  { network, storage, parseAddress }: OwnedNetwork["Service"],
+  keys: ReadonlyArray<{ readonly monitor: string; readonly key: string }>,
+): Effect.fn.Return<ReadonlyMap<string, Firing>, StorageError> {
+  const firings = new Map<string, Firing>()
+  const series = keys.length === 0 ? [] : yield* storage.alertSeries(network)
+  for (const page of Arr.chunksOf(keys, PAGE)) {
+    const wanted = page.flatMap(({ monitor, key }) => keysOfAlert(series, monitor, key, parseAddress))
+    for (const { firing } of yield* storage.keyStates(network, wanted)) {
+      if (firing !== null) firings.set(firing.alert.id, firing)
+    }
+  }
+  return firings
+})
+
+const alertKeyOf = ({ rows: [row] }: Envelope) => ({ monitor: row!.monitor, key: alertOf(row!)!.key })
 
 /**
  * Sets `reopens`: the firing match of the alert that is open again because its resolving match is retracted. There is none
  * if the firing match was retracted too, or if the alert has resolved again since.
  *
- * An alert with the same id may have fired anew. A destination learns that from its own delivery, or not at all: that may be
+ * An alert with the same id may have fired anew. A sink learns that from its own delivery, or not at all: that may be
  * silenced or cancelled, and nothing would then close what the retraction opened.
  */
 export const readReopened = Effect.fnUntraced(function* (
-  { network, storage, sinkHandle }: OwnedNetwork["Service"],
+  owned: OwnedNetwork["Service"],
   sink: string,
   envelopes: ReadonlyArray<Envelope>,
 ): Effect.fn.Return<void, StorageError> {
-  if (envelopes.length === 0) return
-  const series = yield* storage.alertSeries(network)
+  const { network, sinkHandle } = owned
+  const firings = yield* readFirings(owned, envelopes.map(alertKeyOf))
+  // Other sinks can get the resolution of an alert that they missed.
   const isDestination = sinkHandle(sink).runtime?.isDestination === true
-  const reopens = ({ isReopened, sinks }: Firing) => !isDestination || (isReopened === true && sinks.includes(sink))
-  for (const page of Arr.chunksOf(envelopes, PAGE)) {
-    const keys = page.flatMap(({ rows: [row] }) => keysOfAlert(series, row!.monitor, alertOf(row!)!.key))
-    const states = yield* storage.keyStates(network, keys)
-    const firings = new Map(
-      states.flatMap(({ firing }) => (firing !== null && reopens(firing) ? [[firing.alert.id, firing]] : [])),
-    )
-    for (const envelope of page) {
-      const row = envelope.rows[0]!
-      const { id } = alertOf(row)!
-      const firing = firings.get(id)
-      envelope.reopens = firing && { id, monitor: row.monitor, network, event: firing.event, alert: firing.alert }
-    }
+  for (const envelope of envelopes) {
+    const row = envelope.rows[0]!
+    const { id } = alertOf(row)!
+    const firing = firings.get(id)
+    const reopens = firing?.isReopened === true && (!isDestination || firing.sinks.includes(sink))
+    envelope.reopens = reopens
+      ? { id, monitor: row.monitor, network, event: firing.event, alert: firing.alert }
+      : undefined
   }
+})
+
+/** Sets `hasEnded` for the replay of a firing match, which its resolution may have overtaken. */
+export const readEnded = Effect.fnUntraced(function* (
+  owned: OwnedNetwork["Service"],
+  envelope: Envelope,
+): Effect.fn.Return<void, StorageError> {
+  const firings = yield* readFirings(owned, [alertKeyOf(envelope)])
+  envelope.hasEnded = !firings.has(alertOf(envelope.rows[0]!)!.id)
+  envelope.items = undefined
 })

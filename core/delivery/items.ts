@@ -31,7 +31,7 @@ export const readOriginals = Effect.fnUntraced(
 /** Renders an envelope that has its originals. */
 export const renderItems = Effect.fnUntraced(function* (
   { messages }: OwnedNetwork["Service"],
-  { event, rows, originals = [], reopens }: Envelope,
+  { event, rows, originals = [], reopens, hasEnded }: Envelope,
   receiptsOf: (rows: ReadonlyArray<Row>) => Receipts,
 ): Effect.fn.Return<ReadonlyArray<DeliveryItem>, DeliveryError> {
   const itemOf = Effect.fnUntraced(function* (matches: ReadonlyArray<Match>, rows: ReadonlyArray<Row>) {
@@ -39,7 +39,8 @@ export const renderItems = Effect.fnUntraced(function* (
     const receipts = receiptsOf(rows)
     const message = yield* messages.of(matches, { retracted: event.type === "retracted" })
     const reopening = reopens === undefined ? undefined : yield* messages.of([reopens])
-    return Object.assign(receipts, { key: alert?.id ?? id, matches, message }, reopening && { reopens: reopening })
+    const item = { key: alert?.id ?? id, matches, message, ...(hasEnded && { hasEnded }) }
+    return Object.assign(receipts, item, reopening && { reopens: reopening })
   })
 
   if (event.type === "match") {

@@ -1,6 +1,5 @@
 import { Effect, Result, Semaphore } from "effect"
 import type { Json } from "../model/fields.ts"
-import type { Match } from "../model/sink-event.ts"
 import type { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { DeliveryError } from "../plugin/error.ts"
 import { type Delivery, type DeliveryItem, MAX_RECEIPT_BYTES, type Receipts, type Waiting } from "../plugin/sink.ts"
@@ -16,37 +15,30 @@ export interface OfferContext {
   readonly receipts: SinkReceipts
 }
 
-/** Receipts and items are getters of the class, so a delivery whose sink uses neither is a few plain fields. */
-class OfferedDelivery implements Delivery {
-  readonly attempt: number
-  readonly id: string
-  readonly body: string
-  readonly nonce: string | null
-  declare readonly reopens?: Match
-  readonly #offer: Offer
-  readonly #envelope: Envelope
+const SOURCE = Symbol("source")
 
-  constructor(offer: Offer, envelope: Envelope, attempt: number, nonce: string | null) {
-    this.attempt = attempt
-    this.id = envelope.id
-    this.body = envelope.body
-    this.nonce = nonce
-    if (envelope.reopens !== undefined) this.reopens = envelope.reopens
-    this.#offer = offer
-    this.#envelope = envelope
-  }
+const getter = (read: (offer: Offer, envelope: Envelope) => unknown): PropertyDescriptor => ({
+  get(this: { readonly [SOURCE]: readonly [Offer, Envelope] }) {
+    return read(...this[SOURCE])
+  },
+})
 
-  get receipt(): Json | undefined {
-    return this.#offer.receiptOf(this.#envelope.rows)
-  }
+/** Not enumerable, because plugins that do not know them copy, log and compare their delivery. */
+const GETTERS = Object.entries({
+  receipt: getter((offer, { rows }) => offer.receiptOf(rows)),
+  keep: getter(
+    (offer, { rows }) =>
+      (receipt: Json) =>
+        offer.keep(rows, receipt),
+  ),
+  items: getter((offer, envelope) => offer.itemsOf(envelope)),
+})
 
-  get keep(): Receipts["keep"] {
-    return (receipt) => this.#offer.keep(this.#envelope.rows, receipt)
-  }
-
-  get items(): Effect.Effect<ReadonlyArray<DeliveryItem>, DeliveryError> {
-    return this.#offer.itemsOf(this.#envelope)
-  }
+const deliveryOf = (offer: Offer, envelope: Envelope, attempt: number, nonce: string | null): Delivery => {
+  const { id, body, reopens } = envelope
+  const delivery = Object.defineProperty({ attempt, id, body, nonce }, SOURCE, { value: [offer, envelope] })
+  for (const [name, descriptor] of GETTERS) Object.defineProperty(delivery, name, descriptor)
+  return reopens === undefined ? delivery : Object.defineProperty(delivery, "reopens", { value: reopens })
 }
 
 /** Whether a row may get a receipt, or hide an earlier one. */
@@ -130,7 +122,7 @@ export class Offer {
   /** Begins an attempt, and returns the first delivery. */
   begin(attempt: number, nonce: string | null): Delivery {
     this.#attempt = null
-    return new OfferedDelivery(this, this.#envelopes[0]!, attempt, nonce)
+    return deliveryOf(this, this.#envelopes[0]!, attempt, nonce)
   }
 
   /** The first `size` deliveries of the attempt that began with `first`. */
@@ -140,7 +132,7 @@ export class Offer {
     while (waiting.length < size) {
       const envelope = this.#envelopes[waiting.length]!
       const earlier = envelope.rows.reduce((most, { attempts = 0 }) => Math.max(most, attempts), 0)
-      waiting.push({ event: envelope.event, delivery: new OfferedDelivery(this, envelope, earlier + 1, null) })
+      waiting.push({ event: envelope.event, delivery: deliveryOf(this, envelope, earlier + 1, null) })
     }
     return waiting.slice(0, size)
   }

@@ -1,8 +1,7 @@
 import { Effect } from "effect"
-import type { RetryingStorage } from "../ownership/until-stored.ts"
-import type { StorageError } from "../storage/error.ts"
+import type { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { Receipt } from "../storage/storage.ts"
-import { alertOf, type Row } from "./envelope.ts"
+import { alertOf, readFirings, type Row } from "./envelope.ts"
 
 /** The receipts of one key, for all its lives. */
 export type Lives = ReadonlyArray<Receipt>
@@ -63,16 +62,14 @@ export const receiptAfter = (told: Told, lives: Lives): Receipt | null => {
 /** A network's receipts for one sink: those in the database, and those of outcomes that are not stored yet. */
 export class SinkReceipts {
   readonly sink: string
-  readonly #network: string
-  readonly #storage: RetryingStorage
+  readonly #owned: OwnedNetwork["Service"]
   readonly #unstored = new Map<string, Lives>()
   #isUsed: boolean | null = null
   #version = 0
 
-  constructor(network: string, sink: string, storage: RetryingStorage) {
-    this.#network = network
+  constructor(owned: OwnedNetwork["Service"], sink: string) {
+    this.#owned = owned
     this.sink = sink
-    this.#storage = storage
   }
 
   /** Whether the sink has any; null until `read` has asked. Only the owner adds receipts, so it asks once. */
@@ -103,15 +100,16 @@ export class SinkReceipts {
   readonly read = Effect.fnUntraced(
     { self: this },
     function* (this: SinkReceipts, keys: ReadonlyArray<string>, into: Map<string, Lives>) {
+      const { network, storage } = this.#owned
       if (this.#isUsed === null && keys.length > 0) {
-        const hasAny = yield* this.#storage.hasReceipts(this.#network, this.sink)
+        const hasAny = yield* storage.hasReceipts(network, this.sink)
         this.#isUsed ??= hasAny
       }
       for (let start = 0; this.#isUsed && start < keys.length; start += PAGE) {
         const page = keys.slice(start, start + PAGE)
         // Before the read: one that is stored during it would be in neither.
         const unstored = page.map((key) => this.#unstored.get(key) ?? [])
-        const stored = Map.groupBy(yield* this.#storage.receipts(this.#network, this.sink, page), ({ key }) => key)
+        const stored = Map.groupBy(yield* storage.receipts(network, this.sink, page), ({ key }) => key)
         for (const [i, key] of page.entries()) {
           into.set(key, unstored[i]!.reduce(withReceipt, stored.get(key) ?? []))
         }
@@ -120,19 +118,17 @@ export class SinkReceipts {
   )
 
   /** A page of the values for the alerts that fire, and the `after` of the next page. Call it between attempts. */
-  firing(
-    after: string,
-    limit: number,
-  ): Effect.Effect<{ readonly values: ReadonlyArray<string>; readonly next: string | null }, StorageError> {
-    return Effect.suspend(() => {
-      const unstored = new Map(this.#unstored)
-      return Effect.map(this.#storage.firingReceipts(this.#network, this.sink, { after, limit }), (page) => ({
-        values: page.flatMap((stored) => {
-          const { status, value } = newestOf((unstored.get(stored.key) ?? []).reduce(withReceipt, [stored]))!
-          return status === "firing" && value !== null ? [value] : []
-        }),
-        next: page.length < limit ? null : page.at(-1)!.key,
-      }))
+  readonly firing = Effect.fnUntraced({ self: this }, function* (this: SinkReceipts, after: string, limit: number) {
+    const { network, storage } = this.#owned
+    const unstored = new Map(this.#unstored)
+    const page = yield* storage.firingReceipts(network, this.sink, { after, limit })
+    // The sink may never get the end of an alert, as when that is a dead letter.
+    const keys = page.map(({ monitor, alertKey }) => ({ monitor, key: alertKey! }))
+    const firings = yield* readFirings(this.#owned, keys)
+    const values = page.flatMap((stored) => {
+      const { status, value } = newestOf((unstored.get(stored.key) ?? []).reduce<Lives>(withReceipt, [stored]))!
+      return status === "firing" && value !== null && firings.has(stored.key) ? [value] : []
     })
-  }
+    return { values, next: page.length < limit ? null : page.at(-1)!.key }
+  })
 }

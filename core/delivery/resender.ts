@@ -34,11 +34,17 @@ export interface Resender {
   readonly run: Effect.Effect<never, NetworkFault>
 }
 
-/** Makes one attempt and stores its result. Returns the error if the retraction is to be tried again. */
+/** How many of the first retractions are done with, or the error if the first is to be tried again. */
+export type Resent = number | DeliveryError
+
+/** Sends the first retractions, as many as the sink takes in one attempt, and stores the results. */
 export type Resend = (
-  retraction: DeadRetraction,
+  retractions: ReadonlyArray<DeadRetraction>,
   runtime: SinkRuntime,
-) => Effect.Effect<DeliveryError | null, NetworkFault>
+) => Effect.Effect<Resent, NetworkFault>
+
+/** The most that `deliverMany` is offered. Each is read again for every attempt. */
+const MAX_TOGETHER = 1_000
 
 /** The timer's delays. They are independent of the sink's policy, so that its return is noticed well within a minute. */
 const TIMER = { initialBackoffMs: 2_000, maxBackoffMs: 15_000 }
@@ -89,16 +95,19 @@ export const makeResender = (sink: string, resend: Resend, context: Context.Cont
     runtime: SinkRuntime,
     isChosen: (retraction: DeadRetraction) => boolean = () => true,
   ): Effect.fn.Return<Failed | null, NetworkFault> {
-    for (const retraction of backlog.values().filter(isChosen)) {
+    const chosen = backlog.values().filter(isChosen).toArray()
+    const together = runtime.sink.deliverMany === undefined ? 1 : MAX_TOGETHER
+    for (let next = 0; next < chosen.length;) {
       const startedAt = yield* Clock.currentTimeMillis
-      const error = yield* resend(retraction, runtime)
-      if (error === null) {
-        backlog.delete(retraction.seq)
+      const resent = yield* resend(chosen.slice(next, next + together), runtime)
+      if (typeof resent === "number") {
+        for (const { seq } of chosen.slice(next, next + resent)) backlog.delete(seq)
+        next += resent
         continue
       }
       const now = yield* Clock.currentTimeMillis
       skipUntil = acceptsMatches ? now + MATCH_TIME_FACTOR * (now - startedAt) : 0
-      lastFailed = { died: retraction.died, error }
+      lastFailed = { died: chosen[next]!.died, error: resent }
       return lastFailed
     }
     lastFailed = null

@@ -9,6 +9,7 @@ import type { SpanOptions } from "../plugin/tracing.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
 import { isUnauthorized } from "../sinks/sink-secret.ts"
 import { Turns } from "../sinks/turns.ts"
+import type { DeadLetterRow, DeadRetraction } from "../storage/dead-letter.ts"
 import type { Outcome } from "../storage/storage.ts"
 import {
   attemptOnce,
@@ -21,9 +22,9 @@ import {
   reasonOf,
   retryAfterOf,
 } from "./attempts.ts"
-import type { Collector } from "./collector.ts"
+import { type Collector, mayBlameAnother } from "./collector.ts"
 import type { Draining } from "./draining.ts"
-import { envelopeOf, type Row } from "./envelope.ts"
+import { envelopeOf, isFiring, readEnded, type Row } from "./envelope.ts"
 import { Offer } from "./offer.ts"
 import { SinkReceipts } from "./receipts.ts"
 import { makeResender, type Resend, type Resender } from "./resender.ts"
@@ -118,6 +119,9 @@ const deadOf = (failure: DeliveryError, { secret }: SinkRuntime): Dead => {
   return { ...dead, cause: secret !== undefined && isUnauthorized(failure) ? secret.cause : "permanent" }
 }
 
+const replaysAlert = ({ envelopes }: Offer, { nonce }: SendOptions): boolean =>
+  nonce !== undefined && isFiring(envelopes[0]!.rows[0]!)
+
 const deliverOne = ({ sink }: SinkRuntime, event: SinkEvent, delivery: Delivery) => sink.deliver(event, delivery)
 
 /** How long a test message waits for its turn and for the sink's rate. */
@@ -144,7 +148,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
   const owned = Context.get(context, OwnedNetwork)
   const { network, owner, lease, storage, metrics, sinkHandle, onGone } = owned
   const handle = sinkHandle(sink)
-  const receipts = new SinkReceipts(network, sink, storage)
+  const receipts = new SinkReceipts(owned, sink)
   const offering = { owned, receipts }
   /** Keeps a refresh apart from this network's attempts, if the sink has no turns for all networks. */
   const ownTurns = new Turns()
@@ -269,6 +273,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
     const collected = collector === undefined ? 1 : yield* collector.collect
     if (collected === 0) return GIVEN_UP
     yield* offer.prepare()
+    if (replaysAlert(offer, options)) yield* readEnded(owned, offer.envelopes[0]!)
     // An attempt that outlasts the lease could overlap with the next owner's.
     if (!lease.covers(timeoutMs)) {
       yield* Effect.raceFirst(lease.untilCovers(timeoutMs), draining.begun)
@@ -292,7 +297,8 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
     options: SendOptions,
   ): Effect.Effect<Answer, NetworkFault> => {
     const hasTurns = turnsOf(runtime) !== null
-    const isImmediate = !hasTurns && options.collector === undefined && call.offer.isPrepared()
+    const isImmediate =
+      !hasTurns && options.collector === undefined && call.offer.isPrepared() && !replaysAlert(call.offer, options)
     if (isImmediate && lease.covers(runtime.sink.timeoutMs)) return deliver(call, runtime, options)
     options.progress.isWaiting = hasTurns
     return inTurn(runtime, collectAndDeliver(call, runtime, options), Effect.as(options.draining.begun, GIVEN_UP))
@@ -412,41 +418,63 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
       isGone(dead) && handle.runtime === runtime ? onGone(sink, dead.failure!.reason) : Effect.void,
     )
 
-  const resend: Resend = Effect.fnUntraced(function* ({ seq, matchId, payload }, runtime) {
-    let attempts = 0
-    const attempt = Effect.gen(function* () {
-      // An operator may have discarded or offered it since it was loaded.
+  /** Reads the first retractions that are still to be resent. An operator may have discarded or offered one since it was loaded. */
+  const readLetters = Effect.fnUntraced(function* (retractions: ReadonlyArray<DeadRetraction>) {
+    const letters: Array<DeadLetterRow & Row> = []
+    for (const { seq, payload } of retractions) {
       const letter = yield* storage.deadLetter(network, seq)
-      if (letter?.cause !== "transient") return null
-      const offer = new Offer(offering, [envelopeOf([{ ...letter, payload }])])
+      if (letter?.cause !== "transient") break
+      letters.push({ ...letter, payload })
+    }
+    return letters
+  })
+
+  const resend: Resend = Effect.fnUntraced(function* (retractions, runtime) {
+    let offered: ReadonlyArray<DeadLetterRow> = []
+    const attempt = Effect.gen(function* () {
+      const letters = yield* readLetters(retractions)
+      if (letters.length === 0) return null
+      const offer = new Offer(
+        offering,
+        letters.map((letter) => envelopeOf([letter])),
+      )
       yield* offer.prepare()
       yield* lease.untilCovers(runtime.sink.timeoutMs)
       // The caller is about to interrupt this.
       if (handle.runtime !== runtime || handle.paused !== null) return yield* Effect.never
-      attempts = letter.attempts + 1
-      return yield* deliver({ offer, size: 1, attempt: attempts }, runtime, {})
+      offered = letters
+      return yield* deliver({ offer, size: letters.length, attempt: letters[0]!.attempts + 1 }, runtime, {})
     })
     const answer = yield* inTurn(runtime, attempt)
-    if (answer === null) return null
-    const failure = answer._tag === "Delivered" ? null : answer
-    if (attempts === 0) return failure
-    const dead = failure === null ? null : deadOf(failure, runtime)
-    const outcome = outcomeOf(seq, attempts, answer._tag === "Delivered" ? answer : dead)
-    if (dead?.cause === "transient") {
+    if (answer === null) return 1
+    if (answer._tag === "Delivered") {
+      for (const { seq, attempts, matchId } of offered.slice(0, answer.count)) {
+        yield* settleLetter("retracted", outcomeOf(seq, attempts + 1, answer))
+        yield* Effect.annotateLogs(Effect.logInfo("a retraction that had failed is delivered"), {
+          sink,
+          match: matchId,
+        })
+      }
+      return answer.count
+    }
+    const [first] = offered
+    if (first === undefined) return answer
+    if (offered.length > 1 && mayBlameAnother(answer)) {
+      return yield* resend(retractions.slice(0, Math.ceil(offered.length / 2)), runtime)
+    }
+    const dead = deadOf(answer, runtime)
+    const outcome = outcomeOf(first.seq, first.attempts + 1, dead)
+    if (dead.cause === "transient") {
       yield* storage.replayed(owner, outcome)
       metrics.count("failedAttempts", 1, { sink })
-      return failure
+      return answer
     }
     yield* settleLetter("retracted", outcome)
-    const log =
-      dead === null
-        ? Effect.logInfo("a retraction that had failed is delivered")
-        : Effect.logError(
-            `a resent retraction was refused: ${dead.reason}; fix the receiver, then call offerRetractions`,
-          )
-    yield* Effect.annotateLogs(log, { sink, match: matchId })
-    if (dead !== null) yield* pauseIfGone(dead, runtime)
-    return null
+    yield* Effect.logError(
+      `a resent retraction was refused: ${dead.reason}; fix the receiver, then call offerRetractions`,
+    ).pipe(Effect.annotateLogs({ sink, match: first.matchId }))
+    yield* pauseIfGone(dead, runtime)
+    return 1
   })
 
   const resender = makeResender(sink, resend, context)

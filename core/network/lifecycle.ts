@@ -30,7 +30,7 @@
  * In any state, a lost lease leads to Standby, and another fault to Recovering and a new claim. All progress is stored, so
  * a state can be left at any point and entered again, even by another process.
  */
-import { Cause, Clock, Effect, Exit, Fiber, Option, Semaphore } from "effect"
+import { Cause, Clock, Effect, Exit, Fiber, Option, Result, Semaphore } from "effect"
 import { errorText } from "../base/error-text.ts"
 import { Shutdown } from "../base/shutdown.ts"
 import { Placement } from "../cluster/advice.ts"
@@ -43,6 +43,7 @@ import type { HeldLease } from "../ownership/held-lease.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { retryingStorage, untilStored } from "../ownership/until-stored.ts"
 import { resolveWithoutPipeline } from "../pipeline/alerts/ended.ts"
+import { Plugins } from "../plugin/registry.ts"
 import { makeReplays, type Replays } from "../replays/replays.ts"
 import type { StandbyProgress } from "../storage/cluster/leases.ts"
 import { describeHolder } from "../storage/holder.ts"
@@ -131,6 +132,13 @@ export const makeLifecycle = Effect.gen(function* () {
   const placement = yield* Placement
   const self = placement?.holder ?? supervised.holder
   const advice = placement && (yield* placement.register(network, yield* makeLocalNetwork(() => tenure !== null)))
+
+  const plugins = yield* Plugins
+  /** The key of an alert can be any text, which a plugin may not expect. */
+  const parseAddress = (text: string): string | null => {
+    const module = supervised.catalog.networks.get(network)?.definition.module ?? ""
+    return Result.getOrNull(Result.try(() => plugins.source(module)?.address.parse(text) ?? null))
+  }
 
   const hasEndedAlerts = Effect.map(storage.alertSeries(network), (series) =>
     series.some(({ endReason }) => endReason !== null),
@@ -319,7 +327,7 @@ export const makeLifecycle = Effect.gen(function* () {
     tenure = { owner, lease, replays, offer }
     yield* reloadMonitors
     yield* deliverOutboxBacklog
-    yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention))
+    yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention, parseAddress))
     yield* Effect.forkScoped(watchSourceSecrets)
     yield* Effect.forkScoped(Effect.scoped(refreshAlerts(sinks)))
     yield* Effect.forkScoped(watchBacklogs(network, (counts) => Object.assign(condition, counts)))
@@ -347,6 +355,7 @@ export const makeLifecycle = Effect.gen(function* () {
         metrics,
         sinkHandle: sinks.handle,
         messages: supervised.messages,
+        parseAddress,
         onGone: supervised.onGone,
         onShown: (position) => hub.shown(network, position),
       }),

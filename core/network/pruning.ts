@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import type { NetworkFault } from "../ownership/owned-network.ts"
+import type { ParseAddress } from "../storage/operations/alerts.ts"
 import { type Owner, type PruneInput, Storage } from "../storage/storage.ts"
 
 /** Rows that one pruning transaction may touch, which keeps it to a few ms. */
@@ -10,10 +11,13 @@ export const prunePeriodically = (
   owner: Owner,
   /** Read before each transaction; null while nothing may be pruned. */
   kept: () => Omit<PruneInput, "limit"> | null,
+  parseAddress: ParseAddress,
 ): Effect.Effect<void, never, Storage> => {
   const pruneAll: Effect.Effect<void, NetworkFault, Storage> = Storage.use((storage) => {
     const bounds = kept()
-    return bounds === null ? Effect.succeed(false) : storage.prune(owner, { ...bounds, limit: PRUNE_ROWS })
+    return bounds === null
+      ? Effect.succeed(false)
+      : storage.prune(owner, { ...bounds, parseAddress, limit: PRUNE_ROWS })
   }).pipe(Effect.flatMap((more) => (more ? Effect.andThen(Effect.yieldNow, pruneAll) : Effect.void)))
   return Effect.sleep("10 seconds").pipe(
     Effect.andThen(pruneAll),

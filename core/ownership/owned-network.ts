@@ -2,6 +2,7 @@ import { Context, type Effect } from "effect"
 import type { Messages } from "../message/messages.ts"
 import type { SinkHandle } from "../sinks/sink-handle.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
+import type { ParseAddress } from "../storage/operations/alerts.ts"
 import type { Owner } from "../storage/storage.ts"
 import type { HeldLease } from "./held-lease.ts"
 import type { NetworkMetrics } from "./metrics.ts"
@@ -24,6 +25,8 @@ export class OwnedNetwork extends Context.Service<
     readonly metrics: NetworkMetrics
     readonly sinkHandle: (sink: string) => SinkHandle
     readonly messages: Messages
+    /** Finds the states of alerts. Without it, addresses are taken as hex. */
+    readonly parseAddress?: ParseAddress
     /** Pauses a sink whose receiver reports that it is permanently gone. */
     readonly onGone: (sink: string, reason: string) => Effect.Effect<void>
     /** Notifies subscribers that the feed is stored up to this position. */

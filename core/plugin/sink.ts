@@ -36,11 +36,14 @@ export interface DeliveryItem extends Receipts {
   readonly members?: Effect.Effect<ReadonlyArray<Message>> | undefined
   /** The message of `Delivery.reopens`. */
   readonly reopens?: Message | undefined
+  /** Set for the replay of a firing match whose alert has ended since. No resolution may follow, so open nothing. */
+  readonly hasEnded?: boolean
 }
 
 /**
  * The metadata and wire body of the event being delivered. The runtime always sets `keep` and `items`. For a digest, `keep`
- * applies to all its matches, and only its items have a `receipt`. These three are getters, which a spread leaves out.
+ * applies to all its matches, and only its items have a `receipt`. These three and `reopens` are not enumerable, so a spread
+ * leaves them out. To pass a changed delivery on, use `Object.assign(Object.create(delivery), changes)`.
  */
 export interface Delivery extends Partial<Receipts> {
   /** The stable id of this delivery, the same on every attempt; receivers deduplicate on it. */
@@ -90,7 +93,7 @@ export interface Sink {
   readonly ready?: Effect.Effect<void>
   /**
    * For a receiver that forgets open alerts. Called about once a minute per network, between deliveries, with receipts of
-   * the alerts that are firing as far as this sink has been told.
+   * the alerts that are firing, and that this sink has been told of.
    */
   readonly refresh?: (receipts: ReadonlyArray<Json>) => Effect.Effect<void, DeliveryError>
   /** Verifies the credentials without posting anything. */

@@ -1,7 +1,7 @@
 import type { EntityManager } from "@mikro-orm/core"
 import type { NewMatch } from "../../gates/emission.ts"
 import { type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
-import type { JsonObject } from "../../model/fields.ts"
+import type { AddressFormat, JsonObject } from "../../model/fields.ts"
 import { normalValue } from "../../model/lists.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import type { Alert } from "../../model/sink-event.ts"
@@ -301,9 +301,17 @@ export function* newestStates(network: string, keys: ReadonlyArray<SeriesKey>): 
   return keys.length === 0 ? [] : (yield* all<StateTuple>(alertSql.newest, network, JSON.stringify(input))).map(decode)
 }
 
-/** Where the states of a monitor's alert may be. An alert shows an address with its checksum, which a key does not have. */
-export const keysOfAlert = (series: ReadonlyArray<Series>, monitor: string, key: string): ReadonlyArray<SeriesKey> => {
-  const keys = [...new Set([key, normalValue(key)])]
+/** The canonical form of an address as a network's source shows it; null for another text. */
+export type ParseAddress = AddressFormat["parse"]
+
+/** Where the states of a monitor's alert may be. An alert shows an address formatted, as with a checksum, and a key does not. */
+export const keysOfAlert = (
+  series: ReadonlyArray<Series>,
+  monitor: string,
+  key: string,
+  parseAddress: ParseAddress | undefined,
+): ReadonlyArray<SeriesKey> => {
+  const keys = [...new Set([key, parseAddress?.(key) ?? normalValue(key)])]
   return series.flatMap((one) => (one.monitor === monitor ? keys.map((key) => ({ series: one.id, key })) : []))
 }
 

@@ -1,4 +1,4 @@
-import { pruneStates } from "./alerts.ts"
+import { type ParseAddress, pruneStates } from "./alerts.ts"
 import type { NetworkRow, Owner } from "../network-row.ts"
 import { all, type Database, type Queries, run, type Write } from "../queries.ts"
 import { among, anyOf, GREATEST, indexedBy, insertedRows, ROW_ID, type Sql, sql } from "../sql.ts"
@@ -15,6 +15,8 @@ export interface PruneInput {
   readonly feedRetention: number
   /** The most rows that one call may touch. */
   readonly limit: number
+  /** Finds the alerts of receipts. Without it, addresses are taken as hex. */
+  readonly parseAddress?: ParseAddress
 }
 
 export interface PruneOperations {
@@ -82,18 +84,21 @@ interface Swept {
   readonly atEnd: boolean
 }
 
+interface SweepOptions<Row> {
+  /** Further parameters of the statement. */
+  readonly others?: ReadonlyArray<number>
+  /** Chooses the rows to remove among those that the statement marks. */
+  readonly narrow?: (rows: ReadonlyArray<Row>) => Queries<ReadonlyArray<Row>>
+}
+
 const START: Place = [Number.MIN_SAFE_INTEGER, 0, 0]
 
 /**
  * Scans for removable rows, and remembers per network where to resume. Many old rows may have to stay, so a bounded scan
  * cannot start at the oldest row every time.
  * @param statement returns `SweptTuple`s. Parameters: network, bound, place, limit, then any others.
- * @param narrow chooses the rows to remove among those that the statement marks
  */
-const makeSweep = <Row extends SweptTuple>(
-  statement: Sql,
-  narrow?: (network: string, rows: ReadonlyArray<Row>) => Queries<ReadonlyArray<Row>>,
-) => {
+const makeSweep = <Row extends SweptTuple>(statement: Sql) => {
   const sweeps = new Map<string, { place: Place; kept: number; readonly startedAt: number }>()
 
   return function* (
@@ -101,12 +106,12 @@ const makeSweep = <Row extends SweptTuple>(
     bound: number,
     limit: number,
     now: number,
-    ...others: ReadonlyArray<number>
+    { others = [], narrow }: SweepOptions<Row> = {},
   ): Queries<Swept> {
     const sweep = sweeps.get(network) ?? { place: START, kept: 0, startedAt: now }
     const found = yield* all<Row>(statement, network, bound, ...sweep.place, limit, ...others)
     const marked = found.filter((row) => row[3] === 1)
-    const over = narrow === undefined ? marked : yield* narrow(network, marked)
+    const over = narrow === undefined ? marked : yield* narrow(marked)
     sweep.kept += found.length - over.length
     const last = found.at(-1)
     if (last !== undefined) sweep.place = [last[0], last[1], last[2]]
@@ -159,7 +164,7 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
   const deliveries = makeSweep(pruneSql.sweep)
   const hits = makeSweep(pruneSql.sweepHits)
   const events = makeSweep(pruneSql.sweepEvents)
-  const receipts = makeSweep<SweptReceipt>(receiptSql.sweepReceipts, unneededReceipts)
+  const receipts = makeSweep<SweptReceipt>(receiptSql.sweepReceipts)
 
   /** Removes finished deliveries, and the matches that nothing else refers to. */
   function* sweepDeliveries(network: string, bound: number, limit: number, now: number): Queries<Swept> {
@@ -174,7 +179,7 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
   function* sweepHits(network: string, bound: number, limit: number, now: number): Queries<Swept> {
     const [newest] = yield* all<[number]>(pruneSql.newestHit, network, bound)
     if (newest === undefined) return { over: [], scanned: 0, atEnd: true }
-    const swept = yield* hits(network, bound, limit, now, newest[0])
+    const swept = yield* hits(network, bound, limit, now, { others: [newest[0]] })
     const pks = swept.over.map(([, , pk]) => pk)
     yield* run(pruneSql.deleteHits, pks)
     return swept
@@ -182,7 +187,7 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
 
   /** Removes events whose deliveries finished before `before`, and the matches that nothing else refers to. */
   function* sweepEvents(network: string, bound: number, before: number, limit: number, now: number): Queries<Swept> {
-    const swept = yield* events(network, before, limit, now, bound)
+    const swept = yield* events(network, before, limit, now, { others: [bound] })
     const seqs = swept.over.map(([, seq]) => seq)
     yield* run(pruneSql.deleteActionDeliveries, seqs)
     yield* run(pruneSql.deleteEvents, seqs)
@@ -190,8 +195,15 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     return swept
   }
 
-  function* sweepReceipts(network: string, bound: number, limit: number, now: number): Queries<Swept> {
-    const swept = yield* receipts(network, bound, limit, now)
+  function* sweepReceipts(
+    network: string,
+    bound: number,
+    limit: number,
+    now: number,
+    parseAddress: ParseAddress | undefined,
+  ): Queries<Swept> {
+    const narrow = (rows: ReadonlyArray<SweptReceipt>) => unneededReceipts(network, rows, parseAddress)
+    const swept = yield* receipts(network, bound, limit, now, { narrow })
     const places = ([0, 1, 2] as const).map((i) => swept.over.map((row) => row[i]))
     yield* run(receiptSql.deleteReceipts, network, ...places)
     return swept
@@ -219,7 +231,7 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     const others = [
       yield* sweepHits(id, bound, left, now),
       yield* sweepEvents(id, bound, now - input.actionRetention, left, now),
-      yield* sweepReceipts(id, bound, left, now),
+      yield* sweepReceipts(id, bound, left, now, input.parseAddress),
     ]
     return removed > 0 || !swept.atEnd || others.some(({ over, atEnd }) => over.length > 0 || !atEnd)
   }

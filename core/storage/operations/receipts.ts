@@ -1,4 +1,4 @@
-import { keysOfAlert, readSeries, statesWithAlerts } from "./alerts.ts"
+import { keysOfAlert, type ParseAddress, readSeries, statesWithAlerts } from "./alerts.ts"
 import { all, type Database, type Queries, type Read, run } from "../queries.ts"
 import { among, FENCE, indexedBy, ROW_ID, sql } from "../sql.ts"
 
@@ -28,7 +28,7 @@ export interface ReceiptOperations {
     network: string,
     sink: string,
     page: { readonly after: string; readonly limit: number },
-  ) => Read<ReadonlyArray<Receipt>>
+  ) => Read<ReadonlyArray<Receipt & { readonly monitor: string }>>
 }
 
 const COLUMNS = "receipt_key, life, status, alert_key, value"
@@ -53,7 +53,7 @@ export const receiptSql = {
     postgres: `SELECT r.* FROM unnest($3::text[]) u(key) CROSS JOIN LATERAL (SELECT ${COLUMNS} FROM receipts
       WHERE network = $1 AND sink = $2 AND receipt_key = u.key ORDER BY life OFFSET 0) r`,
   },
-  firingReceipts: sql`SELECT ${COLUMNS} FROM receipts ${indexedBy("receipts_firing")}
+  firingReceipts: sql`SELECT monitor, ${COLUMNS} FROM receipts ${indexedBy("receipts_firing")}
     WHERE network = $1 AND sink = $2 AND receipt_key > $3 AND status = 'firing' AND value IS NOT NULL
     ORDER BY receipt_key LIMIT $4`,
 
@@ -130,11 +130,15 @@ export type SweptReceipt = readonly [
 const awaitsResolution = ([, , , , , , status]: SweptReceipt): boolean => status === "firing" || status === "unresolved"
 
 /** The ids of those alerts that fire, or that a rollback could make fire again. */
-function* openAlerts(network: string, receipts: ReadonlyArray<SweptReceipt>): Queries<ReadonlySet<string>> {
+function* openAlerts(
+  network: string,
+  receipts: ReadonlyArray<SweptReceipt>,
+  parseAddress: ParseAddress | undefined,
+): Queries<ReadonlySet<string>> {
   if (receipts.length === 0) return new Set()
   const series = yield* readSeries(network)
   const wanted = receipts.flatMap(([, , , , , id, , monitor, key]) =>
-    keysOfAlert(series, monitor, key!).map((each) => ({ ...each, id })),
+    keysOfAlert(series, monitor, key!, parseAddress).map((each) => ({ ...each, id })),
   )
   return new Set((yield* statesWithAlerts(network, wanted)).map(({ firing }) => firing!.alert.id))
 }
@@ -146,8 +150,9 @@ function* openAlerts(network: string, receipts: ReadonlyArray<SweptReceipt>): Qu
 export function* unneededReceipts(
   network: string,
   receipts: ReadonlyArray<SweptReceipt>,
+  parseAddress: ParseAddress | undefined,
 ): Queries<ReadonlyArray<SweptReceipt>> {
-  const open = yield* openAlerts(network, receipts.filter(awaitsResolution))
+  const open = yield* openAlerts(network, receipts.filter(awaitsResolution), parseAddress)
   const unneeded: Array<SweptReceipt> = []
   for (const [sink, ofSink] of Map.groupBy(receipts, ([, , , , sink]) => sink)) {
     const [next] = yield* all<[kind: string]>(receiptSql.nextOwedKind, network, sink)
@@ -176,6 +181,7 @@ export const receiptOperations = ({ read }: Database): ReceiptOperations => ({
 
   firingReceipts: (network, sink, { after, limit }) =>
     read("firingReceipts", function* () {
-      return (yield* all<ReceiptTuple>(receiptSql.firingReceipts, network, sink, after, limit)).map(toReceipt(sink))
+      const found = yield* all<[string, ...ReceiptTuple]>(receiptSql.firingReceipts, network, sink, after, limit)
+      return found.map(([monitor, ...receipt]) => ({ ...toReceipt(sink)(receipt), monitor }))
     }),
 })

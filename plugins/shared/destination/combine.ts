@@ -37,6 +37,7 @@ export const cardOfGroup = (group: Group): Card => {
   const { message, reopens } = endOf(group)
   if (reopens !== undefined) return { ...cardOf(reopens), text: `${FIRING_AGAIN}: ${reopens.text}` }
   const card = cardOf(message)
+  if (first.hasEnded === true) return { ...card, text: `Replayed, and has ended since: ${card.text}` }
   // Nobody has seen this alert fire, and a resolution need not say what it was about.
   if (card.state !== "resolved" || isCorrection(first)) return card
   return { ...card, text: `${shorten(first.message.text, 250)} → ${card.text}` }

@@ -8,9 +8,10 @@ export interface Change {
   readonly message: Message
 }
 
-/** Null for a retracted resolution whose alert does not fire again: its incident stays closed. */
+/** Null if its incident stays closed: for an alert that has ended, or a retracted resolution whose alert does not fire again. */
 export const changeOf = (item: DeliveryItem): Change | null => {
   const { message, reopens } = item
+  if (item.hasEnded === true) return null
   if (reopens !== undefined) return { isOpen: true, message: reopens }
   return message.retracted && message.status === "resolved" ? null : { isOpen: !isCorrection(item), message }
 }

@@ -45,7 +45,12 @@ interface Planned<Id> {
 
 /** The items of a delivery. Only a caller other than the runtime can leave them out. */
 export const itemsOf = ({ items }: Delivery): Effect.Effect<ReadonlyArray<DeliveryItem>, DeliveryError> =>
-  items ?? Effect.fail(new Permanent({ reason: "the delivery has no items, and a destination sends nothing else" }))
+  items ??
+  Effect.fail(
+    new Permanent({
+      reason: "the delivery has no items, as after a spread; pass it on as it is, or as Object.create(delivery)",
+    }),
+  )
 
 const isRefusal = (failure: DeliveryError): boolean =>
   failure._tag === "TooLarge" || (failure._tag === "Permanent" && failure.gone !== true)

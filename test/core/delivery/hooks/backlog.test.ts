@@ -181,6 +181,26 @@ describe("deliverMany", () => {
       assert.deepStrictEqual(board.words, ["1", "2", "-1 @1", "-2 @2", "3", "4"])
     }),
   )
+
+  it.live("gets failed retractions together, except for one that it refuses", () =>
+    Effect.gen(function* () {
+      const { board, mine, reorganise, running } = yield* makeWorld({ takesMany: true })
+      yield* mine(...range(1, 200))
+      const refused = board.posts[99]!.item.key
+      board.answer = () => new Transient({ reason: "down" })
+      yield* reorganise(0)
+      board.answer = (backlog) =>
+        backlog.some(({ event }) => event.type === "retracted" && event.match_id === refused)
+          ? new Permanent({ reason: "no" })
+          : Effect.succeed(Math.min(backlog.length, 70))
+      board.offered.length = 0
+      yield* mine(201)
+      const retracted = range(1, 200).flatMap((value) => (value === 100 ? [] : `-${value} @${value}`))
+      assert.deepStrictEqual(board.words.slice(200), [...retracted, "201"])
+      assert.isBelow(board.offered.length, 50)
+      assert.lengthOf(yield* lettersOf(running().runtime), 1)
+    }),
+  )
 })
 
 describe("with ready", () => {

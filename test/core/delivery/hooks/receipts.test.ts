@@ -6,6 +6,7 @@ import { restore } from "../../../../core/storage/backup/restore.ts"
 import { lettersIn, lettersOf, waitForLetters } from "../../../support/dead-letters.ts"
 import { waitForEnd } from "../../../support/network.ts"
 import { isMissing } from "../../../support/programs.ts"
+import { tick, tickUntil } from "../../../support/test-clock.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { backUp } from "../../storage/backup/databases.ts"
 import { calm, DATABASES, EDGE, makeWorld, range } from "./world.ts"
@@ -154,6 +155,37 @@ describe("a receipt", () => {
       board.answer = accept
       yield* mine(3)
       assert.deepStrictEqual(board.words, ["1", "1", "2", "-1", "-2 @3", "3"])
+    }),
+  )
+
+  it.effect("stays while its alert fires, which reopens, also if the source writes addresses in its own way", () =>
+    Effect.gen(function* () {
+      const world = yield* makeWorld({
+        monitor: { ...EDGE, gate: { type: "edge", by: "name" } },
+        source: (scripted) => ({
+          ...scripted,
+          address: { format: (text) => `at:${text}`, parse: (text) => text.replace("at:", "") },
+          describe: (...input) => {
+            const described = scripted.describe(...input)
+            if ("problems" in described) return described
+            const fields = { ...described.fields.fields, name: { kind: "address" as const } }
+            return { ...described, fields: { ...described.fields, fields } }
+          },
+        }),
+      })
+      const { board, feed } = world
+      yield* world.resources().putNetwork({ id: "test", module: "scripted", config: {}, journalDepth: 3 })
+      world.append(1)
+      feed.append(...range(1, 10).map(() => []))
+      yield* tickUntil("it fires", () => board.posts.length === 1)
+      // Pruning runs every ten seconds.
+      yield* Effect.repeat(tick, { times: 25 })
+      world.append(calm(1))
+      yield* tickUntil("it resolves", () => board.posts.length === 2)
+      world.fork(feed.blocks.length - 1)
+      yield* tickUntil("that is retracted", () => board.posts.length === 3)
+      assert.deepStrictEqual(board.words, ["1", "ok at:Transfer @1", "-ok at:Transfer @1"])
+      assert.isDefined(board.posts[2]!.item.reopens)
     }),
   )
 

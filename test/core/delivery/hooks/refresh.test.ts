@@ -32,6 +32,23 @@ describe("refresh", () => {
     )
   }
 
+  it.effect("leaves out an alert whose resolution or retraction is a dead letter", () =>
+    Effect.gen(function* () {
+      const calls: Array<ReadonlyArray<unknown>> = []
+      const world = yield* makeWorld({ monitor: EDGE, refresh: (all) => Effect.sync(() => void calls.push(all)) })
+      const hasPosted = (count: number) => tickUntil("it is sent", () => world.board.offered.length === count)
+      world.append(1, 2)
+      world.append(3)
+      yield* hasPosted(3)
+      world.board.answer = () => new Permanent({ reason: "no" })
+      world.fork(1, calm(1))
+      yield* hasPosted(5)
+      calls.length = 0
+      yield* tickUntil("it is refreshed", () => calls.length > 0)
+      assert.deepStrictEqual(calls[0], [2])
+    }),
+  )
+
   it.effect("repeats each minute, also after a failure, and never overlaps with a resolution", () =>
     Effect.gen(function* () {
       const calls: Array<ReadonlyArray<unknown>> = []

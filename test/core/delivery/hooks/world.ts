@@ -6,6 +6,7 @@ import {
   layerSqlite,
   type Sink,
   SinkPlugin,
+  type SourcePlugin,
   Storage,
   Transient,
   type Waiting,
@@ -76,6 +77,7 @@ export class Board {
 export interface Options extends Pick<Sink, "ready" | "refresh"> {
   readonly database?: Pick<TestDatabase, "storage">
   readonly takesMany?: boolean
+  readonly source?: (scripted: SourcePlugin) => SourcePlugin
   readonly monitor?: object
   readonly sink?: object
   /** Each has its own monitor, and all read the same blocks. */
@@ -131,7 +133,7 @@ export const makeWorld = Effect.fnUntraced(function* (options: Options = {}) {
     }
     const layer = Blockwatcher.layer({
       storage: Layer.succeed(Storage, { ...altered, ...options.alter?.(altered) }),
-      plugins: [scriptedSource(feed), plugin],
+      plugins: [options.source?.(scriptedSource(feed)) ?? scriptedSource(feed), plugin],
       ...(isFirst && { resources }),
     })
     return { scope, storage, life, runtime: yield* Layer.build(layer).pipe(Scope.provide(scope)) }

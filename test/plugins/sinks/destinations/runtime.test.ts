@@ -1,11 +1,16 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Logger } from "effect"
+import pagerduty from "../../../../plugins/sinks/pagerduty/index.ts"
+import { lettersIn, waitForLetters } from "../../../support/dead-letters.ts"
 import { type Chat, type ChatService, startChat } from "../../../support/destinations/chat.ts"
 import { CHATS } from "../../../support/destinations/chats.ts"
 import { discord } from "../../../support/destinations/discord.ts"
+import { startPagerDuty } from "../../../support/destinations/pagerduty.ts"
+import { teams } from "../../../support/destinations/teams.ts"
 import { makeTime } from "../../../support/destinations/time.ts"
+import { waitForEnd } from "../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
-import { transfer } from "../../../support/scripted-network.ts"
+import { allTransfers, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 
 const DRAIN = { name: "Drain", value: 1n }
@@ -44,7 +49,7 @@ const start = Effect.fnUntraced(function* (services: ReadonlyArray<ChatService>)
     },
   }).pipe(Effect.provide(Logger.layer([logger])))
   const sink = Effect.map(Effect.orDie(resourcesOf(runtime).sinks), ([first]) => first!)
-  return { time, chats, feeds, sink, logged }
+  return { time, chats, feeds, sink, logged, resources: resourcesOf(runtime) }
 })
 
 /** The number of matches that the messages with these signs account for. */
@@ -146,9 +151,9 @@ describe("through the runtime,", () => {
     }),
   )
 
-  it.effect("a deleted Discord webhook pauses its sink, and is not called again", () =>
+  it.effect("a deleted Discord webhook pauses its sink, is not called again, and its successor gets everything", () =>
     Effect.gen(function* () {
-      const { time, chats, feeds, sink } = yield* start([discord])
+      const { time, chats, feeds, sink, resources } = yield* start([discord])
       chats[0]!.fault = "channel"
       feeds[0].append([transfer(1)], [transfer(2)])
       yield* time.until(
@@ -157,6 +162,58 @@ describe("through the runtime,", () => {
       )
       assert.include((yield* sink).error, "the webhook was deleted")
       assert.lengthOf(chats[0]!.receiver.requests, 1)
+      const next = yield* startChat(discord)
+      yield* time.run(resources.putSink({ id: "discord", module: "discord", config: next.config }))
+      yield* time.run(resources.resumeSink("discord"))
+      yield* time.until("both arrive", () => countIn(next, POSTED) === 2)
+    }),
+  )
+
+  it.effect("Teams loses nothing if its sink starts anew twice under load", () =>
+    Effect.gen(function* () {
+      const { time, chats, feeds, resources } = yield* start([teams])
+      const chat = chats[0]!
+      for (let posts = 1; posts <= 28; posts++) {
+        if (posts === 8 || posts === 16) {
+          const sink = { id: "teams", module: "teams", config: chat.config, retry: { maxAttempts: posts } }
+          yield* time.run(resources.putSink(sink))
+        }
+        feeds[0].append([transfer(posts)])
+        yield* time.until("it is posted", () => chat.receiver.requests.length >= posts)
+      }
+      assert.strictEqual(chat.excess, 0)
+    }),
+  )
+
+  it.live("the replay of an alert that has ended since opens no incident, and says so in a chat", () =>
+    Effect.gen(function* () {
+      const [pager, chat] = yield* Effect.all([startPagerDuty(), startChat({ ...discord, limits: [] })])
+      const feed = new ScriptedFeed()
+      const sinks = [
+        { id: "pager", module: "pagerduty", config: pager.config, buffer: "MEMORY" as const },
+        { id: "chat", module: "discord", config: chat.config, buffer: "MEMORY" as const },
+      ]
+      const gate = { predicate: "args.value < 10", gate: { type: "edge", by: "args.value % 10" } }
+      const runtime = yield* startRuntime({
+        plugins: [scriptedSource(feed), pagerduty, discord.plugin],
+        resources: {
+          networks: [{ id: "test", module: "scripted", config: {} }],
+          sinks,
+          monitors: [allTransfers(["pager", "chat"], gate)],
+        },
+      })
+      for (const { id } of sinks) yield* resourcesOf(runtime).pauseSink(id)
+      feed.append([transfer(1), transfer(2)])
+      yield* waitForLetters(runtime, 4)
+      for (const { id } of sinks) yield* resourcesOf(runtime).resumeSink(id)
+      feed.append([transfer(11)])
+      yield* waitForEnd(runtime, 2)
+      assert.strictEqual((yield* lettersIn(runtime).replayAll({ network: "test" }, 10)).delivered, 4)
+      assert.strictEqual(pager.open.size, 1)
+      assert.deepStrictEqual(
+        chat.messages.slice(1).map(({ text }) => text.includes("has ended")),
+        [true, false],
+      )
     }),
   )
 })
