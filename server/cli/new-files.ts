@@ -1,7 +1,7 @@
 import { lstatSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { Effect, FileSystem } from "effect"
-import { Document, isPair, isScalar, visit } from "yaml"
+import { commentLines, seedYaml } from "../../core/definitions/seeds/write.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 
 /** A file that a command creates. */
@@ -17,19 +17,10 @@ export interface NewFile {
 export const oneLine = (text: string): string =>
   text.replaceAll(/\s+/g, " ").replaceAll(/(?!\p{Join_Control})[\p{Cc}\p{Cf}\p{Cs}]/gu, "\ufffd")
 
-const COMMENT_WIDTH = 110
-
-/** The lines of a comment, without their `#`. Each paragraph starts a line. */
-const commentLines = (paragraphs: ReadonlyArray<string>): ReadonlyArray<string> =>
-  paragraphs.flatMap((paragraph) => {
-    const lines = [""]
-    for (const word of oneLine(paragraph).trim().split(" ")) {
-      const line = lines.at(-1)!
-      if (line !== "" && line.length + word.length > COMMENT_WIDTH) lines.push(` ${word}`)
-      else lines[lines.length - 1] = `${line} ${word}`
-    }
-    return lines
-  })
+const commentText = (paragraphs: ReadonlyArray<string>): string =>
+  commentLines(paragraphs)
+    .map((line) => `#${line.trimEnd()}\n`)
+    .join("")
 
 /** A definition with comments for the people who edit it. */
 export interface CommentedSeed {
@@ -41,31 +32,12 @@ export interface CommentedSeed {
   readonly comments?: Readonly<Record<string, string>>
 }
 
-const yamlOf = ({ definition, header = [], comments = {} }: CommentedSeed): string => {
-  const document = new Document(definition, { aliasDuplicateObjects: false })
-  const byPath = new Map(Object.entries(comments))
-  visit(document, {
-    Pair: (_, pair, parents) => {
-      const path = [...parents.filter(isPair), pair].map(({ key }) => String(key)).join(".")
-      const comment = byPath.get(path)
-      if (comment !== undefined && isScalar(pair.key)) pair.key.commentBefore = commentLines([comment]).join("\n")
-    },
-    Seq: (_, list) => {
-      list.flow = list.items.every(isScalar) && list.items.join().length < 50
-    },
-    // The library's blocks lose some leading spaces, and a plain `<<` would be a merge key.
-    Scalar: (_, scalar) => {
-      if (typeof scalar.value === "string" && /^(\s|<<$)/.test(scalar.value)) scalar.type = "QUOTE_DOUBLE"
-    },
-  })
-  const yaml = document.toString({ lineWidth: 0, blockQuote: "literal", flowCollectionPadding: false })
-  return [...commentLines(header).map((line) => `#${line}`.trimEnd()), yaml].join("\n")
-}
-
 /** A YAML seed file, with a document for each definition. */
 export const seedFile = (path: string, seeds: ReadonlyArray<CommentedSeed>): NewFile => ({
   path,
-  text: seeds.map(yamlOf).join("---\n"),
+  text: seeds
+    .map(({ definition, header = [], comments }) => commentText(header) + seedYaml(definition, comments))
+    .join("---\n"),
 })
 
 export interface Variable {
@@ -84,7 +56,7 @@ export const dotEnvFile = (variables: ReadonlyArray<Variable>): NewFile => ({
   isSecret: true,
   text: variables
     .flatMap(({ name, value, comment }) => [
-      ...commentLines(comment === undefined ? [] : [comment]).map((line) => `#${line}\n`),
+      comment === undefined ? "" : commentText([comment]),
       value === undefined ? `# ${name}=\n` : `${name}=${quoted(value)}\n`,
     ])
     .join(""),

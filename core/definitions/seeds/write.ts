@@ -1,28 +1,40 @@
-import { Document, isMap, isScalar, Scalar, visit } from "yaml"
+import { Document, isPair, isScalar, visit } from "yaml"
 import { oneLine } from "../../base/harmless.ts"
 import { toSeed } from "./keys.ts"
 
-const COMMENT_WIDTH = 116
+/** Up to 110 characters that end with a word, or else one longer word. */
+const COMMENT_LINE = /\S.{0,109}(?= |$)|\S+/g
 
-const wrapped = (comment: string): string =>
-  comment
-    .split("\n")
-    .flatMap((line) => oneLine(line, line.length).match(new RegExp(`\\S.{0,${COMMENT_WIDTH}}(?= |$)|\\S+`, "g")) ?? [])
-    .map((line) => ` ${line}`)
-    .join("\n")
+/** The lines of a comment, without their `#`. Each paragraph starts a line, and none can end the comment. */
+export const commentLines = (paragraphs: ReadonlyArray<string>): ReadonlyArray<string> =>
+  paragraphs.flatMap((paragraph) => oneLine(paragraph, Infinity).match(COMMENT_LINE) ?? [""]).map((line) => ` ${line}`)
 
-/** A definition as a seed file in YAML, with comments above its top-level keys. */
+/**
+ * Other readers of YAML take an address for a number. The library's blocks lose some leading spaces, and a plain `<<`
+ * would be a merge key.
+ */
+const NEEDS_QUOTES = /^(0x|\s|<<$)/
+
+/**
+ * A definition as a seed in YAML. Keys whose value is undefined are left out.
+ *
+ * @param comments go above keys, by path: `"config.confirmations"`
+ */
 export const seedYaml = (definition: object, comments: Readonly<Record<string, string>> = {}): string => {
   const document = new Document(toSeed(definition), { aliasDuplicateObjects: false })
+  const byPath = new Map(Object.entries(comments))
   visit(document, {
+    Pair: (_, pair, parents) => {
+      const comment = byPath.get([...parents.filter(isPair), pair].map(({ key }) => String(key)).join("."))
+      if (comment !== undefined && isScalar(pair.key))
+        pair.key.commentBefore = commentLines(comment.split("\n")).join("\n")
+    },
+    Seq: (_, list) => {
+      list.flow = list.items.every(isScalar) && list.items.join().length < 50
+    },
     Scalar: (_, scalar) => {
-      // Other readers of YAML take an address for a number.
-      if (typeof scalar.value === "string" && scalar.value.startsWith("0x")) scalar.type = Scalar.QUOTE_DOUBLE
+      if (typeof scalar.value === "string" && NEEDS_QUOTES.test(scalar.value)) scalar.type = "QUOTE_DOUBLE"
     },
   })
-  for (const { key } of isMap(document.contents) ? document.contents.items : []) {
-    if (isScalar(key) && Object.hasOwn(comments, String(key.value)))
-      key.commentBefore = wrapped(comments[String(key.value)]!)
-  }
-  return document.toString({ lineWidth: 0 })
+  return document.toString({ lineWidth: 0, blockQuote: "literal", flowCollectionPadding: false })
 }
