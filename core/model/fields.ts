@@ -83,6 +83,12 @@ export interface AddressFormat {
   readonly format: (canonical: string) => string
 }
 
+/** For a text that is not an address: what to do if only its case is wrong. Otherwise null. */
+export const checksumProblem = (address: AddressFormat, text: string): string | null =>
+  address.parse(text.toLowerCase()) === null
+    ? null
+    : "has a wrong checksum; look for a typing error, or write it in lower case"
+
 /** What a selector yields. `identity` lists the paths (`block.hash`, `args`) that identify an event. */
 export interface EventShape {
   readonly fields: RecordType

@@ -2,6 +2,7 @@ import { hash } from "node:crypto"
 import { Effect, Predicate } from "effect"
 import { oneLine } from "../base/harmless.ts"
 import { NotFound, Refused } from "../definitions/error.ts"
+import { checksumProblem } from "../model/fields.ts"
 import { firstProblems, type Problem } from "../model/problem.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
 import { buildSource } from "../network/source-runner.ts"
@@ -102,13 +103,10 @@ const inspect = Effect.fnUntraced(function* (network: NetworkDefinition, written
   const refuse = (message: string) => new Refused({ resource: "the address", problems: [{ path, message }] })
   if (source.inspect === undefined)
     return yield* refuse(`network "${network.id}" is read by ${network.module}, which cannot inspect addresses`)
-  const { parse } = (yield* Plugins).source(network.module)!.address
-  const address = parse(written.trim())
+  const format = (yield* Plugins).source(network.module)!.address
+  const address = format.parse(written.trim())
   if (address !== null) return yield* source.inspect(address)
-  const fault =
-    parse(written.trim().toLowerCase()) === null
-      ? `is not an address of ${network.module}`
-      : "has a wrong checksum; look for a typing error, or write it in lower case"
+  const fault = checksumProblem(format, written.trim()) ?? `is not an address of ${network.module}`
   return yield* refuse(`'${oneLine(written, 100)}' ${fault}`)
 }, Effect.scoped)
 
