@@ -119,5 +119,3 @@ export const makeJobRunner = (source: string) => {
       isSpent: answer.isSpent,
     }))
 }
-
-export type JobRunner = ReturnType<typeof makeJobRunner>
