@@ -169,20 +169,23 @@ const run = Effect.fnUntraced(function* (
   yield* report(null)
 }, Effect.scoped)
 
+/** Gives work beside a network metrics of its own, and no logs or traces. */
+export const unobserved = <A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  work.pipe(
+    Effect.provideService(Metric.MetricRegistry, new Map()),
+    Effect.provideService(References.MinimumLogLevel, "None"),
+    Effect.withTracerEnabled(false),
+  )
+
 /**
  * Runs monitors over a range of their network, as a network that started at its first primary would. `Storage` is the
- * real one, and is only read. The backtest has metrics of its own, and neither logs nor traces.
+ * real one, and is only read.
  */
 export const runBacktest = (backtest: Backtest): Stream.Stream<BacktestItem, BacktestError, Storage> =>
   Stream.callback<BacktestItem, BacktestError, Storage>(
     (queue) =>
       withReadOnlyAnswers(backtest.network.id, (stored) =>
         run(backtest, stored, (items) => Queue.offerAll(queue, items)),
-      ).pipe(
-        Effect.andThen(Queue.end(queue)),
-        Effect.provideService(Metric.MetricRegistry, new Map()),
-        Effect.provideService(References.MinimumLogLevel, "None"),
-        Effect.withTracerEnabled(false),
-      ),
+      ).pipe(Effect.andThen(Queue.end(queue)), unobserved),
     { bufferSize: BUFFER },
   )

@@ -2,8 +2,9 @@ import { Effect, Result, Stream } from "effect"
 import { backoff } from "../base/backoff.ts"
 import { Conflict } from "../definitions/error.ts"
 import { endOf, nextOf } from "../model/cursor.ts"
+import { withReadOnlyAnswers } from "../pipeline/answers.ts"
 import { type SourceRefused, SourceUnavailable } from "../plugin/error.ts"
-import type { Anchor, Source, SourceBatch } from "../plugin/source.ts"
+import type { Anchor, Interest, Source, SourceBatch } from "../plugin/source.ts"
 
 export interface ScanHandlers<E> {
   readonly onBatch: (batch: SourceBatch) => Effect.Effect<void, E>
@@ -21,6 +22,19 @@ const GROWTH = 8
 
 export const reorganised = (primary: number) =>
   new Conflict({ reason: `a reorganisation replaced block ${primary} during the backtest; run it again` })
+
+/** Reads one primary for one interest, with the answers that the network has stored. */
+export const scanPrimary = (
+  source: Source<unknown>,
+  network: string,
+  primary: number,
+  interest: Interest<unknown>,
+  options: Pick<Parameters<Source<unknown>["scan"]>[0], "start" | "sampleEnd">,
+) =>
+  withReadOnlyAnswers(network, (answers) => {
+    const interests = { version: 1, interests: [interest] }
+    return Stream.runCollect(source.scan({ from: primary, to: primary, interests, answers, ...options }))
+  })
 
 /** Why the source was unavailable for a read; null if it worked. */
 const failureOf = <E>(read: Effect.Effect<unknown, E | SourceUnavailable>) =>

@@ -3,6 +3,7 @@ import { Cause, Effect, Predicate, Redacted, type Scope, Stream } from "effect"
 import { errorText } from "../base/error-text.ts"
 import type { Egress } from "./egress.ts"
 import { PluginRefused } from "./error.ts"
+import type { Located } from "./locate.ts"
 import { sensitiveStrings } from "./mask.ts"
 import { maskSecrets } from "./secrets-excerpt.ts"
 import { secretsOf } from "./secrets-sent.ts"
@@ -71,6 +72,11 @@ const maskSink = (sink: Sink, mask: Mask): Sink => ({
   warnings: mask(sink.warnings ?? []),
 })
 
+const maskLocated = (located: Located, mask: Mask): Located =>
+  located._tag === "Found"
+    ? { ...located, contents: masked(mask, () => Effect.map(located.contents, (texts) => texts.map(mask))) }
+    : mask({ ...located })
+
 const maskSource = (source: Source<unknown>, mask: Mask): Source<unknown> => ({
   start: masked(mask, () => source.start),
   run: (run) =>
@@ -85,6 +91,10 @@ const maskSource = (source: Source<unknown>, mask: Mask): Source<unknown> => ({
   scan: (range) => maskedStream(mask, () => source.scan(range)),
   ...(source.blockAt && { blockAt: (primary, end) => masked(mask, () => source.blockAt!(primary, end)) }),
   ...(source.head && { head: masked(mask, () => source.head!) }),
+  ...(source.locate && {
+    locate: (subject, interest) =>
+      masked(mask, () => Effect.map(source.locate!(subject, interest), (located) => maskLocated(located, mask))),
+  }),
   ...(source.spareRequests && { spareRequests: (node, wanted) => source.spareRequests!(node, wanted) }),
   ...(source.recheck && { recheck: (request) => maskedStream(mask, () => source.recheck!(request)) }),
   ...(source.inspect && {

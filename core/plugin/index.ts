@@ -69,6 +69,7 @@ export {
   type SourceRun,
   SpareRequests,
 } from "./source.ts"
+export type { Located, Subject } from "./locate.ts"
 export { compileTemplate, type Template } from "./template.ts"
 export { inSpan, presentTraceparent, within } from "./tracing.ts"
 export { makeTrouble, type SetTrouble, type TroubleCause } from "./trouble.ts"

@@ -9,6 +9,7 @@ import type { Egress } from "./egress.ts"
 import { type PluginRefused, type SourceError, SourceRefused } from "./error.ts"
 import type { ListUse, ListViews } from "./lists.ts"
 import type { Inspection, Preset } from "./preset.ts"
+import type { Located, Subject } from "./locate.ts"
 import type { Secrets } from "./secrets.ts"
 import type { Wording } from "./wording.ts"
 
@@ -301,6 +302,8 @@ export interface Source<Selector> {
   readonly head?: Effect.Effect<SourceHead, SourceError>
   /** Set this if the source limits its rate: it then shares the limit with backtests. It need not be running. */
   readonly spareRequests?: SpareRequests
+  /** For `explain`: finds a transaction or block, and says what it holds. Without it, only blocks are explained. */
+  readonly locate?: (subject: Subject, interest: Interest<Selector>) => Effect.Effect<Located, SourceError>
   /** Recognises the events that `scan` reads again. */
   readonly fingerprint?: LateBatch["fingerprint"]
   /**

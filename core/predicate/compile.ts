@@ -71,11 +71,16 @@ const expressionOf = (compiler: Compiler, node: Node, scope: Scope, expected: Ce
 
 const HIDDEN = "this comment holds a condition, which is ignored; move the condition to a new line, or delete it"
 
-/** Type-checks a tree against an event's fields. Returns the code, or all problems in source order. */
+/**
+ * Type-checks a tree against an event's fields. Returns the code, or all problems in source order.
+ *
+ * @param onCompiled gets each part that can be evaluated by itself
+ */
 export const compileTree = (
   root: Node,
   shape: EventShape,
   { name, accepts, accepted, isPartial = false }: Purpose,
+  onCompiled?: (node: Node, expression: Expression) => void,
 ): Program | { readonly problems: ReadonlyArray<Problem> } => {
   const found: Array<{ readonly offset: number; readonly message: string }> = []
   const tolerated: Array<Problem> = []
@@ -111,6 +116,7 @@ export const compileTree = (
       depth++
       const expression = expressionOf(compiler, node, scope, expected)
       depth--
+      if (scope === null) onCompiled?.(node, expression)
       return expression
     },
   }

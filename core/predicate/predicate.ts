@@ -1,5 +1,6 @@
 import type { EventShape, Fields } from "../model/fields.ts"
 import type { Problem } from "../model/problem.ts"
+import { compileComparisons } from "./comparisons.ts"
 import { PredicateFailure } from "./failure.ts"
 import { compileProgram, syntaxProblems } from "./program.ts"
 import type { Purpose } from "./types.ts"
@@ -9,6 +10,8 @@ export { PredicateFailure }
 export interface CompiledPredicate {
   /** Whether the event satisfies the predicate. Throws `PredicateFailure`. */
   readonly evaluate: (fields: Fields) => boolean
+  /** The value of each comparison for an event. Compiled at its first use. */
+  readonly comparisons: ReturnType<typeof compileComparisons>
   /** What is valid but probably a mistake, with line and column. */
   readonly warnings?: ReadonlyArray<string>
   /** What only the API refuses. */
@@ -29,15 +32,19 @@ export const predicateSyntax = (source: string): ReadonlyArray<Problem> => synta
 export const compilePredicate = (
   source: string,
   shape: EventShape,
-): CompiledPredicate | { readonly problems: ReadonlyArray<Problem> } =>
-  compileProgram(source, shape, PURPOSE, (value) => value as boolean)
+): CompiledPredicate | { readonly problems: ReadonlyArray<Problem> } => {
+  const program = compileProgram(source, shape, PURPOSE, (value) => value as boolean)
+  if ("problems" in program) return program
+  let compiled: CompiledPredicate["comparisons"] | undefined
+  return { ...program, comparisons: (...input) => (compiled ??= compileComparisons(source, shape, PURPOSE))(...input) }
+}
 
 /**
  * Tests an incomplete event against a valid predicate. False only if the predicate is false whatever the undefined
  * fields turn out to be. Compiled at its first use, since few sources need it.
  */
 export const compileMayMatch = (source: string, shape: EventShape): ((fields: Fields) => boolean) => {
-  let partial: ReturnType<typeof compilePredicate> | undefined
+  let partial: ReturnType<typeof compileProgram<boolean>> | undefined
   return (fields) => {
     partial ??= compileProgram(source, shape, { ...PURPOSE, isPartial: true }, (value) => value as boolean)
     try {

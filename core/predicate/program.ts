@@ -6,7 +6,7 @@ import { PredicateFailure } from "./failure.ts"
 import { parse } from "./syntax.ts"
 import type { Purpose } from "./types.ts"
 
-const failureOf = (error: unknown): PredicateFailure => {
+export const failureOf = (error: unknown): PredicateFailure => {
   if (error instanceof PredicateFailure) return error
   return new PredicateFailure(`a field of the event could not be read: ${errorText(error)}`, { cause: error })
 }

@@ -68,6 +68,26 @@ export const makeBacktests = Effect.fnUntraced(function* () {
     )
   })
 
+  /** Compiles valid definitions of one network, for a source that reads beside the network's own. */
+  const prepare = Effect.fnUntraced(function* (definitions: ReadonlyArray<MonitorDefinition>, verb: string) {
+    const id = definitions[0]!.network
+    const network = catalog.networks.get(id)?.definition
+    if (network === undefined) return yield* new NotFound({ resource: `network "${id}"` })
+    const plugin = plugins.source(network.module)
+    if (plugin?.resumable !== true) {
+      const why = plugin === undefined ? "is not loaded" : "cannot read the past"
+      return yield* new SourceRefused({ reason: `network "${id}" cannot be ${verb}: ${network.module} ${why}` })
+    }
+    const monitors = yield* Effect.forEach(definitions, (definition) =>
+      // Old blocks are tested with the members that lists have now.
+      Effect.fromResult(compileMonitor(plugin, definition, new MonitorLists(catalog.lists, null))).pipe(
+        Effect.mapError((problems) => new Refused({ resource: `monitor "${definition.id}"`, problems })),
+        Effect.map((active) => ({ definition, active })),
+      ),
+    )
+    return { network, monitors, source: sourceBeside(network) }
+  })
+
   /** Runs valid definitions of one network. */
   const run = (
     definitions: ReadonlyArray<MonitorDefinition>,
@@ -75,22 +95,7 @@ export const makeBacktests = Effect.fnUntraced(function* () {
   ): Stream.Stream<BacktestItem, BacktestError | NotFound> =>
     Effect.gen(function* () {
       yield* checkRange(range)
-      const id = definitions[0]!.network
-      const network = catalog.networks.get(id)?.definition
-      if (network === undefined) return yield* new NotFound({ resource: `network "${id}"` })
-      const plugin = plugins.source(network.module)
-      if (plugin?.resumable !== true) {
-        const why = plugin === undefined ? "is not loaded" : "cannot read the past"
-        return yield* new SourceRefused({ reason: `network "${id}" cannot be backtested: ${network.module} ${why}` })
-      }
-      const monitors = yield* Effect.forEach(definitions, (definition) =>
-        // Old blocks are tested with the members that lists have now.
-        Effect.fromResult(compileMonitor(plugin, definition, new MonitorLists(catalog.lists, null))).pipe(
-          Effect.mapError((problems) => new Refused({ resource: `monitor "${definition.id}"`, problems })),
-          Effect.map((active) => ({ definition, active })),
-        ),
-      )
-      return runBacktest({ network, monitors, messages, range, source: sourceBeside(network) })
+      return runBacktest({ ...(yield* prepare(definitions, "backtested")), messages, range })
     }).pipe(Stream.unwrap, Stream.provideContext(context))
 
   const definitionOf = Effect.fnUntraced(function* (monitor: unknown) {
@@ -130,5 +135,7 @@ export const makeBacktests = Effect.fnUntraced(function* () {
       return run(definitions, range)
     }).pipe(Stream.unwrap)
 
-  return { run, request }
+  return { prepare, run, request }
 })
+
+export type Backtests = Effect.Success<ReturnType<typeof makeBacktests>>

@@ -24,6 +24,7 @@ import type { Stored } from "../storage/stored.ts"
 import { makeBacktests } from "./backtests.ts"
 import type { RuleIds } from "./deletions.ts"
 import { Engine } from "./engine.ts"
+import { type Explain, makeExplain } from "./explain.ts"
 import { type ListCommands, makeListCommands } from "./lists.ts"
 import {
   type GeneratedMonitor,
@@ -107,6 +108,8 @@ export class Resources extends Context.Service<
      * stored one, or an array of these, which then share one read of their network.
      */
     readonly backtest: (monitor: unknown, range: BacktestRange) => Stream.Stream<BacktestItem, BacktestError | NotFound>
+    /** Why a stored monitor did or did not fire for one transaction or block; nothing is stored or sent. */
+    readonly explain: Explain
     /** What a monitor would match in one primary (block), before its gate; nothing is stored or sent. */
     readonly testMonitor: (
       input: unknown,
@@ -372,6 +375,7 @@ const makeResources = Effect.fnUntraced(function* () {
         for (const item of items) if (item._tag === "BacktestMatch") tested.set(item.match, item.definition)
         return items
       }),
+    explain: yield* makeExplain(backtests),
     testMonitor: Effect.fn("Resources.testMonitor")(function* (input, primary) {
       const checked = yield* check(setOf("monitor", input))
       if (Result.isFailure(checked)) {

@@ -1,8 +1,8 @@
-import { Effect, type Scope, Stream } from "effect"
+import { Effect, type Scope } from "effect"
+import { scanPrimary } from "../backtest/scan.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { JsonObject } from "../model/fields.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
-import { withReadOnlyAnswers } from "../pipeline/answers.ts"
 import { isHit } from "../pipeline/alerts/pieces.ts"
 import { Findings } from "../pipeline/findings.ts"
 import { type ActiveMonitor, interestOf } from "../pipeline/interest-versions.ts"
@@ -38,11 +38,8 @@ export const testMonitor = Effect.fnUntraced(function* (
   const source = yield* buildSource(network).pipe(
     Effect.mapError((cause) => new SourceRefused({ reason: cause.reason, cause })),
   )
-  const interests = { version: 1, interests: [interestOf(active)] }
   const begun = start === null ? {} : { start }
-  const batches = yield* withReadOnlyAnswers(network.id, (answers) =>
-    Stream.runCollect(source.scan({ from: primary, to: primary, interests, answers, sampleEnd: true, ...begun })),
-  )
+  const batches = yield* scanPrimary(source, network.id, primary, interestOf(active), { sampleEnd: true, ...begun })
   const skipped = batches.flatMap((batch) => batch.skipped ?? [])
   if (skipped.length > 0) {
     const problems = skipped.map((one) => ({ path: "selector", message: skippedText(one) }))

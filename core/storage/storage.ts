@@ -8,6 +8,7 @@ import { type DeadLetterOperations, deadLetterOperations } from "./operations/de
 import { type DeliveryOperations, deliveryOperations } from "./operations/deliveries.ts"
 import { type FeedOperations, feedOperations } from "./operations/feed.ts"
 import type { ListOperations } from "./operations/lists.ts"
+import { type LookupOperations, lookupOperations } from "./operations/lookups.ts"
 import { type MintOperations, mintOperations } from "./operations/minting.ts"
 import { type NetworkOperations, networkOperations } from "./operations/networks.ts"
 import { type OutboxOperations, outboxOperations } from "./operations/outbox.ts"
@@ -22,6 +23,7 @@ export type { NewMatch } from "../gates/emission.ts"
 export type { History, Lease, NetworkProgress, Owner, RolledBack } from "./network-row.ts"
 export type * from "./operations/alerts.ts"
 export type * from "./operations/deliveries.ts"
+export type * from "./operations/lookups.ts"
 export type * from "./operations/minting.ts"
 export type * from "./operations/networks.ts"
 export type * from "./operations/outbox.ts"
@@ -42,6 +44,7 @@ export interface StorageOperations
     DeadLetterOperations,
     OutboxOperations,
     FeedOperations,
+    LookupOperations,
     ListOperations,
     ResourceOperations {
   readonly database: "sqlite" | "postgres"
@@ -75,5 +78,6 @@ export const sharedOperations = (database: Database) => ({
   ...deadLetterOperations(database),
   ...outboxOperations(database),
   ...feedOperations(database),
+  ...lookupOperations(database),
   ...resourceOperations(database),
 })

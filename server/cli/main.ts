@@ -8,6 +8,7 @@ import { deadLetters } from "./dead-letters.ts"
 import { devnet } from "./devnet.ts"
 import { loadDotEnv } from "./dot-env.ts"
 import { importCommand } from "./import.ts"
+import { explain } from "./explain.ts"
 import { loggingLayer } from "./logging.ts"
 import { backup, downgrade, restore, vacuum } from "./maintenance.ts"
 import { plugin } from "./plugin.ts"
@@ -37,6 +38,7 @@ Command.make("blockwatcher").pipe(
     check,
     backtest,
     importCommand,
+    explain,
     plugin,
     deadLetters,
     actions,

@@ -294,6 +294,7 @@ export class FakeEngine {
         generateMonitors: () => Effect.die("presets need a real engine"),
         message: (one) => Effect.sync(() => renderMessage([one], {})),
         backtest: () => Stream.die("a backtest needs a real engine"),
+        explain: () => Effect.die("an explanation needs a real engine"),
         testMonitor: (input, primary) =>
           Effect.sync(() => {
             this.calls.push({ name: "testMonitor", input, options: primary })

@@ -81,6 +81,10 @@ export const forwardResources = Effect.gen(function* () {
       Stream.unwrap(Effect.as(engine.sync, local.backtest(monitor, range))).pipe(
         Stream.provideService(OwnerSpares, ownerSpares),
       ),
+    explain: (monitor, request) =>
+      Effect.andThen(engine.sync, local.explain(monitor, request)).pipe(
+        Effect.provideService(OwnerSpares, ownerSpares),
+      ),
     checkSink: local.checkSink,
     testSink: local.testSink,
     putNetwork: (input, options) =>

@@ -89,6 +89,8 @@ export interface AlertOperations {
   readonly setListVersion: (owner: Owner, series: number, version: number) => Write<void>
   /** The newest row of each key that has one. */
   readonly keyStates: (network: string, keys: ReadonlyArray<SeriesKey>) => Read<ReadonlyArray<KeyState>>
+  /** The row that holds a key's state at a cursor; null if it had none, or that is pruned. */
+  readonly keyStateAt: (network: string, key: SeriesKey, cursor: Cursor) => Read<KeyState | null>
   /** Keys with a running clock and no alert, the oldest clock first. An ended series has none. */
   readonly waitingKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
   /** Keys with a running clock or an alert, in their own order, starting at `from`. */
@@ -148,6 +150,8 @@ export const alertSql = {
   monitor: sql`SELECT definition FROM monitors WHERE network = $1 AND id = $2 AND match_revision = $3`,
 
   newest: sql`${states} WHERE ${oneEach("DESC")}`,
+  stateAt: sql`${states} WHERE network = $1 AND series = $2 AND gate_key = $3 AND (primary_pos, secondary_pos) <= ($4, $5)
+    ORDER BY primary_pos DESC, secondary_pos DESC LIMIT 1`,
   withAlert: sql`${states} WHERE ${oneEach("DESC", [...KEY, "firing"], "AND s.firing LIKE u.firing")}`,
   waiting: sql`${states} WHERE network = $1 AND series = $2 AND status = 'waiting' AND ${IS_OPEN}
     ORDER BY since, gate_key LIMIT $3`,
@@ -411,6 +415,11 @@ export const alertOperations = ({ read, write }: Database): AlertOperations => (
       yield* run(alertSql.setListVersion, owner.network, series, version)
     }),
   keyStates: (network, keys) => read("keyStates", () => newestStates(network, keys)),
+  keyStateAt: (network, { series, key }, { primary, secondary }) =>
+    read("keyStateAt", function* () {
+      const [found] = yield* all<StateTuple>(alertSql.stateAt, network, series, key, primary, secondary)
+      return found === undefined ? null : decode(found)
+    }),
   waitingKeys: (network, series, limit) => read("waitingKeys", () => statesByStatus("waiting", network, series, limit)),
   activeKeys: (...input) => read("activeKeys", () => statesByStatus("active", ...input)),
   firingKeys: (network, series, limit) => read("firingKeys", () => statesByStatus("firing", network, series, limit)),

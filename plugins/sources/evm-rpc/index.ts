@@ -2,10 +2,12 @@ import { Effect, Fiber } from "effect"
 import {
   type Answers,
   Egress,
+  type Interest,
   Secrets,
   SourcePlugin,
   type SourceRun,
   SpareRequests,
+  type Subject,
 } from "../../../core/plugin/index.ts"
 import { evmAddress } from "../../shared/evm-address.ts"
 import { recheckChain } from "./audit/recheck.ts"
@@ -82,6 +84,10 @@ export default SourcePlugin.make({
       blockAt: (number, end) => readBlockTime(chain, number, end),
       scan: (range) => rereads.afterDeferrals(range, scanChain(chainWith(range.answers), config, range)),
       head: readConfirmedHead(chain, config.confirmations),
+      locate: Effect.fnUntraced(function* (subject: Subject, interest: Interest<Selector>) {
+        const { locate } = yield* Effect.promise(() => import("./explain/locate.ts"))
+        return yield* locate(chain, (range) => scanChain(chain, config, range), subject, interest)
+      }),
       spareRequests: (node, wanted) => clients[node]?.rate.takeSpare(wanted) ?? Effect.succeed(wanted),
       fingerprint,
       inspect,

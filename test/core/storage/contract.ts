@@ -8,6 +8,7 @@ import { feed } from "./contract/feed.ts"
 import { gates } from "./contract/gates.ts"
 import { leases } from "./contract/leases.ts"
 import { letters } from "./contract/letters.ts"
+import { lookups } from "./contract/lookups.ts"
 import { minting } from "./contract/minting.ts"
 import { orm } from "./contract/orm.ts"
 import { ownership } from "./contract/ownership.ts"
@@ -26,6 +27,7 @@ const parts = {
   leases,
   progress,
   minting,
+  lookups,
   gates,
   settling,
   letters,

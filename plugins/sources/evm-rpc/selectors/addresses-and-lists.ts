@@ -77,6 +77,9 @@ const textReader = (type: string): TopicFormat["textOf"] => {
   return (topic) => topic.slice(0, 2 + 2 * bytes)
 }
 
+/** The value in a lower-case topic, as the text of its decoded field. */
+export const topicText = (type: string, topic: string): string => textReader(type)(topic)
+
 const makeFormat = (parameter: NamedParameter): TopicFormat => {
   const { type } = parameter
   const read = (value: string) =>

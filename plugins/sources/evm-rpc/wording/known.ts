@@ -33,10 +33,15 @@ export const withRoleName = (value: Value): Value => {
   return role === undefined ? value : { name: value.name, short: role, value: `${role} (${value.value})` }
 }
 
+/** The signature of the well-known function that a lower-case input calls. */
+export const functionOfInput = (input: string): string | undefined => {
+  functions ??= new Map(FUNCTIONS.split(/\s+/).map((signature) => [toFunctionSelector(signature), signature]))
+  return functions.get(input.slice(0, 10))
+}
+
 /** What an input calls: a well-known function with its arguments, or else the first four bytes. */
 export const calledBy = (input: string, context: Context): Required<Meaning> => {
-  functions ??= new Map(FUNCTIONS.split(/\s+/).map((signature) => [toFunctionSelector(signature), signature]))
-  const [name, types = ""] = functions.get(input.slice(0, 10))?.split(/[()]/) ?? [`function ${input.slice(0, 10)}`]
+  const [name, types = ""] = functionOfInput(input)?.split(/[()]/) ?? [`function ${input.slice(0, 10)}`]
   const words = types.split(",")
   if (!words.every(isWord) || input.length < 10 + 64 * words.length) return { text: name!, values: [] }
   const values = decodeAbiParameters(
@@ -128,3 +133,13 @@ const EVENTS: Readonly<Record<string, Explain>> = {
 /** Undefined unless the event is well known. */
 export const meaningOf = (signature: string, args: ReadonlyArray<Value>, context: Context): Meaning | undefined =>
   EVENTS[signature]?.(args, context)
+
+const TOKEN_EVENTS = ["Transfer(address,address,uint256)", "Approval(address,address,uint256)"]
+
+let events: ReadonlyMap<string, string> | undefined
+
+/** The signature of the well-known event with this first topic. */
+export const eventOfTopic = (topic: string): string | undefined => {
+  events ??= new Map([...TOKEN_EVENTS, ...Object.keys(EVENTS)].map((one) => [keccak256(stringToBytes(one)), one]))
+  return events.get(topic)
+}

@@ -60,6 +60,12 @@ describe("hot statements", () => {
     "firingReceipts",
     "sweepReceipts",
     "nextSilenced",
+    "matchesAt",
+    "lastRetracted",
+    "rowOfMatch",
+    "matchDeliveries",
+    "hitsOfKey",
+    "stateAt",
     "silenced",
   ]
   for (const name of [...sorted, ...Object.keys(statements).filter((name) => /^deadLetters(Between)? /.test(name))]) {
@@ -82,6 +88,15 @@ describe("hot statements", () => {
     ["putReceipts", "d USING INTEGER PRIMARY KEY (rowid=?)"],
     ["sweepReceipts", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
     ["deleteReceipts", "receipts_journal (network=? AND primary_pos=? AND match_pk=? AND seq=?)"],
+    ["matchesAt", "matches_identity (network=? AND primary_pos=?)"],
+    ["lastRetracted", "matches_monitor_ended (network=? AND monitor=? AND ended_position>?)"],
+    ["rowOfMatch", "matches_identity (network=? AND primary_pos=? AND secondary_pos=? AND id=? AND life>? AND life<?)"],
+    ["matchDeliveries", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],
+    [
+      "hitsOfKey",
+      "gate_hits_session (monitor=? AND revision=? AND gate_key=? AND consumed=? AND event_time>? AND event_time<?)",
+    ],
+    ["stateAt", "(network=? AND series=? AND gate_key=? AND (primary_pos,secondary_pos)<(?,?))"],
     ["takeBackOffers", "INTEGER PRIMARY KEY (rowid=?)"],
     ["openSlots", "deliveries_owed (network=?)"],
     ["nextOwedSink", "deliveries_owed (network=? AND sink>?)"],
