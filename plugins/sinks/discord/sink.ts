@@ -48,7 +48,7 @@ export const make = Effect.fnUntraced(function* (config: { readonly url: string 
     if (answer.ok) return answer
     if (code === UNKNOWN_WEBHOOK) {
       // Discord bans an address that keeps calling a deleted webhook.
-      const reason = `${answer.reason()}; the webhook was deleted. Create a new one, set url to it, resume the sink, and replay its dead letter`
+      const reason = `${answer.reason()}; the webhook was deleted. Create a new one, set url to it, resume the sink, and replay any dead letters`
       return yield* new Permanent({ reason, gone: true })
     }
     if (code === UNKNOWN_MESSAGE) return yield* new Permanent({ reason: answer.reason() })
