@@ -2,8 +2,19 @@ import { Cause, Effect, Exit, Fiber, type Tracer } from "effect"
 import { errorText } from "../base/error-text.ts"
 import { type DeliveryError, Transient } from "../plugin/error.ts"
 import { inSpan, isTraced, type SpanOptions } from "../plugin/tracing.ts"
+import type { SinkRuntime } from "../sinks/sink-handle.ts"
+import { isUnauthorized } from "../sinks/sink-secret.ts"
 import type { DeadCause } from "../storage/dead-letter.ts"
 import type { Outcome, Receipt } from "../storage/storage.ts"
+
+/** The attempts of a delivery. The sender updates it as it goes, so that it also holds after an interruption. */
+export interface Progress {
+  attempts: number
+  /** The start of the current attempt in ms; null while there is none. */
+  since: number | null
+  /** Whether it waits for its turn or for the sink's rate. */
+  isWaiting?: boolean
+}
 
 /** Why a row becomes a dead letter: the reason is for people, and the cause for decisions. */
 export interface Death {
@@ -52,6 +63,20 @@ export const reasonOf = (error: DeliveryError): string => {
     case "TooLarge":
       return `permanent: too large: ${error.reason}`
   }
+}
+
+export const isBlocked = (failure: DeliveryError): boolean => failure._tag === "Transient" && failure.blocked === true
+
+/** Whether another delivery than the first may be what the receiver refuses. */
+export const mayBlameAnother = (failure: DeliveryError): boolean =>
+  failure._tag === "TooLarge" || (failure._tag === "Permanent" && !failure.gone && !failure.unauthorized)
+
+export const isGone = ({ failure }: Dead): boolean => failure?._tag === "Permanent" && failure.gone === true
+
+export const deadOf = (failure: DeliveryError, { secret }: SinkRuntime): Dead => {
+  const dead = { _tag: "Dead", reason: reasonOf(failure), failure } as const
+  if (failure._tag === "Transient" || failure._tag === "RateLimited") return { ...dead, cause: "transient" }
+  return { ...dead, cause: secret !== undefined && isUnauthorized(failure) ? secret.cause : "permanent" }
 }
 
 /** The wait that a receiver asked for, in ms. */

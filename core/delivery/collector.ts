@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import type { NetworkFault } from "../ownership/owned-network.ts"
 import type { DeliveryError } from "../plugin/error.ts"
 import type { Sink } from "../plugin/sink.ts"
+import { mayBlameAnother } from "./attempts.ts"
 import type { Draining } from "./draining.ts"
 import { envelopeOf } from "./envelope.ts"
 import type { Offer } from "./offer.ts"
@@ -22,7 +23,7 @@ export interface Collector {
 }
 
 /** What is known about a worker's waiting units from earlier attempts. */
-export class Offers {
+export class OfferHistory {
   /** The most units per attempt. It shrinks while the unit is searched for that a sink refuses. */
   limit = MAX_BACKLOG.rows
   /** The rows that are marked offered, but that the sink has not sent. */
@@ -63,7 +64,7 @@ export class Offers {
 export interface CollectorOptions {
   readonly sink: Sink
   readonly offer: Offer
-  readonly offers: Offers
+  readonly offers: OfferHistory
   readonly draining: Draining
   /** Those before `next` have an outcome. While the collector is used, units are only appended. */
   readonly run: { readonly units: ReadonlyArray<Unit>; readonly next: number }
@@ -73,10 +74,6 @@ export interface CollectorOptions {
   readonly admits: (place: number) => boolean
   readonly markOffered: (units: ReadonlyArray<Unit>) => Effect.Effect<void, NetworkFault>
 }
-
-/** Whether another delivery than the first may be what the receiver refuses. */
-export const mayBlameAnother = (failure: DeliveryError): boolean =>
-  failure._tag === "TooLarge" || (failure._tag === "Permanent" && !failure.gone && !failure.unauthorized)
 
 /** Whether the receiver may have what an attempt was offered, as after a timeout. */
 const isUncertain = (failure: DeliveryError): boolean => failure._tag === "Transient" && failure.blocked !== true

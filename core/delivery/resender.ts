@@ -7,6 +7,7 @@ import type { DeadRetraction } from "../storage/dead-letter.ts"
 import type { DeliveryRow } from "../storage/storage.ts"
 import { retryAfterOf } from "./attempts.ts"
 import { deadRetractionsOf, isResendable } from "./dead-retractions.ts"
+import type { Resend } from "./resend.ts"
 
 /**
  * Sends a network's retractions to one sink again after they failed with a transient error. Each stays a dead letter until
@@ -33,15 +34,6 @@ export interface Resender {
   /** Resends on a timer, for when no match comes. */
   readonly run: Effect.Effect<never, NetworkFault>
 }
-
-/** How many of the first retractions are done with, or the error if the first is to be tried again. */
-export type Resent = number | DeliveryError
-
-/** Sends the first retractions, as many as the sink takes in one attempt, and stores the results. */
-export type Resend = (
-  retractions: ReadonlyArray<DeadRetraction>,
-  runtime: SinkRuntime,
-) => Effect.Effect<Resent, NetworkFault>
 
 /** The most that `deliverMany` is offered. Each is read again for every attempt. */
 const MAX_TOGETHER = 1_000

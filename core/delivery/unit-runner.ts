@@ -5,14 +5,23 @@ import { secondsOf } from "../ownership/status.ts"
 import { Permanent } from "../plugin/error.ts"
 import type { SinkHandle, SinkRuntime } from "../sinks/sink-handle.ts"
 import type { DeliveryRow } from "../storage/storage.ts"
+import { type Admission, admit, admits } from "./admission.ts"
 import type { AttemptPolicy } from "./attempt-policy.ts"
-import { type Dead, type Death, type Delivered, type DeliveryResult, outcomeOf, reasonOf } from "./attempts.ts"
-import { type Collector, makeCollector, Offers } from "./collector.ts"
+import {
+  type Dead,
+  type Death,
+  type Delivered,
+  type DeliveryResult,
+  isGone,
+  outcomeOf,
+  type Progress,
+  reasonOf,
+} from "./attempts.ts"
+import { type Collector, makeCollector, OfferHistory } from "./collector.ts"
 import type { Draining } from "./draining.ts"
-import { isGone, type Progress } from "./sender.ts"
 import { type DeliveryServices, Senders } from "./senders.ts"
 import type { Settlement, Settler } from "./settler.ts"
-import { type Reservation, throttleApplies, throttledReason, ThrottleWindow } from "./throttle.ts"
+import { throttleApplies, throttledReason, ThrottleWindow } from "./throttle.ts"
 import {
   halvesOf,
   isRetraction,
@@ -75,18 +84,11 @@ interface Run {
   endedUnits: number
   readonly more: () => boolean
   readonly takeMore: TakeMore | undefined
-  offers: Offers | null
+  offers: OfferHistory | null
 }
 
 interface InFlight extends Progress {
   readonly timeoutMs: number
-}
-
-/** The units before `end` may be sent now, under this reservation. */
-interface Admission {
-  end: number
-  readonly throttle: Throttle | null
-  reservation: Reservation
 }
 
 /** The result of a delivery that gets no attempt because earlier ones showed that the sink is down. */
@@ -234,23 +236,6 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       Effect.map((continues) => continues && !draining.isBegun),
     )
 
-  /** Admits as many units as the throttle allows; null if none. */
-  const admit = Effect.fnUntraced(function* (run: Run, throttle: Throttle | null): Effect.fn.Return<Admission | null> {
-    const { units, next } = run
-    if (throttle === null) return { end: units.length, throttle, reservation: window.none }
-    const now = yield* Clock.currentTimeMillis
-    const left = window.left(throttle, now)
-    let end = next
-    let matches = 0
-    for (; end < units.length; end++) {
-      if (!throttleApplies(units[end]!)) continue
-      if (matches === left) break
-      matches++
-    }
-    if (end === next) return null
-    return { end, throttle, reservation: matches === 0 ? window.none : window.reserve(throttle, matches, now) }
-  })
-
   /**
    * Throttled matches wait in a durable buffer, and otherwise become dead letters. Returns false if a drain ends the
    * wait.
@@ -307,30 +292,17 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     return !isGone(dead)
   })
 
-  /** Whether the unit at `place` is admitted. It extends the admission by that unit if the throttle allows it. */
-  const admits = (run: Run, admission: Admission, place: number): boolean => {
-    const { end, throttle, reservation } = admission
-    if (place < end) return true
-    if (throttle !== null && throttleApplies(run.units[place]!)) {
-      const now = clock.currentTimeMillisUnsafe()
-      if (window.left(throttle, now) === 0) return false
-      admission.reservation = { left: reservation.left + window.reserve(throttle, 1, now).left }
-    }
-    admission.end++
-    return true
-  }
-
   const collectorFor = (run: Run, admission: Admission, runtime: SinkRuntime): Collector | undefined => {
     if (runtime.sink.ready === undefined) run.offers?.forget()
     if (!collects(runtime)) return undefined
     return makeCollector({
       sink: runtime.sink,
       offer: sender.newOffer(),
-      offers: (run.offers ??= new Offers()),
+      offers: (run.offers ??= new OfferHistory()),
       draining,
       run,
       takeMore: run.takeMore?.((units) => run.units.push(...units)) ?? Effect.succeed(false),
-      admits: (place) => admits(run, admission, place),
+      admits: (place) => admits(window, admission, run.units, place, clock.currentTimeMillisUnsafe()),
       markOffered: offer,
     })
   }
@@ -413,7 +385,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
         if (continues) continue
         return false
       }
-      const admission = yield* admit(run, runtime.throttle)
+      const admission = admit(window, runtime.throttle, run, clock.currentTimeMillisUnsafe())
       if (admission === null) {
         if (yield* holdBack(run, runtime.throttle!, changed)) continue
         return false

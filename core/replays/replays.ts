@@ -1,9 +1,15 @@
 import { Effect, Exit, Fiber, Latch, Option, type Scope, Semaphore } from "effect"
 import type { AttemptPolicy } from "../delivery/attempt-policy.ts"
-import { type Dead, type Delivered, type DeliveryResult, GIVEN_UP, outcomeOf } from "../delivery/attempts.ts"
+import {
+  type Dead,
+  type Delivered,
+  type DeliveryResult,
+  GIVEN_UP,
+  outcomeOf,
+  type Progress,
+} from "../delivery/attempts.ts"
 import { Draining } from "../delivery/draining.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
-import type { Progress } from "../delivery/sender.ts"
 import { type DeliveryServices, Senders } from "../delivery/senders.ts"
 import type { SinkHandle } from "../sinks/sink-handle.ts"
 import { type DeadLetterRow, type NoReplay, noReplay } from "../storage/dead-letter.ts"

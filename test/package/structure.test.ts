@@ -39,7 +39,7 @@ describe("the source tree", () => {
     const uses = [...sourcesIn("core", "plugins", "server")]
       .filter(([file]) => !others.some((other) => file.startsWith(other)))
       .flatMap(([file, source]) => Array.from(source.matchAll(/\.deliver\b|[{,] deliver\b[^}\n]*\} =/g), () => file))
-    assert.deepStrictEqual(uses, ["core/delivery/sender.ts"])
+    assert.deepStrictEqual(uses, ["core/delivery/sink-calls.ts"])
   })
 
   it("defines mutations in one place", () => {

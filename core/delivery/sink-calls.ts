@@ -1,0 +1,214 @@
+import { type Clock, Effect, type Tracer } from "effect"
+import type { Json } from "../model/fields.ts"
+import { type ResetEvent, resetId, type SinkEvent } from "../model/sink-event.ts"
+import type { NetworkFault } from "../ownership/owned-network.ts"
+import { type DeliveryError, Transient } from "../plugin/error.ts"
+import type { Delivery, DeliveryItem } from "../plugin/sink.ts"
+import type { SpanOptions } from "../plugin/tracing.ts"
+import type { SinkRuntime } from "../sinks/sink-handle.ts"
+import { Turns } from "../sinks/turns.ts"
+import { attemptOnce, type Delivered, inAttemptSpan, isBlocked, type Progress } from "./attempts.ts"
+import type { Offer, OfferContext } from "./offer.ts"
+
+/** The first `size` envelopes of an offer, for the attempt with this number. */
+export interface Call {
+  readonly offer: Offer
+  readonly size: number
+  readonly attempt: number
+}
+
+export interface CallOptions {
+  readonly progress?: Progress
+  /** Set for a replay. */
+  readonly nonce?: string
+  /** The spans that minted the rows. Defaults to the current span. */
+  readonly parents?: () => ReadonlyArray<Tracer.AnySpan>
+}
+
+/** The calls that a sender makes of its sink, each with its timeout. Retries are up to the sender. */
+export interface SinkCalls {
+  /** Makes one attempt with a prepared offer. The caller waits for its turn and for the lease. */
+  readonly attempt: (call: Call, runtime: SinkRuntime, options: CallOptions) => Effect.Effect<Delivered | DeliveryError>
+  /** Whether attempts need `inTurn`. */
+  readonly hasTurns: (runtime: SinkRuntime) => boolean
+  /**
+   * Runs an attempt when it is this network's turn and the sink is ready. A defect in `ready` is returned as a failure.
+   * @param orElse ends the wait
+   */
+  readonly inTurn: <A, E, B = never>(
+    runtime: SinkRuntime,
+    attempt: Effect.Effect<A, E>,
+    orElse?: Effect.Effect<B>,
+  ) => Effect.Effect<A | B | DeliveryError, E>
+  /** Gives the sink the receipts of the firing alerts, in pages. Returns null on success. */
+  readonly refresh: (runtime: SinkRuntime) => Effect.Effect<DeliveryError | null, NetworkFault>
+  /** Makes one attempt to deliver a reset. Returns null on success. */
+  readonly reset: (event: ResetEvent, attempt: number) => Effect.Effect<DeliveryError | null>
+}
+
+/** Receipts per call of `refresh`. */
+const REFRESH_PAGE = 200
+
+const checkCount = (count: number, size: number): Effect.Effect<number, DeliveryError> =>
+  Number.isInteger(count) && count >= 1 && count <= size
+    ? Effect.succeed(count)
+    : new Transient({ reason: `defect in the sink: deliverMany must return a whole number from 1 to ${size}` })
+
+const deliverOne = ({ sink }: SinkRuntime, event: SinkEvent, delivery: Delivery) => sink.deliver(event, delivery)
+
+/** How long a test message waits for its turn and for the sink's rate. */
+const TEST_WAIT_MS = 20_000
+
+/** Makes one attempt for a message that belongs to no network. Returns null on success. */
+export const sendTest = (runtime: SinkRuntime, item: DeliveryItem): Effect.Effect<DeliveryError | null> => {
+  const { ready = Effect.void, timeoutMs } = runtime.sink
+  const event = { type: "match", ...item.matches[0]! } as const
+  const { key: id, keep } = item
+  const delivery = { id, body: JSON.stringify(event), attempt: 1, nonce: null, keep, items: Effect.succeed([item]) }
+  const busy = new Transient({ reason: "nothing was sent, because the service's rate is used up; try again later" })
+  return runtime.turns.take((turn) =>
+    Effect.flatMap(
+      attemptOnce(() => Effect.andThen(turn, ready), TEST_WAIT_MS),
+      (late) =>
+        late === null ? attemptOnce(() => deliverOne(runtime, event, delivery), timeoutMs) : Effect.succeed(busy),
+    ),
+  )
+}
+
+export const makeSinkCalls = (sink: string, { owned, receipts }: OfferContext, clock: Clock.Clock): SinkCalls => {
+  const { network, lease, storage, metrics } = owned
+  const handle = owned.sinkHandle(sink)
+  /** Keeps a refresh apart from this network's attempts, if the sink has no turns for all networks. */
+  const ownTurns = new Turns()
+
+  const spanOf = (
+    { type }: SinkEvent | ResetEvent,
+    { id, attempt }: Delivery,
+    parents?: CallOptions["parents"],
+  ): SpanOptions => ({
+    ...(parents === undefined ? {} : { parents: parents() }),
+    kind: "client",
+    attributes: {
+      "blockwatcher.network": network,
+      "blockwatcher.sink": sink,
+      "blockwatcher.delivery.id": id,
+      "blockwatcher.delivery.type": type,
+      "blockwatcher.delivery.attempt": attempt,
+    },
+  })
+
+  /** Shows in the sink's `error` that it is blocked, and logs when that begins and ends. */
+  const showBlocked = <A>(runtime: SinkRuntime, reason: string | null, result: A): Effect.Effect<A> => {
+    const before = handle.blocked
+    if (handle.runtime === runtime) handle.blocked = reason
+    if ((before === null) === (handle.blocked === null)) return Effect.succeed(result)
+    const log =
+      reason === null
+        ? Effect.logInfo(`sink ${sink} delivers again`)
+        : Effect.logError(`sink ${sink} cannot deliver: ${reason}`)
+    return Effect.as(Effect.annotateLogs(log, { sink }), result)
+  }
+
+  const deliver = (
+    { offer, size, attempt }: Call,
+    runtime: SinkRuntime,
+    { nonce, parents, progress }: CallOptions,
+  ): Effect.Effect<Delivered | DeliveryError> => {
+    const { event } = offer.envelopes[0]!
+    const delivery = offer.begin(attempt, nonce ?? null)
+    const start = clock.currentTimeMillisUnsafe()
+    let count = 1
+    const call = () => {
+      const sending =
+        size === 1
+          ? deliverOne(runtime, event, delivery)
+          : runtime.sink.deliverMany!(offer.backlog(delivery, size)).pipe(
+              Effect.flatMap((taken) => checkCount(taken, size)),
+              Effect.map((taken) => void (count = taken)),
+            )
+      return Effect.onExit(sending, (exit) => {
+        runtime.metrics.record(exit, clock.currentTimeMillisUnsafe() - start)
+        return Effect.void
+      })
+    }
+    if (progress !== undefined) {
+      progress.attempts++
+      progress.since = start
+    }
+    const { secret } = runtime
+    const once = attemptOnce(call, runtime.sink.timeoutMs)
+    const observed = secret === undefined ? once : Effect.map(once, (failure) => secret.observe(failure))
+    const traced = inAttemptSpan(observed, () => spanOf(event, delivery, parents))
+    return Effect.flatMap(traced, (failure): Effect.Effect<Delivered | DeliveryError> => {
+      if (progress !== undefined) progress.since = null
+      if (failure !== null) {
+        return isBlocked(failure) ? showBlocked(runtime, failure.reason, failure) : Effect.succeed(failure)
+      }
+      for (let i = 0; i < count; i++) {
+        const { type } = offer.envelopes[i]!.event
+        if (type === "digest") metrics.count("digests", 1, { sink })
+      }
+      return showBlocked(runtime, null, { _tag: "Delivered", count, receipts: offer.accept(count) })
+    })
+  }
+
+  const turnsOf = ({ sink, turns }: SinkRuntime): Turns | null =>
+    sink.ready !== undefined ? turns : sink.refresh !== undefined ? ownTurns : null
+
+  const inTurn = <A, E, B = never>(
+    runtime: SinkRuntime,
+    attempt: Effect.Effect<A, E>,
+    orElse: Effect.Effect<B> = Effect.never,
+  ): Effect.Effect<A | B | DeliveryError, E> => {
+    const { ready = Effect.void } = runtime.sink
+    const use = (turn: Effect.Effect<void>) => {
+      const isReady = Effect.flatMap(turn, () => attemptOnce(() => ready, Number.POSITIVE_INFINITY))
+      const next: Effect.Effect<Effect.Effect<A | B | DeliveryError, E>> = Effect.raceFirst(
+        Effect.map(isReady, (failure) => (failure === null ? attempt : Effect.succeed(failure))),
+        Effect.map(orElse, Effect.succeed),
+      )
+      return Effect.flatten(next)
+    }
+    return turnsOf(runtime)?.take(use) ?? attempt
+  }
+
+  const reset: SinkCalls["reset"] = Effect.fnUntraced(function* (event, attempt) {
+    const { runtime, paused, error } = handle
+    if (paused !== null) return new Transient({ reason: "the sink is paused" })
+    if (runtime?.sink.reset === undefined) return new Transient({ reason: error ?? "its plugin cannot send resets" })
+    const { timeoutMs } = runtime.sink
+    const delivery = { id: resetId(event, storage.generation), body: JSON.stringify(event), nonce: null, attempt }
+    const once = attemptOnce(() => runtime.sink.reset!(event, delivery), timeoutMs)
+    const traced = inAttemptSpan(once, () => spanOf(event, delivery))
+    const changed = Effect.as(handle.changed, new Transient({ reason: "the sink was changed or paused" }))
+    return yield* inTurn(runtime, Effect.andThen(lease.untilCovers(timeoutMs), traced), changed)
+  })
+
+  const refresh: SinkCalls["refresh"] = Effect.fnUntraced(function* (runtime) {
+    const { timeoutMs } = runtime.sink
+    // Without firing alerts, it takes no turn.
+    if ((yield* receipts.firing("", 1)).next === null) return null
+    const place: { after: string | null } = { after: "" }
+    const refreshPage = Effect.gen(function* () {
+      // Read in the turn, so that no alert of the page ends before the call does.
+      const { values, next } = yield* receipts.firing(place.after!, REFRESH_PAGE)
+      place.after = next
+      if (values.length === 0) return null
+      yield* lease.untilCovers(timeoutMs)
+      return yield* attemptOnce(
+        () => runtime.sink.refresh!(values.map((value) => JSON.parse(value) as Json)),
+        timeoutMs,
+      )
+    })
+    let refusal: DeliveryError | null = null
+    while (place.after !== null) {
+      const failure = yield* inTurn(runtime, refreshPage)
+      if (failure?._tag === "Transient" || failure?._tag === "RateLimited") return failure
+      // One page that is refused must not let the alerts of the others expire.
+      refusal ??= failure
+    }
+    return refusal
+  })
+
+  return { attempt: deliver, hasTurns: (runtime) => turnsOf(runtime) !== null, inTurn, refresh, reset }
+}
