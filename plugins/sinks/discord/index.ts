@@ -1,16 +1,10 @@
-import { Effect, Schema } from "effect"
-import { SinkPlugin } from "../../../core/plugin/index.ts"
+import { Schema } from "effect"
+import { destinationPlugin } from "../../shared/destination/plugin.ts"
 
 /** Posts to a Discord channel through its webhook. */
-export default SinkPlugin.make({
+export default destinationPlugin({
   name: "discord",
   config: Schema.Struct({ url: Schema.String }),
   sensitive: ["url"],
-  masksSecrets: true,
-  destination: true,
-  make: (config) =>
-    Effect.flatMap(
-      Effect.promise(() => import("./sink.ts")),
-      ({ make }) => make(config),
-    ),
+  load: () => import("./sink.ts"),
 })

@@ -1,8 +1,8 @@
-import { Effect, Schema } from "effect"
-import { SinkPlugin } from "../../../core/plugin/index.ts"
+import { Schema } from "effect"
+import { destinationPlugin } from "../../shared/destination/plugin.ts"
 
 /** Sends mail over SMTP. A retraction or resolution is a reply in the same thread. */
-export default SinkPlugin.make({
+export default destinationPlugin({
   name: "email",
   config: Schema.Struct({
     url: Schema.String,
@@ -10,11 +10,5 @@ export default SinkPlugin.make({
     to: Schema.Union([Schema.String, Schema.Array(Schema.String).check(Schema.isMinLength(1))]),
   }),
   sensitive: ["url"],
-  masksSecrets: true,
-  destination: true,
-  make: (config) =>
-    Effect.flatMap(
-      Effect.promise(() => import("./sink.ts")),
-      ({ make }) => make(config),
-    ),
+  load: () => import("./sink.ts"),
 })

@@ -1,16 +1,10 @@
-import { Effect, Schema } from "effect"
-import { SinkPlugin } from "../../../core/plugin/index.ts"
+import { Schema } from "effect"
+import { destinationPlugin } from "../../shared/destination/plugin.ts"
 
 /** Publishes to an ntfy topic. A retraction or resolution replaces its notification. */
-export default SinkPlugin.make({
+export default destinationPlugin({
   name: "ntfy",
   config: Schema.Struct({ url: Schema.String, token: Schema.optionalKey(Schema.NullOr(Schema.String)) }),
   sensitive: ["url", "token"],
-  masksSecrets: true,
-  destination: true,
-  make: (config) =>
-    Effect.flatMap(
-      Effect.promise(() => import("./sink.ts")),
-      ({ make }) => make(config),
-    ),
+  load: () => import("./sink.ts"),
 })

@@ -1,5 +1,5 @@
-import { Effect, Schema } from "effect"
-import { SinkPlugin } from "../../../core/plugin/index.ts"
+import { Schema } from "effect"
+import { destinationPlugin } from "../../shared/destination/plugin.ts"
 
 const Text = Schema.optionalKey(Schema.NullOr(Schema.String))
 
@@ -28,15 +28,9 @@ const Config = Schema.Struct({ url: Text, token: Text, channel: Text, api_url: T
 )
 
 /** Posts to a Slack channel, as an app or through an incoming webhook. */
-export default SinkPlugin.make({
+export default destinationPlugin({
   name: "slack",
   config: Config,
   sensitive: ["url", "token", "api_url"],
-  masksSecrets: true,
-  destination: true,
-  make: (config) =>
-    Effect.flatMap(
-      Effect.promise(() => import("./sink.ts")),
-      ({ make }) => make(config),
-    ),
+  load: () => import("./sink.ts"),
 })

@@ -1,10 +1,10 @@
-import { Effect, Schema } from "effect"
-import { SinkPlugin } from "../../../core/plugin/index.ts"
+import { Schema } from "effect"
+import { destinationPlugin } from "../../shared/destination/plugin.ts"
 
 const Id = Schema.Union([Schema.String, Schema.Int])
 
 /** Posts to a Telegram chat as a bot. */
-export default SinkPlugin.make({
+export default destinationPlugin({
   name: "telegram",
   config: Schema.Struct({
     token: Schema.String,
@@ -13,11 +13,5 @@ export default SinkPlugin.make({
     api_url: Schema.optionalKey(Schema.NullOr(Schema.String)),
   }),
   sensitive: ["token", "api_url"],
-  masksSecrets: true,
-  destination: true,
-  make: (config) =>
-    Effect.flatMap(
-      Effect.promise(() => import("./sink.ts")),
-      ({ make }) => make(config),
-    ),
+  load: () => import("./sink.ts"),
 })

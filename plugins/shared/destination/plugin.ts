@@ -1,0 +1,16 @@
+import { Effect } from "effect"
+import { SinkPlugin } from "../../../core/plugin/index.ts"
+
+/** A built-in destination. Its code is loaded only when a sink uses it. */
+export const destinationPlugin = <Config>({
+  load,
+  ...plugin
+}: Pick<SinkPlugin<Config>, "name" | "config" | "sensitive"> & {
+  readonly load: () => Promise<Pick<SinkPlugin<NoInfer<Config>>, "make">>
+}): SinkPlugin<Config> =>
+  SinkPlugin.make({
+    ...plugin,
+    masksSecrets: true,
+    destination: true,
+    make: (config) => Effect.flatMap(Effect.promise(load), ({ make }) => make(config)),
+  })
