@@ -10,6 +10,9 @@ export const formatAmount = (value: bigint, decimals = 0): string => {
   return `${value < 0n ? "-" : ""}${whole}${end > point ? `.${digits.slice(point, end)}` : ""}`
 }
 
+/** `1,234`. */
+export const formatCount = (count: number): string => count.toLocaleString("en-US")
+
 const DAY = 86_400_000
 const UNITS = [
   ["d", DAY],

@@ -1,5 +1,5 @@
 import { Predicate } from "effect"
-import { formatAmount, formatDuration, formatTime } from "../base/format.ts"
+import { formatAmount, formatCount, formatDuration, formatTime } from "../base/format.ts"
 import type { JsonObject } from "../model/fields.ts"
 import { windowOf } from "../model/gate.ts"
 import type { Gate } from "../model/policy.ts"
@@ -87,7 +87,7 @@ const wordSum = ({ event, count = 1 }: Match, sum: bigint, anyGate: Gate | undef
   const amount = last.amount !== undefined && isCertain(last.amount) ? last.amount : undefined
   const { one, many, place } = words.selector()
   const scope = scopeOf(valueAt(event, gate?.by), gate?.by, amount?.note ?? place, words)
-  const hits = count === 1 ? `1 ${one} totals` : `${formatAmount(BigInt(count))} ${many} total`
+  const hits = count === 1 ? `1 ${one} totals` : `${formatCount(count)} ${many} total`
   const limit = gate === undefined ? [] : [{ name: "Limit", value: inUnit(BigInt(gate.above), amount) }]
   return {
     ...last,
@@ -113,7 +113,7 @@ const wordDigest = (matches: ReadonlyArray<Match>, anyGate: Gate | undefined, wo
   const last = members.at(-1)!
   const total = totalOf(matches, members)
   const { many, place } = words.selector()
-  const count = formatAmount(BigInt(members.length))
+  const count = formatCount(members.length)
   const scope = scopeOf(valueAt(matches[0]!.event, gate?.by), gate?.by, total?.note ?? place, words)
   const text = sentence(count, many, total && `total ${inUnit(total.value, total)}`, within(gate), scope)
   const shown = members.slice(-MEMBERS)

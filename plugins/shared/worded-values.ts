@@ -1,6 +1,6 @@
 import { Predicate } from "effect"
 import type { FieldType, Json, WordedField } from "../../core/plugin/index.ts"
-import { firstFew, formatAmount, formatTime, harmless, shortHex } from "../../core/plugin/index.ts"
+import { firstFew, formatAmount, formatCount, formatTime, harmless, shortHex } from "../../core/plugin/index.ts"
 
 /* Words the values of events, for sources with EVM addresses. */
 
@@ -56,7 +56,7 @@ const integerValue = (name: string, integer: bigint): Value => {
 }
 
 const bytesValue = (name: string, hex: string): Value => {
-  const value = hex.length > 138 ? `${hex.slice(0, 74)}… (${formatAmount(BigInt(hex.length / 2 - 1))} bytes)` : hex
+  const value = hex.length > 138 ? `${hex.slice(0, 74)}… (${formatCount(hex.length / 2 - 1)} bytes)` : hex
   return { name, value, short: shortHex(hex), isOpaque: true }
 }
 

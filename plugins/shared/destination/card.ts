@@ -1,6 +1,6 @@
 /* What a destination shows, and how it is made to fit. Its texts are not escaped yet. */
 import { Schema } from "effect"
-import { type Message, Severity } from "../../../core/plugin/index.ts"
+import { formatCount, formatTime, type Message, Severity } from "../../../core/plugin/index.ts"
 
 export const Card = Schema.Struct({
   title: Schema.String,
@@ -21,22 +21,16 @@ export type Card = typeof Card.Type
 /** The label of a field's link. Text from a chain is never one, so that it cannot pose as a link. */
 export const VIEW = "view"
 
-const timeText = (ms: number | null): string => {
-  const date = new Date(ms ?? Number.NaN)
-  return Number.isNaN(date.getTime())
-    ? ""
-    : date
-        .toISOString()
-        .replace("T", " ")
-        .replace(/\.\d+Z$/, " UTC")
-}
-
 export const stateOf = ({ retracted, status }: Message): Card["state"] =>
   retracted ? "retracted" : status === "resolved" ? "resolved" : "active"
 
 export const cardOf = (message: Message): Card => {
   const { title, severity, text, fields, links, network, time, labels } = message
-  const context = [network, timeText(time), ...Object.entries(labels).map(([name, value]) => `${name}: ${value}`)]
+  const context = [
+    network,
+    time === null ? "" : formatTime(time),
+    ...Object.entries(labels).map(([name, value]) => `${name}: ${value}`),
+  ]
   const state = stateOf(message)
   return {
     title,
@@ -59,11 +53,9 @@ export const headingOf = ({ title, state, severity }: Pick<Card, "title" | "stat
 
 export const isStruck = ({ state, note }: Card): boolean => state === "retracted" && note !== null
 
-export const countText = (count: number): string => count.toLocaleString("en-US")
-
 /** The last line. It names the severity, for those who cannot tell the signs apart. */
 export const footerOf = ({ omitted, severity, context }: Card): string =>
-  [omitted === 0 ? "" : `${countText(omitted)} more not shown`, severity, context].filter(Boolean).join(" · ")
+  [omitted === 0 ? "" : `${formatCount(omitted)} more not shown`, severity, context].filter(Boolean).join(" · ")
 
 /** A number, or an address or hash. Longer hex is data, and may be cut. */
 const WHOLE = /0x[\da-f]+|\d+(?:[.,]\d+)*/gi

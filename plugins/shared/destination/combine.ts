@@ -1,7 +1,7 @@
 /* Shows many items in one message. */
 import { Array, Order } from "effect"
-import { type DeliveryItem, Severity } from "../../../core/plugin/index.ts"
-import { type Card, cardOf, countText, headingOf, shorten, stateOf } from "./card.ts"
+import { type DeliveryItem, formatCount, Severity } from "../../../core/plugin/index.ts"
+import { type Card, cardOf, headingOf, shorten, stateOf } from "./card.ts"
 
 /** The items of a backlog that are about the same match or alert, in order. */
 export type Group = Array.NonEmptyReadonlyArray<DeliveryItem>
@@ -73,7 +73,7 @@ const tally = (entries: ReadonlyArray<Entry>): string =>
     const count = entries.reduce((sum, entry) => sum + (entry.card.state === state ? entry.matches : 0), 0)
     const matches = count === 1 ? "match" : "matches"
     const words = { active: matches, retracted: `${matches} removed by a reorganisation`, resolved: "resolved" }
-    return count === 0 ? [] : [`${countText(count)} ${words[state]}`]
+    return count === 0 ? [] : [`${formatCount(count)} ${words[state]}`]
   }).join(", ")
 
 /** Leaves room for the count of the other monitors, within the length at which a card's text is cut. */
@@ -87,7 +87,7 @@ const countsOf = (monitors: ReadonlyArray<Array.NonEmptyArray<Entry>>): string =
     counts.push(count)
   }
   const others = monitors.slice(counts.length)
-  const rest = `${countText(others.length)} more ${others.length === 1 ? "monitor" : "monitors"}: ${tally(others.flat())}`
+  const rest = `${formatCount(others.length)} more ${others.length === 1 ? "monitor" : "monitors"}: ${tally(others.flat())}`
   return [...counts, ...(others.length === 0 ? [] : [rest])].join("; ")
 }
 

@@ -1,4 +1,10 @@
-import { formatAmount, type WordedEvent, type WordedField, type Wording } from "../../../../core/plugin/index.ts"
+import {
+  formatAmount,
+  formatCount,
+  type WordedEvent,
+  type WordedField,
+  type Wording,
+} from "../../../../core/plugin/index.ts"
 import { addressValue, fewParts } from "../../../shared/worded-values.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { coinValue, type Context, contextOf } from "./context.ts"
@@ -20,8 +26,7 @@ const wordBlock = (
 ): WordedEvent => {
   const gas = [gas_used, gas_limit].flatMap((amount) => (amount ? [formatAmount(BigInt(amount))] : []))
   const parts = [
-    typeof transactions === "number" &&
-      `${formatAmount(BigInt(transactions))} transaction${transactions === 1 ? "" : "s"}`,
+    typeof transactions === "number" && `${formatCount(transactions)} transaction${transactions === 1 ? "" : "s"}`,
     gas_used && `${gas.join(" of ")} gas used`,
     base_fee_per_gas && `base fee ${gwei(base_fee_per_gas)}`,
   ].filter(Boolean)
