@@ -20,7 +20,7 @@ const visible = (text: string, inPlaceOfHidden: string): string =>
   text.replace(SPACES, " ").replace(HIDDEN, inPlaceOfHidden).replace(PILED_MARKS, "$1").trim()
 
 /** One line of at most `length` visible characters. For what an operator wrote, which may hold links and mentions. */
-export const oneLine = (text: string, length: number): string => cut(visible(text, ""), length)
+export const oneLine = (text: string, length = Infinity): string => cut(visible(text, ""), length)
 
 /**
  * Like `oneLine`, for text that anyone can choose, such as a token's symbol. Hidden characters show as `�`, and links and

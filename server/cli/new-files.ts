@@ -13,10 +13,6 @@ export interface NewFile {
   readonly isSecret?: boolean
 }
 
-/** Text that cannot end a comment or steer a terminal. Emoji and some scripts need their joiners. */
-export const oneLine = (text: string): string =>
-  text.replaceAll(/\s+/g, " ").replaceAll(/(?!\p{Join_Control})[\p{Cc}\p{Cf}\p{Cs}]/gu, "\ufffd")
-
 const commentText = (paragraphs: ReadonlyArray<string>): string =>
   commentLines(paragraphs)
     .map((line) => `#${line.trimEnd()}\n`)

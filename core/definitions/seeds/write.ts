@@ -7,7 +7,7 @@ const COMMENT_LINE = /\S.{0,109}(?= |$)|\S+/g
 
 /** The lines of a comment, without their `#`. Each paragraph starts a line, and none can end the comment. */
 export const commentLines = (paragraphs: ReadonlyArray<string>): ReadonlyArray<string> =>
-  paragraphs.flatMap((paragraph) => oneLine(paragraph, Infinity).match(COMMENT_LINE) ?? [""]).map((line) => ` ${line}`)
+  paragraphs.flatMap((paragraph) => oneLine(paragraph).match(COMMENT_LINE) ?? [""]).map((line) => ` ${line}`)
 
 /**
  * Other readers of YAML take an address for a number. The library's blocks lose some leading spaces, and a plain `<<`

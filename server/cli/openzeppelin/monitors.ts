@@ -1,9 +1,9 @@
 import { basename } from "node:path"
+import { oneLine } from "../../../core/base/harmless.ts"
 import { shortened } from "../../../core/base/text.ts"
 import { monitorProblems } from "../../../core/definitions/compile-monitor.ts"
 import { problemsText } from "../../../core/model/problem.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
-import { oneLine } from "../new-files.ts"
 import { celOf } from "./cel.ts"
 import { AnyMonitor, Monitor } from "./format.ts"
 import { idOf } from "./names.ts"
@@ -110,7 +110,7 @@ const convert = (
 ) => {
   const findings: Findings = { notes: source.notes, differences: new Set() }
   const { notes, differences } = findings
-  const name = shortened(oneLine(monitor.name).trim(), MAX_TITLE) || basename(source.file)
+  const name = shortened(oneLine(monitor.name), MAX_TITLE) || basename(source.file)
   const base = idOf(name, idOf(basename(source.file).replace(/\.json$/i, ""), "monitor")).toLowerCase()
   const sinks = resolve(source, "trigger", monitor.triggers ?? [], known.sinks)
   const contracts = contractsOf(monitor, findings)

@@ -1,6 +1,6 @@
 import { realpathSync } from "node:fs"
 import { join, resolve, sep } from "node:path"
-import { oneLine } from "../new-files.ts"
+import { oneLine } from "../../../core/base/harmless.ts"
 import type { Output } from "./output.ts"
 import type { Source } from "./read.ts"
 
