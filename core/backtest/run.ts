@@ -27,6 +27,8 @@ export interface Backtest {
   readonly monitors: ReadonlyArray<TestedMonitor>
   readonly messages: Messages
   readonly range: BacktestRange
+  /** Where an earlier backtest began that this one continues. */
+  readonly since?: number
   /** Builds a source for it alone, so that its failures do not bench the network's nodes. */
   readonly source: Effect.Effect<Source<unknown>, SourceError, Scope.Scope>
 }
@@ -153,7 +155,7 @@ const run = Effect.fnUntraced(function* (
   yield* report(null)
   const { interests } = scratch
   // A resumed scan must find the contracts that a factory made since the network's start, or else since `from`.
-  const begun = minCursor(row?.start ?? source.configuredStart?.cursor ?? start, start)
+  const begun = minCursor(row?.start ?? source.configuredStart?.cursor ?? start, startOf(backtest.since ?? from))
   yield* scanAll(
     source,
     { from, to, interests, start: begun, answers: combine(stored, scratch.answers) },

@@ -31,7 +31,7 @@ export interface NewMatch {
   readonly series?: number
   /** Set to start a new life, and so to deliver it again, even if the match is canonical. */
   readonly isRepeat?: boolean
-  /** Set for a firing match that was minted before, and now goes to sinks whose silence has ended. It adds no feed item. */
+  /** Set for a match that was minted before, and now goes to sinks whose silence has ended or that a backfill names. It adds no feed item. */
   readonly isUnsilenced?: boolean
 }
 

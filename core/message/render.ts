@@ -30,6 +30,7 @@ const REASONS: Record<NonNullable<Alert["reason"]>, string> = {
   monitor_disabled: "the monitor was disabled",
   monitor_deleted: "the monitor was deleted",
   key_removed: "its key was removed from the list",
+  backfill_ended: "its backfill has ended",
 }
 
 const resolvedMark = ({ reason, since }: Alert, time: number | null): string => {

@@ -12,8 +12,8 @@ export interface Alert {
   readonly since: number
   /** The id of the firing match. */
   readonly id: string
-  /** Set if a change of the monitor or its list resolved it. */
-  readonly reason?: "monitor_edited" | "monitor_disabled" | "monitor_deleted" | "key_removed"
+  /** Set if a change of the monitor or its list, or the end of a backfill, resolved it. */
+  readonly reason?: "monitor_edited" | "monitor_disabled" | "monitor_deleted" | "key_removed" | "backfill_ended"
 }
 
 /** A monitor's hit that passed its gate. `id` is the same whenever the same event is matched again. */

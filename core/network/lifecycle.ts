@@ -48,6 +48,7 @@ import { makeReplays, type Replays } from "../replays/replays.ts"
 import type { StandbyProgress } from "../storage/cluster/leases.ts"
 import { describeHolder } from "../storage/holder.ts"
 import { type DeliveryRow, type Invalidation, type Owner, Storage } from "../storage/storage.ts"
+import { runBackfills } from "./backfill/backfills.ts"
 import { watchBacklogs } from "./backlog.ts"
 import { catalogMonitors } from "./catalog-monitors.ts"
 import { makeLocalNetwork } from "./local-network.ts"
@@ -329,6 +330,7 @@ export const makeLifecycle = Effect.gen(function* () {
     yield* deliverOutboxBacklog
     yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention, parseAddress))
     yield* Effect.forkScoped(watchSourceSecrets)
+    yield* Effect.forkScoped(runBackfills)
     yield* Effect.forkScoped(Effect.scoped(refreshAlerts(sinks)))
     yield* Effect.forkScoped(watchBacklogs(network, (counts) => Object.assign(condition, counts)))
     const states = Effect.gen(function* () {

@@ -1,4 +1,5 @@
 import { type Effect, Latch } from "effect"
+import { Signal } from "../base/signal.ts"
 import type { SecretFiles } from "../definitions/secret-files.ts"
 import type { CheckpointView, NetworkState } from "../definitions/views.ts"
 import type { Cursor } from "../model/cursor.ts"
@@ -61,6 +62,8 @@ export class NetworkCondition {
   move: { readonly to: string; readonly done: Latch.Latch } | null = null
   /** Counts the changes of its definition, monitors and sinks. */
   refreshes = 0
+  /** Notified when a pipeline opens or is refreshed. Its backfills may have changed by then. */
+  readonly refreshed = new Signal()
   /** Mirrors the stored pause flag. */
   paused = false
   /** Counts writes of the pause flag, to recognise a read that is out of date. */

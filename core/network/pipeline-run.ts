@@ -145,6 +145,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const refresh = Effect.gen(function* () {
     publishInterests()
     pipeline.resolveEndedAlerts()
+    condition.refreshed.notify()
     const readiness = readinessOf(catalog, sinks, network)
     if (readiness._tag === "Broken") {
       yield* stopSource

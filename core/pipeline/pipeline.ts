@@ -11,7 +11,7 @@ import type { Cursor } from "../model/cursor.ts"
 import { exposeBuffer } from "../ownership/metrics.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { SourceBatch } from "../plugin/source.ts"
-import { type DeliveryRow, Storage } from "../storage/storage.ts"
+import { type BackfillStep, type DeliveryRow, Storage } from "../storage/storage.ts"
 import type { ForkGone } from "./alerts/block-times.ts"
 import { makeCheckpointWriter } from "./checkpoint-writer.ts"
 import type { NetworkMonitors } from "./monitors.ts"
@@ -21,6 +21,8 @@ import { makeProcessor, type Processor } from "./processor.ts"
 export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAlerts"> {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   readonly late: Processor["late"]
+  /** Stores a step of a backfill. Returns whether storage took it, or null if the pipeline closed before that was known. */
+  readonly backfill: (step: BackfillStep) => Effect.Effect<boolean | null>
   /** The cursor of the last stored batch; null until the start is resolved. */
   readonly minted: () => Cursor | null
   /** Stores the resolved start. */
@@ -93,6 +95,8 @@ export const makePipeline = Effect.fnUntraced(function* (
   })
 
   const scope = yield* Effect.scope
+  const closed = Latch.makeUnsafe()
+  yield* Scope.addFinalizer(scope, closed.open)
   // A worker can also be created from the fiber of an API call, which lacks these services.
   const services = Context.pick(Storage, OwnedNetwork, Senders)(yield* Effect.context<DeliveryServices>())
   const sinksWithBacklog = new Set(yield* plain.owedSinks(network))
@@ -171,6 +175,7 @@ export const makePipeline = Effect.fnUntraced(function* (
   return {
     emit: processor.emit,
     late: processor.late,
+    backfill: (step) => Effect.raceFirst(processor.backfill(step), Effect.as(closed.await, null)),
     useSource: processor.useSource,
     resolveEndedAlerts: processor.resolveEndedAlerts,
     minted: () => minted,

@@ -5,7 +5,7 @@ import { compareCursors, type Cursor, formatCursor, maxCursor, nextOf, startOf }
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { LateBatch, SourceBatch, SourceEvent } from "../plugin/source.ts"
 import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
-import type { LateMintInput, NewMatch, StateChanges, Storage } from "../storage/storage.ts"
+import type { BackfillStep, LateMintInput, NewMatch, StateChanges, Storage } from "../storage/storage.ts"
 import { makeAlerts } from "./alerts/alerts.ts"
 import { BlockTimes, type ForkGone } from "./alerts/block-times.ts"
 import type { Changes } from "./alerts/fold.ts"
@@ -25,6 +25,8 @@ export interface Processor {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   /** `onFound` is called with the number of matches that were not stored before. */
   readonly late: (batch: LateBatch, onFound?: OnFound) => Effect.Effect<void>
+  /** Stores a step of a backfill between two batches. Returns whether storage took it. Never ends if `run` ends first. */
+  readonly backfill: (step: BackfillStep) => Effect.Effect<boolean>
   /** Sets the source that is asked for the times of blocks. */
   readonly useSource: (source: BlockTimes["source"]) => void
   /** Resolves the alerts of changed monitors and removed keys, without waiting for the next batch. */
@@ -51,6 +53,7 @@ type Message =
       readonly onFound: OnFound
       readonly span: Tracer.AnySpan | null
     }
+  | { readonly _tag: "Backfill"; readonly step: BackfillStep; readonly isStored: Deferred.Deferred<boolean> }
   | { readonly _tag: "Resolve" }
   | { readonly _tag: "AwaitMinted"; readonly done: Deferred.Deferred<void> }
 
@@ -173,7 +176,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     })
 
   const mintLate = Effect.fnUntraced(function* (input: LateMintInput, onFound?: OnFound) {
-    const items = yield* inSpan(
+    const { items, isRefused } = yield* inSpan(
       "mint",
       () => minting(input.alerts?.matches ?? input.matches),
       Effect.fnUntraced(function* (span) {
@@ -182,10 +185,11 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
         metrics.silenced(late)
         onFound?.(late.shown)
         if (late.shown > 0) yield* onShown(late.feedPosition)
-        return late.rows.map((row): WorkItem => ({ row, slot: null, span }))
+        return { items: late.rows.map((row): WorkItem => ({ row, slot: null, span })), isRefused: late.isRefused }
       }),
     )
     yield* options.dispatch(items)
+    return isRefused !== true
   })
 
   const blocks = new BlockTimes(status)
@@ -354,6 +358,10 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
 
   const handle = (message: Message): Effect.Effect<void, NetworkFault | ForkGone, OwnedNetwork> => {
     if (message._tag === "Resolve") return alerts.resolveEnded
+    if (message._tag === "Backfill") {
+      const minted = mintLate({ anchors: [], matches: [], backfill: message.step })
+      return Effect.flatMap(minted, (isStored) => Effect.asVoid(Deferred.succeed(message.isStored, isStored)))
+    }
     if (message._tag === "AwaitMinted")
       return Effect.andThen(flush, Effect.asVoid(Deferred.succeed(message.done, undefined)))
     const process = () =>
@@ -383,6 +391,11 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   return {
     emit,
     late: (batch, onFound) => Effect.flatMap(activeSpan, (span) => accept({ _tag: "Late", batch, onFound, span })),
+    backfill: Effect.fnUntraced(function* (step) {
+      const isStored = yield* Deferred.make<boolean>()
+      yield* accept({ _tag: "Backfill", step, isStored })
+      return yield* Deferred.await(isStored)
+    }),
     useSource: (source) => {
       blocks.source = source
     },

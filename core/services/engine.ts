@@ -5,7 +5,7 @@ import type { Egress } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import { type NotOwner, StaleResources, type StorageError } from "../storage/error.ts"
-import { type NewInvalidation, Storage } from "../storage/storage.ts"
+import { type Backfill, type NewInvalidation, Storage } from "../storage/storage.ts"
 import type { ResourceChanges, SeedRecord, Stored } from "../storage/stored.ts"
 import { Catalog } from "../definitions/catalog.ts"
 import type { CheckedSet } from "../definitions/check-definitions.ts"
@@ -62,6 +62,11 @@ export class Engine extends Context.Service<
     readonly changeLists: (
       changes: Pick<ResourceChanges, "lists" | "deleteLists">,
     ) => Effect.Effect<unknown, StaleResources | StorageError>
+    /** Stores the start or cancellation of a backfill of a network. Call it within `exclusively`. */
+    readonly changeBackfills: (
+      network: string,
+      changes: Pick<ResourceChanges, "startBackfills" | "cancelBackfills">,
+    ) => Effect.Effect<void, StaleResources | StorageError>
     /** Restarts a FAILED resource with its current definition. */
     readonly retry: (kind: ResourceKind, id: string) => Effect.Effect<void>
     readonly deleteMonitor: Deletions["deleteMonitor"]
@@ -96,6 +101,8 @@ const SYNC_EVERY = "1 second"
 
 /** How long to wait for fibers that still run after the drain. */
 const CLOSE_MS = 2_000
+
+const versionOf = ({ monitor, run, state }: Backfill): string => `${monitor} ${run} ${state}`
 
 const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const storage = yield* Storage
@@ -255,6 +262,15 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     yield* refresh(concerned)
   })
 
+  let seenBackfills: ReadonlySet<string> = new Set()
+  /** The networks with a backfill that was started or cancelled since the last call. */
+  const withChangedBackfills = Effect.gen(function* () {
+    const jobs = (yield* storage.backfills([...catalog.networks.keys()])).filter(({ state }) => state !== "done")
+    const changed = jobs.filter((job) => !seenBackfills.has(versionOf(job)))
+    seenBackfills = new Set(jobs.map(versionOf))
+    return changed.map(({ network }) => network)
+  })
+
   /** Applies the changes of other processes. */
   const reload = Effect.gen(function* () {
     const latest = yield* storage.resources
@@ -273,6 +289,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       catalog.networks.delete(id)
     }
     yield* refresh(concerned)
+    yield* refresh(yield* withChangedBackfills)
     let reached = latest.version
     for (const id of gone.sinks) {
       // Discard what was minted here after the sink was deleted. `basedOn` protects a sink that was recreated.
@@ -406,6 +423,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     sync,
     put,
     changeLists: change,
+    changeBackfills: (network, changes) => Effect.andThen(change(changes), refresh([network])),
     retry,
     ...deletions,
     pauseSink,

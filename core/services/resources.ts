@@ -21,6 +21,7 @@ import type { Secrets } from "../plugin/secrets.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import type { Stored } from "../storage/stored.ts"
+import { type BackfillCommands, makeBackfillCommands } from "./backfills.ts"
 import { makeBacktests } from "./backtests.ts"
 import type { RuleIds } from "./deletions.ts"
 import { Engine } from "./engine.ts"
@@ -88,6 +89,9 @@ export class Resources extends Context.Service<
     readonly resumeSink: (id: string) => Effect.Effect<SinkView, Conflict | NotFound | StorageError>
     readonly checkSink: SinkTrials["checkSink"]
     readonly testSink: SinkTrials["testSink"]
+    readonly backfills: BackfillCommands["backfills"]
+    readonly backfillMonitor: BackfillCommands["backfillMonitor"]
+    readonly cancelBackfill: BackfillCommands["cancelBackfill"]
     /** Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog. */
     readonly pauseNetwork: (id: string) => Change<NetworkView>
     /** Resumes a paused network, or restarts a FAILED one. */
@@ -257,6 +261,7 @@ const makeResources = Effect.fnUntraced(function* () {
 
   return Resources.of({
     ...(yield* makeListCommands()),
+    ...(yield* makeBackfillCommands),
     ...(yield* makeSinkTrials),
     networks: Effect.suspend(() => Effect.forEach(catalog.networks.values(), networkOf)),
     monitors: Effect.map(Clock.currentTimeMillis, (now) =>

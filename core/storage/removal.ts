@@ -28,7 +28,16 @@ const OLDEST_EVENTS = among(
   sql`SELECT seq FROM blockwatcher_events WHERE network = ? ORDER BY created_at, seq ${LIMIT}`,
 )
 
-const SMALL_TABLES = ["source_answers", "alert_series", "anchors", "dead_letter_counts", "invalidations", "feed_trims"]
+const SMALL_TABLES = [
+  "source_answers",
+  "alert_series",
+  "anchors",
+  "dead_letter_counts",
+  "invalidations",
+  "feed_trims",
+  "backfills",
+  "pruned_ranges",
+]
 
 /**
  * Resets the row of a deleted network. The row stays so that feed positions never restart. The new epoch fences an

@@ -6,6 +6,7 @@ import { MonitorDefinition, NetworkDefinition, type ResourceKind, SinkDefinition
 import { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import { endSeries } from "./operations/alerts.ts"
+import { endBackfill, endBackfillsOfSink, removeBackfill, startBackfill } from "./operations/backfills.ts"
 import {
   MonitorEntity,
   NetworkEntity,
@@ -95,10 +96,12 @@ const apply = async <Manager extends EntityManager>(
   for (const id of changes.deleteMonitors ?? []) {
     await removeHits(em, id)
     await endSeries(em, id, "monitor_deleted")
+    await removeBackfill(em, id)
     await em.nativeDelete(MonitorEntity, { id })
   }
   for (const id of changes.deleteSinks ?? []) {
     await removeReceipts(em, id)
+    await endBackfillsOfSink(em, id)
     await em.nativeDelete(SinkEntity, { id })
   }
   for (const id of changes.deleteNetworks ?? []) {
@@ -119,7 +122,9 @@ const apply = async <Manager extends EntityManager>(
     if (before !== null && !isSameRevision) await dropHits(em, definition.id)
     if (before !== null && !(isSameRevision && definition.enabled)) {
       await endSeries(em, definition.id, definition.enabled ? "monitor_edited" : "monitor_disabled")
+      await endBackfill(em, definition.id, `the monitor was ${definition.enabled ? "edited" : "disabled"}`)
     }
+    if (before !== null && before.network !== definition.network) await removeBackfill(em, definition.id)
     // A batch or a rollback may have stored `effectiveFrom` since this process read it. Ignore that value if the monitor
     // was disabled, because it has missed events since.
     const continued = isSameRevision && isEnabled(before.definition) ? before : null
@@ -135,6 +140,8 @@ const apply = async <Manager extends EntityManager>(
       skipped: continued?.skipped ?? null,
     })
   }
+  for (const monitor of changes.cancelBackfills ?? []) await endBackfill(em, monitor, null)
+  for (const backfill of changes.startBackfills ?? []) await startBackfill(em, backfill, now)
   await changeLists(em, changes)
   for (const seed of changes.seeds ?? []) await em.upsert(SeedEntity, { ...seed })
 }

@@ -29,6 +29,8 @@ export const JOIN: Sql = { sqlite: "CROSS JOIN", postgres: "JOIN" }
 
 export const GREATEST: Sql = { sqlite: "max", postgres: "greatest" }
 
+export const LEAST: Sql = { sqlite: "min", postgres: "least" }
+
 export const ROW_ID: Sql = { sqlite: "rowid", postgres: "ctid" }
 
 /** Compares with the items of a list parameter. */

@@ -3,6 +3,7 @@ import { Context, type Effect, type Scope } from "effect"
 import { alertOperations, type AlertOperations } from "./operations/alerts.ts"
 import type { StorageError } from "./error.ts"
 import { type AnswerOperations, answerOperations } from "./operations/answers.ts"
+import { type BackfillOperations, backfillOperations } from "./operations/backfills.ts"
 import type { ClusterStorage } from "./operations/cluster.ts"
 import { type DeadLetterOperations, deadLetterOperations } from "./operations/dead-letters.ts"
 import { type DeliveryOperations, deliveryOperations } from "./operations/deliveries.ts"
@@ -22,6 +23,8 @@ import type { Database } from "./queries.ts"
 export type { NewMatch } from "../gates/emission.ts"
 export type { History, Lease, NetworkProgress, Owner, RolledBack } from "./network-row.ts"
 export type * from "./operations/alerts.ts"
+export type * from "./operations/backfill-step.ts"
+export type * from "./operations/backfills.ts"
 export type * from "./operations/deliveries.ts"
 export type * from "./operations/lookups.ts"
 export type * from "./operations/minting.ts"
@@ -37,6 +40,7 @@ export interface StorageOperations
     MintOperations,
     AlertOperations,
     AnswerOperations,
+    BackfillOperations,
     DeliveryOperations,
     ReceiptOperations,
     RollbackOperations,
@@ -71,6 +75,7 @@ export const sharedOperations = (database: Database) => ({
   ...mintOperations(database),
   ...alertOperations(database),
   ...answerOperations(database),
+  ...backfillOperations(database),
   ...deliveryOperations(database),
   ...receiptOperations(database),
   ...rollbackOperations(database),

@@ -3,6 +3,7 @@ import { ConfigProvider, Console, Effect, Layer } from "effect"
 import { CliOutput, Command } from "effect/cli"
 import { version } from "../package.ts"
 import { actions } from "./actions.ts"
+import { backfill } from "./backfill.ts"
 import { backtest } from "./backtest.ts"
 import { deadLetters } from "./dead-letters.ts"
 import { devnet } from "./devnet.ts"
@@ -39,6 +40,7 @@ Command.make("blockwatcher").pipe(
     backtest,
     importCommand,
     explain,
+    backfill,
     plugin,
     deadLetters,
     actions,

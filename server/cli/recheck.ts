@@ -26,7 +26,7 @@ const RECHECK = operation(
 )
 
 const BEFORE_EFFECT =
-  "A monitor is not checked in blocks from before it was created or last changed. To match those, rewind the network."
+  "A monitor is not checked in blocks from before it was created or last changed. To match those, backfill the monitor."
 
 const optionalInt = (name: string, description: string) =>
   Flag.Int(name).pipe(Flag.withDescription(description), Flag.optional)

@@ -1,4 +1,5 @@
 import { type Context, Effect } from "effect"
+import type { BackfillView } from "../../core/services/backfills.ts"
 import type { ListSummary } from "../../core/services/lists.ts"
 import {
   type MonitorView,
@@ -19,6 +20,7 @@ interface ViewOf {
   readonly lists: ListSummary
   readonly routes: RouteView
   readonly silences: SilenceView
+  readonly backfills: BackfillView
 }
 
 export type ViewKind = keyof ViewOf

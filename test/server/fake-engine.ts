@@ -293,6 +293,9 @@ export class FakeEngine {
         inspectAddress: () => Effect.die("an inspection needs a real engine"),
         generateMonitors: () => Effect.die("presets need a real engine"),
         message: (one) => Effect.sync(() => renderMessage([one], {})),
+        backfills: Effect.succeed([]),
+        backfillMonitor: () => Effect.die("a backfill needs a real engine"),
+        cancelBackfill: () => Effect.die("a backfill needs a real engine"),
         backtest: () => Stream.die("a backtest needs a real engine"),
         explain: () => Effect.die("an explanation needs a real engine"),
         testMonitor: (input, primary) =>

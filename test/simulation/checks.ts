@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import { indexInBlock } from "../../server/devnet/simulated/faults/numbering.ts"
+import { isBackfilled } from "./backfill/backfills.ts"
 import type { Life } from "./life.ts"
 import { emissionsOf, type Hit, hitsOf } from "./oracle.ts"
 import type { Held, Receiver } from "./receivers.ts"
@@ -115,7 +116,7 @@ export const checkFeed = (world: World, life: Life) =>
       for (const { match } of page.items) {
         ids.add(match.id)
         if (isRuleMonitor(match.monitor)) ofRules.push(match.id)
-        if (match.monitor === CHANGING.id || isRuleMonitor(match.monitor)) continue
+        if (match.monitor === CHANGING.id || isRuleMonitor(match.monitor) || isBackfilled(match.monitor)) continue
         const key = `${match.monitor} ${match.event.block.hash} ${indexInBlock(match.event.log.index)}`
         if (shown.has(key)) world.violation(`the feed shows ${key} twice`)
         shown.add(key)

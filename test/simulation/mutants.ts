@@ -3,6 +3,7 @@ import { Effect } from "effect"
 import type { DeliveryError, Delivery, SinkEvent, Storage } from "../../core/index.ts"
 import type { SourceRecord } from "../../core/plugin/source.ts"
 import type { DeliveryRow, NewMatch, Owner } from "../../core/storage/storage.ts"
+import { BACKFILL_MUTANTS } from "./backfill/mutants.ts"
 import type { Life } from "./life.ts"
 import { firstNodeDown, omittedPast, orphanedCreation } from "./provider-scripts.ts"
 import { ROUTING_MUTANTS } from "./routing/mutants.ts"
@@ -30,6 +31,8 @@ export interface Mutant {
   readonly needsRules?: boolean
   /** Needs a world with routes and silences. */
   readonly needsRouting?: boolean
+  /** Needs a world with backfills. */
+  readonly needsBackfills?: boolean
   readonly script?: Options["script"]
   /** The search starts at this seed, which usually catches it quickly. */
   readonly firstSeed?: number
@@ -302,4 +305,5 @@ export const MUTANTS: ReadonlyArray<Mutant> = [
   neverResent,
   ...RULE_MUTANTS,
   ...ROUTING_MUTANTS,
+  ...BACKFILL_MUTANTS,
 ]

@@ -28,6 +28,8 @@ export interface Options {
   readonly postgres?: Postgres | undefined
   /** Adds routes and silences to a seed that allows them. */
   readonly routing?: boolean
+  /** Adds monitors that are backfilled. The seed must allow routes. */
+  readonly backfills?: boolean
   /** Plays rounds of these kinds only. */
   readonly only?: ReadonlySet<Event["_tag"]>
   /** Replaces the seed's rounds; it has to start the driver. */
@@ -54,6 +56,7 @@ const becomeQuiet = Effect.fnUntraced(function* (world: World, driver: Driver) {
 const becomeComplete = Effect.fnUntraced(function* (world: World, driver: Driver) {
   if (!(yield* becomeQuiet(world, driver))) return false
   if (world.rules !== null) yield* finishLists(world, driver.life)
+  if (world.backfills !== null) yield* world.backfills.finish(world, driver.life)
   yield* findLate(world, driver.life)
   return yield* becomeQuiet(world, driver)
 })
@@ -117,6 +120,7 @@ const checkAll = Effect.fnUntraced(function* (world: World, driver: Driver) {
     })
   }
   yield* checkLedger(world, driver.life)
+  if (world.backfills !== null) yield* world.backfills.check(world, driver.life)
   if (world.routing !== null) yield* checkRouting(world, driver.life)
   const monitor = (yield* driver.life.parts!.resources.monitors).find(({ id }) => id === CHANGING.id)
   checkChanging(world, world.receivers.get(CHANGING_SINK.id)!, driver.versions, {
@@ -133,7 +137,8 @@ const playRounds = Effect.fnUntraced(function* (world: World, driver: Driver, ra
   const endings = routing !== null && about === undefined ? routing.random.shuffle(UNSILENCING) : []
   const playsAll = providers === null && rules === null && routing === null
   for (const [i, round] of schedule.entries()) {
-    if (playsAll || !ABOUT_SINKS.has(round.event._tag)) yield* driver.round(round)
+    if (playsAll || !ABOUT_SINKS.has(round.event._tag))
+      yield* driver.round(world.backfills === null ? round : yield* world.backfills.before(world, driver, round))
     if (i < kills.length) yield* killAt(world, driver, random, kills[i]!)
     if (i % 4 === 3 && endings.length > 0) yield* endSilences(world, driver, endings.pop()!)
   }
@@ -177,6 +182,7 @@ export const runSeed = (seed: number, { mutant, trace, ...options }: Options = {
       seed,
       database: yield* temporaryDatabase(options.postgres),
       hasRouting: options.routing === true || mutant?.needsRouting === true,
+      hasBackfills: options.backfills === true || mutant?.needsBackfills === true,
       mutant: mutant ?? null,
       trace: trace ?? null,
     })

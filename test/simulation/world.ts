@@ -3,6 +3,7 @@ import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { headOf } from "../../server/devnet/simulated/methods.ts"
 import { type SimulatedNode, simulatedNode } from "../../server/devnet/simulated/node.ts"
 import type { ChainView, SimulatedBlock } from "../../server/devnet/simulated/view.ts"
+import { Backfills } from "./backfill/backfills.ts"
 import type { Database } from "./database.ts"
 import { rpcFault } from "./faults.ts"
 import type { Learned } from "./late-finds.ts"
@@ -48,6 +49,8 @@ export class World {
   readonly rules: Rules | null
   /** Null in a world without routes and silences. */
   readonly routing: Routing | null
+  /** Null in a world without backfills. */
+  readonly backfills: Backfills | null
   /** Whether an action keeps a table of canonical matches. */
   readonly hasLedger: boolean
   /** Monitors that have a gate. */
@@ -88,6 +91,7 @@ export class World {
     readonly nodes: ReadonlyArray<SimulatedNode>
     readonly chain: SimulatedChain
     readonly routing: Routing | null
+    readonly hasBackfills: boolean
     readonly mutant: Mutant | null
     readonly trace: ((text: string) => void) | null
   }) {
@@ -97,6 +101,7 @@ export class World {
     this.nodes = nodes
     this.chain = chain
     this.routing = routing
+    this.backfills = options.hasBackfills ? new Backfills(seed) : null
     this.mutant = mutant
     this.#trace = trace
     const lineup = lineupOf(seed)
@@ -104,12 +109,16 @@ export class World {
       lineup === null ? null : new Providers({ seed, lineup, chain, nodes, log: (text) => this.log(text) })
     this.rules = hasRules(seed) ? new Rules(this) : null
     const all = lineup === null ? MONITORS : PROVIDER_MONITORS.filter(({ gate }) => lineup.gates || gate === null)
-    // One is enough next to the many monitors of rules or routes.
-    const own = all.filter(({ id }) => (this.rules === null && routing === null) || id === "burst")
+    // One is enough next to the many monitors of rules, routes or backfills.
+    const own = all.filter(
+      ({ id }) => (this.rules === null && routing === null && this.backfills === null) || id === "burst",
+    )
     const monitors = routing === null ? own : [...own, ...ROUTED_PLAIN]
     this.hasLedger = hasLedger(seed)
     this.monitors = this.hasLedger ? withLedger(monitors) : monitors
-    this.gated = new Set(this.monitors.filter(({ gate }) => gate !== null).map(({ id }) => id))
+    this.gated = new Set(
+      [...this.monitors, ...(this.backfills?.monitors ?? [])].filter(({ gate }) => gate !== null).map(({ id }) => id),
+    )
     this.takenBack = new TakenBack(chain)
     if (lineup === null) {
       const random = new Random(seed, "rpc")
@@ -121,6 +130,7 @@ export class World {
         CHANGING_SINK,
         ...(this.rules === null ? [] : [RULES_SINK]),
         ...(routing === null ? [] : ROUTED_SINKS),
+        ...(this.backfills?.sinks ?? []),
       ].map((setup) => [setup.id, new Receiver(setup, this, (text) => this.violation(text))]),
     )
   }
@@ -236,6 +246,7 @@ export const makeWorld = (options: {
   readonly seed: number
   readonly database: Database
   readonly hasRouting: boolean
+  readonly hasBackfills: boolean
   readonly mutant: Mutant | null
   readonly trace: ((text: string) => void) | null
 }): Effect.Effect<World, never, Scope.Scope> =>

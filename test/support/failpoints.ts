@@ -30,7 +30,9 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   changeStart: ["changeStart"],
   history: [],
   mint: ["mint"],
-  mintLate: ["mintLate"],
+  mintLate: ["mintLate", "backfill"],
+  backfills: [],
+  prunedWithin: [],
   alertSeries: [],
   endedSeries: [],
   startSeries: ["startSeries"],
@@ -108,6 +110,7 @@ export const onRequest: ReadonlySet<string> = new Set([
   "setListVersion",
   "closeListMarks",
   "lowerListMarks",
+  "backfill",
 ])
 
 /** Every durable step, and the attempt of a sink between two of them. */
@@ -166,6 +169,11 @@ export const makeFailpoints = () => {
       return around(stepsOf.settle.filter(taken), storage.settle(owner, input))
     }
 
+  const mintLate =
+    (storage: Storage["Service"]): Storage["Service"]["mintLate"] =>
+    (owner, input) =>
+      around([input.backfill === undefined ? "mintLate" : "backfill"], storage.mintLate(owner, input))
+
   const decorate = (storage: Storage["Service"]): Storage["Service"] => {
     const writes = Object.entries(storage).flatMap(([operation, call]) => {
       const taken = stepsOf[operation as Operation]
@@ -173,7 +181,7 @@ export const makeFailpoints = () => {
         ? []
         : [[operation, (...args: ReadonlyArray<any>) => around(taken, (call as any)(...args))] as const]
     })
-    return { ...storage, ...Object.fromEntries(writes), settle: settle(storage) }
+    return { ...storage, ...Object.fromEntries(writes), settle: settle(storage), mintLate: mintLate(storage) }
   }
 
   return {

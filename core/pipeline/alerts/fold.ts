@@ -140,7 +140,8 @@ export class Fold {
     this.#put.set(rowName(state), { ...state, ...EMPTY })
     if (unsent === "new") return
     const resolved: Alert = { ...alert, status: "resolved", reason: series.endReason! }
-    const id = idOf("resolved", alert.id)
+    // A later backfill may open the same alert for other sinks.
+    const id = idOf("resolved", alert.id, ...(series.endReason === "backfill_ended" ? sinks : []))
     this.#emit(series, id, state.cursor, { alert: resolved, event, time, sinks: sinks.filter(this.#sinks.hasSink) })
   }
 

@@ -85,6 +85,10 @@ export const forwardResources = Effect.gen(function* () {
       Effect.andThen(engine.sync, local.explain(monitor, request)).pipe(
         Effect.provideService(OwnerSpares, ownerSpares),
       ),
+    // They are rows of the database, which the owner finds like any change.
+    backfills: local.backfills,
+    backfillMonitor: (id, options) => change(local.backfillMonitor(id, options)),
+    cancelBackfill: (id) => change(local.cancelBackfill(id)),
     checkSink: local.checkSink,
     testSink: local.testSink,
     putNetwork: (input, options) =>

@@ -50,6 +50,13 @@ export const markRestored = (native: Native, network: string): void => {
       WHERE network = ? AND status = 'firing'`,
     )
     .run(network)
+  // No reset covers what these have delivered since, because it is before the network's cursor.
+  native
+    .prepare(
+      `UPDATE backfills SET state = 'failed', reason = 'the database was restored, and its sinks may have got later matches'
+      WHERE network = ? AND state = 'running' AND sinks <> '[]'`,
+    )
+    .run(network)
   native.prepare("DELETE FROM source_records WHERE network = ? AND record_key = ?").run(network, RESET_RECORD)
   const { primary, secondary } = startOf(0)
   native

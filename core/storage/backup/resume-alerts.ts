@@ -72,7 +72,7 @@ const readAlerts = (native: Native, { network, monitor, revision }: BackedUpSeri
     const { reason, ...opened } = alert
     if (alert.status === "firing") isOver.set(alert.id, ended === 1)
     else if (ended === 1) continue
-    else if (reason === undefined || reason === "key_removed") isOver.set(alert.id, true)
+    else if (reason === undefined || reason === "key_removed" || reason === "backfill_ended") isOver.set(alert.id, true)
     else cutShort.set(placeOf({ primary, secondary }, alert.key), { alert: opened, event, time, sinks: [] })
   }
   return { cutShort, isOver }
@@ -96,7 +96,11 @@ export const resumeSeries = (native: Native, backedUp: BackedUpSeries): boolean 
   const { network, monitor, revision, expectsKeys } = backedUp
   const { runQueries } = makeRunner(native)
   const last = runQueries(readSeries(network)).findLast(
-    (series) => series.monitor === monitor && series.revision === revision && series.endReason !== "key_removed",
+    (series) =>
+      series.monitor === monitor &&
+      series.revision === revision &&
+      series.endReason !== "key_removed" &&
+      series.endReason !== "backfill_ended",
   )
   if (last?.endReason === null) return false
   const lists = fateOfLists(native, backedUp)

@@ -13,6 +13,8 @@ export const NETWORK_TABLES = [
   "matches",
   "deliveries",
   "receipts",
+  "backfills",
+  "pruned_ranges",
   "blockwatcher_events",
 ]
 

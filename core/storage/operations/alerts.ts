@@ -9,6 +9,7 @@ import type { NetworkRow, Owner } from "../network-row.ts"
 import { execute } from "../orm.ts"
 import { all, type Database, type Queries, type Read, run, type Write } from "../queries.ts"
 import { among, indexedBy, ROW_ID, type Sql, sql } from "../sql.ts"
+import { runningBackfills } from "./backfills.ts"
 
 export interface NewSeries {
   readonly monitor: string
@@ -78,7 +79,7 @@ export interface StateChanges {
 }
 
 export interface AlertOperations {
-  /** The series that have not ended, and those that have ended while alerts are still firing. */
+  /** The series that have not ended, and those that have ended while alerts are still firing, except those of running backfills. */
   readonly alertSeries: (network: string) => Read<ReadonlyArray<Series>>
   /** The series that have ended. Their rows stay until their end leaves the journal. */
   readonly endedSeries: (network: string) => Read<ReadonlyArray<Series>>
@@ -207,14 +208,19 @@ export function* readSeries(network: string): Queries<ReadonlyArray<StoredSeries
 }
 
 function* unfinishedSeries(network: string): Queries<ReadonlyArray<Series>> {
-  return (yield* readSeries(network)).filter(({ endReason, isFiring }) => endReason === null || isFiring)
+  const unfinished = (yield* readSeries(network)).filter(({ endReason, isFiring }) => endReason === null || isFiring)
+  if (!unfinished.some(({ endReason }) => endReason === "backfill_ended")) return unfinished
+  const inUse = new Set((yield* runningBackfills(network)).map(({ monitor, series }) => `${monitor} ${series}`))
+  return unfinished.filter(
+    ({ id, monitor, endReason }) => endReason !== "backfill_ended" || !inUse.has(`${monitor} ${id}`),
+  )
 }
 
 function* endedSeries(network: string): Queries<ReadonlyArray<Series>> {
   return (yield* readSeries(network)).filter(({ endReason }) => endReason !== null)
 }
 
-function* addSeries(network: string, series: NewSeries, endReason: Series["endReason"]): Queries<Series> {
+export function* addSeries(network: string, series: NewSeries, endReason: Series["endReason"]): Queries<Series> {
   const { monitor, revision, expectsKeys } = series
   const id = ((yield* readSeries(network)).at(-1)?.id ?? 0) + 1
   yield* run(alertSql.addSeries, network, id, monitor, revision, expectsKeys ? 1 : 0, endReason)

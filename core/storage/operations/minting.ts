@@ -6,6 +6,7 @@ import type { Owner } from "../network-row.ts"
 import { all, type Database, type Read, type Write } from "../queries.ts"
 import { amongJson, sql } from "../sql.ts"
 import type { StateChanges } from "./alerts.ts"
+import type { BackfillStep } from "./backfill-step.ts"
 import type { DeliveryRow } from "./deliveries.ts"
 
 export interface MintInput extends Partial<EventTerms> {
@@ -37,6 +38,8 @@ export interface LateMintInput extends Partial<EventTerms> {
   readonly alerts?: Pick<MintInput, "matches" | "states">
   /** Source records to store if their hash equals the stored anchor. */
   readonly records?: ReadonlyArray<SourceRecord & { readonly hash: string }>
+  /** A step of a backfill. Its matches do not pass the gates, and it has anchors of its own. */
+  readonly backfill?: BackfillStep
 }
 
 export interface Minted {
@@ -47,6 +50,8 @@ export interface Minted {
   /** The feed position after the mint. `shown` is the number of new feed items. */
   readonly feedPosition: number
   readonly shown: number
+  /** Set if the step of a backfill was not stored, because it is outdated or of another fork. */
+  readonly isRefused?: true
 }
 
 export interface MintOperations {

@@ -2,6 +2,8 @@ import { type ParseAddress, pruneStates } from "./alerts.ts"
 import type { NetworkRow, Owner } from "../network-row.ts"
 import { all, type Database, type Queries, run, type Write } from "../queries.ts"
 import { among, anyOf, GREATEST, indexedBy, insertedRows, ROW_ID, type Sql, sql } from "../sql.ts"
+import { runningBackfills } from "./backfills.ts"
+import { notePruned } from "./pruned-ranges.ts"
 import { receiptSql, type SweptReceipt, unneededReceipts } from "./receipts.ts"
 
 export interface PruneInput {
@@ -147,6 +149,7 @@ function* trimFeed(
   const stays = found.findIndex(([, , , primary]) => primary >= bound)
   const items = stays === -1 ? found : found.slice(0, stays)
   const pks = items.map(([pk]) => pk)
+  if (kind === "match") yield* notePruned(network, pks)
   yield* run(trim, pks)
   yield* run(pruneSql.deleteMatches, pks)
   const newest = new Map(items.map(([, position, monitor]) => [monitor, position]))
@@ -170,8 +173,10 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
   function* sweepDeliveries(network: string, bound: number, limit: number, now: number): Queries<Swept> {
     const swept = yield* deliveries(network, bound, limit, now)
     const seqs = swept.over.map(([, , seq]) => seq)
+    const pks = [...new Set(swept.over.map(([, matchPk]) => matchPk))]
+    yield* notePruned(network, pks)
     yield* run(pruneSql.deleteDeliveries, seqs)
-    yield* run(pruneSql.deleteMatches, [...new Set(swept.over.map(([, matchPk]) => matchPk))])
+    yield* run(pruneSql.deleteMatches, pks)
     return swept
   }
 
@@ -212,7 +217,9 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
   function* prune(network: NetworkRow, input: PruneInput, now: number): Queries<boolean> {
     const { id, checkpoint, feedPosition } = network
     if (checkpoint === null) return false
-    const bound = Math.min(checkpoint.primary - input.journalDepth, input.keepFrom ?? Infinity)
+    // The rows that a backfill has not passed show it who has got a match.
+    const ahead = (yield* runningBackfills(id)).map(({ next }) => next)
+    const bound = Math.min(checkpoint.primary - input.journalDepth, input.keepFrom ?? Infinity, ...ahead)
     const swept = yield* sweepDeliveries(id, bound, input.limit, now)
     if (swept.over.length > 0) network.sweep(bound)
     let left = input.limit - swept.scanned

@@ -15,6 +15,7 @@ import {
   type Writes,
 } from "../queries.ts"
 import { among, anyOf, indexedBy, sql } from "../sql.ts"
+import { rollBackBackfills } from "./backfills.ts"
 import { letterSql } from "./dead-letters.ts"
 import { pruneSql } from "./pruning.ts"
 
@@ -67,7 +68,7 @@ export interface RollbackOperations {
    */
   readonly retract: (owner: Owner, limit: number, terms?: EventTerms) => Write<Retracted>
   /**
-   * Rollback step 3: moves `minted`, the checkpoint and the monitors' `effectiveFrom` back to `from`. Removes the
+   * Rollback step 3: moves `minted`, the checkpoint, backfills and the monitors' `effectiveFrom` back to `from`. Removes the
    * anchors and records after it, rolls back gate hits that were stored since step 2, and deletes the invalidation.
    * @param journalDepth how many primaries before the checkpoint rows are kept
    */
@@ -273,6 +274,7 @@ function* finishRollback(
   yield* run(rollbackSql.deleteAnchorsAfter, network.id, from.primary)
   yield* run(rollbackSql.deleteRecordsAfter, network.id, from.primary, from.secondary)
   yield* run(rollbackSql.lowerEffective, network.id, target.primary, target.secondary)
+  yield* rollBackBackfills(network.id, from, target)
   // Only hits that were found late, after the retraction steps, remain.
   yield* rollBackGates(network.id, from, Number.MAX_SAFE_INTEGER)
   yield* run(rollbackSql.deleteInvalidation, network.id)

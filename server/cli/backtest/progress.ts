@@ -3,6 +3,8 @@ import type { BacktestProgress } from "../../../core/backtest/items.ts"
 import { oneLine } from "../client/table.ts"
 import { countText } from "./histogram.ts"
 
+type Progress = Pick<BacktestProgress, "scanned" | "total" | "matches" | "waitingFor">
+
 const CLEAR_LINE = "\r\u001B[K"
 
 const REDRAW_MS = 100
@@ -20,21 +22,22 @@ const durationText = (ms: number): string => {
   return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`
 }
 
-const progressText = ({ scanned, total, matches, waitingFor }: BacktestProgress, elapsedMs: number): string => {
+/** @param before the blocks that were scanned when the time began */
+const progressText = ({ scanned, total, matches, waitingFor }: Progress, elapsedMs: number, before = 0): string => {
   const share = `${Math.floor((100 * scanned) / total)}%`
   if (waitingFor !== null) return `${share}, retrying: ${oneLine(waitingFor)}`
-  const isKnown = scanned > 0 && elapsedMs >= ESTIMATE_AFTER_MS
-  const left = isKnown ? `, ${durationText((elapsedMs * (total - scanned)) / scanned)} left` : ""
+  const isKnown = scanned > before && elapsedMs >= ESTIMATE_AFTER_MS
+  const left = isKnown ? `, ${durationText((elapsedMs * (total - scanned)) / (scanned - before))} left` : ""
   return `${share}, ${countText(scanned)} of ${countText(total)} blocks, ${countText(matches)} matches${left}`
 }
 
 /**
  * Shows progress on standard error until the scope closes: in one line on a terminal, and elsewhere only why the
- * backtest waits. `hide` makes room for other output.
+ * scan waits. `hide` makes room for other output.
  */
 export const makeProgressLine = Effect.gen(function* () {
   const { stderr } = process
-  let began: number | undefined
+  let began: { readonly at: number; readonly scanned: number } | undefined
   let drawnAt = -Infinity
   let isShown = false
   let waitingFor: string | null = null
@@ -58,9 +61,9 @@ export const makeProgressLine = Effect.gen(function* () {
   })
   yield* Effect.forkScoped(Effect.forever(Effect.delay(reportStall, "1 second")))
 
-  const show = Effect.fnUntraced(function* (progress: BacktestProgress) {
+  const show = Effect.fnUntraced(function* (progress: Progress) {
     const now = yield* Clock.currentTimeMillis
-    began ??= now
+    began ??= { at: now, scanned: progress.scanned }
     heardAt = now
     const isChanged = (progress.waitingFor === null) !== (waitingFor === null)
     ;({ waitingFor } = progress)
@@ -68,7 +71,7 @@ export const makeProgressLine = Effect.gen(function* () {
       if (isChanged && waitingFor !== null) stderr.write(`blockwatcher: ${progressText(progress, 0)}\n`)
     } else if (isChanged || now - drawnAt >= REDRAW_MS) {
       drawnAt = now
-      draw(progressText(progress, now - began))
+      draw(progressText(progress, now - began.at, began.scanned))
     }
   })
   return { show, hide }

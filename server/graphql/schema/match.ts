@@ -32,7 +32,8 @@ const AlertType = builder.objectRef<Alert>("Alert").implement({
     id: t.exposeID("id", { description: "The id of the firing match." }),
     reason: t.exposeString("reason", {
       nullable: true,
-      description: "Set if a change resolved it: monitor_edited, monitor_disabled, monitor_deleted or key_removed.",
+      description:
+        "Set if a change resolved it: monitor_edited, monitor_disabled, monitor_deleted, key_removed or backfill_ended.",
     }),
   }),
 })

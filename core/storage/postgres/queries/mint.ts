@@ -10,6 +10,7 @@ import { passGates } from "./gates.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
 import { storeStates } from "../../operations/alerts.ts"
+import { advanceBackfill } from "../../operations/backfill-step.ts"
 import { unsilence } from "../../operations/silenced.ts"
 import { runQueries } from "./runner.ts"
 
@@ -190,5 +191,8 @@ export const mintLate = Effect.fnUntraced(function* (
   const alerts = input.alerts === undefined ? [] : yield* runQueries(session, storeStates(network.id, input.alerts))
   const { others, unsilenced } = yield* runQueries(session, unsilence(network, alerts))
   const emissions = yield* toMint(group, [...matches.filter(isProven), ...others], terms)
-  return yield* insert(group, [...unsilenced, ...emissions], terms, now)
+  const backfilled =
+    input.backfill === undefined ? [] : yield* runQueries(session, advanceBackfill(network, input.backfill))
+  const minted = yield* insert(group, [...unsilenced, ...emissions, ...(backfilled ?? [])], terms, now)
+  return backfilled === null ? { ...minted, isRefused: true } : minted
 })

@@ -126,14 +126,17 @@ const releaseRows = async (
 const release = async (em: EntityManager, changes: ResourceChanges, now: number): Promise<void> => {
   const { discard = [], putMonitors = [], deleteMonitors = [], deleteNetworks = [] } = changes
   const definitions = putMonitors.map(({ definition }) => definition)
-  const monitors = [...definitions.map(({ id }) => id), ...deleteMonitors]
+  const monitors = [...definitions.map(({ id }) => id), ...deleteMonitors, ...(changes.cancelBackfills ?? [])]
   const named = [
     ...definitions.map(({ network }) => network),
     ...deleteNetworks,
+    ...(changes.startBackfills ?? []).map(({ network }) => network),
     ...(changes.lists ?? []).flatMap(({ networks }) => networks),
     ...(monitors.length > 0 ? await networksOf(em, monitors) : []),
   ]
-  const locked = await lockNetworks(em, discard.length > 0 ? "all" : new Set(named))
+  // The deletion of a sink ends the backfills that name it, on any network.
+  const affectsAll = discard.length > 0 || (changes.deleteSinks ?? []).length > 0
+  const locked = await lockNetworks(em, affectsAll ? "all" : new Set(named))
   for (const by of discard) await releaseRows(em, locked, by, now)
 }
 

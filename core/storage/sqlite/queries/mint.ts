@@ -11,6 +11,7 @@ import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
 import { matchColumns, sql } from "./sql.ts"
 import { storeStates } from "../../operations/alerts.ts"
+import { advanceBackfill } from "../../operations/backfill-step.ts"
 import { unsilence } from "../../operations/silenced.ts"
 import { makeRunner } from "./runner.ts"
 
@@ -162,7 +163,9 @@ export const makeMint = (native: Native) => {
       const alerts = input.alerts === undefined ? [] : runQueries(storeStates(network.id, input.alerts))
       const { others, unsilenced } = runQueries(unsilence(network, alerts))
       const emissions = toMint(group, network, [...proven, ...others], terms)
-      return insert(group, network, [...unsilenced, ...emissions], terms, now)
+      const backfilled = input.backfill === undefined ? [] : runQueries(advanceBackfill(network, input.backfill))
+      const minted = insert(group, network, [...unsilenced, ...emissions, ...(backfilled ?? [])], terms, now)
+      return backfilled === null ? { ...minted, isRefused: true } : minted
     },
   }
 }

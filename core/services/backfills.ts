@@ -1,0 +1,149 @@
+import { Effect, Result } from "effect"
+import { Conflict, NotFound, Refused } from "../definitions/error.ts"
+import { type Problem, problemsText } from "../model/problem.ts"
+import { couldRepeat } from "../network/backfill/reasons.ts"
+import type { StorageError } from "../storage/error.ts"
+import { type Backfill, type BackfillFindings, Storage } from "../storage/storage.ts"
+import { Engine } from "./engine.ts"
+
+export interface BackfillOptions {
+  /** The first primary (block). It may be before the network's start. */
+  readonly from: number
+  /** The only sinks that get its matches. Without any, they appear only in the feed. */
+  readonly sinks?: ReadonlyArray<string>
+}
+
+/** The newest backfill of a monitor. */
+export interface BackfillView extends BackfillFindings {
+  /** The monitor's id. */
+  readonly id: string
+  readonly state: "RUNNING" | "DONE" | "CANCELLED" | "FAILED"
+  readonly sinks: ReadonlyArray<string>
+  readonly from: number
+  /** The last primary; null until it has begun. */
+  readonly to: number | null
+  /** All matches before this primary are stored. */
+  readonly next: number
+  /** How many matches it has added to the feed, or given to a sink that lacked them. */
+  readonly matches: number
+  /** Why it failed, or that it could not read some primaries. */
+  readonly error: string | null
+}
+
+export interface BackfillCommands {
+  readonly backfills: Effect.Effect<ReadonlyArray<BackfillView>, StorageError>
+  /**
+   * Starts a durable job that delivers a monitor's matches from before its `effectiveFrom`, with their normal ids. Returns
+   * once it is stored; watch `backfills` for its progress.
+   */
+  readonly backfillMonitor: (
+    id: string,
+    options: BackfillOptions,
+  ) => Effect.Effect<BackfillView, Refused | Conflict | NotFound | StorageError>
+  /** Stops a running backfill. The matches that it has stored are still delivered. */
+  readonly cancelBackfill: (id: string) => Effect.Effect<BackfillView, Conflict | NotFound | StorageError>
+}
+
+const STATES = { running: "RUNNING", done: "DONE", cancelled: "CANCELLED", failed: "FAILED" } as const
+
+const errorOf = ({ reason, findings: { skipped } }: Backfill): string | null => {
+  const [first] = skipped
+  if (reason !== null || first === undefined) return reason
+  const more = skipped.length > 1 ? ` and ${skipped.length - 1} more ranges` : ""
+  return `matches may be missing: blocks ${first.from} to ${first.to}${more} could not be read: ${first.reason}`
+}
+
+const viewOf = (job: Backfill): BackfillView => ({
+  id: job.monitor,
+  state: STATES[job.state],
+  sinks: job.sinks,
+  from: job.from,
+  to: job.to?.primary ?? null,
+  next: job.next,
+  matches: job.matches,
+  error: errorOf(job),
+  ...job.findings,
+  waitingFor: job.state === "running" ? job.findings.waitingFor : null,
+})
+
+export const makeBackfillCommands = Effect.gen(function* () {
+  const engine = yield* Engine
+  const storage = yield* Storage
+  const { catalog, plugins } = engine
+
+  const known = (id: string) =>
+    Effect.suspend(() => {
+      const entry = catalog.monitors.get(id)
+      const missing = () => new NotFound({ resource: `monitor "${id}"`, known: [...catalog.monitors.keys()] })
+      return entry === undefined ? Effect.fail(missing()) : Effect.succeed(entry)
+    })
+
+  const jobOf = (network: string, id: string) =>
+    Effect.map(storage.backfills([network]), (jobs) => jobs.find(({ monitor }) => monitor === id))
+
+  /** Another server may have deleted the monitor since. */
+  const stored = (network: string, id: string) =>
+    Effect.flatMap(jobOf(network, id), (job) =>
+      job === undefined ? Effect.fail(new NotFound({ resource: `monitor "${id}"` })) : Effect.succeed(viewOf(job)),
+    )
+
+  const problemsOf = ({ from, sinks = [] }: BackfillOptions, last: number): ReadonlyArray<Problem> => {
+    const problems = sinks.flatMap((sink, i) =>
+      engine.sinks.get(sink) === undefined ? [{ path: `sinks[${i}]`, message: `sink "${sink}" does not exist` }] : [],
+    )
+    if (!Number.isSafeInteger(from) || from < 0) {
+      problems.push({ path: "from", message: `is ${from}; expected a whole number of at least 0` })
+    } else if (from > last) {
+      problems.push({
+        path: "from",
+        message: `is ${from}, but the monitor has watched since block ${last + 1}; give an earlier one`,
+      })
+    }
+    return problems
+  }
+
+  const start = Effect.fnUntraced(function* (id: string, options: BackfillOptions) {
+    const { stored: monitor, active } = yield* known(id)
+    const { network, enabled } = monitor.definition
+    const refuse = (why: string) => new Conflict({ reason: `monitor "${id}" cannot be backfilled: ${why}` })
+    const progress = (yield* storage.monitorProgress([network])).find((one) => one.id === id)
+    const last = progress?.effectiveFrom?.primary ?? Number.MAX_SAFE_INTEGER
+    const problems = problemsOf(options, last)
+    if (problems.length > 0) return yield* new Refused({ resource: "the backfill", problems })
+    if (!enabled) return yield* refuse("it is disabled; enable it first")
+    if (Result.isFailure(active)) return yield* refuse(problemsText(active.failure))
+    const { module } = catalog.networks.get(network)!.definition
+    if (plugins.source(module)?.resumable !== true) return yield* refuse(`${module} cannot read the past`)
+    if ((yield* jobOf(network, id))?.state === "running")
+      return yield* refuse("its backfill is running; cancel that first")
+    const { from } = options
+    const sinks = [...new Set(options.sinks)]
+    const pruned = sinks.length === 0 ? null : yield* storage.prunedWithin(network, id, { from, to: last })
+    if (pruned !== null) return yield* refuse(couldRepeat(pruned))
+    const job = { network, monitor: id, revision: monitor.matchRevision, sinks, from }
+    yield* engine.changeBackfills(network, { startBackfills: [job] })
+    const receivers = sinks.length === 0 ? "the feed only" : sinks.join(", ")
+    yield* Effect.logInfo(`monitor ${id} is backfilled from block ${from} on request, for ${receivers}`)
+    return yield* stored(network, id)
+  })
+
+  const cancel = Effect.fnUntraced(function* (id: string) {
+    const { network } = (yield* known(id)).stored.definition
+    const job = yield* jobOf(network, id)
+    if (job === undefined) return yield* new Conflict({ reason: `monitor "${id}" has no backfill` })
+    if (job.state !== "running") return viewOf(job)
+    yield* engine.changeBackfills(network, { cancelBackfills: [id] })
+    yield* Effect.logInfo(`the backfill of monitor ${id} is cancelled on request`)
+    return yield* stored(network, id)
+  })
+
+  return {
+    backfills: Effect.suspend(() =>
+      Effect.map(storage.backfills([...catalog.networks.keys()]), (jobs) => jobs.map(viewOf)),
+    ),
+    backfillMonitor: Effect.fn("Resources.backfillMonitor")((id: string, options: BackfillOptions) =>
+      engine.exclusively(start(id, options)),
+    ),
+    cancelBackfill: Effect.fn("Resources.cancelBackfill")((id: string) => engine.exclusively(cancel(id))),
+  } satisfies BackfillCommands
+})

@@ -1,0 +1,98 @@
+import { Effect, Option, Schema } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { countText } from "./backtest/histogram.ts"
+import { makeProgressLine } from "./backtest/progress.ts"
+import { CommandFailed } from "./client/command-failed.ts"
+import { common, operation, print, send } from "./client/command.ts"
+import { oneLine, table } from "./client/table.ts"
+
+const FIELDS = `network { state }
+  backfill { state sinks from to next matches waitingFor error skipped { from to reason } problems }`
+
+const Backfill = Schema.Struct({
+  state: Schema.String,
+  sinks: Schema.Array(Schema.String),
+  from: Schema.String,
+  to: Schema.NullOr(Schema.String),
+  next: Schema.String,
+  matches: Schema.Int,
+  waitingFor: Schema.NullOr(Schema.String),
+  error: Schema.NullOr(Schema.String),
+  skipped: Schema.Array(Schema.Struct({ from: Schema.String, to: Schema.String, reason: Schema.String })),
+  problems: Schema.Array(Schema.String),
+})
+
+const Answer = Schema.Struct({
+  monitor: Schema.NullOr(
+    Schema.Struct({ network: Schema.Struct({ state: Schema.String }), backfill: Schema.NullOr(Backfill) }),
+  ),
+})
+
+const START = operation(
+  `mutation ($id: ID!, $from: BigInt!, $sinks: [ID!]) {
+    monitor: backfillMonitor(id: $id, from: $from, sinks: $sinks) { ${FIELDS} }
+  }`,
+  Answer,
+)
+const CANCEL = operation(`mutation ($id: ID!) { monitor: cancelBackfill(id: $id) { ${FIELDS} } }`, Answer)
+const SHOW = operation(`query ($id: ID!) { monitor(id: $id) { ${FIELDS} } }`, Answer)
+
+const POLL = "250 millis"
+
+const summaryOf = ({ state, sinks, from, to, next, matches, skipped, problems }: typeof Backfill.Type): string => {
+  const reach = state === "DONE" ? `blocks ${from} to ${to}` : `${state.toLowerCase()} before block ${next}`
+  const rows = skipped.map((range) => [`${range.from} to ${range.to}`, range.reason])
+  return [
+    `${reach}: ${countText(matches)} matches for ${["the feed", ...sinks].join(", ")}`,
+    ...(problems.length === 0 ? [] : [problems.map(oneLine).join("\n")]),
+    ...(rows.length === 0 ? [] : [table(["NOT READ", "REASON"], rows)]),
+  ].join("\n\n")
+}
+
+/** Shows the progress of a backfill, and returns it when it has ended. */
+const follow = Effect.fnUntraced(function* (url: Option.Option<string>, id: string, first: typeof Answer.Type) {
+  const line = yield* makeProgressLine
+  for (let { monitor } = first; ; { monitor } = yield* Effect.delay(send(url, SHOW, { id: Option.some(id) }), POLL)) {
+    if (monitor === null) return yield* new CommandFailed({ reason: `monitor "${id}" does not exist` })
+    const { backfill, network } = monitor
+    if (backfill === null) return yield* new CommandFailed({ reason: `monitor "${id}" has no backfill; give --from` })
+    if (backfill.state !== "RUNNING") return backfill
+    const [from, to, next] = [Number(backfill.from), Number(backfill.to ?? backfill.from), Number(backfill.next)]
+    const isStopped = network.state === "PAUSED" || network.state === "FAILED"
+    const waitingFor = isStopped ? `the network is ${network.state}` : backfill.waitingFor
+    if (backfill.to === null && waitingFor === null) continue
+    yield* line.show({ scanned: next - from, total: Math.max(1, to - from + 1), matches: backfill.matches, waitingFor })
+  }
+}, Effect.scoped)
+
+export const backfill = Command.make(
+  "backfill",
+  {
+    ...common,
+    id: Argument.String("ID").pipe(Argument.withDescription("The monitor.")),
+    from: Flag.Int("from").pipe(
+      Flag.withDescription("The first block. Without it, the command shows the monitor's last backfill."),
+      Flag.optional,
+    ),
+    sinks: Flag.String("sink").pipe(
+      Flag.withDescription("A sink that gets the matches; repeat it for more. Without any, only the feed does."),
+      Flag.atLeast(0),
+    ),
+    cancel: Flag.Boolean("cancel").pipe(Flag.withDescription("Stops the running backfill."), Flag.withDefault(false)),
+  },
+  Effect.fnUntraced(function* ({ url, json, id, from, sinks, cancel }) {
+    if (cancel && Option.isSome(from)) return yield* new CommandFailed({ reason: "give either --from or --cancel" })
+    if (sinks.length > 0 && Option.isNone(from)) return yield* new CommandFailed({ reason: "--sink needs --from" })
+    const first = yield* Option.isSome(from)
+      ? send(url, START, { id: Option.some(id), from, sinks: Option.some(sinks) })
+      : send(url, cancel ? CANCEL : SHOW, { id: Option.some(id) })
+    const ended = yield* follow(url, id, first)
+    yield* print(json, ended, summaryOf(ended))
+    const reason = ended.error ?? (ended.state === "CANCELLED" ? "the backfill was cancelled" : null)
+    if (reason !== null && !cancel) return yield* new CommandFailed({ reason })
+  }),
+).pipe(
+  Command.withDescription(
+    "Makes a running server deliver a monitor's past matches. It goes on if this command is interrupted.",
+  ),
+)

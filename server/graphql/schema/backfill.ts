@@ -1,0 +1,100 @@
+import { Effect } from "effect"
+import { NotFound } from "../../../core/definitions/error.ts"
+import type { BackfillView } from "../../../core/services/backfills.ts"
+import { Resources } from "../../../core/services/resources.ts"
+import { builder } from "../builder.ts"
+import { arg, mutation } from "../mutation.ts"
+import { MonitorType } from "./refs.ts"
+
+const BackfillStateType = builder.enumType("BackfillState", {
+  description: "Whether a backfill runs, or how it has ended.",
+  values: {
+    RUNNING: { description: "It reads whenever its network does." },
+    DONE: { description: "It has reached `effectiveFrom`. Check `error` for blocks that it could not read." },
+    CANCELLED: { description: "`cancelBackfill` has stopped it." },
+    FAILED: { description: "It has ended early; `error` says why." },
+  } as const,
+})
+
+const BackfillGapType = builder.objectRef<BackfillView["skipped"][number]>("BackfillGap").implement({
+  description: "Blocks that a backfill could not read, so that matches may be missing.",
+  fields: (t) => ({
+    from: t.expose("from", { type: "BigInt", description: "The first of these blocks." }),
+    to: t.expose("to", { type: "BigInt", description: "The last of these blocks." }),
+    reason: t.exposeString("reason", { description: "Why the first could not be read." }),
+  }),
+})
+
+const BackfillType = builder.objectRef<BackfillView>("Backfill").implement({
+  description: "A job that delivers a monitor's matches from before its `effectiveFrom`.",
+  fields: (t) => ({
+    state: t.expose("state", { type: BackfillStateType, description: "Whether it runs." }),
+    sinks: t.idList({ description: "The sinks that get its matches.", resolve: ({ sinks }) => [...sinks] }),
+    from: t.expose("from", { type: "BigInt", description: "The first block." }),
+    to: t.expose("to", { type: "BigInt", nullable: true, description: "The last block; null until it has begun." }),
+    next: t.expose("next", { type: "BigInt", description: "All matches before this block are stored." }),
+    matches: t.exposeInt("matches", {
+      description: "How many matches it has added to the feed, or given to a sink that lacked them.",
+    }),
+    waitingFor: t.exposeString("waitingFor", {
+      nullable: true,
+      description: "Why it does not advance while its network runs, such as a sink or a node that is down.",
+    }),
+    error: t.exposeString("error", { nullable: true, description: "Why it failed, or that it skipped blocks." }),
+    skipped: t.field({
+      type: [BackfillGapType],
+      description: "The blocks that it could not read.",
+      resolve: ({ skipped }) => [...skipped],
+    }),
+    problems: t.stringList({
+      description: "Other reasons why matches may be missing, such as a predicate that failed on an event.",
+      resolve: ({ problems }) => [...problems],
+    }),
+  }),
+})
+
+builder.objectField(MonitorType, "backfill", (t) =>
+  t.field({
+    type: BackfillType,
+    nullable: true,
+    description: "Its newest backfill, also when that has ended.",
+    resolve: ({ id }, _, { views }) => views.use("backfills", (backfills) => backfills.get(id)),
+  }),
+)
+
+const monitorOf = ({ id }: BackfillView) =>
+  Resources.use((resources) => resources.monitors).pipe(
+    Effect.flatMap((monitors) => {
+      const monitor = monitors.find((one) => one.id === id)
+      return monitor === undefined
+        ? Effect.fail(new NotFound({ resource: `monitor "${id}"` }))
+        : Effect.succeed(monitor)
+    }),
+  )
+
+mutation("backfillMonitor", {
+  type: MonitorType,
+  description:
+    "Starts a durable job that delivers a monitor's matches from before its `effectiveFrom`, with their normal ids. " +
+    "CONFLICT while one runs, or if a sink could get a match twice because its rows are pruned.",
+  args: {
+    id: arg.id({ description: "The monitor's id." }),
+    from: arg({ type: "BigInt", description: "The first block. It may be before the network's start." }),
+    sinks: arg.idList({
+      required: false,
+      defaultValue: [],
+      description: "The only sinks that get the matches: the monitor's own and those of routes do not.",
+    }),
+  },
+  resolve: ({ id, from, sinks }) =>
+    Resources.use((resources) => resources.backfillMonitor(id, { from: Number(from), sinks: sinks ?? [] })).pipe(
+      Effect.flatMap(monitorOf),
+    ),
+})
+
+mutation("cancelBackfill", {
+  type: MonitorType,
+  description: "Stops a monitor's backfill. The matches that it has stored are still delivered.",
+  args: { id: arg.id({ description: "The monitor's id." }) },
+  resolve: ({ id }) => Resources.use((resources) => resources.cancelBackfill(id)).pipe(Effect.flatMap(monitorOf)),
+})

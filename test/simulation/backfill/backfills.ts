@@ -1,0 +1,99 @@
+import { Effect } from "effect"
+import { Random } from "../../../server/devnet/simulated/random.ts"
+import { indexInBlock } from "../../../server/devnet/simulated/faults/numbering.ts"
+import type { Driver } from "../drive.ts"
+import type { Life } from "../life.ts"
+import { emissionsOf, type Hit, hitsOf } from "../oracle.ts"
+import type { Round } from "../schedule.ts"
+import { DEEPEST, monitorDefinition, MONITORS, type MonitorSetup, type SinkSetup, SINKS } from "../setup.ts"
+import { comesTrue, quietMs } from "../waits.ts"
+import type { World } from "../world.ts"
+
+const PREFIX = "past-"
+
+/** The rounds that strike a backfill. */
+const KINDS: ReadonlySet<string> = new Set(["Chain", "Crash", "Stop", "TakeOver", "Rewind", "Pause", "StaleNode"])
+
+/** No schedule has more of these rounds. */
+const MOST = 11
+
+/** The secondary of log 0. */
+const FIRST_LOG = 2 ** 20
+
+export const isBackfilled = (monitor: string): boolean => monitor.startsWith(PREFIX)
+
+/** Monitors that are created while the network runs, and then backfilled. Each has a sink that only its backfill names. */
+export class Backfills {
+  readonly monitors: ReadonlyArray<MonitorSetup>
+  readonly sinks: ReadonlyArray<SinkSetup>
+  readonly #random: Random
+  /** The first block, by monitor. */
+  readonly #started = new Map<MonitorSetup, number>()
+
+  constructor(seed: number) {
+    const random = (this.#random = new Random(seed, "backfills"))
+    const like = SINKS.filter(({ id }) => id === "plain" || id === "durable")
+    const ids = Array.from({ length: MOST }, (_, i) => `${PREFIX}${i}`)
+    this.monitors = ids.map((id) => ({ ...random.pick([MONITORS[0]!, ...MONITORS]), id, sinks: [] }))
+    this.sinks = ids.map((id) => ({ ...random.pick(like), id, holdsCheckpoint: false }))
+  }
+
+  /** Starts a backfill, and returns the round with a trigger that is within it. */
+  readonly before = Effect.fnUntraced(function* (this: Backfills, world: World, driver: Driver, round: Round) {
+    const monitor = this.monitors[this.#started.size]
+    if (monitor === undefined || !KINDS.has(round.event._tag) || world.minted < 1) return round
+    const random = this.#random
+    const from = random.between(0, Math.max(0, world.minted - 2 * DEEPEST))
+    this.#started.set(monitor, from)
+    yield* driver.change("add a monitor", ({ resources }) => resources.putMonitor(monitorDefinition(monitor)))
+    yield* driver.change(`backfill ${monitor.id} from ${from}`, ({ resources }) =>
+      resources.backfillMonitor(monitor.id, { from, sinks: [monitor.id] }),
+    )
+    const trigger = { point: `mintLate:${random.pick(["before", "after"])}`, passing: random.between(1, 4) }
+    return { ...round, trigger }
+  })
+
+  /** Waits until all are done. */
+  readonly finish = Effect.fnUntraced(function* (world: World, { parts }: Life) {
+    const unfinished = Effect.map(Effect.orDie(parts!.resources.backfills), (all) =>
+      all.filter(({ state, error }) => state !== "DONE" || error !== null),
+    )
+    yield* comesTrue(
+      Effect.map(unfinished, (left) => left.every(({ state }) => state !== "RUNNING")),
+      quietMs(world),
+    )
+    for (const job of yield* unfinished) world.violation(`a backfill is not done: ${JSON.stringify(job)}`)
+  })
+
+  /** Each sink holds the matches up to `effectiveFrom`, in order. The feed has those and the live ones, each once. */
+  readonly check = Effect.fnUntraced(function* (this: Backfills, world: World, { parts }: Life) {
+    const views = yield* parts!.resources.monitors
+    for (const [monitor, from] of this.#started) {
+      const { id } = monitor
+      const end = views.find((view) => view.id === id)!.effectiveFrom!
+      const isLive = ({ block, index }: Hit) => (block - end.primary || FIRST_LOG + index - end.secondary) > 0
+      const hits = hitsOf(monitor, world.chain.canonicalLogs(1), (block) => world.chain.at(block)!.timestamp * 1000)
+      const keysOf = (part: ReadonlyArray<Hit>) =>
+        emissionsOf(monitor, part).flatMap((all) => all.map(({ key }) => key))
+      const past = keysOf(hits.filter((hit) => hit.block >= from && !isLive(hit)))
+      const compare = (where: string, found: ReadonlyArray<string>, due: ReadonlyArray<string>) => {
+        const differences = [
+          ...due.filter((key) => !found.includes(key)).map((key) => `lost: ${key}`),
+          ...found.filter((key) => !due.includes(key)).map((key) => `not due: ${key}`),
+        ]
+        if (differences.length === 0 && found.join() !== due.join()) differences.push("repeated or out of order")
+        for (const text of differences) world.violation(`the backfill of ${id}, in ${where}: ${text}`)
+      }
+      compare(
+        "its sink",
+        Array.from(world.receivers.get(id)!.held.values(), ({ key }) => key),
+        past,
+      )
+      const { items } = yield* parts!.feed.matches({ monitor: id, first: 1000, after: null })
+      const shown = items.map(
+        ({ match: { event } }: any) => `${id} ${event.block.hash} ${indexInBlock(event.log.index)}`,
+      )
+      compare("the feed", shown.toSorted(), [...past, ...keysOf(hits.filter(isLive))].toSorted())
+    }
+  }, Effect.orDie)
+}

@@ -1,0 +1,92 @@
+import { join } from "node:path"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
+import { pruned } from "../../server/devnet/simulated/faults/chain.ts"
+import { simulatedNode } from "../../server/devnet/simulated/node.ts"
+import { networkOf, transfers } from "../core/backtest/support.ts"
+import { numbers, paying } from "../core/backfill/support.ts"
+import { news } from "../support/failpoints.ts"
+import { graphqlData } from "../support/graphql.ts"
+import { waitForCheckpoint } from "../support/network.ts"
+import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
+import { startReceiver } from "../support/receiver.ts"
+import { newDatabase } from "../support/shared-postgres.ts"
+import { waitFor, waitUntil } from "../support/wait.ts"
+import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
+
+const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
+
+/** Block N has a transfer of N, and the network starts at block 201. */
+const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {
+  const folder = yield* temporaryFolder
+  const node = yield* simulatedNode(new SimulatedChain().mine(205, paying))
+  const receiver = yield* startReceiver()
+  yield* writeFiles(folder, {
+    "networks/net.json": networkOf({ url: node.url, start: 201, poll_interval_ms: 200 }),
+    "monitors/m.json": transfers,
+    "sinks/hook.json": { id: "hook", module: "webhook", config: { url: receiver.origin } },
+  })
+  const setting = { folder, variables: { DATABASE_URL: databaseUrl ?? `sqlite:${folder}/rows.db`, SEEDS_DIR: folder } }
+  const server = yield* launchWithFailpoint(setting, null)
+  const url = yield* server.url
+  yield* waitForCheckpoint(url, "net", 205)
+  const command = Effect.fnUntraced(function* (at: string, ...args: ReadonlyArray<string>) {
+    const program = yield* launchNode([BIN, "backfill", ...args, "--url", at], { cwd: folder, env: {} })
+    return { code: yield* program.ended, ...program.output }
+  })
+  return { node, receiver, setting, server, url, command }
+})
+
+describe.concurrent("blockwatcher backfill", { timeout: 120_000 }, () => {
+  it.live.each(["SQLite", "PostgreSQL"])("delivers each match once and in order across SIGKILLs on %s", (database) =>
+    Effect.gen(function* () {
+      const { receiver, setting, server, url, command } = yield* setUp(
+        database === "SQLite" ? undefined : yield* newDatabase,
+      )
+      const first = { point: "backfill:after", passing: 3, fate: "kill" } as const
+      yield* arm(setting, server, first)
+      const lost = yield* command(url, "m", "--from", "1", "--sink", "hook")
+      assert.strictEqual(lost.code, 1)
+      assert.strictEqual(yield* server.ended, "SIGKILL")
+      for (const point of ["backfill:before", "deliver:after"]) {
+        const failpoint = { point, passing: 3, fate: "kill" } as const
+        const next = yield* launchWithFailpoint(setting, failpoint)
+        yield* waitUntil(`it comes to ${point}`, () => next.output.stderr.includes(news.reached(failpoint)))
+        assert.strictEqual(yield* next.ended, "SIGKILL")
+      }
+      const last = yield* (yield* launchWithFailpoint(setting, null)).url
+      const shown = yield* command(last, "m")
+      assert.deepStrictEqual([shown.code, shown.stdout], [0, "blocks 1 to 200: 200 matches for the feed, hook\n"])
+
+      // An attempt whose outcome a kill has lost is repeated with the same id.
+      const firsts = Effect.sync(() => [
+        ...new Map(receiver.requests.map(({ headers, body }) => [headers["webhook-id"], `${body}`])).values(),
+      ])
+      const bodies = yield* waitFor("all are delivered", firsts, ({ length }) => length >= 200)
+      assert.deepStrictEqual(
+        bodies.map((body) => Number(JSON.parse(body).event.args.value)),
+        numbers(1, 200),
+      )
+      const query = `{ matches(monitor: "m", first: 1000) { edges { cursor } } }`
+      assert.lengthOf((yield* Effect.promise(() => graphqlData(last, query))).matches.edges, 205)
+    }),
+  )
+
+  it.live("lists the blocks that no node serves, and can be cancelled", () =>
+    Effect.gen(function* () {
+      const { node, url, command } = yield* setUp()
+      node.misbehave(pruned(20, "an error"))
+      const gaps = yield* command(url, "m", "--from", "1")
+      assert.strictEqual(gaps.code, 1)
+      assert.match(gaps.stdout, /^blocks 1 to 200: 181 matches for the feed\n\nNOT READ +REASON\n1 to 19 /)
+      assert.include(gaps.stderr, "matches may be missing: blocks 1 to 19 could not be read")
+
+      const start = `mutation { pauseSink(id: "hook") { id } backfillMonitor(id: "m", from: 50, sinks: ["hook"]) { id } }`
+      yield* Effect.promise(() => graphqlData(url, start))
+      const cancelled = yield* command(url, "m", "--cancel", "--json")
+      assert.strictEqual(cancelled.code, 0)
+      assert.deepInclude(JSON.parse(cancelled.stdout), { state: "CANCELLED", next: "50", matches: 0, skipped: [] })
+    }),
+  )
+})
