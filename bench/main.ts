@@ -30,13 +30,13 @@ const ROUNDS = Number(process.argv[2] ?? 5)
 const WORKLOADS = [
   "fetch",
   "parse",
-  "backfill",
-  "backfill-cold",
-  "backfill-default-heap",
+  "catch-up",
+  "catch-up-cold",
+  "catch-up-default-heap",
   "delivery",
   "delivery-postgres",
   "inserts",
-  "backfill-requests",
+  "catch-up-requests",
   "slow-node-parse",
   "slow-node",
   "alone",
@@ -217,17 +217,17 @@ const runRound = async (number: number): Promise<Round> => {
   const round: Round = {}
   if (isChosen("fetch")) round.fetch = await socket(long, RANGE, false)
   if (isChosen("parse")) round.parse = await socket(long, RANGE, true)
-  if (isChosen("backfill")) round.backfill = await pipeline(long, database("rare"), "rarely", warmUp)
-  if (isChosen("backfill-cold")) round["backfill-cold"] = await pipeline(long, database("cold"), "rarely")
-  if (isChosen("backfill-default-heap"))
-    round["backfill-default-heap"] = await pipeline(long, database("embedded"), "rarely", warmUp, RANGE, {
+  if (isChosen("catch-up")) round["catch-up"] = await pipeline(long, database("rare"), "rarely", warmUp)
+  if (isChosen("catch-up-cold")) round["catch-up-cold"] = await pipeline(long, database("cold"), "rarely")
+  if (isChosen("catch-up-default-heap"))
+    round["catch-up-default-heap"] = await pipeline(long, database("embedded"), "rarely", warmUp, RANGE, {
       execArgv: [],
     })
   // `inserts` copies the rows of `delivery`.
   if (isChosen("delivery", "inserts")) round.delivery = await allOnSqlite(database("all"))
   if (isChosen("inserts")) round.inserts = await inserts(database("all"), database("inserts"))
   if (isChosen("delivery-postgres")) round["delivery-postgres"] = await allOnPostgres()
-  if (isChosen("backfill-requests")) {
+  if (isChosen("catch-up-requests")) {
     round.quiet = await pipeline(long, database("quiet"), "quiet")
     round.wide = await pipeline(long, database("wide"), "quiet", undefined, WIDE_RANGE)
   }

@@ -14,7 +14,7 @@ type Stored = Watched & { readonly bytes: number }
 
 /** What one round measured, by workload. Workloads that were not chosen are missing. */
 export interface Round extends Partial<Record<Workload, Run>> {
-  backfill?: Watched
+  "catch-up"?: Watched
   delivery?: Stored
   "delivery-postgres"?: Stored
   "beside-stalled"?: Run & { readonly stalled: Stall | null }
@@ -29,9 +29,9 @@ type Workload = (typeof WORKLOADS)[number][0]
 const WORKLOADS = [
   ["fetch", "bytes off the socket"],
   ["parse", "the same, and JSON.parse"],
-  ["backfill", "pipeline, predicate rarely holds"],
-  ["backfill-cold", "the same in a process that just started"],
-  ["backfill-default-heap", "the same without the server's memory settings"],
+  ["catch-up", "pipeline, predicate rarely holds"],
+  ["catch-up-cold", "the same in a process that just started"],
+  ["catch-up-default-heap", "the same without the server's memory settings"],
   ["delivery", "pipeline, every log is matched and delivered"],
   ["inserts", "raw grouped inserts of the same rows"],
   ["delivery-postgres", "the same as delivery, on PostgreSQL"],
@@ -45,15 +45,15 @@ const WORKLOADS = [
 
 /** Pairs of workloads, with the lowest acceptable ratio of their speeds. */
 const RATIOS = [
-  ["backfill", "parse", 0.6],
-  ["backfill-cold", "parse", null],
+  ["catch-up", "parse", 0.6],
+  ["catch-up-cold", "parse", null],
   ["delivery", "inserts", 0.6],
   ["beside-stalled", "alone", 0.8],
   ["slow-node", "slow-node-parse", 4],
   ["many-monitors", "few-monitors", 0.5],
 ] as const
 
-/** The limit for a backfill's peak RSS, in millions of bytes. */
+/** The limit for the peak RSS of catching up, in millions of bytes. */
 const PEAK_MB = 250
 
 const NAME = 68
@@ -131,7 +131,7 @@ export const report = (rounds: Rounds, blocks: number): string => {
     ),
     table(
       row("peak RSS of the runtime, with the server's memory settings", "MB"),
-      (["backfill", "backfill-cold"] as const).map((workload) => last[workload] && peakRow(workload)),
+      (["catch-up", "catch-up-cold"] as const).map((workload) => last[workload] && peakRow(workload)),
     ),
     table(
       row("stored per match and its delivery", "bytes"),
@@ -139,8 +139,8 @@ export const report = (rounds: Rounds, blocks: number): string => {
         (workload) => last[workload] && row(workload, count(last[workload].bytes / last[workload].delivered)),
       ),
     ),
-    table(`${row("backfill-requests: requests per 1,000 blocks", "HTTP")}   calls by method`, [
-      last.backfill && requestRow("    of backfill", last.backfill, blocks),
+    table(`${row("catch-up-requests: requests per 1,000 blocks", "HTTP")}   calls by method`, [
+      last["catch-up"] && requestRow("    of catch-up", last["catch-up"], blocks),
       last.quiet && requestRow("    of quiet blocks", last.quiet, blocks),
       last.wide && requestRow("    of quiet blocks, in ranges of 1,000", last.wide, blocks, REQUESTS),
     ]),

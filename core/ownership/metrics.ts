@@ -2,7 +2,7 @@ import { Context, Effect, Metric, Record } from "effect"
 import { exposeGauge } from "../base/gauge.ts"
 import type { DeliveryRow, Minted, NewMatch, Outcome } from "../storage/storage.ts"
 
-/** Histogram boundaries in seconds. They cover both following the head and backfilling. */
+/** Histogram boundaries in seconds. They cover both following the head and catching up. */
 const AGES = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600, 86_400]
 
 type Attributes = Readonly<Record<string, string>>

@@ -26,7 +26,7 @@ export function* chunks<M extends { readonly cursor: Cursor }>(
   }
 }
 
-/** From this many events on, a batch is a range of a backfill or a burst. */
+/** From this many events on, a batch is a burst, or a range of a network that catches up. */
 export const LARGE_BATCH = 1_000
 
 /** The events that are matched at once, and the most matches per transaction if all are cheap to store. */

@@ -146,7 +146,7 @@ export const makeWorld = Effect.fnUntraced(function* (count: number, options: Wo
 
 export type World = Effect.Success<ReturnType<typeof makeWorld>>
 
-/** Backfills, follows the head, restarts after a reorganisation, and reorganises again. Checks the webhook at each step. */
+/** Catches up, follows the head, restarts after a reorganisation, and reorganises again. Checks the webhook at each step. */
 export const playLifecycle = Effect.fnUntraced(function* (world: World) {
   yield* Effect.scoped(
     Effect.gen(function* () {

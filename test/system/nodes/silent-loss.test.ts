@@ -18,7 +18,7 @@ import { PAYMENTS, TOKEN, type Traffic, TRANSFERS } from "./traffic.ts"
 
 const noBlockReceipts = lacksMethod("eth_getBlockReceipts")
 
-const backfills = Effect.fnUntraced(function* (options: WorldOptions, ...faults: ReadonlyArray<NodeFault>) {
+const catchesUp = Effect.fnUntraced(function* (options: WorldOptions, ...faults: ReadonlyArray<NodeFault>) {
   const world = yield* makeWorld(1, options)
   world.nodes[0]!.misbehave(...faults)
   yield* world.caughtUp(yield* world.start)
@@ -31,7 +31,7 @@ const LARGE_PAYMENTS: Traffic = {
 }
 
 it.live("a value that is a JSON number above 2^53 is read exactly", () =>
-  backfills({ blocks: 3, traffic: LARGE_PAYMENTS }, numericValues()),
+  catchesUp({ blocks: 3, traffic: LARGE_PAYMENTS }, numericValues()),
 )
 
 scenario("a node that sends unreadable values", {
@@ -44,7 +44,7 @@ scenario("a node that sends unreadable values", {
 
 it.live("with crowded blooms, one late block among many is noticed", () => {
   const logs = (block: number) => [transfer(99, 2, 3, 4), ...(block === 20 ? [transfer(TOKEN, 2, 3, 4)] : [])]
-  return backfills(
+  return catchesUp(
     { blocks: 40, traffic: { ...TRANSFERS, logs } },
     crowdedBlooms(),
     hidesOnce((block) => block === 20),
@@ -52,11 +52,11 @@ it.live("with crowded blooms, one late block among many is noticed", () => {
 })
 
 it.live("late logs arrive from a node that needs an address and has no block receipts", () =>
-  backfills({ blocks: 2 }, lateLogs(8), crowdedBlooms(), needsAddress(), noBlockReceipts),
+  catchesUp({ blocks: 2 }, lateLogs(8), crowdedBlooms(), needsAddress(), noBlockReceipts),
 )
 
 it.live("a range from a pruned machine does not count because another machine at its URL has the logs", () =>
-  backfills(
+  catchesUp(
     {},
     hidesOnce((block, { fromBlock, toBlock }) => block < 30 && fromBlock !== toBlock),
   ),
@@ -73,7 +73,7 @@ for (const [what, faults] of [
   })
 
 it.live("a node that lacks only the index of old transactions does not count as pruned", () =>
-  backfills({}, needsAddress(), noBlockReceipts, zeroBlooms(), shortTransactionIndex(80)),
+  catchesUp({}, needsAddress(), noBlockReceipts, zeroBlooms(), shortTransactionIndex(80)),
 )
 
 it.live("an old transaction that never ran is skipped at the second attempt", () =>

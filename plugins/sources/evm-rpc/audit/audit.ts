@@ -52,7 +52,7 @@ interface Comparison {
 
 /**
  * Compares emitted logs with the receipts of their blocks, and emits the missing ones late. The audit trails the head
- * by a few blocks. Only a backfill waits for it, and only while the audit makes progress.
+ * by a few blocks. Only catching up waits for it, and only while the audit makes progress.
  */
 export class Audit {
   readonly #chain: Chain

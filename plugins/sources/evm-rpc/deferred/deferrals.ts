@@ -155,7 +155,7 @@ export class Deferrals {
     yield* Effect.timeoutOption(untilDone(newest), DEFER_AFTER_MS)
   })
 
-  /** Decides which monitors may be deferred in these blocks. A backfill defers only those that already are. */
+  /** Decides which monitors may be deferred in these blocks. A network that catches up defers only those that already are. */
   forBatch({ from, to }: Range, routing: Routing, isNear: boolean): BatchDeferrals {
     const fits = this.#run.answers !== undefined && to <= from + this.#run.resume.depth
     const mayBeLate = (id: string) => fits && routing.interests.get(id)?.mustBeOnTime !== true

@@ -51,7 +51,7 @@ export class FirstSeen {
     this.#readers = readers
   }
 
-  /** Reads the blocks that `emit` will not reach, then runs it. Keeps polling while it backfills or waits for a sink. */
+  /** Reads the blocks that `emit` will not reach, then runs it. Keeps polling while it catches up or waits for a sink. */
   around<A>({ latest, next, target }: StepBlocks, routing: Routing, emit: Reading<A>): Reading<A> {
     if (!this.#readers.some((reader) => reader.wants(routing))) return emit
     const from = target - next < NEAR_BATCH ? Math.max(next, target + 1) : next

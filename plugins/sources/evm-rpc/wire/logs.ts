@@ -52,7 +52,7 @@ export interface Log {
 
 /**
  * A class, because V8 may decide to allocate all objects of a literal in the old generation after one answer outlived a
- * collection. For logs, that costs a fifth of a backfill's CPU time and 150 MB.
+ * collection. For logs, that costs a fifth of the CPU time of catching up, and 150 MB.
  */
 class ParsedLog implements Log {
   declare readonly block: Log["block"]

@@ -13,7 +13,7 @@ const oneEach = (number: number) => [transfer(1, 2, 3, number)]
 
 describe("the way from the past to the head", () => {
   live(
-    "every block is handed over once, in order, across the border between backfill and live",
+    "every block is handed over once, in order, across the border between catching up and live",
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(300, oneEach)
       const node = yield* simulatedNode(chain)

@@ -52,7 +52,7 @@ export class Tokens {
     this.#nodes = nodes
   }
 
-  /** Reads at `block`, or else at the head: these values rarely change, and a backfill then needs no archive node. */
+  /** Reads at `block`, or else at the head: these values rarely change, and catching up then needs no archive node. */
   readonly read = Effect.fnUntraced(function* (
     this: Tokens,
     addresses: ReadonlySet<string>,

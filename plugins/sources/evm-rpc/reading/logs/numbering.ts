@@ -13,7 +13,7 @@ import { logsInReceipts, unfilteredLogs } from "./whole-blocks.ts"
 /** After this many checks that found nothing, a block is checked only if its logs contradict each other. */
 const MAX_CHECKS = { unknown: 16, block: 4 } as const
 
-/** On an ordinary node, only logs below this index are checked, which keeps a backfill fast. */
+/** On an ordinary node, only logs below this index are checked, which keeps catching up fast. */
 const LOW_INDEX = 4
 
 /** Blocks that are read whole in one request. */

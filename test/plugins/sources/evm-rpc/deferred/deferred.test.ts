@@ -244,7 +244,7 @@ describe("reads that nodes do not answer", () => {
   )
 
   live(
-    "hold a backfill, which stays in order",
+    "hold a network that catches up, which stays in order",
     Effect.gen(function* () {
       const { chain, node, failed, breakReads } = yield* setUp
       chain.mine(70)

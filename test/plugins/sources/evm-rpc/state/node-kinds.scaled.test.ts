@@ -253,12 +253,12 @@ const play = Effect.fnUntraced(function* (kind: Kind, firstHead: number, lastHea
 })
 
 /** `npm test` plays these, and `test:slow` the others. */
-const MAIN = /^(?:in a backfill, with (?:no archive|200 ms)|at the head, with too little gas)/
+const MAIN = /^(?:while catching up, with (?:no archive|200 ms)|at the head, with too little gas)/
 
 describe("a network waits for no retry of a read, reports what it skips and invents nothing", () => {
   const cases = Object.entries(KINDS).flatMap(([name, kind]) => [
     [`at the head, with ${name}`, play(kind, MINED_AT_ONCE, 48)] as const,
-    [`in a backfill, with ${name}`, play(kind, 112, kind.isFinalized ? 128 : 120)] as const,
+    [`while catching up, with ${name}`, play(kind, 112, kind.isFinalized ? 128 : 120)] as const,
   ])
   const main = cases.filter(([name]) => MAIN.test(name))
   const further = cases.filter(([name]) => !MAIN.test(name))

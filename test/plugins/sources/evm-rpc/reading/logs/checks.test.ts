@@ -122,7 +122,7 @@ describe("pruned logs", () => {
   )
 
   live(
-    "cost a healthy backfill only a few requests",
+    "cost only a few requests while catching up on a healthy node",
     Effect.gen(function* () {
       const { node, complete } = yield* follow(new SimulatedChain().mine(2063, sparse), [[]])
       yield* complete
