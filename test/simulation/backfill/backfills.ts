@@ -6,7 +6,7 @@ import type { Life } from "../life.ts"
 import { emissionsOf, type Hit, hitsOf } from "../oracle.ts"
 import type { Round } from "../schedule.ts"
 import { DEEPEST, monitorDefinition, MONITORS, type MonitorSetup, type SinkSetup, SINKS } from "../setup.ts"
-import { comesTrue, quietMs } from "../waits.ts"
+import { waitAsItFalls } from "../waits.ts"
 import type { World } from "../world.ts"
 
 const PREFIX = "past-"
@@ -16,6 +16,9 @@ const KINDS: ReadonlySet<string> = new Set(["Chain", "Crash", "Stop", "TakeOver"
 
 /** No schedule has more of these rounds. */
 const MOST = 11
+
+/** How long no backfill may advance, in real ms. Each first opens a scratch database. */
+const STALL_MS = 20_000
 
 /** The secondary of log 0. */
 const FIRST_LOG = 2 ** 20
@@ -58,10 +61,13 @@ export class Backfills {
     const unfinished = Effect.map(Effect.orDie(parts!.resources.backfills), (all) =>
       all.filter(({ state, error }) => state !== "DONE" || error !== null),
     )
-    yield* comesTrue(
-      Effect.map(unfinished, (left) => left.every(({ state }) => state !== "RUNNING")),
-      quietMs(world),
-    )
+    let blocksLeft = Infinity
+    const haveEnded = Effect.map(unfinished, (left) => {
+      const running = left.filter(({ state }) => state === "RUNNING")
+      blocksLeft = running.reduce((sum, { next }) => sum + 1 + world.chain.head.number - next, 0)
+      return running.length === 0
+    })
+    yield* waitAsItFalls(haveEnded, () => blocksLeft, STALL_MS)
     for (const job of yield* unfinished) world.violation(`a backfill is not done: ${JSON.stringify(job)}`)
   })
 
