@@ -59,7 +59,7 @@ export const makeStepper = Effect.fnUntraced(function* (job: Backfill, to: Curso
       yield* untilRunning(condition)
       const found = yield* obstacle
       const waited = (yield* Clock.currentTimeMillis) - began
-      if (found === null) return waited
+      if (found === null) return polls === 1 ? 0 : waited
       if (waited >= SHOW_AFTER_MS) yield* show(found)
       yield* Effect.sleep(pollMs(polls))
     }
