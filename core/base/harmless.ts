@@ -2,6 +2,11 @@
 const SPACES = /[\s\u0085\u2800]+/gu
 /** What cannot be seen, changes the direction or is no character. */
 const HIDDEN = /[\p{Cc}\p{Cf}\p{Cs}\p{Default_Ignorable_Code_Point}\p{Noncharacter_Code_Point}]+/gu
+/** Captures the hidden characters that are part of an emoji, as in ⚠️ and 👩‍💻, and matches the others. */
+const HIDDEN_OR_EMOJI = new RegExp(
+  String.raw`(?<=[\p{Extended_Pictographic}\p{Emoji_Modifier}])(\ufe0f?\u200d(?=\p{Extended_Pictographic})|\ufe0f)|${HIDDEN.source}`,
+  "gu",
+)
 /** Accents that pile up and cover other lines. */
 const PILED_MARKS = /(\p{M}{3})\p{M}+/gu
 
@@ -16,11 +21,11 @@ const LIVE =
 const cut = (text: string, length: number): string =>
   text.length <= length ? text : `${text.slice(0, length - 1).replace(/[\ud800-\udbff]$/, "")}…`
 
-const visible = (text: string, inPlaceOfHidden: string): string =>
-  text.replace(SPACES, " ").replace(HIDDEN, inPlaceOfHidden).replace(PILED_MARKS, "$1").trim()
+const visible = (text: string, hidden: RegExp, inItsPlace: string): string =>
+  text.replace(SPACES, " ").replace(hidden, inItsPlace).replace(PILED_MARKS, "$1").trim()
 
 /** One line of at most `length` visible characters. For what an operator wrote, which may hold links and mentions. */
-export const oneLine = (text: string, length = Infinity): string => cut(visible(text, ""), length)
+export const oneLine = (text: string, length = Infinity): string => cut(visible(text, HIDDEN_OR_EMOJI, "$1"), length)
 
 /**
  * Like `oneLine`, for text that anyone can choose, such as a token's symbol. Hidden characters show as `�`, and links and
@@ -28,7 +33,7 @@ export const oneLine = (text: string, length = Infinity): string => cut(visible(
  */
 export const harmless = (text: string, length: number): string => {
   // Brackets only make it longer, so the rest would be cut anyway. `LIVE` looks a few characters ahead.
-  const start = visible(text.replace(/[\ufe0e\ufe0f]/g, ""), "\ufffd").slice(0, length + 8)
+  const start = visible(text.replace(/[\ufe0e\ufe0f]/g, ""), HIDDEN, "\ufffd").slice(0, length + 8)
   return cut(start.replace(LIVE, "[$&]"), length)
 }
 
@@ -41,5 +46,5 @@ export const harmlessExcept = (names: Iterable<string>, text: string, length: nu
     const alone = new RegExp(`(?<=^|[ [(])${RegExp.escape(bracketed)}(?=$|[ \\])]|[,;:](?: |$))`, "g")
     shown = shown.replace(alone, () => name)
   }
-  return shown
+  return cut(shown, length)
 }

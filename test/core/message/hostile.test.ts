@@ -134,10 +134,17 @@ describe("text from a chain", () => {
 })
 
 describe("an operator's text", () => {
-  it.each(["treasury.eth", "Ops (v2.1)", "ops@acme.io", "Safe /main"])("keeps the name %j", (name) => {
+  it.each(["treasury.eth", "Ops (v2.1)", "ops@acme.io", "Safe /main", "🏛️ DAO"])("keeps the name %j", (name) => {
     const message = messageOf(transferOf(1_000_000n), { network: { names: { [TREASURY]: `${name}\u202e` } } })
     assert.include(message.text, `from ${name} to`)
     assert.strictEqual(fieldsOf(message)["from"], `${name} (${TREASURY})`)
+  })
+
+  it("keeps its emoji whole, and no other hidden character", () => {
+    const emoji = "⚠️ 👩🏽‍💻 ❤️‍🔥"
+    const written = `${emoji}\u202e a\u200db\ufe0f`
+    const { title, text } = messageOf(transferOf(1n), { monitor: { title: written }, sentence: written })
+    assert.deepStrictEqual([title, text], [`${emoji} ab`, `${emoji} ab`])
   })
 
   it("lends a name to no other link", () => {

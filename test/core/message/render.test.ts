@@ -97,7 +97,7 @@ describe("marks", () => {
     const monitor = { title: "⚠️ Outflow", severity: "critical", labels: { team: "security" } }
     assert.deepInclude(messageOf(one, { monitor, test: true, match: alertOf() }), {
       ...monitor,
-      title: "Test: ⚠ Outflow",
+      title: "Test: ⚠️ Outflow",
       text: `Test: ${ONE}`,
       status: "firing",
       test: true,
