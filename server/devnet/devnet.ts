@@ -1,7 +1,9 @@
-import { Effect, type Scope } from "effect"
+import { Clock, Effect, type Scope } from "effect"
 import type { Address } from "viem"
 import { type Anvil, startAnvil } from "./anvil.ts"
 import { DevnetError } from "./error.ts"
+import { HISTORY_SECONDS, startProtocol } from "./history.ts"
+import type { Protocol } from "./protocol.ts"
 import { keepReorganising, type ReorgPeriod } from "./reorgs.ts"
 import { deployToken, TOKEN_ADDRESS } from "./token.ts"
 import { keepMoving } from "./traffic.ts"
@@ -11,6 +13,7 @@ import { makeWallet } from "./wallet.ts"
 export interface Devnet extends Anvil {
   readonly chainId: 31337
   readonly token: Address
+  readonly protocol: Protocol
 }
 
 const CHAIN_ID = 31_337 as const
@@ -18,7 +21,7 @@ const USUAL_PORT = 8545
 const HOLDERS = 5
 
 // States are pruned so that a devnet that runs for days neither grows nor leaves files behind.
-const ARGS = ["--chain-id", String(CHAIN_ID), "--block-time", "1", "--prune-history", "1000"]
+const ARGS = ["--chain-id", String(CHAIN_ID), "--prune-history", "1000"]
 
 /** Long enough to inspect a match first, and short enough to see a retraction within 30 seconds. */
 const REORG_PERIOD: ReorgPeriod = { least: 18_000, most: 22_000 }
@@ -26,22 +29,27 @@ const REORG_PERIOD: ReorgPeriod = { least: 18_000, most: 22_000 }
 /** Like `startDevnet`, with a custom time between reorganisations. */
 export const startDevnetThatReorganises: (period: ReorgPeriod) => Effect.Effect<Devnet, DevnetError, Scope.Scope> =
   Effect.fn("devnet.start")(function* (period) {
-    const anvil = yield* startAnvil({ port: USUAL_PORT, args: ARGS }).pipe(
-      Effect.catchTag("DevnetError", () => startAnvil({ port: 0, args: ARGS })),
+    const genesis = Math.floor((yield* Clock.currentTimeMillis) / 1000) - HISTORY_SECONDS
+    const args = [...ARGS, "--timestamp", String(genesis)]
+    const anvil = yield* startAnvil({ port: USUAL_PORT, args }).pipe(
+      Effect.catchTag("DevnetError", () => startAnvil({ port: 0, args })),
     )
     const wallet = makeWallet(anvil.url)
     const [deployer, ...others] = yield* wallet.accounts
-    if (deployer === undefined) return yield* new DevnetError({ reason: "the node has no accounts" })
+    const [first, second] = others.slice(-2)
+    if (deployer === undefined || first === undefined || second === undefined)
+      return yield* new DevnetError({ reason: "the node has too few accounts" })
     const holders = others.slice(0, HOLDERS)
-    const deployed = yield* deployToken(wallet, deployer, holders)
+    yield* deployToken(wallet, deployer, holders)
+    const { protocol, last } = yield* startProtocol(wallet, [first, second], holders)
     yield* Effect.forkScoped(keepMoving(wallet, holders))
-    yield* Effect.forkScoped(keepReorganising(wallet, holders, deployed, period))
-    return { ...anvil, chainId: CHAIN_ID, token: TOKEN_ADDRESS } satisfies Devnet
+    yield* Effect.forkScoped(keepReorganising(wallet, holders, last, period))
+    return { ...anvil, chainId: CHAIN_ID, token: TOKEN_ADDRESS, protocol } satisfies Devnet
   })
 
 /**
  * Starts a local devnet that stops with the scope. It has one block per second, a token at a fixed address, transfers
- * and approvals between five accounts, and occasional reorganisations. It listens on 127.0.0.1:8545, or on a free port
- * if that one is in use.
+ * and approvals between five accounts, a small protocol, two days of history and occasional reorganisations. It listens
+ * on 127.0.0.1:8545, or on a free port if that one is in use.
  */
 export const startDevnet: Effect.Effect<Devnet, DevnetError, Scope.Scope> = startDevnetThatReorganises(REORG_PERIOD)

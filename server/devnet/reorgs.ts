@@ -1,6 +1,7 @@
 import { Clock, Effect, Random } from "effect"
-import type { Address, Hex } from "viem"
+import { type Address, type Hex, isAddressEqual } from "viem"
 import { announceReorg } from "../http/graphiql-countdown.ts"
+import { TOKEN_ADDRESS } from "./token.ts"
 import { callOf, movesOf } from "./traffic.ts"
 import type { Wallet } from "./wallet.ts"
 
@@ -61,7 +62,11 @@ const reorganise = Effect.fnUntraced(function* (wallet: Wallet, holders: Readonl
   if (depth < 1) return
   const first = head - BigInt(depth - 1)
   const old = yield* callsFrom(wallet, first, depth)
-  const again = yield* Effect.filter(old, () => Random.nextBoolean)
+  // Calls of the protocol depend on those before them, so they are dropped.
+  const again = yield* Effect.filter(
+    old.filter(([{ to }]) => isAddressEqual(to, TOKEN_ADDRESS)),
+    () => Random.nextBoolean,
+  )
   const others: Array<Placed> = []
   for (let offset = 0; offset < depth; offset++) {
     const moves = yield* movesOf(yield* Random.nextIntBetween(0, MINUTE), holders)

@@ -1,9 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 
-const SOURCE = "Token.sol"
-
-/** What the devnet needs of the compiled token. */
+/** What the devnet needs of a compiled contract. */
 export interface Artifact {
   readonly compiler: string
   readonly abi: ReadonlyArray<unknown>
@@ -14,7 +12,7 @@ interface Output {
   readonly errors?: ReadonlyArray<{ readonly severity: string; readonly formattedMessage: string }>
   readonly contracts?: {
     readonly [file: string]: {
-      readonly Token: {
+      readonly [name: string]: {
         readonly abi: ReadonlyArray<unknown>
         readonly evm: { readonly bytecode: { readonly object: string } }
       }
@@ -27,26 +25,36 @@ interface Compiler {
   readonly compile: (input: string) => string
 }
 
-/** Compiles the token, or throws the compiler's errors. */
-export const compileToken = (): Artifact => {
+/** Compiles these contracts of a source, or throws the compiler's errors. */
+const compile = (source: string, names: ReadonlyArray<string>): Record<string, Artifact> => {
   const solc: Compiler = createRequire(import.meta.url)("solc")
-  const content = readFileSync(new URL(SOURCE, import.meta.url), "utf8")
+  const content = readFileSync(new URL(source, import.meta.url), "utf8")
   const input = {
     language: "Solidity",
-    sources: { [SOURCE]: { content } },
+    sources: { [source]: { content } },
     settings: {
       evmVersion: "paris",
       optimizer: { enabled: true, runs: 200 },
       metadata: { bytecodeHash: "none" },
-      outputSelection: { [SOURCE]: { Token: ["abi", "evm.bytecode.object"] } },
+      outputSelection: { [source]: { "*": ["abi", "evm.bytecode.object"] } },
     },
   }
   const output: Output = JSON.parse(solc.compile(JSON.stringify(input)))
-  const token = output.contracts?.[SOURCE]?.Token
-  if (token === undefined) throw new Error((output.errors ?? []).map((error) => error.formattedMessage).join("\n"))
-  return { compiler: solc.version(), abi: token.abi, bytecode: `0x${token.evm.bytecode.object}` }
+  const contracts = output.contracts?.[source]
+  if (contracts === undefined) throw new Error((output.errors ?? []).map((error) => error.formattedMessage).join("\n"))
+  return Object.fromEntries(
+    names.map((name) => {
+      const { abi, evm } = contracts[name]!
+      return [name, { compiler: solc.version(), abi, bytecode: `0x${evm.bytecode.object}` }]
+    }),
+  )
 }
 
+export const compileToken = (): Artifact => compile("Token.sol", ["Token"])["Token"]!
+
+export const compileProtocol = () => compile("Protocol.sol", ["Proxy", "Gold", "Vault", "Feed"])
+
 if (import.meta.main) {
-  writeFileSync(new URL("Token.json", import.meta.url), `${JSON.stringify(compileToken(), null, 2)}\n`)
+  for (const [file, compiled] of Object.entries({ "Token.json": compileToken(), "Protocol.json": compileProtocol() }))
+    writeFileSync(new URL(file, import.meta.url), `${JSON.stringify(compiled, null, 2)}\n`)
 }
