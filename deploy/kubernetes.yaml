@@ -61,12 +61,14 @@ spec:
             - { name: networks, mountPath: /seeds/networks }
             - { name: monitors, mountPath: /seeds/monitors }
             - { name: sinks, mountPath: /seeds/sinks }
+            - { name: routes, mountPath: /seeds/routes }
             - { name: lists, mountPath: /seeds/lists }
       volumes:
         - { name: tmp, emptyDir: {} }
         - { name: networks, configMap: { name: blockwatcher-networks, optional: true } }
         - { name: monitors, configMap: { name: blockwatcher-monitors, optional: true } }
         - { name: sinks, configMap: { name: blockwatcher-sinks, optional: true } }
+        - { name: routes, configMap: { name: blockwatcher-routes, optional: true } }
         - { name: lists, configMap: { name: blockwatcher-lists, optional: true } }
 ---
 apiVersion: v1
