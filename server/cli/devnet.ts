@@ -11,6 +11,7 @@ import { ReorgSchedule } from "../http/graphiql-countdown.ts"
 import { printText } from "../logging/layer.ts"
 import { packageRoot } from "../package.ts"
 import { CommandFailed } from "./client/command-failed.ts"
+import type { Demo } from "./run-server.ts"
 import { loadServer } from "./serve.ts"
 
 /** Each run has a new chain, which makes earlier data useless, so the database is in memory by default. */
@@ -37,20 +38,16 @@ const flags = {
   ),
 }
 
-interface Running {
-  readonly urls: ReadonlyArray<string>
-  readonly token: string
-}
-
-const startReal: Effect.Effect<Running, DevnetError, Scope.Scope> = Effect.gen(function* () {
+const startReal = Effect.gen(function* () {
   const { startDevnet } = yield* Effect.promise(() => import("../devnet/devnet.ts"))
-  const { url, token } = yield* startDevnet
-  return { urls: [url], token }
+  const { makeTrial } = yield* Effect.promise(() => import("./devnet-trial.ts"))
+  const { url, token, chainId, protocol } = yield* startDevnet
+  return { urls: [url], token, trial: yield* makeTrial(url, chainId, protocol) } satisfies Demo
 })
 
 const startSimulated = Effect.fnUntraced(function* (
   options: SimulatedOptions,
-): Effect.fn.Return<Running, DevnetError, Scope.Scope> {
+): Effect.fn.Return<Demo, DevnetError, Scope.Scope> {
   const { startSimulatedDevnet } = yield* Effect.promise(() => import("../devnet/simulated/devnet.ts"))
   const running = yield* startSimulatedDevnet(options)
   yield* Effect.logInfo(`devnet: simulated nodes, --faults ${options.faults} --seed ${options.seed}`)

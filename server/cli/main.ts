@@ -3,6 +3,7 @@ import { ConfigProvider, Console, Effect, Layer } from "effect"
 import { CliOutput, Command } from "effect/cli"
 import { version } from "../package.ts"
 import { actions } from "./actions.ts"
+import { add } from "./add.ts"
 import { backfill } from "./backfill.ts"
 import { backtest } from "./backtest.ts"
 import { deadLetters } from "./dead-letters.ts"
@@ -10,6 +11,7 @@ import { devnet } from "./devnet.ts"
 import { loadDotEnv } from "./dot-env.ts"
 import { importCommand } from "./import.ts"
 import { explain } from "./explain.ts"
+import { init } from "./init.ts"
 import { loggingLayer } from "./logging.ts"
 import { backup, downgrade, restore, vacuum } from "./maintenance.ts"
 import { plugin } from "./plugin.ts"
@@ -34,6 +36,8 @@ const usageLayer = Layer.succeed(CliOutput.Presenter, {
 Command.make("blockwatcher").pipe(
   Command.withDescription("Watches chains and delivers what matches, at least once."),
   Command.withSubcommands([
+    init,
+    add,
     serve,
     devnet,
     check,

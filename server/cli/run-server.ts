@@ -11,6 +11,7 @@ import { StatusLine } from "../logging/status-line.ts"
 import { followSeeds } from "../seeds.ts"
 import { seedStatusLayer } from "../seeds/status.ts"
 import type { TracingEnvironment } from "../tracing/environment.ts"
+import type { Trial } from "./devnet-trial.ts"
 import type { Engine } from "./engine.ts"
 
 /** The share of the drain timeout that in-flight requests get at shutdown. */
@@ -51,11 +52,18 @@ const locationOf = (database: Database): string => {
 const tokenInShell = (setting: Redacted.Redacted): string =>
   tokenPath(setting) === null ? "$BLOCKWATCHER_API_TOKEN" : `$(tr -cd '[:graph:]' < "\${BLOCKWATCHER_API_TOKEN#file:}")`
 
+/** The chain of the `devnet` command. */
+export interface Demo {
+  readonly urls: ReadonlyArray<string>
+  readonly token: string
+  readonly trial?: Trial
+}
+
 /** The text printed once the server is up. */
 export const banner = (input: {
   readonly url: string
   readonly environment: Environment
-  readonly devnet?: { readonly urls: ReadonlyArray<string>; readonly token: string }
+  readonly devnet?: Demo
 }): string => {
   const { url, environment, devnet } = input
   const { apiToken, tracing } = environment
@@ -69,9 +77,13 @@ export const banner = (input: {
     ...(apiToken === null ? [] : [`      -H "authorization: Bearer ${tokenInShell(apiToken)}" \\`]),
     `      -d '{"query":"{ networks { id state } }"}'`,
     "",
+    ...(devnet?.trial === undefined
+      ? []
+      : ["  Try in another terminal:", ...devnet.trial.commands.map((command) => `    ${command}`), ""]),
     `  data     ${locationOf(environment.database)}`,
     `  seeds    ${environment.seedsDir ?? "none (BLOCKWATCHER_SEEDS_DIR)"}`,
     ...(devnet === undefined ? [] : [`  devnet   ${devnet.urls.join(", ")}`, `  token    contract ${devnet.token}`]),
+    ...(devnet?.trial?.contracts ?? []),
     ...(tracing === null ? [] : [`  traces   ${tracing.endpoint.origin}${tracing.endpoint.pathname}`]),
     ...(apiToken === null ? [] : ["  access   by BLOCKWATCHER_API_TOKEN"]),
     ...(apiToken === null && !isLoopback(environment.host)
@@ -92,7 +104,7 @@ export const banner = (input: {
 export const runServer = <E>(
   environment: Environment,
   makeEngine: (startAfter: Effect.Effect<void>) => Layer.Layer<Engine, E>,
-  devnet?: { readonly urls: ReadonlyArray<string>; readonly token: string },
+  devnet?: Demo,
 ) =>
   Effect.flatMap(Deferred.make<void>(), (ready) =>
     Effect.gen(function* () {
@@ -101,7 +113,7 @@ export const runServer = <E>(
       yield* Deferred.succeed(ready, undefined)
       yield* printText(banner({ url, environment, ...(devnet === undefined ? {} : { devnet }) }))
       if (devnet !== undefined) yield* StatusLine.use((pin) => pin(`open ${url} in a browser; Ctrl-C stops`))
-      return yield* Effect.never
+      return yield* devnet?.trial?.follow ?? Effect.never
     }).pipe(
       Effect.scoped,
       Effect.provide(

@@ -20,6 +20,8 @@ export interface Process {
   readonly kill: Effect.Effect<void>
   /** Sends it a signal, if it is there. */
   readonly signal: (signal: NodeJS.Signals) => Effect.Effect<void>
+  /** Writes to its standard input, if it was started with `hasInput`. */
+  readonly type: (text: string) => Effect.Effect<void>
   /** Freezes it (SIGSTOP). */
   readonly freeze: Effect.Effect<void>
   /** Resumes it (SIGCONT). */
@@ -54,6 +56,7 @@ const guard = (pid: number): ChildProcess => {
 interface LaunchOptions {
   readonly cwd: string
   readonly env: Readonly<Record<string, string>>
+  readonly hasInput?: boolean
 }
 
 /** Starts a program. Does not wait for it. */
@@ -66,15 +69,15 @@ export const launchProgram = (
       const child = spawn(command!, args, {
         cwd: options.cwd,
         env: { PATH: process.env["PATH"] ?? "", ...options.env },
-        stdio: ["ignore", "pipe", "pipe"],
+        stdio: [options.hasInput ? "pipe" : "ignore", "pipe", "pipe"],
         detached: true,
       })
       if (child.pid === undefined) return yield* Effect.die(new Error("the process could not be started"))
       const { pid } = child
       const watcher = guard(pid)
       const output = { stdout: "", stderr: "" }
-      child.stdout.on("data", (chunk: Buffer) => (output.stdout += chunk.toString()))
-      child.stderr.on("data", (chunk: Buffer) => (output.stderr += chunk.toString()))
+      child.stdout!.on("data", (chunk: Buffer) => (output.stdout += chunk.toString()))
+      child.stderr!.on("data", (chunk: Buffer) => (output.stderr += chunk.toString()))
       const end = Deferred.makeUnsafe<number | NodeJS.Signals>()
       const hasEnded = () => child.exitCode !== null || child.signalCode !== null
       // Stop watching the pid, because it may be reused.
@@ -99,6 +102,7 @@ export const launchProgram = (
         stop: Effect.andThen(send("SIGTERM"), ended),
         kill: Effect.asVoid(Effect.andThen(send("SIGKILL"), ended)),
         signal: send,
+        type: (text) => Effect.sync(() => void child.stdin?.write(text)),
         freeze: send("SIGSTOP"),
         thaw: send("SIGCONT"),
         residentBytes: Effect.promise(() => readFile(`/proc/${pid}/status`, "utf8")).pipe(

@@ -1,6 +1,8 @@
-import { Console, Effect, type Option, Stream } from "effect"
+import { Console, Effect, Option, Stream } from "effect"
 import { type BacktestRange, checkRange } from "../../../core/backtest/range.ts"
 import { CommandFailed } from "../client/command-failed.ts"
+import { isServerUp } from "../client/is-up.ts"
+import { configuredSeeds } from "../hints.ts"
 import type { Run } from "./items.ts"
 import { readMonitorFile } from "./monitor-file.ts"
 import { makeProgressLine } from "./progress.ts"
@@ -53,9 +55,12 @@ export const runCommand = Effect.fnUntraced(function* (options: {
   readonly url: Option.Option<string>
   readonly json: boolean
 }) {
-  const { range, seeds, url, json } = options
+  const { range, url, json } = options
   yield* checkRange(range)
-  const monitors = (yield* readMonitorFile(options.monitor, seeds)) ?? [options.monitor]
+  const configured = Option.isNone(url) ? yield* configuredSeeds : null
+  const monitors = (yield* readMonitorFile(options.monitor, options.seeds ?? configured)) ?? [options.monitor]
+  // A server is preferred, because it keeps the backtest within the network's limit on requests.
+  const seeds = options.seeds ?? (configured === null || (yield* isServerUp) ? null : configured)
   const runs: ReadonlyArray<Run> =
     seeds === null
       ? yield* (yield* Effect.promise(() => import("./on-server.ts"))).onServer(url, monitors, range, json)

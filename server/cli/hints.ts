@@ -1,0 +1,22 @@
+import { resolve } from "node:path"
+import { Config, Effect } from "effect"
+import { packageRoot } from "../package.ts"
+
+/* For the commands that a command suggests. */
+
+/** As one word of a shell. */
+export const shellWord = (text: string): string =>
+  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+
+export const configuredSeeds = Config.String("BLOCKWATCHER_SEEDS_DIR").pipe(
+  Config.withDefault(""),
+  Effect.map((directory) => directory || null),
+)
+
+export const isSameDirectory = (one: string, other: string | null): boolean =>
+  other !== null && resolve(one) === resolve(other)
+
+/** Starts a server on these seeds, given the directory that the environment names. */
+export const serveCommand = (directory: string, configured: string | null): string =>
+  (isSameDirectory(directory, configured) ? "" : `BLOCKWATCHER_SEEDS_DIR=${shellWord(directory)} `) +
+  (isSameDirectory(".", packageRoot) ? "npm run serve" : "npx blockwatcher serve")

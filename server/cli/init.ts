@@ -1,0 +1,33 @@
+import { Effect } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { DESTINATION_NAMES } from "./init/destinations.ts"
+import { setFlag, yesFlag } from "./questions.ts"
+
+export const init = Command.make(
+  "init",
+  {
+    dir: Argument.String("DIR").pipe(
+      Argument.withDescription("The seeds directory. By default BLOCKWATCHER_SEEDS_DIR, or else my-seeds."),
+      Argument.optional,
+    ),
+    rpcUrl: Flag.String("rpc-url").pipe(
+      Flag.withDescription("The node's URL, or a reference to it such as env:RPC_URL."),
+      Flag.optional,
+    ),
+    network: Flag.String("network").pipe(
+      Flag.withDescription("The network's id. By default the chain's name."),
+      Flag.optional,
+    ),
+    destination: Flag.Literals("destination", DESTINATION_NAMES).pipe(
+      Flag.withDescription("Where messages go."),
+      Flag.optional,
+    ),
+    set: setFlag("A key of the destination's config, such as url=https://… or token=env:NAME. Repeat it for more."),
+    yes: yesFlag("Asks nothing. Without --destination, messages go to the log."),
+  },
+  (options) =>
+    Effect.flatMap(
+      Effect.promise(() => import("./init/run.ts")),
+      ({ runInit }) => runInit(options),
+    ),
+).pipe(Command.withDescription("Writes the seeds for a node and a destination, and their secrets to .env."))

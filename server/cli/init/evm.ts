@@ -1,0 +1,155 @@
+import { Effect, Option, Redacted, Schema } from "effect"
+import type { Chain } from "viem"
+import { formatDuration } from "../../../core/base/format.ts"
+import { Egress, Secrets, secretsOf } from "../../../core/plugin/index.ts"
+import { isSecretReference } from "../../../core/plugin/secrets.ts"
+import type { RpcFailure } from "../../../plugins/sources/evm-rpc/rpc/errors.ts"
+import { makeTransport } from "../../../plugins/sources/evm-rpc/rpc/transport.ts"
+import { CommandFailed } from "../client/command-failed.ts"
+import type { RecognisedNode } from "./node.ts"
+
+/* All that `init` knows of EVM chains. */
+
+const ANSWER_SECONDS = 10
+const LOCAL_CHAINS = new Set([1337, 31_337])
+/** These mine on demand, also as a fork that has a public chain's id. */
+const LOCAL_CLIENTS = /^(anvil|hardhat|ganache)/i
+const POLYGON = 137
+const LEAST_CONFIRMATIONS = 12
+const CONFIRMATION_MS = 30_000
+/** Block times are whole seconds, so a fast chain needs many blocks to measure. */
+const MEASURED_BLOCKS = 100
+
+const Quantity = Schema.String.check(Schema.isPattern(/^0x[\da-f]{1,13}$/i))
+const Header = Schema.Struct({ number: Quantity, timestamp: Quantity })
+
+const failed = (reason: string) => new CommandFailed({ reason })
+
+/** Only a public name without a scheme is taken to have TLS. */
+const withScheme = (text: string): string => {
+  if (/^[a-z][a-z\d+.-]*:\/\//i.test(text)) return text
+  const host = URL.parse(`http://${text}`)?.hostname ?? ""
+  return `${/^[\d.]+$|^[^.]+$|\.(?:local|localhost|internal)$/.test(host) ? "http" : "https"}://${text}`
+}
+
+/** Where nodes and providers usually serve HTTP, given their WebSocket. */
+const httpBeside = (socket: URL): URL => {
+  const url = new URL(socket.href.replace(/^ws/, "http"))
+  url.pathname = url.pathname.replace(/\/ws(?=\/|$)/, "")
+  return url
+}
+
+const connect = Effect.fnUntraced(function* (url: URL) {
+  const endpoint = { label: url.host, url: Redacted.make(url), secrets: secretsOf({ url }) }
+  const { send, failure } = makeTransport(yield* Egress, endpoint)
+  return <A>(schema: Schema.Decoder<A>, method: string, ...params: ReadonlyArray<unknown>) =>
+    Effect.flatten(send([{ method, params }])).pipe(
+      Effect.flatMap(([answer]) => Effect.fromResult(answer!)),
+      Effect.flatMap((result) =>
+        Effect.mapError(Schema.decodeUnknownEffect(schema)(result), () =>
+          failure("malformed", `${method}: the answer is not what an EVM node gives`),
+        ),
+      ),
+      Effect.timeoutOrElse({
+        duration: ANSWER_SECONDS * 1000,
+        orElse: () => failure("unreachable", `no answer within ${ANSWER_SECONDS} s`),
+      }),
+    )
+})
+
+const adviceFor = ({ kind, status }: RpcFailure, isSocket: boolean): string => {
+  if (isSocket) return "Blocks are read over HTTP, which is not served beside this WebSocket; give the node's HTTP URL"
+  if (status === 401 || status === 403) return "Check the key or password in the URL"
+  if (status === 429) return "Try again later, or use another node"
+  if (kind === "unreachable" && (status === undefined || status >= 500))
+    return "Check the URL, including http:// or https://, and that the node runs"
+  return "This does not seem to be an EVM node; give the URL of its JSON-RPC API"
+}
+
+const nameOf = Effect.fnUntraced(function* (chainId: number) {
+  if (LOCAL_CHAINS.has(chainId)) return "local"
+  const chains: ReadonlyArray<Chain> = Object.values(yield* Effect.promise(() => import("viem/chains")))
+  const names = chains.filter(({ id }) => id === chainId).map(({ name }) => name)
+  // Variants have longer names. Unrelated chains that share an id leave it unnamed.
+  const [name] = names.toSorted((a, b) => a.length - b.length)
+  return name !== undefined && names.every((other) => other.startsWith(name)) ? name : null
+})
+
+const idOf = (name: string): string =>
+  name
+    .replace(/^OP\b/, "Optimism")
+    .replace(/ (?:Mainnet|One)$/, "")
+    .toLowerCase()
+    .replaceAll(/[^a-z\d]+/g, "-")
+    .replaceAll(/^-|-$/g, "")
+
+/** Asks the node at a URL, or at a reference to one, which chain it serves, and chooses the settings for it. */
+export const recogniseEvm = Effect.fnUntraced(function* (written: string) {
+  const isReference = isSecretReference(written)
+  const text = isReference ? Redacted.value(yield* (yield* Secrets).resolve(written)).trim() : written
+  const given = /[\s\p{Cc}]|%(?![\da-f]{2})/iu.test(text) ? null : URL.parse(withScheme(text))
+  if (given === null || !/^(?:http|ws)s?:$/.test(given.protocol))
+    return yield* failed("the node's URL is not valid; write it as https://HOST/PATH or http://127.0.0.1:8545")
+  const isSocket = given.protocol.startsWith("ws")
+  if (isReference && !/^https?:\/\//i.test(text))
+    return yield* failed(`${written} must hold a URL that starts with http:// or https://`)
+  const url = isSocket ? httpBeside(given) : given
+  const call = yield* connect(url)
+  const [id, head] = yield* Effect.all([
+    call(Quantity, "eth_chainId"),
+    call(Header, "eth_getBlockByNumber", "latest", false),
+  ]).pipe(
+    Effect.mapError(
+      (cause) =>
+        new CommandFailed({ cause, reason: `the node cannot be used: ${cause.reason}. ${adviceFor(cause, isSocket)}` }),
+    ),
+  )
+  const [chainId, height] = [Number(id), Number(head.number)]
+  // The first block's time is often 0.
+  const span = Math.min(MEASURED_BLOCKS, height - 1)
+  const { client, earlier, name } = yield* Effect.all(
+    {
+      client: Effect.orElseSucceed(call(Schema.String, "web3_clientVersion"), () => ""),
+      earlier:
+        span < 1
+          ? Effect.succeedNone
+          : Effect.option(call(Header, "eth_getBlockByNumber", `0x${(height - span).toString(16)}`, false)),
+      name: nameOf(chainId),
+    },
+    { concurrency: "unbounded" },
+  )
+  const isLocal = LOCAL_CHAINS.has(chainId) || LOCAL_CLIENTS.test(client)
+  const blockMs = Option.isSome(earlier)
+    ? ((Number(head.timestamp) - Number(earlier.value.timestamp)) * 1000) / span
+    : 0
+  const confirmations = isLocal
+    ? 0
+    : Math.max(LEAST_CONFIRMATIONS, blockMs > 0 ? Math.round(CONFIRMATION_MS / blockMs) : 0)
+  const delay = blockMs > 0 ? `, about ${formatDuration(Math.round((confirmations * blockMs) / 1000) * 1000)}` : ""
+  const wait = isLocal
+    ? "It is local, so blocks are read at once."
+    : `Blocks are read after ${confirmations} confirmations${delay}.`
+  return {
+    id: idOf(name ?? "") || `chain-${chainId}`,
+    summary: `chain ${chainId}${name === null || name === "local" ? "" : ` (${name})`}, at block ${height}. ${wait}`,
+    module: "evm-rpc",
+    config: (network, variables) => ({
+      chain_id: chainId,
+      urls: [variables.refer(`${network}_RPC_URL`, isReference ? written : url.href)],
+      ...(isSocket && { ws_url: variables.refer(`${network}_WS_URL`, given.href) }),
+      confirmations,
+      start: "latest",
+      poll_interval_ms: isLocal ? 250 : 1000,
+      ...(chainId === POLYGON && !isLocal && { audit: "receipts" }),
+    }),
+    comments: {
+      urls: "Add more nodes, and the network outlasts the failure of one.",
+      ws_url: "Announces new blocks between polls.",
+      confirmations: isLocal
+        ? "A local chain may mine only on demand, so nothing waits for further blocks."
+        : `How deep a block must be${delay}. With fewer, messages come sooner and are retracted more often. To credit deposits, use finalized.`,
+      poll_interval_ms: "The base interval. Polling adapts to the chain's block time.",
+      audit: "Polygon's nodes can leave logs out, so they are compared with the receipts.",
+    },
+  } satisfies RecognisedNode
+})

@@ -1,0 +1,76 @@
+import { ConfigProvider, Context, Effect, FileSystem, Layer } from "effect"
+import { readSeedFiles, type Seed } from "../../core/definitions/seeds/read.ts"
+import { NotFound, Resources, Seeds } from "../../core/index.ts"
+import { readEnvironment } from "../environment.ts"
+import { readDirectory } from "../seeds/directory.ts"
+import { refused, refusedSeed } from "./backtest/monitor-file.ts"
+import { CommandFailed } from "./client/command-failed.ts"
+import { engineLayer } from "./engine.ts"
+
+/* For commands that need no server, and leave the database alone. */
+
+/** Sets variables for an effect, as if they were in the environment. */
+export const withVariables = (variables: Readonly<Record<string, string>>) =>
+  Effect.provide(
+    ConfigProvider.layerAdd(ConfigProvider.fromEnvRecord(variables, { preserveEmptyStrings: true }), {
+      asPrimary: true,
+    }),
+  )
+
+/** These commands choose their own seeds directory, so the server's need not exist. */
+export const offlineEnvironment = readEnvironment({ database: { kind: "memory" }, seedsDir: null }).pipe(
+  withVariables({ BLOCKWATCHER_SEEDS_DIR: "" }),
+)
+
+/** An empty engine in memory, whose networks never start. */
+export const offlineEngine = Effect.flatMap(offlineEnvironment, (environment) =>
+  Layer.build(
+    engineLayer({ ...environment, database: { kind: "memory" }, cluster: undefined, pluginsReload: false })(
+      Effect.never,
+    ),
+  ),
+)
+
+export const idOf = ({ input }: Seed): string => String(input["id"])
+
+/** The definitions of a seeds directory. A mistake matters only in a file that is asked for. */
+export const readSeeds = Effect.fnUntraced(function* (directory: string) {
+  const content = yield* readDirectory(directory)
+  const read = yield* readSeedFiles(content.files.filter(({ kind }) => kind !== "list"))
+  const all = (kind: Seed["kind"]) => read.seeds.filter((seed) => seed.kind === kind)
+  const unread = (kind: Seed["kind"]) =>
+    [...content.problems, ...read.problems].filter(({ path }) => path.startsWith(`${kind}s`))
+  const find = Effect.fnUntraced(function* (kind: Seed["kind"], id: string) {
+    const seed = all(kind).find((one) => idOf(one) === id)
+    const problems = unread(kind).filter(({ path }) => seed === undefined || path.startsWith(seed.path))
+    if (problems.length > 0) return yield* refused(problems)
+    return seed ?? (yield* new NotFound({ resource: `in ${directory}, ${kind} "${id}"`, known: all(kind).map(idOf) }))
+  })
+  return { directory, all, unread, find, lists: content.files.filter(({ kind }) => kind === "list") }
+})
+
+export type ReadSeeds = Effect.Success<ReturnType<typeof readSeeds>>
+
+/** Like `readSeeds`, for a directory that must exist. `source` is the flag or variable that named it. */
+export const openSeeds = Effect.fnUntraced(function* (directory: string, source = "--seeds") {
+  const info = yield* Effect.option((yield* FileSystem.FileSystem).stat(directory))
+  if (info._tag === "Some" && info.value.type === "Directory") return yield* readSeeds(directory)
+  return yield* new CommandFailed({
+    reason: `${source} is ${JSON.stringify(directory)}: expected a directory that exists`,
+  })
+})
+
+/** An engine with only the lists and these networks, so that no other secret is needed. */
+export const resourcesWith = Effect.fnUntraced(function* (seeds: ReadSeeds, networks: Iterable<string>) {
+  if (seeds.unread("list").length > 0) return yield* refused(seeds.unread("list"))
+  const engine = yield* offlineEngine
+  const resources = Context.get(engine, Resources)
+  yield* Context.get(engine, Seeds).apply(seeds.lists)
+  for (const id of networks) {
+    const network = yield* seeds.find("network", id)
+    yield* Effect.catchTag(resources.putNetwork(network.input), "Refused", ({ problems }) =>
+      refusedSeed(network, problems),
+    )
+  }
+  return resources
+})

@@ -1,0 +1,213 @@
+import { globSync, readFileSync } from "node:fs"
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
+import { join } from "node:path"
+import { text as textOf } from "node:stream/consumers"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { parse } from "yaml"
+import { shellWord } from "../../server/cli/hints.ts"
+import { fromBundle } from "../support/bundle/bundled.ts"
+import { startChat } from "../support/destinations/chat.ts"
+import { slackWebhook } from "../support/destinations/slack.ts"
+import { freePort } from "../support/free-port.ts"
+import { launchNode, launchProgram, temporaryFolder, writeFiles } from "../support/process.ts"
+import { respond, startReceiver } from "../support/receiver.ts"
+import { BIN, contentOf, ENV, run, startProtocolChain } from "../support/setup.ts"
+
+/** Runs commands that must fail with a reason and change no file. */
+const refuses = Effect.fnUntraced(function* (cwd: string, cases: ReadonlyArray<readonly [string, RegExp]>) {
+  const before = contentOf(cwd)
+  for (const [command, reason] of cases) {
+    const { code, text } = yield* run(cwd, ...command.split(" "))
+    assert.match(text, reason, command)
+    assert.notInclude(text, "s3cretKey")
+    assert.strictEqual(code, 1, command)
+    assert.deepStrictEqual(contentOf(cwd), before, command)
+  }
+})
+
+const succeeds = Effect.fnUntraced(function* (cwd: string, command: string) {
+  const { code, text } = yield* run(cwd, ...command.split(" "))
+  assert.strictEqual(code, 0, text)
+  return text
+})
+
+/** Runs a command in a pseudo-terminal, and types each answer when its question has appeared. */
+const converse = Effect.fnUntraced(function* (
+  cwd: string,
+  args: ReadonlyArray<string>,
+  dialogue: ReadonlyArray<readonly [question: RegExp, keys: string]>,
+) {
+  const command = [process.execPath, ...fromBundle(), BIN, ...args].map(shellWord).join(" ")
+  const terminal = yield* launchProgram(["script", "-qec", `stty cols 120 rows 40; exec ${command}`, "/dev/null"], {
+    cwd,
+    env: ENV,
+    hasInput: true,
+  })
+  let seen = 0
+  for (const [question, keys] of dialogue) {
+    yield* terminal.waitUntil(`it asks ${question}`, () => question.test(terminal.output.stdout.slice(seen)))
+    seen = terminal.output.stdout.length
+    yield* terminal.type(keys)
+  }
+  return { code: yield* terminal.ended, text: terminal.output.stdout }
+})
+
+/** A way to the node that leaves every request for logs unanswered. */
+const withoutLogs = Effect.fnUntraced(function* (url: string) {
+  const server = createServer(async (request, response) => {
+    const body = await textOf(request)
+    if (body.includes("eth_getLogs")) return
+    const answer = await fetch(url, { method: "POST", headers: { "content-type": "application/json" }, body })
+    response.end(await answer.text())
+  })
+  yield* Effect.addFinalizer(() => Effect.sync(() => server.close().closeAllConnections()))
+  yield* Effect.callback<void>((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void)))
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+})
+
+const networkAt = (url: string) => ({
+  id: "local",
+  module: "evm-rpc",
+  config: { chain_id: 31_337, urls: [url], confirmations: 0 },
+})
+
+describe("init", () => {
+  it.live("says what to do about bad input, and writes nothing", () =>
+    Effect.gen(function* () {
+      const { url } = yield* startProtocolChain
+      const website = yield* startReceiver()
+      website.always(() => respond(200, { body: "<html>" }))
+      const slack = yield* startChat(slackWebhook)
+      const toSlack = `init --rpc-url ${url} --destination slack`
+      yield* refuses(yield* temporaryFolder, [
+        ["init --yes", /give --rpc-url/],
+        [`init --rpc-url ${url}`, /give --destination, or --yes/],
+        [`init --yes --rpc-url 127.0.0.1:${yield* Effect.promise(freePort)}/s3cretKey`, /that the node runs/],
+        [`init --yes --rpc-url ${website.origin}/s3cretKey`, /not seem to be an EVM node/],
+        [toSlack, /needs --set url=…, or --set token=… --set channel=…/],
+        [`${toSlack} --set url=${slack.receiver.origin}/s3cretKey`, /create a new incoming webhook/],
+      ])
+    }),
+  )
+
+  it.live("suits a public chain, takes a ws:// URL, adds a second network and replaces none", () =>
+    Effect.gen(function* () {
+      const { url } = yield* startProtocolChain
+      const base = yield* startReceiver()
+      base.always(({ body }) => {
+        const { id, method, params } = JSON.parse(String(body))
+        const number = params[0] === "latest" ? 5000 : Number(params[0])
+        const header = { number: `0x${number.toString(16)}`, timestamp: `0x${(number * 2).toString(16)}` }
+        const result = { eth_chainId: "0x2105", web3_clientVersion: "Geth" }[method as string] ?? header
+        return respond(200, { body: JSON.stringify({ id, result }) })
+      })
+      const cwd = yield* temporaryFolder
+      const configOf = (id: string) => parse(readFileSync(join(cwd, `watch/networks/${id}.yaml`), "utf8")).config
+      yield* succeeds(cwd, `init watch --yes --rpc-url ${url.replace("http", "ws")}`)
+      assert.deepInclude(configOf("local"), { urls: ["env:LOCAL_RPC_URL"], ws_url: "env:LOCAL_WS_URL" })
+      yield* succeeds(cwd, `init --rpc-url ${base.origin}`)
+      assert.include(configOf("base"), { chain_id: 8453, confirmations: 15 })
+      assert.include(yield* succeeds(cwd, "check"), "4 seed files in watch")
+      yield* refuses(cwd, [
+        [`init --yes --rpc-url ${url}`, /already has the network local.*--network/],
+        [`add 0x${"1".repeat(40)} --yes`, /give --network with one of base, local/],
+      ])
+    }),
+  )
+})
+
+describe("add", () => {
+  it.live("writes a preset once, without the sinks' secrets, and refuses bad input", () =>
+    Effect.gen(function* () {
+      const { url, protocol } = yield* startProtocolChain
+      const cwd = yield* temporaryFolder
+      yield* writeFiles(cwd, {
+        ".env": "BLOCKWATCHER_SEEDS_DIR=seeds",
+        "seeds/networks/local.json": networkAt(url),
+        "seeds/sinks/slack.json": { id: "slack", module: "slack", config: { url: "env:UNSET" } },
+      })
+      const mint = `add --preset large-mint --address ${protocol.gold}`
+      const text = yield* succeeds(cwd, `${mint} --set amount=2,000,000`)
+      assert.match(text, /large-mint +1 time in 2 d/)
+      const written = contentOf(cwd)
+      assert.include(yield* succeeds(cwd, `${mint} --set amount=2000000`), "Nothing changed")
+      assert.deepStrictEqual(contentOf(cwd), written)
+      // Without a server, the seeds of .env are used.
+      assert.include(yield* succeeds(cwd, /backtest \S+/.exec(text)![0] + " --last 3d"), "5,000,000 GOLD")
+      yield* refuses(cwd, [
+        [`${mint} --set amount=5`, /with other settings/],
+        [`${mint} --set amont=5`, /amont.*is not a parameter.*--set amount=/],
+        [`add --preset large-mnt --address ${protocol.gold}`, /does not exist; there are .*"large-mint"/],
+        [`add --yes ${protocol.gold.replace(/[A-F]/, (letter) => letter.toLowerCase())}`, /wrong checksum/],
+        [`add --preset paused --address 0x${"1".repeat(40)}`, /no code at[^]*check the address and --network/],
+        [`add ${protocol.vault}`, /share-price-fell +1 time[^]*give --yes/],
+      ])
+    }),
+  )
+
+  it.live("does not wait for a node that never serves logs", () =>
+    Effect.gen(function* () {
+      const { url, protocol } = yield* startProtocolChain
+      const cwd = yield* temporaryFolder
+      yield* writeFiles(cwd, { "seeds/networks/local.json": networkAt(yield* withoutLogs(url)) })
+      const text = yield* succeeds(cwd, `add ${protocol.gold} --yes --seeds seeds`)
+      assert.match(text, /owner-changed +not counted[^]*within 8 s/)
+      assert.lengthOf(globSync("seeds/monitors/*", { cwd }), 5)
+    }),
+  )
+})
+
+describe("at a terminal", () => {
+  it.live("init and add ask, hide secrets, and ask again after a wrong answer", () =>
+    Effect.gen(function* () {
+      const { url, protocol } = yield* startProtocolChain
+      const slack = yield* startChat(slackWebhook)
+      const cwd = yield* temporaryFolder
+      const init = yield* converse(
+        cwd,
+        ["init"],
+        [
+          [/node's URL/, `${url}\r`],
+          [/server's log/, "\r"],
+          [/webhook's URL/, `${slack.receiver.origin}/s3cretKey\r`],
+          [/create a new incoming webhook[^]*server's log/, "\r"],
+          [/webhook's URL/, `${slack.config["url"]}\r`],
+        ],
+      )
+      assert.strictEqual(init.code, 0, init.text)
+      for (const secret of ["s3cretKey", slackWebhook.secret]) assert.notInclude(init.text, secret)
+
+      const cancelled = yield* converse(cwd, ["add", protocol.gold], [[/Select All[^]*failed-calls/, "\u0003"]])
+      assert.include(cancelled.text, "nothing was written")
+      assert.isEmpty(globSync("my-seeds/monitors/*", { cwd }))
+      const add = yield* converse(
+        cwd,
+        ["add", protocol.gold],
+        [
+          [/owner-changed +2 times[^]*Select All[^]*failed-calls/, "jjj \r"],
+          [/smallest mint/, "lots\r"],
+          [/is not a number[^]*smallest mint/, "2e6\r"],
+        ],
+      )
+      assert.match(add.text, /large-mint +1 time/)
+      assert.include(yield* succeeds(cwd, "check"), "9 seed files")
+    }),
+  )
+})
+
+describe("the demo", () => {
+  it.live("prints commands that work, and runs the monitors that they write", () =>
+    Effect.gen(function* () {
+      const cwd = yield* temporaryFolder
+      const { output, waitUntil, stop } = yield* launchNode([BIN, "devnet"], { cwd, env: ENV })
+      yield* waitUntil("it is up", () => output.stdout.includes("to stop"))
+      const [add, backtest] = Array.from(output.stdout.matchAll(/npx blockwatcher (.+)/g), ([, command]) => command!)
+      assert.match(yield* succeeds(cwd, `${add} --yes`), /proxy-upgraded +[1-9]/)
+      assert.match(yield* succeeds(cwd, backtest!), /Newest messages/)
+      yield* waitUntil("a new monitor runs", () => /monitor \S+-paused now runs/.test(output.stdout))
+      assert.strictEqual(yield* stop, 0)
+    }),
+  )
+})

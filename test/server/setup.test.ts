@@ -1,0 +1,52 @@
+import { globSync, readFileSync, statSync } from "node:fs"
+import { join } from "node:path"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { parse } from "yaml"
+import { parseDotEnv } from "../../server/cli/dot-env.ts"
+import { startChat } from "../support/destinations/chat.ts"
+import { slackWebhook } from "../support/destinations/slack.ts"
+import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
+import { contentOf, run, startProtocolChain } from "../support/setup.ts"
+
+describe("init and add", () => {
+  it.live("lead from a node and an address to a message in Slack", () =>
+    Effect.gen(function* () {
+      const { url, protocol, act } = yield* startProtocolChain
+      const slack = yield* startChat(slackWebhook)
+      const cwd = yield* temporaryFolder
+      const hook = String(slack.config["url"])
+      yield* writeFiles(cwd, { ".env": "# mine\nSLACK_URL=other", ".gitignore": "dist" })
+
+      const init = yield* run(cwd, "init", "--rpc-url", url, "--destination", "slack", "--set", `url=${hook}`)
+      assert.strictEqual(init.code, 0, init.text)
+      assert.include(init.text, "The credentials for slack work")
+      assert.include(init.text, "blockwatcher add ADDRESS --network local")
+      const read = (path: string) => readFileSync(join(cwd, path), "utf8")
+      assert.match(read(".env"), /^# mine\nSLACK_URL=other\n/)
+      assert.strictEqual(parseDotEnv(read(".env")).variables.get("SLACK_URL_2"), hook)
+      assert.strictEqual(statSync(join(cwd, ".env")).mode & 0o777, 0o600)
+      assert.strictEqual(read(".gitignore"), "dist\n.env\n")
+      assert.include(parse(read("my-seeds/networks/local.yaml")).config, { chain_id: 31_337, confirmations: 0 })
+      for (const secret of [slackWebhook.secret, url])
+        assert.notInclude(JSON.stringify(contentOf(join(cwd, "my-seeds"))) + init.text, secret)
+      assert.isEmpty(slack.messages)
+
+      const add = yield* run(cwd, "add", protocol.gold, "--yes")
+      assert.strictEqual(add.code, 0, add.text)
+      for (const [preset, count] of Object.entries({ "owner-changed": 2, paused: 2, "failed-calls": 1 }))
+        assert.match(add.text, new RegExp(`^${preset} +${count} times? in 2 d`, "m"))
+      assert.include(add.text, "--preset large-mint --set amount=")
+      assert.lengthOf(globSync("my-seeds/monitors/*.yaml", { cwd }), 5)
+      assert.isEmpty(globSync("data", { cwd }))
+
+      const server = yield* startServe({}, { cwd })
+      let step = 3
+      // Each of these steps changes the owner. The first ones may come before the network's start.
+      yield* Effect.forkScoped(Effect.forever(Effect.suspend(() => act((step += 24))).pipe(Effect.delay("300 millis"))))
+      yield* server.waitUntil("Slack has a message", () => slack.messages.length > 0)
+      assert.include(slack.messages[0]!.text, "Owner of GOLD changed")
+      assert.isEmpty(slack.violations)
+    }),
+  )
+})
