@@ -1,6 +1,6 @@
 import { Effect, Option, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { countText } from "./backtest/histogram.ts"
+import { formatCount } from "../../core/base/format.ts"
 import { makeProgressLine } from "./backtest/progress.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, operation, print, send } from "./client/command.ts"
@@ -43,7 +43,7 @@ const summaryOf = ({ state, sinks, from, to, next, matches, skipped, problems }:
   const reach = state === "DONE" ? `blocks ${from} to ${to}` : `${state.toLowerCase()} before block ${next}`
   const rows = skipped.map((range) => [`${range.from} to ${range.to}`, range.reason])
   return [
-    `${reach}: ${countText(matches)} matches for ${["the feed", ...sinks].join(", ")}`,
+    `${reach}: ${formatCount(matches)} matches for ${["the feed", ...sinks].join(", ")}`,
     ...(problems.length === 0 ? [] : [problems.map(oneLine).join("\n")]),
     ...(rows.length === 0 ? [] : [table(["NOT READ", "REASON"], rows)]),
   ].join("\n\n")

@@ -1,4 +1,5 @@
 import type { BacktestProgress } from "../../../core/backtest/items.ts"
+import { formatCount } from "../../../core/base/format.ts"
 import { durationMs } from "../../../core/model/duration.ts"
 import type { ShownMatch } from "./items.ts"
 
@@ -9,8 +10,6 @@ const PERIODS = ["1s", "5s", "15s", "1m", "5m", "15m", "1h", "3h", "6h", "12h", 
 
 /** A time in UTC, to the second. */
 export const timeText = (ms: number): string => new Date(ms).toISOString().slice(0, 19).replace("T", " ")
-
-export const countText = (count: number): string => count.toLocaleString("en")
 
 interface Axis {
   readonly heading: string
@@ -28,7 +27,7 @@ const axisOf = ({ from, to, fromTime, toTime }: BacktestProgress): Axis => {
       : PERIODS.find((one) => toTime - fromTime < durationMs(one) * ROWS)
   if (period === undefined) {
     const step = 10 ** Math.max(0, Math.ceil(Math.log10((to - from + 1) / ROWS)))
-    const heading = step === 1 ? "Matches per block" : `Matches per ${countText(step)} blocks`
+    const heading = step === 1 ? "Matches per block" : `Matches per ${formatCount(step)} blocks`
     return { heading, first: from, last: to, step, placeOf: ({ block }) => block, label: String }
   }
   const length = period.endsWith("d") ? 10 : period.endsWith("s") ? 19 : 16
@@ -67,7 +66,7 @@ export class Histogram {
     const rows = this.#counts.map((count, row) => {
       const name = label((Math.floor(first / step) + row) * step).padStart(label(last).length)
       const bar = "█".repeat(Math.ceil((BAR * count) / most))
-      return `  ${name}  ${countText(count).padStart(countText(most).length)}  ${bar}`.trimEnd()
+      return `  ${name}  ${formatCount(count).padStart(formatCount(most).length)}  ${bar}`.trimEnd()
     })
     return [heading, ...rows]
   }

@@ -1,7 +1,7 @@
 import { Clock, Effect } from "effect"
 import type { BacktestProgress } from "../../../core/backtest/items.ts"
+import { formatCount } from "../../../core/base/format.ts"
 import { oneLine } from "../client/table.ts"
-import { countText } from "./histogram.ts"
 
 type Progress = Pick<BacktestProgress, "scanned" | "total" | "matches" | "waitingFor">
 
@@ -28,7 +28,7 @@ const progressText = ({ scanned, total, matches, waitingFor }: Progress, elapsed
   if (waitingFor !== null) return `${share}, retrying: ${oneLine(waitingFor)}`
   const isKnown = scanned > before && elapsedMs >= ESTIMATE_AFTER_MS
   const left = isKnown ? `, ${durationText((elapsedMs * (total - scanned)) / (scanned - before))} left` : ""
-  return `${share}, ${countText(scanned)} of ${countText(total)} blocks, ${countText(matches)} matches${left}`
+  return `${share}, ${formatCount(scanned)} of ${formatCount(total)} blocks, ${formatCount(matches)} matches${left}`
 }
 
 /**

@@ -1,12 +1,13 @@
 import { Effect } from "effect"
 import type { BacktestProgress } from "../../../core/backtest/items.ts"
+import { formatCount } from "../../../core/base/format.ts"
 import { oneLine } from "../client/table.ts"
-import { countText, Histogram, timeText } from "./histogram.ts"
+import { Histogram, timeText } from "./histogram.ts"
 import type { Item, ShownMatch, Skipped } from "./items.ts"
 
 const NEWEST = 5
 
-const counted = (count: number, one: string, many = `${one}s`) => `${countText(count)} ${count === 1 ? one : many}`
+const counted = (count: number, one: string, many = `${one}s`) => `${formatCount(count)} ${count === 1 ? one : many}`
 
 /** Blocks that were skipped for one reason. */
 interface Unread {
@@ -16,7 +17,7 @@ interface Unread {
 
 const rangeText = ({ from, to, count }: Unread["ranges"][number]): string => {
   if (from === to) return `${from}`
-  return count > to - from ? `${from} to ${to}` : `${countText(count)} of ${from} to ${to}`
+  return count > to - from ? `${from} to ${to}` : `${formatCount(count)} of ${from} to ${to}`
 }
 
 /** What is told of a backtest at its end. It keeps no more than that. */
