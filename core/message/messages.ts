@@ -36,6 +36,13 @@ const defaultOf = (matches: ReadonlyArray<Match>, origin: Origin) => {
   return messageVariable({ ...message, text: message.text.slice(marks) })
 }
 
+/** Whether a name appears in a template's expressions or statements. Its plain text may have the same word. */
+const reads = (template: string, name: RegExp): boolean =>
+  template
+    .split(/\{[{%]/)
+    .slice(1)
+    .some((part) => name.test(part.split(/[}%]\}/, 1)[0]!))
+
 const sentenceOf = Effect.fnUntraced(function* (matches: ReadonlyArray<Match>, origin: Origin) {
   const { monitor } = origin
   const { id, network, event, alert, sum, count } = matches.at(-1)!
@@ -56,7 +63,7 @@ const sentenceOf = Effect.fnUntraced(function* (matches: ReadonlyArray<Match>, o
   }
   const sentence = yield* templates.get(monitor)!.render(JSON.stringify(variables))
   if (sentence === null) return undefined
-  const hidesOthers = matches.length > 1 && !/\b(?:matches|message\.text)\b/.test(monitor.message)
+  const hidesOthers = matches.length > 1 && !reads(monitor.message, /\b(?:matches|message\.text)\b/)
   return hidesOthers ? `${sentence} (the last of ${matches.length} matches)` : sentence
 })
 

@@ -76,6 +76,7 @@ describe("a monitor's message", () => {
     Effect.gen(function* () {
       const digest = ["1", "2"].map((value) => matchOf({ value }))
       assert.strictEqual(yield* textOf(monitorWith("{{ event.args.value }}"), digest), "2 (the last of 2 matches)")
+      assert.strictEqual(yield* textOf(monitorWith("{{ 1 }} matches"), digest), "1 matches (the last of 2 matches)")
       assert.strictEqual(
         yield* textOf(monitorWith("{{ matches | map(attribute='event.args.value') | sum }}"), digest),
         "3",
