@@ -14,7 +14,7 @@ import { addressOf, TRANSFER, transfer } from "../../../../../server/devnet/simu
 import { steadyClock } from "../../../../simulation/clock.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
-import { waitUntil } from "../../../../support/wait.ts"
+import { waitFor, waitUntil } from "../../../../support/wait.ts"
 import { casesOf } from "../../../../support/seed.ts"
 import { quick } from "../driver.ts"
 import { DEPOSIT, TRANSFERS, WALLET } from "../traces/payments.ts"
@@ -235,7 +235,12 @@ const play = Effect.fnUntraced(function* (kind: Kind, firstHead: number, lastHea
       reading,
     )
     for (const id of [reading, `${reading}-absence`]) {
-      if (reading === "state") assertSkipped(yield* errorOf(id), lacking)
+      if (reading === "state") {
+        // A deferred sample that is skipped is reported with the next batch, which may follow later matches.
+        const hasLast = (error: string | null) =>
+          Number(/to (\d+) were/.exec(error ?? "")?.[1] ?? 0) >= (lacking.at(-1) ?? 0)
+        assertSkipped(yield* waitFor(`${id} reports its last skipped block`, errorOf(id), hasLast), lacking)
+      }
       assert.deepStrictEqual(
         (yield* deadOf(id)).map(({ cursor, reason }) => [cursor.primary, reason.split(": ", 2)]),
         reading === "state" ? [] : lacking.map((block) => [block, ["permanent", reading]]),

@@ -211,9 +211,10 @@ describe("a chain", () => {
       text: "1 POL from Treasury to Vault",
       links: [{ name: "Transaction", url: `https://polygonscan.com/tx/${HASH}` }],
     })
-    const known = Object.values(chains).map(
-      ({ id, nativeCurrency }) => `${id} ${nativeCurrency.symbol} ${nativeCurrency.decimals}`,
-    )
+    // The tests' bundle of this module also exports what it shares with others.
+    const known = Object.values(chains)
+      .filter((chain) => chain?.nativeCurrency !== undefined)
+      .map(({ id, nativeCurrency }) => `${id} ${nativeCurrency.symbol} ${nativeCurrency.decimals}`)
     for (const [id, { coin }] of CHAINS) assert.include(known, `${id} ${coin} 18`)
   })
 
