@@ -71,8 +71,8 @@ const QUIET_MS = 250
 /** With this many anchors and records, they are written without waiting. */
 const QUIET_ROWS = 512
 
-/** How often to look for the end of a silence while an alert waits for it. A timer would miss changes of the clock. */
-const SILENCE_MS = 500
+/** How often to look for the end of a silence, or for room at a sink, while an alert waits. A timer would miss changes of the clock. */
+const WAITING_MS = 500
 
 /** The unwritten progress of batches without matches. */
 interface Pending extends Progress {
@@ -333,10 +333,10 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   })
 
   const next = Effect.suspend(() => {
-    if (pending === null && !alerts.isAnySilenced()) return Effect.asSome(Queue.take(queue))
+    if (pending === null && !alerts.isAnyWaiting()) return Effect.asSome(Queue.take(queue))
     const waiting = pending
     return Effect.flatMap(Clock.currentTimeMillis, (now) => {
-      const rest = waiting === null ? SILENCE_MS : waiting.since + QUIET_MS - now
+      const rest = waiting === null ? WAITING_MS : waiting.since + QUIET_MS - now
       if (rest <= 0) return Effect.succeedNone
       // Take a waiting batch without yielding. Otherwise the source queues more, which the garbage collector must copy.
       if (Queue.sizeUnsafe(queue) > 0) return Effect.asSome(Queue.take(queue))
@@ -370,7 +370,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
         : processLate(message.batch, message.onFound)
     return inSpan("match", () => matching(message), process)
   }
-  const idle = Effect.andThen(flush, () => (alerts.hasSilenceEnded() ? alerts.resolveEnded : Effect.void))
+  const idle = Effect.andThen(flush, () => (alerts.mayBeDue() ? alerts.resolveEnded : Effect.void))
   const { betweenBatches = Latch.makeUnsafe() } = options
   const handleWhole = (message: Message) => {
     betweenBatches.closeUnsafe()

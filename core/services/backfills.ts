@@ -46,9 +46,10 @@ export interface BackfillCommands {
 
 const STATES = { running: "RUNNING", done: "DONE", cancelled: "CANCELLED", failed: "FAILED" } as const
 
-const errorOf = ({ reason, findings: { skipped } }: Backfill): string | null => {
+const errorOf = ({ state, reason, findings: { skipped } }: Backfill): string | null => {
+  if (state === "failed") return reason
   const [first] = skipped
-  if (reason !== null || first === undefined) return reason
+  if (first === undefined) return null
   const more = skipped.length > 1 ? ` and ${skipped.length - 1} more ranges` : ""
   return `matches may be missing: blocks ${first.from} to ${first.to}${more} could not be read: ${first.reason}`
 }

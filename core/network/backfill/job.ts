@@ -99,7 +99,7 @@ const read = Effect.fnUntraced(function* (job: Backfill, to: Cursor, stepper: St
 const readRest = Effect.fnUntraced(function* (job: Backfill, to: Cursor, stepper: Stepper) {
   const { storage } = yield* OwnedNetwork
   if (job.to === null) {
-    // Pruning waits since the backfill was stored, but it may have run since the request was checked.
+    // Its deliveries are kept since the backfill was stored, but pruning may have run since the request was checked.
     const range = { from: job.from, to: to.primary }
     const pruned = job.sinks.length === 0 ? null : yield* storage.prunedWithin(job.network, job.monitor, range)
     if (pruned !== null) return yield* new SourceRefused({ reason: couldRepeat(pruned) })

@@ -72,6 +72,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
   let open: ReadonlyMap<string, OpenSeries> = new Map()
   /** False once the database is known to have no series. */
   let isUsed = true
+  /** Whether resolutions of a backfill wait for room at a sink. */
+  let isResolving = false
 
   const gatedOf = (all: Monitors): ReadonlyArray<CompiledMonitor> => {
     if (!gated.has(all))
@@ -84,7 +86,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
 
   /** Resolves the alerts of the series that have ended, and returns the other series by monitor. */
   const resolveEnded = Effect.gen(function* () {
-    const all = yield* resolveEndedSeries(fold, mintLate)
+    const { all, isUnfinished } = yield* resolveEndedSeries(fold, mintLate)
+    isResolving = isUnfinished
     isUsed = all.length > 0
     return new Map(all.flatMap((series) => (series.endReason === null ? [[series.monitor, series]] : [])))
   })
@@ -152,10 +155,12 @@ export const makeAlerts = Effect.fnUntraced(function* (
     /** Whether there is work for `resolveEnded`, or for `batch` with these monitors. */
     isUsed: (all?: Monitors): boolean => isUsed || (all !== undefined && gatedOf(all).length > 0),
 
-    /** Whether an alert may be waiting for the end of a silence. */
-    isAnySilenced: (): boolean => open.values().some(({ silenced }) => silenced !== null && silenced.size > 0),
+    /** Whether an alert may be waiting for the end of a silence, or for room at a sink. */
+    isAnyWaiting: (): boolean =>
+      isResolving || open.values().some(({ silenced }) => silenced !== null && silenced.size > 0),
 
-    hasSilenceEnded: (): boolean => open.values().some((series) => mayHaveEnded(fold, series)),
+    /** Whether `resolveEnded` may end such a wait. */
+    mayBeDue: (): boolean => isResolving || open.values().some((series) => mayHaveEnded(fold, series)),
 
     /** Between batches, resolves the alerts of changed monitors and removed keys, and sends those whose silence has ended. */
     resolveEnded: Effect.gen(function* () {

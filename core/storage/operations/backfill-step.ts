@@ -7,6 +7,7 @@ import { all, type Queries, run } from "../queries.ts"
 import { anyOf, insertedRows, sql } from "../sql.ts"
 import { addSeries, type KeyState, newestStates, readSeries, storeStates } from "./alerts.ts"
 import { type Backfill, type BackfillFindings, runningBackfills, updateBackfill } from "./backfills.ts"
+import { pruneSql } from "./pruning.ts"
 import { type MatchDeliveryTuple, rollbackSql } from "./rollback.ts"
 
 /** A match that has passed the backfill's own gate. */
@@ -28,11 +29,13 @@ export const backfillStepSql = {
   effectiveOf: sql`SELECT effective_primary, effective_secondary FROM monitors WHERE id = $1 AND match_revision = $2`,
   hashesAt: sql`SELECT primary_pos, hash FROM anchors WHERE network = $1 AND primary_pos ${anyOf("$2")}`,
   addHashes: sql`INSERT INTO anchors (network, primary_pos, hash) ${insertedRows("bigint", "text")} ON CONFLICT DO NOTHING`,
+  unattempted: sql`SELECT seq FROM deliveries WHERE seq ${anyOf("$1")} AND attempts = 0 AND reason IS NOT NULL`,
+  setPayload: sql`UPDATE matches SET payload = $2 WHERE pk = $1`,
   storedMatches: {
-    sqlite: `SELECT id, pk, life, ended, kept_primary, kept_secondary, payload FROM matches
+    sqlite: `SELECT id, pk, life, ended, kept_primary, kept_secondary, payload, position FROM matches
       WHERE network = $1 AND primary_pos = $2 AND secondary_pos = $3 AND id = $4 ORDER BY life DESC LIMIT 1`,
     postgres: `SELECT u.id, n.* FROM unnest($2::bigint[], $3::bigint[], $4::text[]) u(p, s, id)
-      CROSS JOIN LATERAL (SELECT m.pk, m.life, m.ended, m.kept_primary, m.kept_secondary, m.payload FROM matches m
+      CROSS JOIN LATERAL (SELECT m.pk, m.life, m.ended, m.kept_primary, m.kept_secondary, m.payload, m.position FROM matches m
         WHERE m.network = $1 AND m.primary_pos = u.p AND m.secondary_pos = u.s AND m.id = u.id
         ORDER BY m.life DESC LIMIT 1) n`,
   },
@@ -46,7 +49,28 @@ type StoredTuple = readonly [
   keptPrimary: number | null,
   keptSecondary: number | null,
   payload: string,
+  position: number | null,
 ]
+
+const NOT_REPEATED = "matches were not sent again where a sink's delivery is a dead letter or was discarded"
+
+const isUndelivered = ([, , , state]: MatchDeliveryTuple): boolean => state === "dead" || state === "discarded"
+
+/**
+ * The matches that nobody has seen, because their predicate failed: they have no feed item, and their deliveries died
+ * without an attempt. Returns the deliveries of each.
+ */
+function* unseenAmong(
+  rows: ReadonlyArray<StoredTuple>,
+  deliveries: ReadonlyArray<MatchDeliveryTuple>,
+): Queries<ReadonlyMap<number, ReadonlyArray<MatchDeliveryTuple>>> {
+  const seqs = deliveries.filter(isUndelivered).map(([, seq]) => seq)
+  if (seqs.length === 0) return new Map()
+  const unattempted = new Set((yield* all<[number]>(backfillStepSql.unattempted, seqs)).flat())
+  const hidden = new Set(rows.flatMap((row) => (row[7] === null ? row[1] : [])))
+  const byMatch = [...Map.groupBy(deliveries, ([pk]) => pk)]
+  return new Map(byMatch.filter(([pk, own]) => hidden.has(pk) && own.every(([, seq]) => unattempted.has(seq))))
+}
 
 function* isCurrent({ network, monitor, revision }: Backfill, { to, anchors }: BackfillStep): Queries<boolean> {
   const [row] = yield* all<[number | null, number | null]>(backfillStepSql.effectiveOf, monitor, revision)
@@ -59,13 +83,13 @@ function* isCurrent({ network, monitor, revision }: Backfill, { to, anchors }: B
 
 /**
  * A match that is canonical already, from an earlier revision or backfill, keeps its row and its place in the feed. It
- * goes only to the sinks that have no delivery of it.
+ * goes only to the sinks that have no delivery of it. One that nobody has seen is replaced, once it has no dead letters.
  */
 function* toEmissions(
   network: NetworkRow,
   { monitor, revision, sinks }: Backfill,
   found: BackfillStep["emissions"],
-): Queries<ReadonlyArray<Emission>> {
+): Queries<{ readonly emissions: ReadonlyArray<Emission>; readonly firstWithheld: number | undefined }> {
   const matches = found.flat()
   const rows = yield* all<StoredTuple>(
     backfillStepSql.storedMatches,
@@ -88,8 +112,24 @@ function* toEmissions(
   const sent = new Set(
     deliveries.flatMap(([pk, , sink, state]) => (["cancelled", "silenced"].includes(state) ? [] : `${pk} ${sink}`)),
   )
+  const unseen = yield* unseenAmong(rows, deliveries)
+  const replaced = new Map([...unseen].filter(([, own]) => own.every(([, , , state]) => state === "discarded")))
+  yield* run(
+    pruneSql.deleteDeliveries,
+    [...replaced.values()].flat().map(([, seq]) => seq),
+  )
+  yield* run(pruneSql.deleteMatches, [...replaced.keys()])
+  // The stored event may lack the state that no node gave at the time.
+  for (const { id, payload } of matches) {
+    const pk = stored.get(id)?.[1]
+    if (pk !== undefined && unseen.has(pk)) yield* run(backfillStepSql.setPayload, pk, payload)
+  }
+  const withheld = new Set(
+    deliveries.flatMap((one) => (isUndelivered(one) && sinks.includes(one[2]) && !replaced.has(one[0]) ? one[0] : [])),
+  )
+  const firstWithheld = canonical.find(({ pk }) => withheld.has(pk))?.primary
 
-  return found.flatMap((emission) => {
+  const emissions = found.flatMap((emission) => {
     // Members that are stored under different cursors, or that different sinks lack, cannot stay together.
     const groups = new Map<string, { readonly members: Array<OpenedMatch>; readonly kept?: Cursor | null }>()
     const add = (name: string, member: OpenedMatch, kept?: Cursor | null) => {
@@ -104,14 +144,19 @@ function* toEmissions(
         continue
       }
       const [, pk, life, , keptPrimary, keptSecondary, storedPayload] = row
+      if (replaced.has(pk)) {
+        add("new", { match, life })
+        continue
+      }
       const lacking = sinks.filter((sink) => !sent.has(`${pk} ${sink}`))
       if (lacking.length === 0) continue
       const kept = cursorOf(keptPrimary, keptSecondary)
-      const again = { ...match, payload: storedPayload, sinks: lacking, isUnsilenced: true }
+      const again = { ...match, payload: unseen.has(pk) ? payload : storedPayload, sinks: lacking, isUnsilenced: true }
       add(JSON.stringify([kept ?? pk, lacking]), { match: again, life, pk }, kept)
     }
     return Array.from(groups.values(), ({ members, ...place }) => ({ ...emissionOf(members, false), ...place }))
   })
+  return { emissions, firstWithheld }
 }
 
 /**
@@ -161,13 +206,17 @@ function* trackAlerts(
 export function* advanceBackfill(network: NetworkRow, step: BackfillStep): Queries<ReadonlyArray<Emission> | null> {
   const job = (yield* runningBackfills(network.id)).find(({ monitor }) => monitor === step.monitor)
   if (job?.run !== step.run || !(yield* isCurrent(job, step))) return null
-  const { anchors, state, reason, to, findings } = step
+  const { anchors, state, reason, to } = step
   const primaries = anchors.map(({ primary }) => primary)
   const hashes = anchors.map(({ hash }) => hash)
   yield* run(backfillStepSql.addHashes, network.id, primaries, hashes)
   // The rows before `next` may be pruned. Those from it on are kept, and show what is minted.
   const found = step.emissions.filter((members) => newestOf(members).primary >= job.next)
-  const emissions = yield* toEmissions(network, job, found)
+  const { emissions, firstWithheld } = yield* toEmissions(network, job, found)
+  const noted =
+    job.findings.problems.find((text) => text.startsWith(NOT_REPEATED)) ??
+    (firstWithheld === undefined ? [] : `${NOT_REPEATED}, first in block ${firstWithheld}`)
+  const findings = { ...step.findings, problems: [...new Set([noted, step.findings.problems].flat())] }
   const series = yield* trackAlerts(job, found.flat(), emissions)
   const matches = emissions.reduce((sum, { members }) => sum + members.length, job.matches)
   yield* updateBackfill({ ...job, state, reason, to, next: Math.max(job.next, step.next), matches, series, findings })

@@ -34,7 +34,7 @@ export interface Backfill extends NewBackfill {
   /** Rises when the backfill is replaced or rolled back. What an earlier run has read is refused. */
   readonly run: number
   readonly state: "running" | "done" | "cancelled" | "failed"
-  /** Why it failed. */
+  /** Why it failed. For one that is done: why it could not read its blocks again. */
   readonly reason: string | null
   /** All matches before this primary are minted. */
   readonly next: number
@@ -107,8 +107,13 @@ export function* rollBackBackfills(network: string, from: Cursor, target: Cursor
     if (job.to === null || !isAfter(job.to, from)) continue
     const to = minCursor(job.to, target)
     const next = Math.min(job.next, Math.max(job.from, nextOf(from)))
-    const state = job.state === "done" && next <= to.primary ? "running" : job.state
-    yield* updateBackfill({ ...job, run: job.run + 1, state, next, to })
+    const moved = { ...job, run: job.run + 1, next, to }
+    if (job.state !== "done" || next > to.primary) yield* updateBackfill(moved)
+    else if (job.reason === null) yield* updateBackfill({ ...moved, state: "running" })
+    else {
+      const reason = `a rollback undid it from block ${next} on, after ${job.reason}; start another one there`
+      yield* updateBackfill({ ...moved, state: "failed", reason })
+    }
   }
 }
 
@@ -145,11 +150,12 @@ export const startBackfill = async (em: EntityManager, job: NewBackfill, now: nu
   )
 }
 
-/** Ends a monitor's running backfill: as failed with a reason, and otherwise as cancelled. */
+/** Ends a monitor's running backfill: as failed with a reason, and otherwise as cancelled. One that is done only keeps the reason. */
 export const endBackfill = (em: EntityManager, monitor: string, reason: string | null): Promise<unknown> =>
   execute(
     em,
-    `UPDATE backfills SET state = ?, reason = ? WHERE ${OF_MONITOR} AND state = 'running'`,
+    `UPDATE backfills SET state = CASE state WHEN 'running' THEN ? ELSE state END, reason = coalesce(reason, ?)
+      WHERE ${OF_MONITOR} AND state IN ('running', 'done')`,
     reason === null ? "cancelled" : "failed",
     reason,
     monitor,
@@ -157,7 +163,7 @@ export const endBackfill = (em: EntityManager, monitor: string, reason: string |
   )
 
 export const endBackfillsOfSink = async (em: EntityManager, sink: string): Promise<void> => {
-  for (const { monitor, sinks } of await select(em, "SELECT monitor, sinks FROM backfills WHERE state = 'running'")) {
+  for (const { monitor, sinks } of await select(em, "SELECT monitor, sinks FROM backfills")) {
     if (JSON.parse(sinks).includes(sink)) await endBackfill(em, monitor, `its sink "${sink}" was deleted`)
   }
 }

@@ -17,7 +17,7 @@ export interface PrimaryRange {
 const BEFORE_EFFECT = -2
 
 export const prunedRangeSql = {
-  placesOfMatches: sql`SELECT m.monitor, m.primary_pos, (SELECT o.effective_primary FROM monitors o WHERE o.id = m.monitor)
+  placesOfMatches: sql`SELECT m.monitor, m.primary_pos, (SELECT o.effective_primary FROM monitors o WHERE o.id = m.monitor), m.pk
     FROM matches m WHERE m.pk ${anyOf("$1")}`,
   widenPruned: sql`INSERT INTO pruned_ranges AS r (network, monitor, period, from_primary, to_primary)
     ${insertedRows("text", "bigint", "bigint", "bigint")} ON CONFLICT (network, monitor, period) DO UPDATE
@@ -25,11 +25,15 @@ export const prunedRangeSql = {
   prunedRanges: sql`SELECT from_primary, to_primary FROM pruned_ranges WHERE network = $1 AND monitor = $2`,
 }
 
+type PlaceTuple = readonly [monitor: string, primary: number, effective: number | null, pk: number]
+
+/** Where matches are, and where their monitors took effect. */
+export const placesOf = (pks: ReadonlyArray<number>) => all<PlaceTuple>(prunedRangeSql.placesOfMatches, pks)
+
 /** Call it before rows of these matches are removed. */
 export function* notePruned(network: string, pks: ReadonlyArray<number>): Queries<void> {
   const ranges = new Map<string, [monitor: string, period: number, from: number, to: number]>()
-  const places = yield* all<[string, number, number | null]>(prunedRangeSql.placesOfMatches, pks)
-  for (const [monitor, primary, effective] of places) {
+  for (const [monitor, primary, effective] of yield* placesOf(pks)) {
     const period = effective !== null && primary > effective ? effective : BEFORE_EFFECT
     const [, , from = primary, to = primary] = ranges.get(`${period} ${monitor}`) ?? []
     ranges.set(`${period} ${monitor}`, [monitor, period, Math.min(from, primary), Math.max(to, primary)])

@@ -1,9 +1,10 @@
-import { type ParseAddress, pruneStates } from "./alerts.ts"
+import type { MonitorDefinition } from "../../model/resource.ts"
+import { alertSql, type ParseAddress, pruneStates } from "./alerts.ts"
 import type { NetworkRow, Owner } from "../network-row.ts"
 import { all, type Database, type Queries, run, type Write } from "../queries.ts"
 import { among, anyOf, GREATEST, indexedBy, insertedRows, ROW_ID, type Sql, sql } from "../sql.ts"
 import { runningBackfills } from "./backfills.ts"
-import { notePruned } from "./pruned-ranges.ts"
+import { notePruned, placesOf } from "./pruned-ranges.ts"
 import { receiptSql, type SweptReceipt, unneededReceipts } from "./receipts.ts"
 
 export interface PruneInput {
@@ -163,6 +164,24 @@ function* removeAnchors(network: string, bound: number, limit: number): Queries<
   return keep === undefined ? 0 : yield* run(pruneSql.deleteAnchors, network, keep[0], limit)
 }
 
+/** Leaves out the deliveries that show a running backfill who has got a match. They are only those of its range. */
+function* unneededByBackfills(network: string, rows: ReadonlyArray<SweptTuple>): Queries<ReadonlyArray<SweptTuple>> {
+  if (rows.length === 0) return rows
+  const neededFrom = new Map<string, number>()
+  for (const { monitor, revision, from, next } of yield* runningBackfills(network)) {
+    const [stored] = yield* all<[definition: string]>(alertSql.monitor, network, monitor, revision)
+    // A gate may hold a match that the backfill has passed, and emit it later.
+    const isGated = stored !== undefined && (JSON.parse(stored[0]) as MonitorDefinition).gate != null
+    neededFrom.set(monitor, isGated ? from : next)
+  }
+  if (neededFrom.size === 0) return rows
+  const needed = new Set<number>()
+  for (const [monitor, primary, effective, pk] of yield* placesOf(rows.map(([, matchPk]) => matchPk))) {
+    if (primary >= (neededFrom.get(monitor) ?? Infinity) && primary <= (effective ?? Infinity)) needed.add(pk)
+  }
+  return rows.filter(([, matchPk]) => !needed.has(matchPk))
+}
+
 export const pruneOperations = ({ write }: Database): PruneOperations => {
   const deliveries = makeSweep(pruneSql.sweep)
   const hits = makeSweep(pruneSql.sweepHits)
@@ -171,7 +190,9 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
 
   /** Removes finished deliveries, and the matches that nothing else refers to. */
   function* sweepDeliveries(network: string, bound: number, limit: number, now: number): Queries<Swept> {
-    const swept = yield* deliveries(network, bound, limit, now)
+    const swept = yield* deliveries(network, bound, limit, now, {
+      narrow: (rows) => unneededByBackfills(network, rows),
+    })
     const seqs = swept.over.map(([, , seq]) => seq)
     const pks = [...new Set(swept.over.map(([, matchPk]) => matchPk))]
     yield* notePruned(network, pks)
@@ -217,9 +238,7 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
   function* prune(network: NetworkRow, input: PruneInput, now: number): Queries<boolean> {
     const { id, checkpoint, feedPosition } = network
     if (checkpoint === null) return false
-    // The rows that a backfill has not passed show it who has got a match.
-    const ahead = (yield* runningBackfills(id)).map(({ next }) => next)
-    const bound = Math.min(checkpoint.primary - input.journalDepth, input.keepFrom ?? Infinity, ...ahead)
+    const bound = Math.min(checkpoint.primary - input.journalDepth, input.keepFrom ?? Infinity)
     const swept = yield* sweepDeliveries(id, bound, input.limit, now)
     if (swept.over.length > 0) network.sweep(bound)
     let left = input.limit - swept.scanned

@@ -59,7 +59,7 @@ describe.each(DATABASES)("a backfill on %s", (name) => {
     }),
   )
 
-  it.live("does not hold up live matches, keeps its rows from pruning, and continues after a restart", () =>
+  it.live("does not hold up live matches, keeps its place through pruning, and continues after a restart", () =>
     Effect.gen(function* () {
       const [live, past] = [receiver("live"), stopping("past", 3)]
       const world = yield* makeWorld(yield* newDatabase, { sinks: [live.sink, past.sink] })
@@ -71,7 +71,7 @@ describe.each(DATABASES)("a backfill on %s", (name) => {
       assert.isBelow((yield* world.job).next, 20)
       assert.include(yield* refusal(world.resources().backfillMonitor("m", { from: 1 })), "cancel that first")
       yield* world.prune(0)
-      assert.includeMembers(yield* world.shown, [3, 4])
+      assert.lengthOf(yield* world.storage().payloads("net", 3, 4), 2)
       yield* world.stop
       yield* past.open
       yield* world.start()

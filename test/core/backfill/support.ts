@@ -1,5 +1,5 @@
 import { Context, Effect, Exit, Latch, Layer, Scope } from "effect"
-import { type BackfillOptions, Blockwatcher, type HostSink, Storage } from "../../../core/index.ts"
+import { type Action, type BackfillOptions, Blockwatcher, type HostSink, Storage } from "../../../core/index.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
@@ -36,6 +36,7 @@ export const makeWorld = Effect.fnUntraced(function* (
     readonly chain?: SimulatedChain
     readonly config?: object
     readonly sinks: ReadonlyArray<HostSink>
+    readonly actions?: ReadonlyArray<Action<never, never>>
   },
 ) {
   const { chain = new SimulatedChain().mine(40, paying), sinks } = options
@@ -54,7 +55,7 @@ export const makeWorld = Effect.fnUntraced(function* (
       Blockwatcher.layer({
         storage: Layer.succeed(Storage, { ...storage, claim }),
         plugins: [evmRpc],
-
+        ...(options.actions && { actions: options.actions }),
         settings: { drainTimeoutMs: 50 },
         resources: { sinks, ...(isFirst && resources) },
       }),
@@ -92,6 +93,13 @@ export const makeWorld = Effect.fnUntraced(function* (
     shown: Effect.suspend(() =>
       Effect.map(feedOf(running.runtime, "m"), (all) => all.map(({ event }) => Number(valueOf(event)))),
     ),
+    discardLetters: Effect.gen(function* () {
+      const letters = yield* running.storage.deadLetters({ network: "net" }, { after: 0, limit: 100 })
+      yield* running.storage.discard(
+        running.owner(),
+        letters.map(({ seq }) => seq),
+      )
+    }),
     /** Removes all rows that the checkpoint has passed, except for so many items of the feed. */
     prune: Effect.fnUntraced(function* (feedRetention: number) {
       const input = { journalDepth: 0, feedRetention, actionRetention: 0, limit: 100 }
