@@ -12,7 +12,7 @@ import type { Stored } from "../storage/stored.ts"
 export type Rule = RouteDefinition | SilenceDefinition
 
 /** The routes, or the silences, and what they mean for each monitor. */
-class Rules<D extends Rule, Summary, Resolved> {
+export class Rules<D extends Rule, Summary, Resolved> {
   readonly #stored = new Map<string, Stored<D>>()
   readonly #summarise: (selecting: ReadonlyArray<D>) => Summary
   readonly #resolve: (summary: Summary, monitor: MonitorDefinition) => Resolved
